@@ -4,12 +4,13 @@ import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { defaultExclude, defineConfig, type TestProjectInlineConfiguration } from 'vitest/config'
 import { CountReporter } from './test/support/count-reporter.ts'
+import { slowIntegration } from './test/support/long-runs.ts'
 import { isLongRun } from './test/support/sample.ts'
 
 type Options = TestProjectInlineConfiguration['test']
 
 /** Sufficient for a busy machine. No test waits until this timeout. */
-const testTimeout = 30_000
+const testTimeout = isLongRun ? 300_000 : 30_000
 /** The default of `expect.poll` is one second, which a busy machine can exceed. */
 const expect = { poll: { timeout: 20_000 } }
 const features = 'test/support/registered-features.ts'
@@ -32,33 +33,11 @@ const ofProcesses = {
   env: { COLUMNS: '1000' }
 }
 
-/** They have deadlines and nodes of a low priority, so no other test runs beside them. */
-const timedDrills = ['test/integration/cluster/chaos.test.ts']
+/** The number of files that run real clusters at the same time. A benchmark runs alone. */
+const processWorkers = process.env.RINGSET_RUN === 'bench' ? 1 : 2
 
-/**
- * Each takes long, and combines mechanisms that have faster tests of their own. They run only in
- * the long run, which keeps `.ci/run` below 20 minutes.
- */
-const slowIntegration = [
-  'archive',
-  'chat-page-app',
-  'chat-page-environments',
-  'chat-page-installed',
-  'chat-page-lived-in',
-  'chat-page-team',
-  'cluster/copied-folders',
-  'cluster/examples',
-  'cluster/key-rotation',
-  'cluster/machines',
-  'cluster/pins',
-  'console',
-  'data-life',
-  'files',
-  'load-balancers',
-  'lost-server',
-  'retention',
-  'three-machines'
-].map(name => `test/integration/${name}.test.ts`)
+/** Their nodes have a low priority, so no other test runs beside them. */
+const soloDrills = ['test/integration/cluster/chaos.test.ts']
 
 /** A feature keeps its integration tests in its folder. */
 const featureIntegration = 'src/features/**/*.integration.test.ts'
@@ -117,8 +96,8 @@ export default defineConfig({
       fsModuleCache: !process.env.RINGSET_MEDIA,
       fsModuleCachePath: moduleCachePath()
     },
-    // Many tests wait for timers or other processes. A long run measures times.
-    maxWorkers: isLongRun ? 1 : Math.min(availableParallelism() + 1, 8),
+    // Many tests wait for timers or other processes.
+    maxWorkers: isLongRun ? processWorkers : Math.min(availableParallelism() + 1, 8),
     projects: [
       project('unit', {
         ...shared,
@@ -128,7 +107,7 @@ export default defineConfig({
           'test/{script,scenario,mutants,compare}/**/*.test.ts'
         ],
         setupFiles: [...setupFiles, 'test/support/cheap-scrypt.ts'],
-        testTimeout: 120_000,
+        testTimeout: isLongRun ? 1_200_000 : 120_000,
         hookTimeout: 120_000,
         // The simulation allocates many short-lived objects.
         execArgv: ['--max-semi-space-size=64'],
@@ -139,14 +118,14 @@ export default defineConfig({
       project('cluster', ofProcesses),
       project('integration', {
         ...ofProcesses,
-        maxWorkers: isLongRun ? 1 : 2,
+        maxWorkers: processWorkers,
         include: ['test/integration/**/*.test.ts', featureIntegration],
-        exclude: [...timedDrills, ...(isLongRun ? [] : slowIntegration)],
+        exclude: [...soloDrills, ...(isLongRun ? [] : slowIntegration)],
         sequence: { groupOrder: 1 }
       }),
       project('integration-alone', {
         ...ofProcesses,
-        include: timedDrills,
+        include: soloDrills,
         sequence: { groupOrder: 2 }
       }),
       // test/long/media.test.ts runs it in a network namespace.

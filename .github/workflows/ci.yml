@@ -35,7 +35,7 @@ jobs:
           init-shell: none
       - run: .ci/run
       - name: Run the tour and the listings from the archive, and again from the npm package
-        run: RINGSET_LONG=1 npx vitest run test/integration/program-archive.test.ts
+        run: npm run test:gate -- test/integration/program-archive.test.ts
 
   site:
     runs-on: ubuntu-latest

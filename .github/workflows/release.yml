@@ -17,14 +17,14 @@ jobs:
   ci:
     uses: ./.github/workflows/ci.yml
 
-  long:
-    uses: ./.github/workflows/long.yml
+  gate:
+    uses: ./.github/workflows/gate.yml
 
   artefacts:
     uses: ./.github/workflows/artefacts.yml
 
   describe:
-    needs: [ci, long, artefacts]
+    needs: [ci, gate, artefacts]
     runs-on: ubuntu-latest
     timeout-minutes: 10
     outputs:

@@ -11,6 +11,7 @@ import { PointReads } from '../../src/server/storage/reads/point-reads.ts'
 import { hashOf } from '../../src/server/storage/reads/table-search.ts'
 import { ManifestReader, readManifest } from '../../src/server/storage/recovery/level-manifest.ts'
 import { isLongRun } from '../support/sample.ts'
+import { testSeed } from '../support/seed.ts'
 import { openAt, TestFolder } from './level-harness.ts'
 import { runAsync } from './store-workload.ts'
 
@@ -97,7 +98,7 @@ const rowsOf = (count: number, text: string) =>
   Array.from({ length: count }, (_, i) => [numbered(i), Buffer.from(`${text} ${i}`)] as const)
 
 describe('reads of single keys', () => {
-  const seeds = Array.from({ length: isLongRun ? 40 : 2 }, (_, i) => i + 1)
+  const seeds = Array.from({ length: isLongRun ? 40 : 2 }, (_, i) => testSeed() + i)
 
   it.each(seeds)('agree with a map during flushes, compactions and restarts: %i', async seed => {
     const random = new Prng(seed, 'reads')

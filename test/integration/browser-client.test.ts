@@ -1,8 +1,8 @@
 import type { BrowserContext, Page } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest'
+import { benchmark } from '../support/benchmark.ts'
 import { ClientPages } from '../support/client-page.ts'
 import { FakeGateway } from '../support/fake-gateway.ts'
-import { speedLimitMs } from '../support/sample.ts'
 import { until } from '../support/until.ts'
 
 let pages: ClientPages
@@ -206,7 +206,7 @@ describe('the client in Chromium', () => {
     const shownMs = performance.now()
     await until('a new connection', () => gateway.connects.length === 2)
     await holds(page, `got.includes('missed')`)
-    expect(performance.now() - shownMs).toBeLessThan(speedLimitMs(2_000))
+    benchmark('ms to catch up after a sleep', performance.now() - shownMs, 2_000)
   })
 
   it('signs the user out in all tabs', async () => {
@@ -299,6 +299,6 @@ describe('the client in Chromium', () => {
     const offlineMs = performance.now()
     await profile.setOffline(true)
     await holds(page, `client.status.state === 'connecting'`)
-    expect(performance.now() - offlineMs).toBeLessThan(speedLimitMs(2_000))
+    benchmark('ms to detect the offline state', performance.now() - offlineMs, 2_000)
   })
 })

@@ -9,6 +9,7 @@ import { loadLanguage } from '../../src/web/chat/language/language.ts'
 import { Chat } from '../../src/web/chat/model/chat.ts'
 import { draftsInMemory } from '../../src/web/chat/model/draft.ts'
 import { isLongRun } from '../support/sample.ts'
+import { testSeed } from '../support/seed.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
 /* The page's model on two devices, the cluster, and a model that counts single messages. */
@@ -92,7 +93,7 @@ let reader: BasicClient
 let places: Place[]
 let ofUser: NotifyLevel = 'all'
 const devices = [new Device(), new Device()]
-const seed = Number(process.env.RINGSET_SEED ?? (isLongRun ? Date.now() : 1))
+const seed = testSeed()
 const random = new Prng(seed)
 const below = (limit: number): number => random.below(limit)
 const pick = <T>(items: readonly T[]): T => items[below(Math.max(items.length, 1))]!

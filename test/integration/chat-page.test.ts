@@ -8,9 +8,9 @@ import { compileTable } from '@ringset/core/protocol/table/compile-table.ts'
 import { SignJWT } from 'jose'
 import type { Browser, Locator, Page, WebSocketRoute } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { benchmark } from '../support/benchmark.ts'
 import { launchBrowser, openSettings } from '../support/browser.ts'
 import { EntryHarness } from '../support/entry-harness.ts'
-import { speedLimitMs } from '../support/sample.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
 const timeout = 20_000
@@ -182,7 +182,7 @@ describe('the chat page', () => {
     await cluster.startAll()
     const readyMs = performance.now()
     await bubbles(bobPage).getByText('written during the outage').waitFor()
-    expect(performance.now() - readyMs).toBeLessThan(speedLimitMs(5_000))
+    benchmark('ms to deliver after the outage', performance.now() - readyMs, 5_000)
     await expect.poll(() => banner.textContent()).toBe('')
   })
 

@@ -1,4 +1,3 @@
-import { randomInt } from 'node:crypto'
 import { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
 import { Prng } from '@ringset/core/base/prng.ts'
 import pMap from 'p-map'
@@ -8,9 +7,10 @@ import { Faults, type Mode } from '../fuzz/clients/faults.ts'
 import { type Scheme, startHostileServer } from '../fuzz/clients/hostile-server.ts'
 import type { ClientCase, Report } from '../fuzz/clients/scenario.ts'
 import { isLongRun } from '../support/sample.ts'
+import { testSeed } from '../support/seed.ts'
 
 /* "Fuzzing the clients" in docs/internals/testing.md describes these variables. */
-const firstSeed = Number(process.env.RINGSET_FUZZ_SEED ?? (isLongRun ? randomInt(2 ** 31) : 1))
+const firstSeed = testSeed()
 const rounds = Number(process.env.RINGSET_FUZZ_ROUNDS ?? (isLongRun ? 50 : 3))
 
 /**

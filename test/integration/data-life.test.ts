@@ -1,21 +1,15 @@
 import { it, onTestFinished } from 'vitest'
 import { Life, lifeEvents } from '../support/life/life.ts'
-import { isLongRun } from '../support/sample.ts'
+import { testSeed } from '../support/seed.ts'
 
-/** `RINGSET_SEEDS=2,3,4` runs other sequences. */
-const seeds = (process.env.RINGSET_SEEDS ?? '1').split(',').map(Number)
-
-/** The archive, file and sink tests cover the other events individually. */
-const usualEvents = ['takeOver', 'addSet', 'removeSet', 'kill'] as const
-
-it.for(seeds)(
+it.for([testSeed()])(
   'no event of docs/operate/data-life.md loses data silently: seed %i',
   { timeout: 900_000 },
   async seed => {
     const life = new Life(seed)
     onTestFinished(() => life.close())
     await life.start()
-    const left = [...(isLongRun ? lifeEvents : usualEvents)]
+    const left = [...lifeEvents]
     const done: string[] = []
     while (left.length > 0) {
       const event = left.splice(life.random.below(left.length), 1)[0]!

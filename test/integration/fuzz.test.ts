@@ -1,4 +1,3 @@
-import { randomInt } from 'node:crypto'
 import { resolve } from 'node:path'
 import { Prng } from '@ringset/core/base/prng.ts'
 import { expect, it } from 'vitest'
@@ -6,13 +5,14 @@ import { corpus, forwardingPort, randomCase } from '../fuzz/corpus.ts'
 import { FuzzTarget } from '../fuzz/fuzz-target.ts'
 import { Fuzzer } from '../fuzz/fuzzer.ts'
 import { causeOfCrash, keep, readKept, regressions, repeated } from '../fuzz/kept-cases.ts'
+import { testSeed } from '../support/seed.ts'
 import { builtProgram } from '../support/test-cluster.ts'
 import { readText } from '../tidy/files.ts'
 
 /* "Fuzzing" in docs/internals/testing.md describes these variables. */
 const { RINGSET_FUZZ_BUILD: build, RINGSET_FUZZ_REPLAY: replayFile } = process.env
 const durationMs = Number(process.env.RINGSET_FUZZ_SECONDS ?? 0) * 1_000
-const seed = Number(process.env.RINGSET_FUZZ_SEED ?? (durationMs > 0 ? randomInt(2 ** 31) : 1))
+const seed = testSeed()
 const program = build === undefined ? builtProgram : resolve(build, 'dist/bin/ringset.js')
 
 const casesPerRound = 500

@@ -3,6 +3,7 @@ import { resolve } from 'node:path'
 import { freePorts } from '@ringset/operations/launch/free-ports.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import { benchmark } from '../support/benchmark.ts'
 import { cpuMsOf } from '../support/cpu-time.ts'
 import { type OneNode, startOneNode } from '../support/one-node.ts'
 import {
@@ -24,12 +25,12 @@ const program = build === undefined ? builtProgram : resolve(build, 'dist/bin/ri
 
 const floodMs = isLongRun ? 8_000 : 700
 /**
- * The long run has the defaults. The lower rates let a slow machine exceed them in a short flood.
+ * The long runs have the defaults. The lower rates let a slow machine exceed them in a short flood.
  */
 const connectionsPerSecond = isLongRun ? 100 : 2
 const requestsPerSecond = isLongRun ? 300 : 20
 const concurrency = isLongRun ? 250 : 25
-/** The share of a core that a flood may take from the node after its burst, in the long run. */
+/** The share of a core that a flood may take from the node after its burst. */
 const cpuShareMax = 0.75
 
 let node: OneNode
@@ -120,9 +121,7 @@ describe.for(deployments)('the proxy of %s', deployment => {
     expect.soft(temporaryBytes, `temporary files of ${name}`).toBe(0)
     expect.soft(requests, `requests of ${name}`).toBeLessThanOrEqual(requestsPerSecond * seconds)
     expect.soft(flood.accepted, name).toBeLessThanOrEqual(connectionsPerSecond * seconds)
-    if (!isLongRun) return
-    console.log(`${deployment}, ${name}: ${Math.round(100 * cpuShare)} % of a core`)
-    expect.soft(cpuShare, `CPU share of ${name}`).toBeLessThan(cpuShareMax)
+    benchmark(`% of a core for ${name}`, 100 * cpuShare, 100 * cpuShareMax)
   }
 
   it('limits the connections that one address opens', async () => {

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { percentiles } from '../../src/verify/chaos/report/recovery.ts'
+import { benchmark } from '../support/benchmark.ts'
 import type { UserEvent } from '../support/machines/site-users.ts'
 import { runOnMachines } from '../support/machines.ts'
 import { programPath } from '../support/programs.ts'
@@ -17,9 +18,10 @@ const faults = (
   'cut-1-2 60,cut-1-3 60,cut-2-3 60,oneway-1-2 15,loss-1-3 15,mtu-2-3 15,flap-1-2 15,isolate-1 15,setadd-2-3 30,setfill-1-2 15'
 ).split(',')
 const runSeconds = 1_200
+const curlTimeout = 'exit code 28'
 
 it(
-  'no user waits more than 5 s while nftables breaks a link between two machines',
+  'users are served while nftables breaks a link between two machines',
   async () => {
     const folder = mkdtempSync(join(tmpdir(), 'ringset-links-'))
     onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
@@ -72,13 +74,20 @@ it(
       )
       if (name.startsWith('isolate')) {
         expect.soft(stdout).toContain('isolated: 503')
-        expect.soft(Math.max(maxMs, listenerMs), name).toBeLessThan(endedAtMs - atMs)
+        benchmark(`${name}: ms until status 503`, timesOf('refused').get(name)! - endedAtMs, 1_000)
+        benchmark(`${name}: longest wait in ms`, Math.max(maxMs, listenerMs), endedAtMs - atMs)
         continue
       }
-      expect.soft(Math.max(maxMs, listenerMs, streamMs), name).toBeLessThan(5_000)
-      expect.soft(failed, name).toEqual([])
+      const longestMs = Math.max(maxMs, listenerMs, streamMs)
+      // test/scenario/broken-links.test.ts bounds the wait in virtual time.
+      benchmark(`${name}: longest wait in ms`, longestMs, 5_000)
+      expect.soft(longestMs, `${name}: listeners and streams get all messages`).not.toBe(Infinity)
+      const slow = failed.filter(({ text }) => text.endsWith(curlTimeout))
+      benchmark(`${name}: HTTP calls above 5 s`, slow.length, 1)
+      expect.soft(failed, name).toEqual(slow)
       if (!name.startsWith('cut')) continue
-      expect.soft(p50Ms, name).toBeLessThan(2 * normalMs)
+      expect.soft(longestMs, `${name}: nobody waits for the repair`).toBeLessThan(endedAtMs - atMs)
+      benchmark(`${name}: median wait in ms`, p50Ms, 2 * normalMs)
       const [, one, other] = name.split('-')
       expect.soft(stdout).toContain(`m${one} has a broken link to m${other}`)
     }

@@ -2,7 +2,10 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { wholeClusterConfig } from '@ringset/operations/launch/whole-cluster.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import type { ReportCheck } from '../../src/verify/chaos/report/report-checks.ts'
+import { benchmark } from '../support/benchmark.ts'
 import { CommandLine } from '../support/command-line.ts'
+import { drillProblems } from '../support/drill-deadlines.ts'
 import { eventually } from '../support/eventually.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
@@ -21,6 +24,8 @@ faults:
   - { do: handOver, target: leader of s1, at: 0.1 }
   - { do: clockOffset, target: everything, at: 0.1, seconds: 1, offsetMs: -5000 }
 `
+
+const attached = ['--attach', '--accept-outages', '--seed=1']
 
 describe('a drill on a running cluster', () => {
   let cluster: TestCluster
@@ -49,6 +54,12 @@ describe('a drill on a running cluster', () => {
     cluster.cluster.config.nodes.filter(({ id }) => cluster.cluster.isRunning(id))
   const files = () => readdirSync(cluster.directory).sort()
 
+  async function expectReady(): Promise<void> {
+    const startMs = performance.now()
+    await cluster.cluster.waitReady()
+    benchmark('ms until the cluster is ready', performance.now() - startMs, 1_000)
+  }
+
   it('changes nothing without consent or for unknown nodes, and prints its plan', async () => {
     const pids = cluster.pids()
     const { code, stderr } = await ringset.run('chaos', 'run', file('harsh.yaml'), '--attach')
@@ -56,7 +67,7 @@ describe('a drill on a running cluster', () => {
     expect(stderr).toContain('error USAGE')
     expect(stderr).toContain('kill leader of s1')
     expect(stderr).toContain('rerun the command with --accept-outages')
-    const words = ['chaos', 'run', file('lost.yaml'), '--attach', '--accept-outages']
+    const words = ['chaos', 'run', file('lost.yaml'), ...attached]
     const lost = await ringset.run(...words)
     expect([lost.code, lost.stderr]).toEqual([1, expect.stringContaining('error CONFIG_INVALID')])
     expect(cluster.pids()).toEqual(pids)
@@ -65,7 +76,7 @@ describe('a drill on a running cluster', () => {
   it('undoes all changes when it is interrupted', async () => {
     const before = files()
     const config = readFileSync(join(cluster.directory, 'config.yaml'), 'utf8')
-    const words = ['chaos', 'run', file('harsh.yaml'), '--attach', '--accept-outages']
+    const words = ['chaos', 'run', file('harsh.yaml'), ...attached]
     const drill = ringset.start(...words)
     const hurt = () => Promise.resolve(running().length === 4 && drill.stderr.includes('paused '))
     await eventually('two are dead', 30_000, hurt)
@@ -76,13 +87,13 @@ describe('a drill on a running cluster', () => {
     expect(code).toBe(3)
     expect(stdout).toContain('interrupted: The drill was interrupted after')
     expect(running()).toHaveLength(6)
-    await cluster.cluster.waitReady({ timeoutMs: 1_000 })
+    await expectReady()
     expect(files()).toEqual(before)
     expect(readFileSync(join(cluster.directory, 'config.yaml'), 'utf8')).toBe(config)
   })
 
   it('can be undone after it was killed', async () => {
-    const words = ['chaos', 'run', file('harsh.yaml'), '--attach', '--accept-outages']
+    const words = ['chaos', 'run', file('harsh.yaml'), ...attached]
     const drill = ringset.start(...words)
     const hurt = () => Promise.resolve(running().length === 4 && drill.stderr.includes('paused '))
     await eventually('two are dead', 30_000, hurt)
@@ -100,17 +111,18 @@ describe('a drill on a running cluster', () => {
     expect(kinds.filter(kind => kind === 'node')).toHaveLength(3)
     expect(kinds).toEqual(expect.arrayContaining(['user', 'group']))
     expect(running()).toHaveLength(6)
-    await cluster.cluster.waitReady({ timeoutMs: 1_000 })
+    await expectReady()
     expect(await ringset.json('chaos', 'undo')).toEqual({ scenario: null, undone: [] })
   })
 
   it('needs only an address and the credential for faults within nodes', async () => {
     const { controlPort } = cluster.cluster.config.nodes[0]!
-    const report = await ringset.json(
-      ...['chaos', 'run', file('mild.yaml'), '--attach', '--accept-outages'],
-      ...['--connect', `127.0.0.1:${controlPort}`]
+    const report = await ringset.json<{ checks: ReportCheck[] }>(
+      ...['chaos', 'run', file('mild.yaml'), ...attached],
+      ...['--safety-only', '--connect', `127.0.0.1:${controlPort}`]
     )
-    expect(report).toMatchObject({ scenario: 'mild', verdict: 'pass', faults: 1 })
+    expect(report).toMatchObject({ scenario: 'mild', safety: 'pass', faults: 1 })
+    expect(drillProblems(report.checks)).toEqual([])
     const logs = cluster.logs(['s1-a', 'a1'], 20_000)
     expect(logs.match(/"clockOffsetMs":-5000/g)).toHaveLength(2)
     expect(logs.match(/"links":0,"clockOffsetMs":0/g)!.length).toBeGreaterThanOrEqual(2)

@@ -193,7 +193,7 @@ describe('the command line', () => {
     }
     await ringset.json('up', '--detach')
     const messages = await ringset.json<{ msgid: number; body: string }[]>(
-      ...['history', '--as', 'bob', '--with', 'ann']
+      ...['chat', 'history', '--as', 'bob', '--with', 'ann']
     )
     expect(messages.map(({ msgid }) => msgid)).toEqual([1, 2, 3, 4, 5, 6, 7])
     expect(messages.map(({ body }) => body).slice(2)).toEqual([

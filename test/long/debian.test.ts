@@ -1,5 +1,5 @@
 /**
- * `npm run test:debian`. Needs root, and a Debian mirror unless RINGSET_DEBIAN_ROOT names a folder
+ * Needs root, and a Debian mirror unless RINGSET_DEBIAN_ROOT names a folder
  * in which an earlier run has left its root.
  */
 import { execFile } from 'node:child_process'

@@ -4,8 +4,11 @@ import { wholeClusterConfig } from '@ringset/operations/launch/whole-cluster.ts'
 import type { ClusterConfigInput } from '@ringset/server/config/schema/schema.ts'
 import type { ChaosReport } from '@ringset/verify/chaos/report/report.ts'
 import { afterEach, describe, expect, it, vi } from 'vitest'
+import { isFailure } from '../../src/verify/chaos/report/checks/verdicts.ts'
 import { certificateFiles } from '../support/certificates.ts'
 import { CommandLine } from '../support/command-line.ts'
+import { drillProblems } from '../support/drill-deadlines.ts'
+import { testSeed } from '../support/seed.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
 const scenario = `name: settings
@@ -72,7 +75,8 @@ describe('a drill on a running cluster', () => {
     ringset = new CommandLine(cluster.directory, cluster.directory, 180_000)
     const file = join(cluster.directory, 'drill.yaml')
     writeFileSync(file, text)
-    return ringset.run('chaos', 'run', file, '--attach', '--accept-outages', '--report', 'report')
+    const options = ['--attach', '--accept-outages', '--report=report', `--seed=${testSeed()}`]
+    return ringset.run('chaos', 'run', file, ...options)
   }
 
   it.each(Object.entries(clusters))(
@@ -80,10 +84,10 @@ describe('a drill on a running cluster', () => {
     async (_with, [settings, unknown]) => {
       await drill(settings)
       const file = join(cluster.directory, 'report/report.json')
-      const { checks, verdict } = JSON.parse(readFileSync(file, 'utf8')) as ChaosReport
+      const report = JSON.parse(readFileSync(file, 'utf8')) as ChaosReport
+      const { checks } = report
       const open = checks.filter(({ ok }) => ok !== true)
-      // A busy machine may miss a deadline.
-      expect(verdict, JSON.stringify(open)).not.toBe('fail')
+      expect(drillProblems(checks).filter(check => isFailure(check, report))).toEqual([])
       expect(open.map(({ name }) => name)).toEqual(expect.arrayContaining(unknown))
       expect(checks.find(({ name }) => name === 'service')?.detail).toContain('sign-in')
     },

@@ -2,7 +2,9 @@ import { readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { ChaosReport } from '@ringset/verify/chaos/report/report.ts'
 import { afterEach, describe, expect, it } from 'vitest'
+import { isFailure } from '../../src/verify/chaos/report/checks/verdicts.ts'
 import { Drill } from '../support/drill.ts'
+import { drillProblems } from '../support/drill-deadlines.ts'
 
 const common = `name: topology
 workload: { users: 8, messagesPerSecond: 10 }
@@ -26,12 +28,11 @@ describe.skipIf(process.platform !== 'linux')('the service check of a correct cl
     'finds no wrong result if %s',
     async (_when, scenario) => {
       drill = new Drill(`${common}${scenario}\n`)
-      const exit = await drill.ended
+      await drill.ended
       const file = join(drill.report, 'report.json')
-      const { checks, verdict } = JSON.parse(readFileSync(file, 'utf8')) as ChaosReport
-      const open = checks.filter(({ ok }) => ok !== true)
-      // A busy machine may miss a deadline.
-      expect(verdict, `${exit} ${JSON.stringify(open)}`).not.toBe('fail')
+      const report = JSON.parse(readFileSync(file, 'utf8')) as ChaosReport
+      const { checks } = report
+      expect(drillProblems(checks).filter(check => isFailure(check, report))).toEqual([])
       expect(checks.find(({ name }) => name === 'service')?.detail).toContain('sign-in')
     },
     240_000

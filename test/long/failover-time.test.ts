@@ -1,12 +1,10 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { judgementText, onlyMessages } from '../../src/verify/traffic/history-recorder.ts'
+import { benchmark } from '../support/benchmark.ts'
 import { ChatWorkload, conversations } from '../support/chat-workload.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
-/**
- * For a precise measurement: `RINGSET_LONG=1 RINGSET_KILLS=20 npx vitest run
- * test/long/failover-time.test.ts`.
- */
+/** For a precise measurement: `RINGSET_KILLS=20 npm run test:bench -- failover-time`. */
 const kills = Number(process.env.RINGSET_KILLS ?? 3)
 const boundMs = 3_000
 
@@ -54,7 +52,7 @@ describe('the time from the kill of a leader', () => {
       console.log(
         `${kills} kills, ms to the next ack: ${spread(firstMs)}; until every user has one: ${spread(allMs)}`
       )
-      expect(Math.max(...firstMs)).toBeLessThan(boundMs)
+      benchmark('ms until the next acknowledgement', Math.max(...firstMs), boundMs)
     },
     60_000 + kills * 30_000
   )

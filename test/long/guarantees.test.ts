@@ -48,11 +48,11 @@ const replacements: Readonly<Record<string, string>> = {
   'node logs': 'node logs m1',
   'node restart': 'node restart --dry-run',
   'set add': 'set add --dry-run',
-  'chaos run': 'chaos run observe --attach --duration 2',
+  'chaos run': 'chaos run observe --attach --duration 2 --seed 1',
   'backup run': 'backup run',
   'backup list': 'backup list',
   'deploy files copy': 'deploy files copy former -c deploy/cluster.yaml',
-  'deploy pull': 'deploy pull pulled --from a.example.com',
+  'deploy pull': 'deploy pull pulled --machine a.example.com',
   'config check': 'config check deploy/cluster.yaml',
   'deploy relay init': 'deploy relay init sydney'
 }
@@ -96,5 +96,5 @@ it('each command works on a deployment, or names the one that does', { timeout }
   const refused = outputs
     .filter(text => text.includes('error DEPLOYED'))
     .map(text => text.split(/\s/)[0])
-  expect(new Set(refused)).toEqual(new Set(['up', 'down', 'node', 'lab']))
+  expect(new Set(refused)).toEqual(new Set(['up', 'down', 'node', 'chaos']))
 })

@@ -9,6 +9,7 @@ import { healthOf } from '@ringset/server/services/health/health.ts'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { layoutConfig } from '../../src/verify/bench/bench-cluster.ts'
 import { CommandLine } from '../support/command-line.ts'
+import { drillProblems } from '../support/drill-deadlines.ts'
 import { programPath } from '../support/programs.ts'
 import { startPrometheus } from '../support/prometheus.ts'
 import { TestCluster } from '../support/test-cluster.ts'
@@ -226,7 +227,9 @@ it('a graceful shutdown of a node lets the requests at an endpoint finish', asyn
 
 it('the drill `handlers` has a dead endpoint and a crash loop', async () => {
   await cluster.stop()
-  const { stdout, code } = await cli.run('chaos', 'run', 'handlers', '--json')
+  const options = ['--seed=1', '--safety-only', '--json']
+  const { stdout, code } = await cli.run('chaos', 'run', 'handlers', ...options)
+  expect(drillProblems(JSON.parse(stdout).checks)).toEqual([])
   expect(stdout).toContain('ringset-drill-http: 1 of 2 instances healthy')
   expect(stdout).toMatch(/drill-1 has restarted \d times/)
   expect(code).toBe(0)

@@ -4,9 +4,10 @@ import { Prng } from '@ringset/core/base/prng.ts'
 import { shippedScenarios } from '@ringset/verify/chaos/scenario-files.ts'
 import { afterEach, describe, expect, it } from 'vitest'
 import { Drill, taken } from '../support/drill.ts'
+import { testSeed } from '../support/seed.ts'
 
 const count = Number(process.env.RINGSET_INTERRUPTIONS ?? 20)
-const seed = Number(process.env.RINGSET_SEED ?? Date.now() % 1_000_000)
+const seed = testSeed()
 /** Between the start of the first process and a moment during the load. */
 const latestMs = 25_000
 

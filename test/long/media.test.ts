@@ -1,6 +1,7 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { expect, it } from 'vitest'
+import { isBenchmarkRun } from '../support/benchmark.ts'
 
 const timeout = 900_000
 
@@ -15,5 +16,6 @@ it('the tests with sound and video pass in a network of their own', { timeout },
     ...['sh', 'test/support/calls/in-namespace.sh']
   ]
   const { stdout } = await promisify(execFile)(command!, words, { timeout, killSignal: 'SIGKILL' })
+  if (isBenchmarkRun) console.log(stdout)
   expect(stdout).toMatch(/^[1-9]\d* passed, 0 failed$/m)
 })

@@ -3,6 +3,7 @@ import { p2pSession, parseSession } from '@ringset/core/protocol/session.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { ClusterWatch } from '../../src/verify/chaos/observe/cluster-watch.ts'
 import { judgementText, onlyMessages } from '../../src/verify/traffic/history-recorder.ts'
+import { benchmark } from '../support/benchmark.ts'
 import { ChatWorkload, conversations } from '../support/chat-workload.ts'
 import { eventually } from '../support/eventually.ts'
 import { ReplicaClient } from '../support/replica-client.ts'
@@ -52,6 +53,9 @@ describe('an outage', () => {
       const next = await cluster.leader('s1', node)
       expect(next).not.toBe(node)
       const newLeaderMs = performance.now() - pausedAtMs
+      await eventually('the new leader acknowledges', 60_000, () => {
+        return chat.acksOf('s1', pausedAtMs + newLeaderMs, performance.now()).length > 0
+      })
       await pause(3_000 - Math.min(newLeaderMs, 2_000))
       // These requests wait in the sockets of the paused process. Its later responses must be
       // correct at that time.
@@ -75,7 +79,7 @@ describe('an outage', () => {
         `no ack of s1 for ${gapMs.toFixed()} ms of the pause\n${judgementText(judgement)}\n  ${chat.summary()}\n  probes: ${probe.summary()}`
       )
       expect(judgement.verdict, judgementText(judgement)).toBe('pass')
-      expect(gapMs).toBeLessThan(3_000)
+      benchmark('ms without an acknowledgement', gapMs, 3_000)
     } finally {
       await Promise.all([watch.end(), probe.close()])
     }
@@ -209,7 +213,7 @@ describe('an outage', () => {
       `p99 inside the living set: ${beforeMs.toFixed()} ms before, ${duringMs.toFixed()} ms during\n${judgementText(judgement)}`
     )
     expect(judgement.verdict, judgementText(judgement)).toBe('pass')
-    expect(duringMs).toBeLessThan(3 * beforeMs + 100)
+    benchmark('p99 in the other set, in ms', duringMs, 3 * beforeMs + 100)
     const session = p2pSession(...homedThere[0]!)
     expect(chat.latestOf(session)).toBe(1)
   })

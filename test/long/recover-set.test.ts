@@ -34,7 +34,7 @@ describe('a set that permanently loses two of its three routers', () => {
 
   const history = async (reader: string, other: string): Promise<Line[]> => {
     const { stdout, code, stderr } = await ringset.run(
-      ...['history', '--as', reader, '--with', other, '--from', '1', '--json']
+      ...['chat', 'history', '--as', reader, '--with', other, '--from', '1', '--json']
     )
     expect(code, stderr).toBe(0)
     return JSON.parse(stdout) as Line[]

@@ -5,16 +5,24 @@ import { pathCells } from '@ringset/verify/chaos/report/sites.ts'
 import { expect, it, onTestFinished } from 'vitest'
 import { percentiles } from '../../src/verify/chaos/report/recovery.ts'
 import { pathRows } from '../../src/verify/chaos/report/sites.ts'
+import { benchmark, isBenchmarkRun } from '../support/benchmark.ts'
 import type { UserEvent } from '../support/machines/site-users.ts'
 import { runOnMachines } from '../support/machines.ts'
 import { programPath } from '../support/programs.ts'
 import { readText } from '../tidy/files.ts'
 
+const defaultRoundTrips = isBenchmarkRun ? '150,30,2' : '150'
 /** The cluster is installed with the first of these. */
-const roundTripsMs = (process.env.RINGSET_ROUND_TRIPS ?? '150,30,2').split(',').map(Number)
-const runSeconds = 300 + 300 * roundTripsMs.length
+const roundTripsMs = (process.env.RINGSET_ROUND_TRIPS ?? defaultRoundTrips).split(',').map(Number)
+const runSeconds = 600 + 300 * roundTripsMs.length
 /** As in sites.sh. */
 const outageMinMs = 25_000
+/** For each path, the round trips until the acknowledgement and until the delivery. */
+const tripsOfPaths = [
+  { ack: 1, delivery: 1 },
+  { ack: 1, delivery: 2.5 },
+  { ack: 2, delivery: 1.5 }
+]
 const sets = ['s1', 's2', 's3']
 /** Its home is the site that is lost. */
 const lostSet = 's1'
@@ -97,17 +105,23 @@ it(
       expect.soft(texts('delivered')).toEqual(texts('sent'))
       if (mark('lags').text === '0')
         expect.soft(mark('measured').text, 'leaders and terms').toBe(mark('steady').text)
-      expect.soft(slowestMs, 'no message waits for the repair').toBeLessThan(outageMinMs)
-      // At this distance, the speed of the machine does not change the number of round trips.
+      expect
+        .soft(slowestMs, 'no message waits for the repair')
+        .toBeLessThan(afterLossMs('repaired'))
+      benchmark('ms for the slowest message', slowestMs, outageMinMs)
+      benchmark('ms until an old file is served', afterLossMs('download'), 60_000)
+      // As in docs/operate/files.md.
+      benchmark('ms until a new file is stored', afterLossMs('upload'), 180_000)
+      // At this distance, processing on an idle machine takes less than half a round trip.
       if (roundTripMs < 150) continue
-      const trips = paths.map(({ ack, delivery }) =>
-        [ack, delivery].map(({ p50Ms }) => Math.floor((2 * p50Ms) / roundTripMs) / 2)
-      )
-      expect.soft(trips).toEqual([
-        [1, 1],
-        [1, 2.5],
-        [2, 1.5]
-      ])
+      expect(paths).toHaveLength(tripsOfPaths.length)
+      for (const [i, trips] of tripsOfPaths.entries()) {
+        for (const step of ['ack', 'delivery'] as const) {
+          const { p50Ms } = paths[i]![step]
+          expect.soft(p50Ms).toBeGreaterThanOrEqual(trips[step] * roundTripMs)
+          benchmark(`ms until the ${step} on path ${i}`, p50Ms, (trips[step] + 0.5) * roundTripMs)
+        }
+      }
     }
   },
   (runSeconds + 20) * 1_000

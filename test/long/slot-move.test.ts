@@ -7,6 +7,7 @@ import type { ClusterStatus } from '@ringset/server/services/control/cluster-sta
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { HistoryRecorder, judgementText } from '../../src/verify/traffic/history-recorder.ts'
 import { Workload } from '../../src/verify/traffic/workload.ts'
+import { benchmark } from '../support/benchmark.ts'
 import { CommandLine } from '../support/command-line.ts'
 import { eventually } from '../support/eventually.ts'
 import { TestCluster } from '../support/test-cluster.ts'
@@ -173,9 +174,8 @@ describe('slots with active users', () => {
       await cluster.cluster.waitReady()
     }
     const longest = longestMs(before)
-    console.log(`  an arbiter frozen, each of the three: longest ${longest} ms`)
     // A slot stays sealed for five seconds when its arrival is not reported.
-    expect(longest).toBeLessThan(4_000)
+    benchmark('longest wait with a paused arbiter, in ms', longest, 4_000)
   })
 
   it('move while leaders are killed, without lost, duplicated or reordered messages', async () => {

@@ -137,7 +137,7 @@ describe.runIf(previous)('an upgrade with accounts, files and an archive', { tim
         )
       }
       const rollback = ['--rollback', resolve(previous!, 'dist/bin/ringset.js')]
-      expect((await cli.run('roll')).stderr).toContain('only restarts')
+      expect((await cli.run('node', 'restart')).stderr).toContain('only restarts')
       await changeTo(version)
       await changeTo(nodes[0]!.version, ...rollback)
       await changeTo(version)
@@ -180,7 +180,7 @@ describe.runIf(previous)('an upgrade with accounts, files and an archive', { tim
       return sent.filter(({ text }) => !texts.has(text))
     }
     await expect.poll(unreported, patiently).toEqual([])
-    expect(await cli.json('archive', 'status')).toMatchObject({ gaps: [] })
+    expect(await cli.json('backup', 'archive', 'status')).toMatchObject({ gaps: [] })
     await cli.json('backup', 'create', join(folder, 'backup'))
     const { code, stdout } = await cli.run('doctor')
     expect(code, stdout).toBe(0)

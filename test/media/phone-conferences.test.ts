@@ -6,6 +6,7 @@ import { callChecks } from '@ringset/features/calls/tools/call-checks.ts'
 import { freePorts } from '@ringset/operations/launch/free-ports.ts'
 import type { ClusterConfigInput } from '@ringset/server/config/schema/schema.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { benchmark } from '../support/benchmark.ts'
 import { startJanus } from '../support/calls/janus.ts'
 import { startBaresip, startKamailio, trunkAccount } from '../support/calls/sip-peers.ts'
 import { startTrunk, tones } from '../support/calls/telephones.ts'
@@ -248,7 +249,7 @@ describe('in one process', () => {
     await test.killAll()
     expect(legs.map(leg => leg.requests())).toEqual([[invite], [invite]])
     await expectHungUp(legs)
-    expect(Date.now()).toBeLessThan(limitAtMs)
+    benchmark('duration of the call in ms', 45_000 + Date.now() - limitAtMs, 45_000)
     await test.startAll()
     expect((await eventsOf(id, legs)).at(-1)).toBe('call.ended stopped')
   })
@@ -352,7 +353,7 @@ async function expectTakeover(crash: () => Promise<unknown>): Promise<void> {
   await expect.poll(states).toMatchObject([{ state: 'active' }])
   await crash()
   await expectHungUp(legs)
-  expect(limitAtMs - Date.now()).toBeGreaterThan(0)
+  benchmark('duration of the call in ms', 60_000 + Date.now() - limitAtMs, 60_000)
   expect(limitAtMs - Date.now()).toBeLessThan(8_000)
   expect((await eventsOf(id, legs)).at(-1)).toBe('call.ended stopped')
 }

@@ -162,7 +162,7 @@ async function useProvider(): Promise<void> {
 async function operate({ test, apiUrl }: ReleaseSite): Promise<string> {
   const { api } = test.cluster.control
   await cli.json('config', 'set', 'limits.storedBytesPerUser', '64MiB')
-  const key = (await cli.run('key', 'create', 'shop', '--scope', 'all')).stdout.trim()
+  const key = (await cli.run('app', 'key', 'create', 'shop', '--scope', 'all')).stdout.trim()
   await post(`${apiUrl}/v1/kick-user`, { uid: 'sam' }, { authorization: `Bearer ${key}` })
   await api.sendSms({ to: '+12025550100', text: 'hello' })
   const sink = { do: 'sink', name: 'crm', isNew: true, url: serviceUrl, types: [], prefixes: [] }
@@ -179,7 +179,7 @@ async function moveBatch({ test }: ReleaseSite): Promise<void> {
   await control.api.banUser({ uid: 'early' })
   const slot = compileTable(await control.any(node => node.table())).slotOf('early')
   const target = (await test.setOf('early')) === 's1' ? 's2' : 's1'
-  await cli.json('slot', 'move', `${Math.max(slot - 20, 0)}..${slot}`, target)
+  await cli.json('set', 'slot', 'move', `${Math.max(slot - 20, 0)}..${slot}`, target)
 }
 
 async function writeServices(site: ReleaseSite) {
@@ -197,6 +197,7 @@ async function writeServices(site: ReleaseSite) {
     await personalize(mei, endpoint)
     await removeUsers(site)
     await cli.json(
+      'set',
       'pin',
       'add',
       'mei',

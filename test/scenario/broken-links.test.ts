@@ -6,6 +6,7 @@ import { Trace } from '../../src/verify/sim/trace.ts'
 import { World } from '../../src/verify/sim/world.ts'
 import { isLongRun } from '../support/sample.ts'
 import { calm, leaderOf } from '../support/scripted-world.ts'
+import { testSeed } from '../support/seed.ts'
 
 type Cut = readonly [from: string, to: string]
 
@@ -43,7 +44,7 @@ it.each(cases.filter((_, i) => isLongRun || i % 98 === 66))(
   }
 )
 
-it.each(Array.from({ length: isLongRun ? 40 : 1 }, (_, i) => i + 1))(
+it.each(Array.from({ length: isLongRun ? 40 : 1 }, (_, i) => testSeed() + i))(
   'five machines serve their users: seed %d',
   seed => {
     const random = new Prng(seed, 'cuts')

@@ -11,6 +11,7 @@ import { arbiterGroup } from '../../src/verify/sim/topology.ts'
 import type { World } from '../../src/verify/sim/world.ts'
 import { isLongRun, sample } from '../support/sample.ts'
 import { leaderOf, play, repeatedly } from '../support/scripted-world.ts'
+import { testSeed } from '../support/seed.ts'
 
 const atMs = 3_000
 
@@ -87,10 +88,8 @@ function loseNewestEntries(seed: number) {
 }
 
 describe('groups after the loss of a set and its newest entries', () => {
-  const [first = 1, count = isLongRun ? 20 : 1] = (process.env.RINGSET_SEEDS?.split('+') ?? []).map(
-    Number
-  )
-  it.each(Array.from({ length: count }, (_, i) => first + i))('agree again, seed %s', seed => {
+  const seeds = Array.from({ length: isLongRun ? 20 : 1 }, (_, i) => testSeed() + i)
+  it.each(seeds)('agree again, seed %s', seed => {
     const verdict = loseNewestEntries(seed)
     expect(verdict.ok, `${verdict.check}: ${verdict.text}`).toBe(true)
   })

@@ -1,6 +1,7 @@
 import { Prng } from '@ringset/core/base/prng.ts'
 import { describe, expect, it } from 'vitest'
 import { isLongRun } from '../support/sample.ts'
+import { testSeed } from '../support/seed.ts'
 import { Cluster, type Node } from './raft-cluster.ts'
 
 interface Plan {
@@ -194,7 +195,7 @@ class Walk {
 }
 
 const seeds = Number(process.env.RAFT_SEEDS ?? (isLongRun ? 60 : 20))
-const firstSeed = Number(process.env.RAFT_FIRST_SEED ?? 1)
+const firstSeed = testSeed()
 
 describe('a random walk keeps every invariant and recovers', () => {
   const plans: Record<string, Plan> = {

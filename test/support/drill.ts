@@ -10,6 +10,7 @@ import {
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { testSeed } from './seed.ts'
 import { builtProgram } from './test-cluster.ts'
 
 /** A drill with its temporary files in a folder of the test. */
@@ -17,6 +18,7 @@ export class Drill {
   readonly folder = mkdtempSync(join(tmpdir(), 'ringset-drill-'))
   readonly temporary = join(this.folder, 'tmp')
   readonly report = join(this.folder, 'report')
+  readonly seed = testSeed(5)
   readonly #child: ChildProcess
   readonly ended: Promise<number | null>
   output = ''
@@ -30,7 +32,7 @@ export class Drill {
     const named = !scenario.includes('\n')
     if (!named) writeFileSync(file, scenario)
     const what = ['chaos', 'run', named ? scenario : file, '--json', ...more]
-    const words = [...what, '--seed', '5', '--report', this.report]
+    const words = [...what, '--seed', `${this.seed}`, '--report', this.report]
     this.#child = spawn(process.execPath, [builtProgram, ...words], {
       env: { ...process.env, TMPDIR: this.temporary },
       stdio: ['ignore', 'pipe', 'pipe']

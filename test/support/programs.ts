@@ -15,7 +15,7 @@ interface Program {
   readonly aptPackage?: string
   /** The conda-forge package, if Debian has none. `.ci/run` installs it too. */
   readonly condaPackage?: string
-  /** Only `.ci/run long` installs it. */
+  /** `.ci/run` installs it only for the long runs. */
   readonly isForLongTests?: boolean
   /** Undefined if the test needs Linux. */
   readonly macInstall?: string
@@ -389,7 +389,7 @@ export function programPath(name: keyof typeof programs, env = process.env): str
 
 /** Includes the programs of the long tests if `env` is that of a long run. */
 export function missingPackages(kind: 'aptPackage' | 'condaPackage', env = process.env): string[] {
-  const isLongRun = env.RINGSET_LONG !== undefined
+  const isLongRun = env.RINGSET_RUN !== undefined
   return Object.values<Program>(programs)
     .filter(program => (isLongRun || !program.isForLongTests) && find(program, env) === undefined)
     .flatMap(program => program[kind] ?? [])

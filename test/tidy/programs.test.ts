@@ -8,7 +8,7 @@ describe('programs other than Node', () => {
     expect(() => programPath('Chromium', { RINGSET_BROWSER: '/none' })).toThrow('is /none, which')
     expect(missingPackages('aptPackage', { PATH: '' })).toContain('chromium')
     expect(missingPackages('aptPackage', { PATH: '' })).not.toContain('ffmpeg')
-    expect(missingPackages('aptPackage', { PATH: '', RINGSET_LONG: '1' })).toContain('ffmpeg')
+    expect(missingPackages('aptPackage', { PATH: '', RINGSET_RUN: 'gate' })).toContain('ffmpeg')
     expect(programPath('Chromium', { RINGSET_BROWSER: process.execPath })).toBe(process.execPath)
   })
 

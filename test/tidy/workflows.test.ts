@@ -37,29 +37,37 @@ describe.each(readdirSync(join(root, '.github/workflows')))('the workflow %s', n
   })
 })
 
-it('the archive, the image, the long tests and the comparison have one version of Node', () => {
+it('the archive, the image, the gate and the comparison have one version of Node', () => {
   const { steps } = parse(readText('.github/workflows/artefacts.yml')).jobs.archive
   expect(JSON.stringify(steps)).toContain('"node-version-file":"cmd/packaging/node-version"')
   // These files cannot read that file.
   expect(readText('cluster-configs/deploy/Containerfile')).toContain(`BASE=node:${shippedNode}-`)
-  expect(readText('.github/workflows/long.yml')).toContain(`node: [${shippedNode}]`)
+  expect(readText('.github/workflows/gate.yml')).toContain(`image: node:${shippedNode}-`)
   expect(readText('docs/operate/performance.md')).toContain(`Node v${shippedNode}.`)
 })
 
-it('a release waits for every kind of test, and these also run each night', () => {
+it('a release waits for CI and the gate only, and all long runs start each night', () => {
   const workflowOf = (path: string) => parse(readText(path))
   const { jobs } = workflowOf('.github/workflows/release.yml')
   const awaited = (name: string): string[] =>
     [jobs[name].needs ?? []].flat().flatMap(other => [other, ...awaited(other)])
   const called = awaited('publish').flatMap(name => jobs[name].uses ?? [])
-  const nightly = called.filter(path => workflowOf(path).on.schedule !== undefined)
+  const nightly = readdirSync(join(root, '.github/workflows'))
+    .map(name => `.github/workflows/${name}`)
+    .filter(path => workflowOf(path).on.schedule !== undefined)
   const commandsOf = (paths: string[]): string =>
     paths
       .flatMap(path => Object.values<Job>(workflowOf(path).jobs))
       .flatMap(job => job.steps?.map(step => step.run) ?? [])
       .join('\n')
   expect(commandsOf(called)).toMatch(/^\.ci\/run$/m)
-  for (const command of ['.ci/run long', 'test:mutants', 'test:broken-builds', 'fuzz.test.ts']) {
+  for (const command of ['.ci/run gate', 'test:mutants', 'chaos soak']) {
+    expect(commandsOf(called)).toContain(command)
+    expect(commandsOf(nightly)).toContain(command)
+  }
+  const others = ['run explore', 'chaos sim', 'fuzz.test.ts', 'run bench', 'test:broken-builds']
+  for (const command of others) {
+    expect(commandsOf(called)).not.toContain(command)
     expect(commandsOf(nightly)).toContain(command)
   }
 })

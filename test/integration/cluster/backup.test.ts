@@ -24,7 +24,9 @@ import { RowCatalog } from '../../../src/core/roles/router/state/rows/row-kind.t
 import { BackupReader } from '../../../src/operations/backup/backup-folder.ts'
 import { stopFault, wholenessFault } from '../../../src/operations/roll/fitness.ts'
 import { layoutConfig } from '../../../src/verify/bench/bench-cluster.ts'
+import type { ReportCheck } from '../../../src/verify/chaos/report/report-checks.ts'
 import { CommandLine } from '../../support/command-line.ts'
+import { drillProblems } from '../../support/drill-deadlines.ts'
 import { eventually } from '../../support/eventually.ts'
 import { isLongRun } from '../../support/sample.ts'
 import { TestCluster } from '../../support/test-cluster.ts'
@@ -236,9 +238,9 @@ it('the test users of `roll` and of a drill pass on a restored cluster', async (
   // Erasing the users of the `service` check takes minutes.
   const patient = new CommandLine(folder, restored!.directory, 540_000)
   onTestFinished(() => patient.close())
-  const { stdout } = await patient.run('chaos', 'run', 'observe', '--json', ...options)
-  const checks: { name: string; ok: unknown }[] = JSON.parse(stdout).checks
-  expect(checks.filter(({ ok }) => ok !== true)).toMatchObject([{ name: 'faults', ok: 'unknown' }])
+  const { stdout } = await patient.run('chaos', 'run', 'observe', '--seed=1', '--json', ...options)
+  const checks: ReportCheck[] = JSON.parse(stdout).checks
+  expect(drillProblems(checks)).toMatchObject([{ name: 'faults', ok: 'unknown' }])
   expect(checks.map(({ name }) => name)).toContain('service')
 }, 600_000)
 

@@ -8,6 +8,7 @@ import { afterEach, describe, expect, it } from 'vitest'
 import type { ReportCheck } from '../../../src/verify/chaos/report/report-checks.ts'
 import type { Receive } from '../../../src/verify/check/values.ts'
 import { Drill, taken } from '../../support/drill.ts'
+import { drillProblems } from '../../support/drill-deadlines.ts'
 import { sample } from '../../support/sample.ts'
 import { builtProgram } from '../../support/test-cluster.ts'
 
@@ -49,7 +50,8 @@ describe.skipIf(process.platform !== 'linux')('a chaos drill', () => {
       scenario,
       '--rate',
       '20',
-      '--with',
+      '--safety-only',
+      '--client',
       `${process.execPath} docs/examples/drill-users.mjs`
     )
     await drill.said('  load\n')
@@ -59,15 +61,12 @@ describe.skipIf(process.platform !== 'linux')('a chaos drill', () => {
     expect(nodes).toEqual(Array(9).fill(nodes[0]))
     const exit = await drill.ended
     const verdict = JSON.parse(drill.output)
-    const notPassed = (verdict.checks as ReportCheck[]).filter(({ ok }) => ok !== true)
-    const problems = notPassed.map(({ name, examples, detail }) => ({ name, examples, detail }))
-    expect(exit, JSON.stringify(problems) + drill.progress).toBe(0)
+    expect(drillProblems(verdict.checks), drill.progress).toEqual([])
+    expect(exit, drill.progress).toBe(0)
     expect(verdict).toMatchObject({
       scenario: 'short',
-      seed: 5,
-      verdict: 'pass',
+      seed: drill.seed,
       safety: 'pass',
-      time: 'pass',
       lost: 0,
       duplicated: 0,
       faults: 4

@@ -1,7 +1,7 @@
 import { p2pSession } from '@ringset/core/protocol/session.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { benchmark } from '../../support/benchmark.ts'
 import { eventually } from '../../support/eventually.ts'
-import { speedLimitMs } from '../../support/sample.ts'
 import { TestCluster } from '../../support/test-cluster.ts'
 
 const reads = 150
@@ -96,7 +96,7 @@ describe('history right after an acknowledgement', () => {
       expect(await read()).toMatchObject(old)
       const startedMs = performance.now()
       expect(await read()).toMatchObject(old)
-      expect(performance.now() - startedMs, 'the second page').toBeLessThan(speedLimitMs(900))
+      benchmark('ms for the second page', performance.now() - startedMs, 900)
     }
     await cluster.startAll()
     await eventually('the home set answers', 10_000, async () => {

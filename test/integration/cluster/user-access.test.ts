@@ -1,8 +1,8 @@
 import type { BasicClient } from '@ringset/sdk/client/api.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { benchmark } from '../../support/benchmark.ts'
 import { CommandLine } from '../../support/command-line.ts'
 import { eventually } from '../../support/eventually.ts'
-import { speedLimitMs } from '../../support/sample.ts'
 import { TestCluster } from '../../support/test-cluster.ts'
 
 describe('access control by an operator', () => {
@@ -79,7 +79,7 @@ describe('access control by an operator', () => {
     const bannedMs = performance.now()
     expect(stdout).toMatch(/ is banned: \d connections? closed\n$/)
     expect(await ended).toBe('BANNED')
-    expect(performance.now() - bannedMs).toBeLessThan(speedLimitMs(1_000))
+    benchmark('ms until a ban takes effect', performance.now() - bannedMs, 1_000)
     expect(await refusal()).toBe('BANNED')
     await bob.send({ to: ann }, 'for later')
 

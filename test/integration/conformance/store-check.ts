@@ -6,10 +6,11 @@ import { Prng } from '@ringset/core/base/prng.ts'
 import { groupSession, p2pSession } from '@ringset/core/protocol/session.ts'
 import { expect, vi } from 'vitest'
 import { eventually } from '../../support/eventually.ts'
+import { testSeed } from '../../support/seed.ts'
 import type { ShownConversation, ShownMessage, StoreAdapter, StoringClient } from './adapter.ts'
 import type { Stage } from './stage.ts'
 
-const seed = Number(process.env.RINGSET_STORE_SEED ?? 1)
+const seed = testSeed()
 const patience = { timeout: 30_000, interval: 200 }
 const changesPerRound = 30
 /** The number of messages that one conversation keeps. */

@@ -21,7 +21,8 @@ metrics() { for number in 1 2 3; do ssh 10.99.0.$number curl -s http://127.0.0.1
 # Prints the HTTP status of a call through one proxy.
 call() {
   curl -s -o /dev/null -w '%{http_code}' --max-time "$2" --connect-to "::10.99.0.$1:" \
-    --oauth2-bearer "$token" -d '{}' https://chat.example.com/api/v1/list-conversations || true
+    --oauth2-bearer "$token" -d '{}' https://chat.example.com/api/v1/list-conversations ||
+    echo ", exit code $?"
 }
 
 users=()
@@ -56,7 +57,7 @@ while read -r -u 3 name seconds; do
   sleep $((end > SECONDS ? end - SECONDS : 0))
   record ended "$name"
   [[ $kind != cut ]] || ringset status || true
-  [[ $kind != isolate ]] || echo "isolated: $(call "$one" 1)"
+  [[ $kind != isolate ]] || { echo "isolated: $(call "$one" 30)"; record refused "$name"; }
   repair
   [[ $kind != setadd ]] || wait $adding
   while metrics | grep '^ringset_link_detour{' >/dev/null; do sleep 1; done

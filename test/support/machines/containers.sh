@@ -2,7 +2,7 @@
 # `before_start MACHINE NUMBER`, which restores the backup that `$backup` names.
 source /mnt/ringset/test/support/machines/helpers.sh
 inside() { ssh "$1.example.com" sh "/mnt/operator/run/$1/$2" "${@:3}"; }
-api() { inside a node "$@"; }
+on_a() { inside a node "$@"; }
 start() {
   pids=()
   for place in a:1 b:2 c:3; do
@@ -12,7 +12,7 @@ start() {
       pids+=($!)
     done
   done
-  until api router hand-over s1 --to 1; do kill -0 "${pids[@]}"; sleep 1; done
+  until on_a set replica hand-over s1 --replica 1; do kill -0 "${pids[@]}"; sleep 1; done
 }
 stop() { kill "${pids[@]}"; wait "${pids[@]}"; }
 # The proxy does not run, so users write through the server API.
@@ -29,13 +29,13 @@ backup=
 start
 echo '== The first backups need no command'
 for name in a b c; do until grep -q 'wrote and verified' $name-backup.log; do kill -0 "${pids[@]}"; sleep 1; done; done
-key=$(api key create test --scope messages:read,messages:write)
-api profile set ann --name Ann
+key=$(on_a app key create test --scope messages:read,messages:write)
+on_a api update-profile uid=ann name=Ann
 say 'before the backup'
 inside a node backup run
 refused FOLDER_READ_ONLY inside a node backup create /backup
 say 'after the backup'
-(api doctor --verbose || true) | tee doctor.txt
+(on_a doctor --verbose || true) | tee doctor.txt
 grep 'would be lost with them' doctor.txt
 
 echo '== Restore'
@@ -46,7 +46,7 @@ for name in b c; do
 done
 stop
 start
-api restore "$backup" --label monday --yes
+on_a restore "$backup" --label monday --yes
 history | tee restored.txt
 
 echo '== A later start does not restore again'
@@ -55,4 +55,4 @@ stop
 start
 until history | grep later; do sleep 1; done
 stop
-(api doctor --verbose || true) | tee -a doctor.txt
+(on_a doctor --verbose || true) | tee -a doctor.txt

@@ -17,7 +17,7 @@ healthy
 ringset chaos list --attach >before.txt
 
 echo '== Pull a cable'
-ringset chaos run observe --attach --report observe 2>observe.txt &
+ringset chaos run observe --attach --seed 1 --report observe 2>observe.txt &
 said 'inject your faults' observe.txt
 ip link set port-a down
 sleep 5
@@ -35,7 +35,7 @@ ringset chaos list --attach | tee after.txt
 for name in leader-kill minority-partition set-down; do
   echo "== $name"
   healthy
-  ringset chaos run $name --attach --accept-outages --report $name || true
+  ringset chaos run $name --attach --seed 1 --accept-outages --report $name || true
 done
 
 echo '== Kill a drill on a machine during its faults'
@@ -49,7 +49,7 @@ faults:
   - { do: delay, target: node m1, at: 3, seconds: 25 }
 END
 on_a='env NODE_EXTRA_CA_CERTS=/mnt/operator/public-ca.pem RINGSET_DATA=/var/lib/ringset ringset'
-ssh a.example.com "exec $on_a chaos run /mnt/killed.yaml --attach --accept-outages" 2>killed.txt &
+ssh a.example.com "exec $on_a chaos run /mnt/killed.yaml --attach --seed 1 --accept-outages" 2>killed.txt &
 said 'delayed the links between m1' killed.txt
 kill -KILL $!
 ringset status >broken.txt && exit 1

@@ -40,7 +40,7 @@ grep 'the program: ' plan.txt
 grep "the cluster version stays $version" plan.txt
 [[ $(ssh a.example.com readlink /usr/local/bin/ringset) == "$program" ]]
 
-echo '== roll only restarts'
+echo '== A restart does not upgrade'
 ringset node restart --hosts a.example.com --rate 5
 [[ $(upgraded) == 0 ]]
 

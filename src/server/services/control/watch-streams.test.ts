@@ -1,9 +1,9 @@
 import { setMaxListeners } from 'node:events'
 import { silentLog } from '@ringset/core/base/ports.ts'
 import { constant } from '@ringset/net/reloaded.ts'
+import { benchmark } from '@ringset/test/support/benchmark.ts'
 import { observationWith } from '@ringset/test/support/control-messages.ts'
 import { credentialText, testCredential } from '@ringset/test/support/credentials.ts'
-import { speedLimitMs } from '@ringset/test/support/sample.ts'
 import { until } from '@ringset/test/support/until.ts'
 import { afterEach, describe, expect, it } from 'vitest'
 import { ControlClient } from './control-client.ts'
@@ -73,7 +73,7 @@ describe('watching a node', () => {
     const fromMs = performance.now()
     await server.close()
     await over
-    expect(performance.now() - fromMs).toBeLessThan(speedLimitMs(900))
+    benchmark('ms to close the server', performance.now() - fromMs, 900)
   })
 
   it('needs the credential, a valid interval, and a free place', async () => {

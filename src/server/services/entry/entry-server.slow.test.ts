@@ -11,9 +11,9 @@ import { RingsetError } from '@ringset/core/base/errors.ts'
 import { silentLog } from '@ringset/core/base/ports.ts'
 import { Certificate } from '@ringset/net/certificate.ts'
 import { verifyToken } from '@ringset/net/clients/token.ts'
+import { benchmark } from '@ringset/test/support/benchmark.ts'
 import { certificateFiles, testAuthorities } from '@ringset/test/support/certificates.ts'
 import { EntryHarness, get, post } from '@ringset/test/support/entry-harness.ts'
-import { speedLimitMs } from '@ringset/test/support/sample.ts'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 
 const test = new EntryHarness()
@@ -337,7 +337,7 @@ it('is closed although a browser has opened a connection in advance', async () =
   await once(unused, 'connect')
   const startedMs = performance.now()
   await own.close()
-  expect(performance.now() - startedMs).toBeLessThan(speedLimitMs(5_000))
+  benchmark('ms to close the server', performance.now() - startedMs, 5_000)
   unused.destroy()
 })
 

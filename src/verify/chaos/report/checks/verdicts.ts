@@ -46,10 +46,14 @@ const afterLoad = [
   'cleanup'
 ]
 
+/** Whether the check with this name keeps waiting after the load has ended. */
+export function outlastsLoad(name: string): boolean {
+  return afterLoad.includes(name) || name.startsWith('program')
+}
+
 function mayBeDueToMachine({ name, machine }: ReportCheck, facts: RunFacts): boolean {
   if (machine !== undefined) return machine === 'busy'
-  const outlastsLoad = afterLoad.includes(name) || name.startsWith('program')
-  return outlastsLoad ? isTooBusy(facts) : isSaturated(facts.processors)
+  return outlastsLoad(name) ? isTooBusy(facts) : isSaturated(facts.processors)
 }
 
 /**

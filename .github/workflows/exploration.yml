@@ -1,4 +1,5 @@
-name: Simulation
+# Tries new seeds each night. Each failure prints a command that reproduces it.
+name: Exploration
 
 on:
   schedule:
@@ -10,7 +11,7 @@ permissions:
 
 jobs:
   seeds:
-    name: New seeds, ${{ matrix.seconds }} s of faults
+    name: Simulation, ${{ matrix.seconds }} s of faults
     runs-on: ubuntu-latest
     # The reduction of a seed may run beyond `--minutes`.
     timeout-minutes: 180
@@ -35,19 +36,45 @@ jobs:
           path: failures
           retention-days: 90
 
-  costs:
-    name: Expensive requests
+  tests:
+    name: Tests with a new seed
     runs-on: ubuntu-latest
-    timeout-minutes: 40
+    timeout-minutes: 240
+    # The tests use Debian's packages, and create network namespaces.
+    container:
+      image: node:24-bookworm
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
+        with:
+          persist-credentials: false
+      - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
+        with:
+          init-shell: none
+      - run: .ci/run explore
+
+  fuzz:
+    name: Fuzzing, Node ${{ matrix.node }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        node: [20, 24]
     steps:
       - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
         with:
           persist-credentials: false
       - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
         with:
-          node-version-file: cmd/packaging/node-version
-          cache: npm
+          node-version: ${{ matrix.node }}
       - run: npm ci
-      - run: npx vitest run test/long/costs.test.ts
+      - run: npm run test:explore -- test/integration/fuzz.test.ts
         env:
-          RINGSET_LONG: "1"
+          RINGSET_FUZZ_SECONDS: 1800
+      - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
+        if: ${{ !success() }}
+        with:
+          name: failing-inputs-node-${{ matrix.node }}-${{ github.sha }}
+          path: failures
+          retention-days: 90

@@ -1,0 +1,68 @@
+/* Selects the test files of the three long runs that docs/internals/testing.md describes. */
+
+import { existsSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { readText, root, writtenFiles } from '../tidy/files.ts'
+
+/**
+ * Each takes long, and combines mechanisms that have faster tests of their own. They run only in
+ * the long runs, which keeps `.ci/run` below 20 minutes.
+ */
+export const slowIntegration = [
+  'archive',
+  'chat-page-app',
+  'chat-page-environments',
+  'chat-page-installed',
+  'chat-page-lived-in',
+  'chat-page-team',
+  'cluster/copied-folders',
+  'cluster/examples',
+  'cluster/key-rotation',
+  'cluster/machines',
+  'cluster/pins',
+  'console',
+  'data-life',
+  'files',
+  'load-balancers',
+  'lost-server',
+  'retention',
+  'three-machines'
+].map(name => `test/integration/${name}.test.ts`)
+
+/**
+ * These files only measure. The work counts depend on batch sizes, and so on the machine's load.
+ */
+const measurements = ['failover-time', 'level-snapshot-stall', 'work-counts'].map(
+  name => `test/long/${name}.test.ts`
+)
+
+/** The modules that a file imports, directly or through the helpers in test/. */
+function importsOf(file: string, found = new Set<string>()): Set<string> {
+  for (const [, name = ''] of readText(file).matchAll(/^(?:import .*|\}) from '(.+)'$/gm)) {
+    const path = name.startsWith('.') ? join(dirname(file), name) : name.replace('@ringset/', '')
+    if (found.has(path)) continue
+    found.add(path)
+    // An import may also be part of a program that a test writes.
+    if (path.startsWith('test/') && existsSync(join(root, path))) importsOf(path, found)
+  }
+  return found
+}
+
+const selections: Record<string, (file: string, imports: Set<string>) => boolean> = {
+  // `.ci/run` has already run all cases of the other files.
+  gate: (file, imports) =>
+    file.startsWith('test/long/')
+      ? !measurements.includes(file)
+      : slowIntegration.includes(file) || imports.has('test/support/sample.ts'),
+  explore: (_, imports) => imports.has('test/support/seed.ts') || imports.has('fast-check'),
+  bench: (file, imports) => measurements.includes(file) || imports.has('test/support/benchmark.ts')
+}
+
+/** The test files of `gate`, `explore` or `bench`. test/long/media.test.ts runs test/media. */
+export function filesOfRun(kind: string): string[] {
+  const isSelected = selections[kind]
+  if (isSelected === undefined) throw new Error(`expected gate, explore or bench, not "${kind}"`)
+  return writtenFiles()
+    .filter(file => file.endsWith('.test.ts') && !file.startsWith('test/media/'))
+    .filter(file => isSelected(file, importsOf(file)))
+}

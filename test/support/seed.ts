@@ -1,0 +1,7 @@
+/**
+ * The seed for a test's random choices. It is fixed, so that a commit always gets the same result,
+ * unless RINGSET_SEED is set. Exploration sets it, and runs every test that imports this module.
+ */
+export function testSeed(fixed = 1): number {
+  return Number(process.env.RINGSET_SEED ?? fixed)
+}

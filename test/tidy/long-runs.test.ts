@@ -1,0 +1,18 @@
+import { expect, it } from 'vitest'
+import { filesOfRun } from '../support/long-runs.ts'
+
+const runs = ['gate', 'explore', 'bench'].map(kind => ({ kind, files: filesOfRun(kind) }))
+
+it.each([
+  ['test/long/crash.test.ts', ['gate']],
+  ['test/long/outages.test.ts', ['gate', 'bench']],
+  ['test/long/failover-time.test.ts', ['bench']],
+  ['test/integration/lost-server.test.ts', ['gate']],
+  // A helper reads the seed.
+  ['test/integration/conformance/conformance.test.ts', ['gate', 'explore']],
+  ['src/core/base/bytes.test.ts', ['explore']],
+  ['src/server/services/control/watch-streams.test.ts', ['bench']],
+  ['test/tidy/workflows.test.ts', []]
+])('%s belongs to the long runs %j', (file, kinds) => {
+  expect(runs.filter(({ files }) => files.includes(file)).map(({ kind }) => kind)).toEqual(kinds)
+})
