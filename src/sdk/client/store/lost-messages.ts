@@ -96,16 +96,21 @@ export class LostMessages {
     this.#ports.onChange()
   }
 
+  /** Whether `tick` may have work. An idle client skips the call, which allocates a promise. */
+  get hasUnchecked(): boolean {
+    return this.#unchecked.size > 0
+  }
+
   /** Checks one conversation at a time. Call it only while the client is connected. */
   async tick(nowMs: number): Promise<void> {
-    if (this.#unchecked.size === 0 || nowMs < this.#checkAtMs) return
+    if (nowMs < this.#checkAtMs) return
     this.#checkAtMs = Number.POSITIVE_INFINITY
     for (const session of [...this.#unchecked]) {
       await this.#check(session).catch(({ code }: RingsetError) => {
         if (refusals.has(code)) this.delete(session)
       })
     }
-    this.#checkAtMs = this.#unchecked.size > 0 ? nowMs + retryMs : 0
+    this.#checkAtMs = this.hasUnchecked ? nowMs + retryMs : 0
   }
 
   async #check(session: string): Promise<void> {

@@ -170,7 +170,7 @@ export class MessageStore implements Copies {
 
   tick(isConnected: boolean): void {
     if (isConnected && this.#isEnabled && this.#isWriter) this.#prefetch.tick()
-    if (isConnected) void this.#lost.tick(this.#options.clock.nowMs())
+    if (isConnected && this.#lost.hasUnchecked) void this.#lost.tick(this.#options.clock.nowMs())
   }
 
   /** Resolves `ready`, because the client has closed. */
