@@ -29,6 +29,12 @@ const ownFile = z.object({ session: z.string(), chargedBytes: z.int() })
 export const attachmentsKey = (session: string, msgid: number): string =>
   `${session}/${`${msgid}`.padStart(16, '0')}`
 
+/** The inverse of `attachmentsKey`. */
+export function readAttachmentsKey(key: string): { session: string; msgid: number } {
+  const slash = key.lastIndexOf('/')
+  return { session: key.slice(0, slash), msgid: Number(key.slice(slash + 1)) }
+}
+
 /** Whether the file store is expected to hold the complete file. */
 export const isStored = ({ state }: Pick<FileRecord, 'state'>): boolean =>
   state === 'ready' || state === 'attached'

@@ -4,7 +4,8 @@ import { recordLimits } from '@ringset/core/protocol/packets/record-kinds.ts'
 import {
   attachmentsKey,
   type FileRecord,
-  fileRecords
+  fileRecords,
+  readAttachmentsKey
 } from '@ringset/core/protocol/records/file-records.ts'
 import { parseSession } from '@ringset/core/protocol/session.ts'
 import type { Collection, Item } from '../foundation/records/collection.ts'
@@ -54,7 +55,7 @@ export class FileCatalog {
     const { records } = this.#options
     records.onDue(this.#files, async file => void (await this.#purge(file)))
     records.onDue(this.#messages, async ({ key, value }) => {
-      const session = key.slice(0, key.lastIndexOf('/'))
+      const { session } = readAttachmentsKey(key)
       for (const id of value.ids) await this.delete({ session, id })
     })
     records.onDue(this.#sweeps, ({ key, value }, signal) => this.#sweep(key, value.before, signal))

@@ -38,6 +38,7 @@ import { decodeEra, encodeEra, eraKey } from '../state/eras.ts'
 import { firstAfter, isPiece } from '../state/retention/bases.ts'
 import { slotPrefix, slotRowName } from '../state/rows/row-keys.ts'
 import type { BackgroundWork } from './background-work.ts'
+import { listsAttachments, orphanedAttachments } from './recovery/orphaned-attachments.ts'
 import { isDone } from './step-proposal.ts'
 
 type Answer = PayloadOf<'SLOT_READ_OK'>
@@ -115,6 +116,8 @@ export class SlotArrival {
   #journalAfter = ''
   /** The other sets whose copies remain to be read. Requests go to the first set in the list. */
   #copySets: string[] = []
+  /** Whether the survivor of a lost set has records of attachments in this slot. */
+  #hasAttachments = false
   #reading = false
   #pausedUntilMs = 0
 
@@ -366,7 +369,17 @@ export class SlotArrival {
       })
       writeCommand(writer, 'breakSessions', { ...this.head, era: this.#era, sessions })
     }
-    this.#change(task, 'session', write, () => this.#endTask(task))
+    this.#change(task, 'session', write, () => this.#releaseAttachments(task))
+  }
+
+  /** Schedules the deletion of attachments whose recall or expiry the survivor has missed. */
+  #releaseAttachments(task: Task): void {
+    const write: Change = (writer, keys) => {
+      const rows = orphanedAttachments(this.#ports.parts, keys)
+      writeCommand(writer, 'importRows', { ...this.head, rows })
+    }
+    if (this.#hasAttachments) this.#change(task, 'record', write, () => this.#endTask(task))
+    else this.#endTask(task)
   }
 
   /** Changes the slot's existing rows of one kind, a page at a time. */
@@ -396,6 +409,7 @@ export class SlotArrival {
     this.#ask(task, 'rows', after, [], answer => {
       const { next } = answer
       const rows = this.lost ? this.#advanceEra(answer) : answer.rows
+      this.#hasAttachments ||= this.lost && rows.some(({ key }) => listsAttachments(key))
       const nextStep = (): void =>
         this.#runStep(task, () => {
           if (next !== '') this.#copyRows(task, next)

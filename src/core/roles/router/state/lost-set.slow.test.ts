@@ -6,6 +6,9 @@ import { describe, expect, it } from 'vitest'
 import { breakType, eraMessages, isNext } from '#protocol/eras.ts'
 import { blankChange } from '#protocol/packets/group-layouts.ts'
 import type { Message } from '#protocol/packets/layouts.ts'
+import { messageKinds, plainHeader } from '#protocol/packets/message-header.ts'
+import { encodeValue, keyIn } from '#protocol/records/declaration.ts'
+import { attachmentsKey, fileRecords } from '#protocol/records/file-records.ts'
 import { groupSession, p2pSession, parseSession } from '#protocol/session.ts'
 import { compileTable } from '#protocol/table/compile-table.ts'
 import { assignRuns, ownersOf } from '#protocol/table/runs.ts'
@@ -196,6 +199,36 @@ describe('a set that has lost its majority', () => {
     recovery.world.pass(1_000)
     expect(recovery.read(other, one).at(-1)).toMatchObject({ msgid, body: Buffer.from('five') })
     expect(recovery.read(one, other).at(-1)).toMatchObject({ msgid, body: Buffer.from('five') })
+  })
+
+  it.each(['s2', 's3'])('deletes an attachment whose recall only a copy has, in %s', heir => {
+    const recovery = new Recovery()
+    const { world } = recovery
+    const [one, other] = homeIn('s1', ann, [cleo, dora, emil])
+    const session = p2pSession(one, other)
+    const owner = parseSession(session).routingKey
+    const [home, routed] = [world.leader('s1').endpoint, world.routedBy(owner)]
+    const append = (id: number, fields: object): void => {
+      const message = {
+        ...appendPayload(one, other, id, ''),
+        header: { ...plainHeader, ...fields }
+      }
+      expect(codeOf(world.ask(home, 'APPEND', message, routed))).toBe('OK')
+    }
+    for (const id of [1, 2]) {
+      const file = `${id}`.repeat(32)
+      const value = encodeValue({ session, uid: one, state: 'ready' })
+      const content = { value, dueAtMs: 0, isTask: true }
+      const changes = [{ key: keyIn(fileRecords.file, file), version: undefined, content }]
+      world.ask(home, 'RECORDS_WRITE', { owner, id, changes }, routed, 'control/n1')
+      append(id, { files: [file] })
+    }
+    recovery.goDeaf()
+    append(3, { kind: messageKinds.recall, target: 2 })
+    recovery.lose('s1', () => heir)
+    const due = world.ask(world.leader(heir).endpoint, 'RECORDS_DUE', { after: '' }, {})
+    const key = keyIn(fileRecords.message, attachmentsKey(session, 2))
+    expect(due.payload).toMatchObject({ records: [{ key }] })
   })
 
   it('brings its users up to date with sessions that live elsewhere', () => {

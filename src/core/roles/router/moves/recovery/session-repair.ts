@@ -29,6 +29,7 @@ import { slotRowKey, slotRowName } from '../../state/rows/row-keys.ts'
 import { messagesOf, readMessage, type SessionRef } from '../../state/sessions/timelines.ts'
 import { targetSetsOf } from '../slot-arrival.ts'
 import { type PrefixPage, propose, readPage, type Steps, slotsWithRows } from '../steps.ts'
+import { attachmentsPrefix, orphanedAttachments } from './orphaned-attachments.ts'
 
 type Question = Partial<Pick<PayloadOf<'SLOT_READ'>, 'part' | 'after' | 'ranges'>>
 type Answer = PayloadOf<'SLOT_READ_OK'>
@@ -87,15 +88,7 @@ export class SessionRepair {
       })
     }
     yield* this.#repairHomes(slots)
-    yield* this.#eachPage(slots, 'session', (slot, ids) => {
-      const sessions = ids.map(id => ({ session: id, targetSets: targetSetsOf(this.#ports, id) }))
-      return this.#commit('breakSessions', {
-        slot,
-        move,
-        era: machine.eras.get(rows, slot),
-        sessions
-      })
-    })
+    yield* this.#eachPage(slots, 'session', (slot, ids) => this.#completeSessions(slot, ids))
     yield* this.#commit('slotSteps', { step: 'imported', slots, move, epoch: 0 })
     const owners = ownersOf(env.table().table!.runs)
     const foreign = owners.flatMap((owner, slot) => (owner === setId ? [] : slot))
@@ -218,6 +211,26 @@ export class SessionRepair {
       // No progress means that the source has deleted its copy in the meantime.
       const { from, staged } = rangeOf(open[0]!)
       if (from === ranges[0]!.from && staged?.next === ranges[0]!.staged?.next) open.shift()
+    }
+  }
+
+  /** Adds the breaks, and releases the attachments of messages that the copies have deleted. */
+  *#completeSessions(slot: number, ids: readonly string[]): Steps {
+    const { parts } = this.#ports
+    const head = { slot, move: this.#move }
+    const sessions = ids.map(id => ({ session: id, targetSets: targetSetsOf(this.#ports, id) }))
+    const era = parts.machine.eras.get(parts.rows, slot)
+    yield* this.#commit('breakSessions', { ...head, era, sessions })
+    for (const prefix of ids.flatMap(
+      session => attachmentsPrefix(parts, { slot, session }) ?? []
+    )) {
+      for (let after: string | undefined = prefix; after !== undefined; ) {
+        const page: PrefixPage = yield* readPage(this.#ports, prefix, after)
+        const keys = page.rows.map(([key]) => key)
+        const rows = orphanedAttachments(parts, keys)
+        if (rows.length > 0) yield* this.#commit('importRows', { ...head, rows })
+        after = page.next
+      }
     }
   }
 

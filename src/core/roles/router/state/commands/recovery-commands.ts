@@ -27,7 +27,7 @@ export const recoveryCommands = {
           applyMessage(state, entry, row, row.localMembers, decoded.msgid, timelineRow(message))
           state.gaps.filled(entry.rows, session, decoded.msgid)
         }
-        // A resumed set already has its file records. In a recovery, they arrive later.
+        // `orphanedAttachments` covers retired sets, timers and bases after the last import.
         if (state.resumption.ofGroup(entry.rows).isRunning) releaseFiles(state, entry, row, message)
       }
     }
