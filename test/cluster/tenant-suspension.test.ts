@@ -103,6 +103,14 @@ it("a tenant can neither lift the operator's ban nor write as that user", async 
   expect(await asTenant('reactivate-user', other)).toBe(refused)
 })
 
+it("a tenant cannot evade the operator's ban by erasing the user", async () => {
+  const [banned, own] = ['acme-mallory', 'acme-otto'].map(uid => ({ uid, exact: true }))
+  await operator().banUser(banned!)
+  expect(await asTenant('erase-user', banned!)).toBe('BANNED_BY_OPERATOR')
+  for (const method of ['ban-user', 'erase-user', 'erase-user'])
+    expect(await asTenant(method, own!), method).toBe('ok')
+})
+
 it('a tenant can lift its own ban, even after a restart', async () => {
   const [banned, deactivated] = ['acme-bert', 'acme-dean'].map(uid => ({ uid, exact: true }))
   expect(await asTenant('ban-user', banned!)).toBe('ok')

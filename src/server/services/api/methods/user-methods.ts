@@ -3,14 +3,17 @@ import { RingsetError } from '@ringset/core/base/errors.ts'
 import { within } from '@ringset/core/base/wait.ts'
 import type { UserChange } from '@ringset/core/protocol/packets/layouts.ts'
 import { isBotUid } from '@ringset/core/protocol/session.ts'
-import { issuedGuestOrigin } from '@ringset/core/protocol/table/access/credentials.ts'
+import {
+  hasOperatorBan,
+  issuedGuestOrigin
+} from '@ringset/core/protocol/table/access/credentials.ts'
 import { signToken } from '@ringset/net/clients/cluster-tokens.ts'
 import { apiOrigin, operatorOrigin } from '@ringset/net/clients/token.ts'
 import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
 import { Deactivations } from '../../foundation/users/deactivations.ts'
 import { Guests } from '../../foundation/users/guests.ts'
 import { isRetired, refuseRetired } from '../../foundation/users/retired-uids.ts'
-import { byTenant } from '../../foundation/users/tenant-bans.ts'
+import { byTenant, hasTenantBans } from '../../foundation/users/tenant-bans.ts'
 import { KeyCaller } from '../callers.ts'
 import { keepAnAdministrator } from '../lock-out.ts'
 import { type Call, inRange, type Methods, ownsItem, requireIsolation } from '../method.ts'
@@ -29,6 +32,18 @@ const names = ({ uid }: { readonly uid: string }): string[] => [uid]
 /** Prevents a tenant's key from changing the access of a cluster-wide operator. */
 async function protectOperator(call: Call, uid: string): Promise<void> {
   if (call.caller.key?.tenant) roleGuard(call, uid)((await call.accounts.get(uid))?.role)
+}
+
+/**
+ * Prevents a tenant's key from erasing a user whom the operator has banned, which would free the
+ * user name for a new account. An erasure imposes such a ban itself, and can still be repeated.
+ */
+async function protectOperatorBan(call: Call, uid: string): Promise<void> {
+  if (!call.caller.key?.tenant || !hasTenantBans(call)) return
+  const { users } = await call.asBackend().request(uid, 'LOOKUP', { uids: [uid] })
+  if (hasOperatorBan(users[0]!) && !(await isRetired(call, uid))) {
+    throw new RingsetError('BANNED_BY_OPERATOR', `only the operator can erase ${uid}`)
+  }
 }
 
 const botSignOutEffect =
@@ -261,6 +276,7 @@ export const userMethods = {
     targets: names,
     async run({ uid }, call) {
       await protectOperator(call, uid)
+      await protectOperatorBan(call, uid)
       await keepAnAdministrator(call, uid)
       return await call.asBackend().eraseUser(uid)
     }
