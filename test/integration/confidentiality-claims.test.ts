@@ -23,7 +23,7 @@ const invite = (name: string) =>
   site.api.inviteGuest({ uid: verified(name).email, groups: ['project'] })
 
 describe('if all users of the provider are members unless invited as guests', () => {
-  useSite({ scopes })
+  useSite({ scopes, roles: { member: ['*'] } })
 
   it('needs no address as long as no role depends on it', async () => {
     expect(await site.visit('ann', {})).toBe(asMember)
@@ -105,6 +105,10 @@ describe('if all users of the provider are members unless invited as guests', ()
 describe('if one claim admits users and another marks guests', () => {
   const values = ['ann', 'kim', 'lou'].map(name => verified(name).email)
   useSite({ scopes, admission: { claim: 'email', values }, roles: { guest: ['external'] } })
+
+  it('refuses guest invitations until the operator has defined the members', async () => {
+    await expect(invite('ida')).rejects.toMatchObject({ code: 'CONFIG_INVALID' })
+  })
 
   it('admits nobody without the admission claim', async () => {
     const ann = { ...verified('ann'), groups: ['staff'] }

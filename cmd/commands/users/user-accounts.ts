@@ -126,7 +126,6 @@ async function createLink(
       : `Send this link to ${userNameOf(uid)}`
   const usage = code ? `It works once, until ${expires}` : 'The guest signs in with this address'
   note(`${delivery}. ${usage}.`)
-  if (!code) note('Unless entry.oidc.roles.member is set, any other account of theirs is a member.')
   print(link)
 }
 

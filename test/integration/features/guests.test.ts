@@ -358,7 +358,7 @@ it('with OpenID Connect, an invitation or a claim makes a guest', async () => {
     {
       ...config,
       directory: { defaultGroups: ['all'] },
-      entry: { oidc: { roles: { guest: ['ext'] } } }
+      entry: { oidc: { roles: { member: ['*'], guest: ['ext'] } } }
     },
     {
       kim: { email, email_verified: true },

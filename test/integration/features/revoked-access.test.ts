@@ -147,7 +147,7 @@ async function startWithProvider() {
   const { test, url, provider, close } = await startProviderCluster(
     {
       ...(await singleConsoleConfig()).config,
-      entry: { oidc: { roles: { administrator: ['staff'] } } }
+      entry: { oidc: { roles: { member: ['*'], administrator: ['staff'] } } }
     },
     {
       kim: { email, email_verified: true, groups: [] },

@@ -1,7 +1,6 @@
 import { z } from 'zod'
 import {
   count,
-  everyone,
   type FieldNote,
   file,
   line,
@@ -96,13 +95,13 @@ export const oidc = z.strictObject({
         tradeOff:
           'An existing member with this value loses access to all groups and their history. Only an administrator can remove the guest role.'
       }),
-      member: listOf(claimValue().meta({ initial: everyone }), 256, {
+      member: listOf(claimValue(), 256, {
         about:
-          'A claim value that makes the user a member. `"*"` stands for every admitted user who is not a guest.',
+          'A claim value that makes the user a member. `"*"` stands for every admitted user who is not a guest. Without this setting, `"*"` applies, but guests cannot be invited.',
         tradeOff: 'Users without this value need another role or a guest invitation.'
       })
         .unwrap()
-        .default([everyone]),
+        .optional(),
       viewer: listOf(claimValue(), 256, {
         about: 'A claim value that grants the viewer role.',
         tradeOff: 'A device keeps its role until its sign-in expires or is revoked.'

@@ -1,8 +1,11 @@
 import { isFinalRefusal, RingsetError } from '@ringset/core/base/errors.ts'
 import { userNameOf } from '@ringset/core/protocol/session.ts'
-import { everyone } from '#config/schema/fields.ts'
 import { accountUid } from '../foundation/accounts/accounts.ts'
-import { notAdmitted, type ProviderUser } from '../foundation/accounts/oidc-provider.ts'
+import {
+  notAdmitted,
+  type ProviderUser,
+  restrictsMembers
+} from '../foundation/accounts/oidc-provider.ts'
 import type { ServiceContext } from '../foundation/context/context.ts'
 import { Guests } from '../foundation/users/guests.ts'
 import { currentUid, isBanned } from '../foundation/users/retired-uids.ts'
@@ -76,7 +79,7 @@ async function requireMembership(
 ): Promise<void> {
   if (membership === 'member') return
   const { roles, uidPrefix } = context.config.entry.oidc
-  if (!roles.member.includes(everyone)) {
+  if (restrictsMembers(roles)) {
     throw notAdmitted(`the claim "${roles.claim}" matches no value in entry.oidc.roles.member`)
   }
   if (membership === 'missing' && roles.guest.length > 0) {

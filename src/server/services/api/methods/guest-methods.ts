@@ -94,6 +94,13 @@ async function checkGroup(call: Call, uid: string, name: string, by: string): Pr
 async function inviteAddress(call: Call, request: ApiRequest<'inviteGuest'>) {
   const { uid, groups, untilMs = 0 } = request
   requireIsolation(call)
+  // Only the operator knows whether guests can get a second account or address at the provider.
+  if (call.config.entry.oidc.roles.member === undefined) {
+    throw new RingsetError(
+      'CONFIG_INVALID',
+      'set entry.oidc.roles.member before inviting guests; otherwise a guest could sign in as a member with another account'
+    )
+  }
   const address = userNameOf(uid).slice(call.directory.prefixOf(uid).length)
   if (invitedUid(call, address) !== userNameOf(uid)) {
     throw new RingsetError('BAD_REQUEST', 'with OpenID Connect, invite a guest by e-mail address')

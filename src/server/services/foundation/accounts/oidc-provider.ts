@@ -305,15 +305,19 @@ export function providerUser(settings: Settings, claims: Claims): ProviderUser {
 function membershipOf({ roles }: Settings, values: readonly string[]): ProviderUser['membership'] {
   if (values.length === 0) return 'missing'
   if (values.some(value => roles.guest.includes(value))) return 'guest'
-  const ofMembers = [...roles.member, ...roles.viewer, ...roles.administrator]
+  const ofMembers = [...(roles.member ?? []), ...roles.viewer, ...roles.administrator]
   return values.some(value => value !== everyone && ofMembers.includes(value))
     ? 'member'
     : 'unlisted'
 }
 
+/** Whether an admitted user needs a listed claim value to become a member. */
+export const restrictsMembers = ({ member }: Settings['roles']): boolean =>
+  member !== undefined && !member.includes(everyone)
+
 /** The claims required to admit a member. */
 function decidingClaims({ admission, roles }: Settings): string[] {
-  const needsRole = roles.guest.length > 0 || !roles.member.includes(everyone)
+  const needsRole = roles.guest.length > 0 || restrictsMembers(roles)
   return [
     ...(allowsEveryone(admission.values) ? [] : [admission.claim]),
     ...(needsRole ? [roles.claim] : [])
