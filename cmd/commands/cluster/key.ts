@@ -114,5 +114,8 @@ async function revoke(name: string, options: ClusterOptions): Promise<void> {
   const revoked = await withControl(options, control => new KeyOperator(control).revoke(name))
   if (options.json) return printJson({ name, pending: revoked.pending })
   print(`revoked the key ${name}`)
+  note(
+    'Tokens, bots and accounts that it created stay valid. If the key has leaked, run `ringset user sign-out --all`, and review `ringset app bot list` and `ringset user list`.'
+  )
   notePending(revoked)
 }

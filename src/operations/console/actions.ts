@@ -329,7 +329,10 @@ async function trace({ observer }: Scene, { uid, minutes }: Of<'trace'>): Prepar
 async function revokeKey({ place }: Scene, { name }: Of<'revoke-key'>): Preparation {
   return {
     title: `Revoke the API key ${name}`,
-    effects: ['Back ends that use it are refused at once. This cannot be undone.'],
+    effects: [
+      'Back ends that use it are refused at once. This cannot be undone.',
+      'Tokens, bots and accounts that it created stay valid. If the key has leaked, sign all users out, and review the bots and accounts.'
+    ],
     run: async () => {
       const { pending } = await place.withControl(control => new KeyOperator(control).revoke(name))
       return pending.length === 0
