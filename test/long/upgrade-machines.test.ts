@@ -8,7 +8,7 @@ import { readText, root } from '../tidy/files.ts'
 
 /** A built clone of the previous release. */
 const previous = process.env.RINGSET_PREVIOUS_RELEASE
-const runSeconds = 1_200
+const runSeconds = 2_400
 
 /** Packs the archive of a built clone with its own script, and unpacks it into `target`. */
 function unpackArchive(clone: string, target: string): void {

@@ -15,7 +15,8 @@ execute() {
   for path in "$STATE_DIRECTORY" "$RUNTIME_DIRECTORY"; do
     [[ -d $path ]] || install -d -m 700 -o "$user" "$path"
   done
-  exec env $(field Environment | grep -v CODE_CACHE) \
+  # As with systemd, each service has its own session. Linux may divide CPU time among sessions.
+  exec setsid env $(field Environment | grep -v CODE_CACHE) \
     setpriv --reuid "$user" --regid "$user" --clear-groups --no-new-privs \
     --inh-caps "-all$capabilities" --ambient-caps "-all$capabilities" \
     sh -c "umask $(field UMask); exec $(field "$1")"
