@@ -5,7 +5,8 @@ import { rolledCluster } from '@ringset/operations/roll/roll.ts'
 import type { BasicClient } from '@ringset/sdk/client/api.ts'
 import { Files } from '@ringset/sdk/client/files/files.ts'
 import { Probe } from '@ringset/verify/traffic/probe.ts'
-import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest'
+import { Devices } from '../../src/verify/traffic/devices.ts'
 import { CommandLine } from '../support/command-line.ts'
 import { filesIn } from '../support/file-cluster.ts'
 import { Postgres } from '../support/receivers.ts'
@@ -252,11 +253,19 @@ it('amendments of archived messages count at once, even while the archive does n
   await expectAmended()
 })
 
-it('the test users of `roll` and the console do not take an expiry for a fault', async () => {
+it('the test users of a restart and the console do not take an expiry for a fault', async () => {
   await cli.json('config', 'set', 'retention.maxCount', '8', '--yes')
   const { control } = cluster.cluster
+  const add = vi.spyOn(Devices.prototype, 'add')
+  onTestFinished(() => add.mockRestore())
   const probe = await Probe.start(rolledCluster(control, await control.sample(), undefined))
   onTestFinished(() => probe.close())
   await poll(() => probe.acked).toBeGreaterThan(300)
+  // Like a device that was disconnected for too long, a new one gets a gap.
+  const devices = add.mock.contexts[0] as Devices
+  const { uid, client } = devices.all[0]!
+  const unpinFirst = () => client.unpin(devices.sessionsOf(uid)[0]!, 1).catch(error => error.code)
+  await poll(unpinFirst).toBe('MESSAGE_NOT_FOUND')
+  devices.connect(devices.add(uid, 'd2'))
   expect(await probe.end()).toMatchObject({ ok: true, findings: [] })
 })

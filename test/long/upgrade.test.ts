@@ -12,7 +12,8 @@ import { wholeClusterConfig } from '@ringset/operations/launch/whole-cluster.ts'
 import type { BasicClient, BegunSignIn, Message } from '@ringset/sdk/client'
 import * as sdk from '@ringset/sdk/client'
 import type { ClusterStatus } from '@ringset/server/services/control/cluster-status.ts'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
+import { benchmark } from '../support/benchmark.ts'
 import { CommandLine } from '../support/command-line.ts'
 import { Postgres, WebhookReceiver } from '../support/receivers.ts'
 import { teamPassword as password } from '../support/team.ts'
@@ -38,6 +39,8 @@ describe.runIf(previous)('an upgrade with accounts, files and an archive', { tim
   const signIns: BegunSignIn[] = []
   const sent: { session: string; msgid: number; from: string; text: string }[] = []
   const delivered = new Map<string, Message[]>(uids.map(uid => [uid, []]))
+  /** A client that falls behind by more than `keptMessages` must read those from the archive. */
+  const gaps: { uid: string; session: string; first: number; last: number }[] = []
   const sentIn = (session: string) =>
     sent.filter(one => one.session === session).sort((a, b) => a.msgid - b.msgid)
   const sessionsOf = (uid: string) =>
@@ -80,6 +83,7 @@ describe.runIf(previous)('an upgrade with accounts, files and an archive', { tim
       signIns.push(await new oldSdk.Onboarding(entry).accept(link.split('=')[1], password))
       const client = await oldSdk.connect({ entry, user, password })
       client.on('message', message => delivered.get(user)!.push(message))
+      client.on('gap', gap => gaps.push({ ...gap, uid: user }))
       clients.push(client)
     }
     await clients[0]!.group('team').create({ members: uids.slice(1), joining: 'open' })
@@ -109,8 +113,8 @@ describe.runIf(previous)('an upgrade with accounts, files and an archive', { tim
     expect(messages.map(message => message.text).join()).toContain('earliest')
   }
 
-  const hasExpired = (msgid: number) =>
-    webhook.events.some(({ data }) => data.conversation === team && Number(data.first) > msgid)
+  const hasExpired = (msgid: number, session = team) =>
+    webhook.events.some(({ data }) => data.conversation === session && Number(data.first) > msgid)
 
   it('is not noticed by clients of the previous release, and neither is its rollback', async () => {
     const errors: unknown[] = []
@@ -156,9 +160,19 @@ describe.runIf(previous)('an upgrade with accounts, files and an archive', { tim
       for (const session of sessionsOf(uid)) {
         const texts = (all: typeof sent) =>
           all.flatMap(one => (one.session === session && one.from !== uid && one.text) || [])
-        await expect.poll(() => texts(messages), patiently).toEqual(texts(sentIn(session)))
+        await vi.waitFor(() => {
+          const own = gaps.filter(gap => gap.uid === uid && gap.session === session)
+          const due = sentIn(session).filter(
+            ({ msgid }) => !own.some(({ first, last }) => first <= msgid && msgid <= last)
+          )
+          expect(texts(messages)).toEqual(texts(due))
+        }, patiently)
       }
     }
+    await expect
+      .poll(() => gaps.filter(({ last, session }) => !hasExpired(last, session)), patiently)
+      .toEqual([])
+    benchmark('times that a client fell behind the retention', gaps.length, 1)
   })
 
   it('keeps all sign-ins, messages, files and events', async () => {

@@ -29,6 +29,8 @@ interface DevicesOptions {
   /** Whether devices use only WebSocket. */
   readonly webSocket: boolean
   readonly token: NonNullable<WorkloadOptions['token']>
+  /** Whether a retention policy can explain a gap. Any other gap is a loss. */
+  readonly mayHaveExpired: () => boolean
   /** @param number the message number, taken from its body. */
   readonly onReceived: (device: Device, number: number) => void
 }
@@ -210,9 +212,18 @@ export class Devices {
       if (isGroup(message.session)) this.groups?.received(device, message)
       else if (!this.#isFirstBreak(message)) this.#received(device, message)
     })
+    client.on('gap', ({ session, last }) => this.#recordGap(device, session, last))
     client.on('membership', event => this.groups?.receivedEvent(device, event))
     this.connections.follow(client, name, this.#options.gateways)
     this.#recordPresence(device)
+  }
+
+  /** Records that messages expired before the device could receive them. */
+  #recordGap({ held }: Device, session: string, last: number): void {
+    if (isGroup(session) || !this.#options.mayHaveExpired()) return
+    const value = { session, msgid: last, first: last + 1 }
+    this.#options.history.add('members', 'ok', 'expiry', session, value)
+    held.set(session, Math.max(held.get(session) ?? 0, last))
   }
 
   #recordPresence({ uid, deviceId, client }: Device): void {

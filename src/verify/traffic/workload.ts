@@ -93,6 +93,7 @@ export class Workload {
     })
     this.#devices = new Devices({
       history,
+      mayHaveExpired: () => this.hasReachedRetention,
       groups: plan.groups ? this.#groupTraffic : undefined,
       gateways: new Map([...gatewayAddresses(config), ...gatewayAddresses(config, true)]),
       start: entry
