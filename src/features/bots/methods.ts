@@ -153,11 +153,15 @@ export const botApi: ApiExtension<{ webhooks: IncomingWebhooks; commandReads: Li
     listWebhooks: onBehalf(async ({ uid, group }, _, { webhooks }) => ({
       webhooks: await webhooks.list(uid, group)
     })),
-    createWebhook: onBehalf(async ({ uid, group, name, entryUrl }, { config }, { webhooks }) => {
-      inRange('the length of name', name.length, 0, 1_024)
-      const { id, path } = await webhooks.create(uid, group, name)
-      return { id, url: (config.entry.publicUrl ?? entryUrl).replace(/(?<!\/)\/+$/, '') + path }
-    }, 'Create an incoming webhook'),
+    createWebhook: onBehalf(
+      async ({ uid, group, name, entryUrl }, { config }, { webhooks }) => {
+        inRange('the length of name', name.length, 0, 1_024)
+        const { id, path } = await webhooks.create(uid, group, name)
+        return { id, url: (config.entry.publicUrl ?? entryUrl).replace(/(?<!\/)\/+$/, '') + path }
+      },
+      'Create an incoming webhook',
+      'all'
+    ),
     removeWebhook: onBehalf(async ({ uid, group, id }, _, { webhooks }) => {
       await webhooks.remove(uid, group, id)
       return {}

@@ -16,7 +16,12 @@ export const pushApi: ApiExtension<PushService> = {
       inRange('the size of deviceId', Buffer.byteLength(deviceId), 1, hardLimits.deviceIdBytes)
       // A subscription created with a key is treated like one created with a token issued now.
       const signInId = caller.signInId ?? Math.floor(clock.wallMs())
-      return service.subscribe({ uid, signInId }, deviceId, target)
+      return service.subscribe(
+        { uid, signInId },
+        deviceId,
+        target,
+        caller.key?.expiresAtMs || Infinity
+      )
     }, 'Subscribe to push notifications'),
     unsubscribePush: onBehalf(async ({ uid, deviceId }, _, service) => {
       await service.unsubscribe(uid, one => one.deviceId === deviceId)

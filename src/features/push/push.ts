@@ -133,12 +133,15 @@ export class PushService {
     if (!this.#options.config.push.enabled) throw new RingsetError('PUSH_DISABLED')
   }
 
-  /** Rejects with BAD_REQUEST, ADDRESS_FORBIDDEN and PUSH_DISABLED. */
-  async subscribe({ uid, signInId }: Caller, deviceId: string, target: object) {
+  /**
+   * Rejects with BAD_REQUEST, ADDRESS_FORBIDDEN and PUSH_DISABLED.
+   * @param untilMs the latest allowed expiry, in ms since 1970.
+   */
+  async subscribe({ uid, signInId }: Caller, deviceId: string, target: object, untilMs: number) {
     const body = parse(newSubscription, target, 'subscription')
     const { config, clock } = this.#options
     this.#checkEnabled()
-    const expiresAtMs = Math.ceil(clock.wallMs() + subscriptionMs)
+    const expiresAtMs = Math.min(Math.ceil(clock.wallMs() + subscriptionMs), untilMs)
     const common = { deviceId, signInId, showsText: body.showsText, expiresAtMs }
     let subscription: Subscription
     if ('endpoint' in body) {

@@ -1,7 +1,13 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { checkUid } from '@ringset/core/protocol/session.ts'
 import { refuseRetired } from '../../foundation/users/retired-uids.ts'
-import { type ConversationFields, type Method, namesAt, requireIsolation } from '../method.ts'
+import {
+  type Audit,
+  type ConversationFields,
+  type Method,
+  namesAt,
+  requireIsolation
+} from '../method.ts'
 
 interface OwnRequest extends ConversationFields {
   readonly uid: string
@@ -10,16 +16,21 @@ interface OwnRequest extends ConversationFields {
 
 /**
  * A method that does what the user `uid` can do in a client, and that an entry point may serve. It
- * must have the `tokens` scope: a key gets the same unfiltered results as with the user's token.
+ * must have the `tokens` scope: its results are not filtered by the key's other scopes.
  * @param action the start of the audit log title. Only methods with side effects need it.
+ * @param audited `all` if the effect grants access that survives a sign-out.
  */
 export function onBehalf<Request extends OwnRequest, Response, State>(
   run: Method<Request, Response, State>['run'],
-  action?: string
+  action?: string,
+  audited: Audit<Request>['of'] = 'people'
 ): Method<Request, Response, State> {
   return {
     users: { principals: [], ownField: 'uid' },
-    audit: { of: 'people', title: ({ uid }) => action && `${action} as ${uid}` },
+    audit: {
+      of: audited,
+      title: ({ uid, group }) => action && `${action} as ${uid}${group ? ` in ${group}` : ''}`
+    },
     names({ uid, to, group, session, groups = [] }) {
       const hasPlace = (to ?? group ?? session) !== undefined
       return hasPlace ? namesAt(uid, { to, group, session }) : [uid, ...groups]

@@ -178,7 +178,7 @@ function profileReads(
       formerNames: { pageToken: 'after' },
       async viaAlias(call, body) {
         const { nextPageToken: next, ...page } = await call<ApiResponse<'findProfiles'>>(body)
-        if (body.handle === undefined) return { ...page, next }
+        if (typeof body.handle !== 'string') return { ...page, next }
         if (page.profiles.length === 0) throw new RingsetError('USER_UNKNOWN')
         return page.profiles[0]
       }
