@@ -5,6 +5,8 @@ import { join } from 'node:path'
 import { defaultExclude, defineConfig, type TestProjectInlineConfiguration } from 'vitest/config'
 import { CountReporter } from './test/support/count-reporter.ts'
 import { slowIntegration } from './test/support/long-runs.ts'
+import { MixingSequencer } from './test/support/runner/mixing-sequencer.ts'
+import { SummaryReporter } from './test/support/runner/summary-reporter.ts'
 import { isLongRun } from './test/support/sample.ts'
 
 type Options = TestProjectInlineConfiguration['test']
@@ -13,21 +15,25 @@ type Options = TestProjectInlineConfiguration['test']
 const testTimeout = isLongRun ? 300_000 : 30_000
 /** The default of `expect.poll` is one second, which a busy machine can exceed. */
 const expect = { poll: { timeout: 20_000 } }
-const features = 'test/support/registered-features.ts'
-const setupFiles = [features, 'test/support/property-seed.ts']
+const setupFiles = ['test/support/runner/file-setup.ts']
 /**
  * Files share their process and its modules, which takes a third less time. A test must therefore
  * undo what it changes in modules and globals, and cannot use `vi.mock`.
  */
 const shared = {
   isolate: false,
-  env: { COLUMNS: '80' },
-  setupFiles
+  setupFiles,
+  experimental: { viteModuleRunner: false, nodeLoader: false },
+  execArgv: [
+    `--import=${new URL('test/support/runner/register.mjs', import.meta.url)}`,
+    // The simulation allocates many short-lived objects.
+    '--max-semi-space-size=64'
+  ]
 }
 /** These tests look for sentences in the output of commands, which must not be wrapped. */
 const ofProcesses = {
   isolate: false,
-  setupFiles: [features],
+  setupFiles: ['test/support/registered-features.ts'],
   testTimeout: 180_000,
   hookTimeout: 120_000,
   env: { COLUMNS: '1000' }
@@ -42,12 +48,13 @@ const soloDrills = ['test/integration/cluster/chaos.test.ts']
 /** A feature keeps its integration tests in its folder. */
 const featureIntegration = 'src/features/**/*.integration.test.ts'
 
-/** `npm test` and `npm run test:unit` set RINGSET_QUICK, which leaves these files out. */
+/** `npm test` and `npm run test:unit` leave out the slow files, and print only a summary. */
+const isQuick = Boolean(process.env.RINGSET_QUICK)
 const slowFiles = ['**/*.slow.test.ts']
 const exclude = [
   ...defaultExclude,
   featureIntegration,
-  ...(process.env.RINGSET_QUICK ? slowFiles : [])
+  ...(isQuick ? slowFiles : [])
 ]
 
 /**
@@ -65,8 +72,8 @@ const pureOptions: Record<string, Options> = {
 }
 
 /**
- * Projects and runs share their compiled modules. These contain resolved import paths, so the cache
- * is valid only for the same package manifests, which Vitest does not check.
+ * The projects that Vite compiles share their modules. These contain resolved import paths, so the
+ * cache is valid only for the same package manifests, which Vitest does not check.
  */
 function moduleCachePath(): string {
   const root = import.meta.dirname
@@ -83,13 +90,40 @@ function project(name: string, options: Options): TestProjectInlineConfiguration
   return { test: { name, include, exclude, testTimeout, expect, ...options } }
 }
 
+/** The tests that need no other programs. */
+function nodeOnlyProjects(): TestProjectInlineConfiguration[] {
+  const unit = {
+    ...shared,
+    include: [
+      'src/**/*.test.ts',
+      'cmd/**/*.test.ts',
+      'test/{script,scenario,mutants,compare}/**/*.test.ts'
+    ],
+    setupFiles: [...setupFiles, 'test/support/cheap-scrypt.ts'],
+    testTimeout: isLongRun ? 1_200_000 : ofProcesses.testTimeout,
+    hookTimeout: ofProcesses.hookTimeout
+  }
+  // Each project starts new workers, which import and optimize the sources again.
+  if (isQuick) {
+    const include = [...unit.include, 'test/{contract,tidy,cluster}/**/*.test.ts']
+    return [project('quick', { ...unit, include })]
+  }
+  return [
+    project('unit', { ...unit, ...pureOptions[process.env.RINGSET_PURE ?? ''] }),
+    project('contract', shared),
+    project('tidy', shared),
+    project('cluster', ofProcesses)
+  ]
+}
+
 /**
  * docs/internals/testing.md describes the projects. `npm run test:full` runs all except
  * `integration` and `long`.
  */
 export default defineConfig({
   test: {
-    reporters: ['default', new CountReporter()],
+    reporters: [isQuick ? new SummaryReporter() : 'default', new CountReporter()],
+    sequence: isQuick ? { sequencer: MixingSequencer } : {},
     globalSetup: 'test/support/run-folder.ts',
     // The media tests run as root, and must not leave root's files in the cache.
     experimental: {
@@ -99,23 +133,7 @@ export default defineConfig({
     // Many tests wait for timers or other processes.
     maxWorkers: isLongRun ? processWorkers : Math.min(availableParallelism() + 1, 8),
     projects: [
-      project('unit', {
-        ...shared,
-        include: [
-          'src/**/*.test.ts',
-          'cmd/**/*.test.ts',
-          'test/{script,scenario,mutants,compare}/**/*.test.ts'
-        ],
-        setupFiles: [...setupFiles, 'test/support/cheap-scrypt.ts'],
-        testTimeout: isLongRun ? 1_200_000 : 120_000,
-        hookTimeout: 120_000,
-        // The simulation allocates many short-lived objects.
-        execArgv: ['--max-semi-space-size=64'],
-        ...pureOptions[process.env.RINGSET_PURE ?? '']
-      }),
-      project('contract', shared),
-      project('tidy', shared),
-      project('cluster', ofProcesses),
+      ...nodeOnlyProjects(),
       project('integration', {
         ...ofProcesses,
         maxWorkers: processWorkers,

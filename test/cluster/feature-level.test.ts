@@ -12,6 +12,7 @@ import { ClusterControl } from '@ringset/server/services/control/cluster-control
 import { clusterStatus, pendingLevel } from '@ringset/server/services/control/cluster-status.ts'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import type { RunningNode } from '../../src/server/node/node.ts'
+import { LineWriter } from '../../src/server/node/observe/line-writer.ts'
 import { eventually } from '../support/eventually.ts'
 
 it('the level rises with the last upgraded node, which then cannot be downgraded', async () => {
@@ -86,5 +87,7 @@ it('the level rises with the last upgraded node, which then cannot be downgraded
   await expect(run('n2', highestLevel)).rejects.toMatchObject(tooOld)
   // Without its cached table, the node learns the level from its peers.
   rmSync(join(dataDirectory, 'nodes', 'n2', 'table.bin'))
+  const log = vi.spyOn(LineWriter.prototype, 'write').mockImplementation(console.log)
   await expect((await run('n2', highestLevel)).stopped).rejects.toMatchObject(tooOld)
+  expect(log).toHaveBeenCalledWith(expect.stringContaining(tooOld.code))
 })

@@ -13,12 +13,13 @@ import { readSecrets } from '@ringset/server/config/secrets.ts'
 import { runNode } from '@ringset/server/node/run-node.ts'
 import { arbiterGroup } from '@ringset/server/node/sole-groups.ts'
 import { ChunkWriter } from '@ringset/server/storage'
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
 import { oldestLevel } from '../../src/core/protocol/table/feature-level.ts'
 import { encodeCommands } from '../../src/core/roles/arbiter/arbiter-commands.ts'
 import { ArbiterMachine } from '../../src/core/roles/arbiter/arbiter-machine.ts'
 import { handlerOf } from '../../src/core/roles/router/state/commands.ts'
 import { BackupWriter, backupFormat } from '../../src/operations/backup/backup-folder.ts'
+import { LineWriter } from '../../src/server/node/observe/line-writer.ts'
 import { macOf } from '../../src/server/node/table-cache.ts'
 import { releaseConfig, releaseFolder } from '../releases/release-cluster.ts'
 import { replayGroup } from '../releases/stored-kinds.ts'
@@ -86,8 +87,10 @@ it.each(['signCache', 'markRestored'] as const)(
 it('a node without a cache stops at the first older table, and does not cache it', async () => {
   const { cacheFile, run } = await recordedNode('2.2.0')
   rmSync(cacheFile)
+  const log = vi.spyOn(LineWriter.prototype, 'write').mockImplementation(console.log)
   const node = await run()
   await expect(node.stopped).rejects.toEqual(tooOld)
+  expect(log).toHaveBeenCalledWith(expect.stringContaining('FORMAT_TOO_OLD'))
   await node.stop(false)
   expect(existsSync(cacheFile)).toBe(false)
 })

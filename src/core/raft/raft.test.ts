@@ -335,8 +335,7 @@ const messageTypes = [
 /** A message with the fields of all types, and values close to the receiver's state. */
 function arbitraryMessage(random: Prng, own: RaftStatus): RaftMessage {
   const near = (value: number) => Math.max(0, value + [-2, -1, 0, 0, 0, 0, 0, 1][random.below(8)]!)
-  const fields = (names: string, value: () => unknown) =>
-    Object.fromEntries(names.split(' ').map(name => [name, value()]))
+  const flag = () => random.below(2) === 0
   const prevIndex = near(own.lastIndex)
   const entries = Array.from({ length: random.below(3) }, (_, i) => {
     return {
@@ -347,9 +346,21 @@ function arbitraryMessage(random: Prng, own: RaftStatus): RaftMessage {
     }
   })
   return {
-    ...fields('index hintIndex lastIndex commit round token', () => near(own.lastIndex)),
-    ...fields('prevTerm hintTerm lastTerm commitTerm', () => near(own.lastTerm)),
-    ...fields('rejected granted force quarantined amnesiac', () => random.below(2) === 0),
+    index: near(own.lastIndex),
+    hintIndex: near(own.lastIndex),
+    lastIndex: near(own.lastIndex),
+    commit: near(own.lastIndex),
+    round: near(own.lastIndex),
+    token: near(own.lastIndex),
+    prevTerm: near(own.lastTerm),
+    hintTerm: near(own.lastTerm),
+    lastTerm: near(own.lastTerm),
+    commitTerm: near(own.lastTerm),
+    rejected: flag(),
+    granted: flag(),
+    force: flag(),
+    quarantined: flag(),
+    amnesiac: flag(),
     type: messageTypes[random.below(messageTypes.length)],
     from: 2 + random.below(3),
     to: own.id,

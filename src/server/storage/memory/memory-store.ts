@@ -291,8 +291,12 @@ export function pageOf(
   return { rows: page, more: false }
 }
 
+const surrogate = /[\ud800-\udfff]/
+
 /** Keys compare by their UTF-8 bytes. */
 function isAfter(key: string, other: string): boolean {
+  // Without surrogates, UTF-16 has the same order.
+  if (!surrogate.test(key) && !surrogate.test(other)) return key > other
   return Buffer.compare(Buffer.from(key, 'utf8'), Buffer.from(other, 'utf8')) > 0
 }
 

@@ -1,0 +1,16 @@
+/*
+ * With `node --import` and this file, Node imports the TypeScript sources as native modules. They
+ * then run as fast as the build. In contrast, Vite's module runner calls a getter for each use of
+ * an import, and tsx defines the name of each closure that is created.
+ */
+
+import module from 'node:module'
+import { isMainThread } from 'node:worker_threads'
+
+// Worker threads inherit `--import`, but do not need the hooks.
+if (isMainThread) {
+  process.setSourceMapsEnabled(true)
+  // Node 20 has only `register`, which Node 26 deprecates.
+  if (module.registerHooks) module.registerHooks(await import('./hooks.mjs'))
+  else module.register('./hooks.mjs', import.meta.url)
+}
