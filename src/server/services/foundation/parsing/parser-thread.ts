@@ -121,10 +121,12 @@ export class ParserThread<P extends ParserTable> {
   async #start(): Promise<Worker> {
     this.#closing.signal.throwIfAborted()
     if (this.#worker !== undefined) return this.#worker
-    // Reset this flag, which would override each new thread's heap limit. The main thread keeps its
-    // own limit.
-    if (/max.old.space.size/.test(`${process.execArgv} ${process.env.NODE_OPTIONS}`))
-      setFlagsFromString('--max-old-space-size=0')
+    // Reset these flags, which would override each new thread's heap limits. With a large young
+    // generation, a full heap can abort the whole process. The main thread keeps its own limits.
+    const options = `${process.execArgv} ${process.env.NODE_OPTIONS}`.replaceAll('_', '-')
+    for (const flag of ['--max-old-space-size', '--max-semi-space-size']) {
+      if (options.includes(flag)) setFlagsFromString(`${flag}=0`)
+    }
     const resourceLimits = {
       maxOldGenerationSizeMb: this.#limits.heapMiB,
       maxYoungGenerationSizeMb: 8

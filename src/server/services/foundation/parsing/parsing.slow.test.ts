@@ -49,9 +49,9 @@ describe('the thread', () => {
   })
 
   it('keeps its limit of memory if the process has a larger one', async () => {
-    vi.stubEnv('NODE_OPTIONS', '--max-old-space-size=4096')
+    vi.stubEnv('NODE_OPTIONS', '--max-old-space-size=4096 --max-semi-space-size=512')
     onTestFinished(() => void vi.unstubAllEnvs())
-    setFlagsFromString('--max-old-space-size=4096')
+    setFlagsFromString('--max-old-space-size=4096 --max-semi-space-size=512')
     expect(await threadWith({}).parse('ann', 'heapMiB', none)).toBeLessThan(1_000)
   })
 
