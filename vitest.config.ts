@@ -51,11 +51,7 @@ const featureIntegration = 'src/features/**/*.integration.test.ts'
 /** `npm test` and `npm run test:unit` leave out the slow files, and print only a summary. */
 const isQuick = Boolean(process.env.RINGSET_QUICK)
 const slowFiles = ['**/*.slow.test.ts']
-const exclude = [
-  ...defaultExclude,
-  featureIntegration,
-  ...(isQuick ? slowFiles : [])
-]
+const exclude = [...defaultExclude, featureIntegration, ...(isQuick ? slowFiles : [])]
 
 /**
  * These tests only compute, so they may run at any speed. `.ci/run` gives them the CPU time in

@@ -143,7 +143,7 @@ describe('a cluster', () => {
 
     const sent = await json('send', '--as', 'ann', '--to', 'bob', 'one')
     expect(sent).toMatchObject({ session: 'p2p/ann/bob', msgid: 1, duplicate: false })
-    const { leader } = up.sets[0]
+    const { leader } = status.sets[0].router
     expect(await json('node', 'kill', leader)).toMatchObject({ id: leader, state: 'killed' })
     const ill = await ringset('doctor', '--data', data)
     expect([ill.code, ill.err]).toEqual([1, ''])
