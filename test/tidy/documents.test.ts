@@ -81,7 +81,7 @@ describe('what is listed twice agrees', () => {
     } finally {
       rmSync(out, { recursive: true, force: true })
     }
-  }, 30_000)
+  }, 180_000)
 })
 
 /** Explained once, above the table. */

@@ -97,7 +97,9 @@ class MaintenanceLease {
     }
   }
 
-  /** Acquires or renews the lease. Resolves with false if this process needs no lease of its own. */
+  /**
+   * Acquires or renews the lease. Resolves with false if this process needs no lease of its own.
+   */
   async take(): Promise<boolean> {
     try {
       if (!hasLevel(await this.#arbiters.table(), featureLevels.maintenanceLease)) return false
