@@ -1,4 +1,6 @@
-/* The public surfaces that the program declares as data. Each function returns one line per fact. */
+/*
+ * The public surfaces that the program declares as data. Each function returns one line per fact.
+ */
 
 import { type DescEnum, type DescField, type DescMessage, ScalarType } from '@bufbuild/protobuf'
 import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'

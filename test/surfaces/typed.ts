@@ -1,4 +1,6 @@
-/* The public surfaces that exist only as TypeScript types. Each function returns one line per fact. */
+/*
+ * The public surfaces that exist only as TypeScript types. Each function returns one line per fact.
+ */
 
 import { basename, join } from 'node:path'
 import ts from 'typescript'
