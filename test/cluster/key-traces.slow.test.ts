@@ -8,7 +8,7 @@ import { CommandLine } from '../support/command-line.ts'
 import { type OneNode, startOneNode } from '../support/one-node.ts'
 
 let node: OneNode
-let created: { key: string; expires: string }
+let created: { key: string }
 
 const asAnn = (method: string, request: object) =>
   node.post('api', created.key, method, { uid: 'ann', ...request })
@@ -25,7 +25,8 @@ it('a push subscription expires with its key', async () => {
   const keys = { p256dh, auth: randomBytes(16).toString('base64url') }
   const subscription = { deviceId: 'phone', endpoint: 'https://push.example.com/1', keys }
   const { body } = await asAnn('subscribe-push', subscription)
-  expect(body).toMatchObject({ expiresAtMs: Date.parse(created.expires) })
+  const { table } = await node.test.cluster.control.sample()
+  expect(body).toMatchObject({ expiresAtMs: table!.apiKeys![0]!.expiresAtMs })
 })
 
 it('the audit log names the group of a new webhook', async () => {

@@ -1,6 +1,7 @@
 import { pathToFileURL } from 'node:url'
 import { Worker } from 'node:worker_threads'
 import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
+import { resetHeapFlags } from '@ringset/net/heap-flags.ts'
 import type { HookRequest } from './hook-format.ts'
 
 /**
@@ -45,6 +46,7 @@ class HookThread {
   #isWatched = false
 
   constructor(path: string) {
+    resetHeapFlags()
     const resourceLimits = { maxOldGenerationSizeMb: heapMb }
     const workerData = pathToFileURL(path).href
     this.#worker = new Worker(workerCode, { eval: true, workerData, resourceLimits })

@@ -1,10 +1,10 @@
 import { join } from 'node:path'
-import { setFlagsFromString } from 'node:v8'
 import { Worker } from 'node:worker_threads'
 import { FairQueue } from '@ringset/core/base/collections/fair-queue.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { pause } from '@ringset/core/base/wait.ts'
 import { Limiter, type LimiterEnv } from '@ringset/core/limits'
+import { resetHeapFlags } from '@ringset/net/heap-flags.ts'
 import { packagePath } from '#config/package-path.ts'
 import type { ParseAnswer, ParserTable } from './serve-parsers.ts'
 
@@ -121,12 +121,7 @@ export class ParserThread<P extends ParserTable> {
   async #start(): Promise<Worker> {
     this.#closing.signal.throwIfAborted()
     if (this.#worker !== undefined) return this.#worker
-    // Reset these flags, which would override each new thread's heap limits. With a large young
-    // generation, a full heap can abort the whole process. The main thread keeps its own limits.
-    const options = `${process.execArgv} ${process.env.NODE_OPTIONS}`.replaceAll('_', '-')
-    for (const flag of ['--max-old-space-size', '--max-semi-space-size']) {
-      if (options.includes(flag)) setFlagsFromString(`${flag}=0`)
-    }
+    resetHeapFlags()
     const resourceLimits = {
       maxOldGenerationSizeMb: this.#limits.heapMiB,
       maxYoungGenerationSizeMb: 8
