@@ -126,7 +126,7 @@ export function replayLines(report: ReplayReport, linksFile: string | undefined)
     ),
     ...followUpLines(report, linksFile),
     '',
-    'Everything else reverts with the data: later accounts, members and unbans, and settings, timers, mutes, privacy choices and cleared histories.',
+    'Nothing else is carried over from the former data, such as its later accounts, members and unbans, or its settings, timers, mutes, privacy choices and cleared histories.',
     ...section('These cluster settings differ:', report.differences)
   ]
 }

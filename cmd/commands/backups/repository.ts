@@ -7,6 +7,7 @@ import {
   type CheckOptions,
   checkBackup
 } from '@ringset/operations/backup/repository/check-backup.ts'
+import { replacementWarning } from '@ringset/operations/backup/repository/fetch-backup.ts'
 import { openObjectStore } from '@ringset/operations/backup/repository/object-store.ts'
 import { Repository } from '@ringset/operations/backup/repository/repository.ts'
 import { runBackup } from '@ringset/operations/backup/repository/run-backup.ts'
@@ -245,10 +246,11 @@ async function runHere(options: RunOptions): Promise<void> {
   if (typeof run === 'string') {
     return options.json ? printJson({ name: run, skipped: true }) : print(`${run} is recent enough`)
   }
-  const { manifest, name, copied, repaired, pruned } = run
+  const { manifest, name, copied, repaired, pruned, warning } = run
   const { writtenBytes } = repository
   const lacks = exclusionsOf(manifest)
-  if (options.json) return printJson({ name, copied, repaired, writtenBytes, pruned, lacks })
+  if (options.json)
+    return printJson({ name, copied, repaired, writtenBytes, pruned, lacks, warning })
   const title = `wrote and verified ${name}: ${bytesText(writtenBytes)}, ${counted(copied, 'new file')}`
   if (limits.settings.recipients.length === 0) {
     printBackup(title, manifest, clusterFolderOf(options))
@@ -260,6 +262,7 @@ async function runHere(options: RunOptions): Promise<void> {
     )
   }
   for (const old of pruned) print(`deleted ${old}`)
+  if (warning) printText(`warning: ${warning}`)
   if (repaired > 0) note(`warning: the repository had ${counted(repaired, 'damaged file')}`)
 }
 
@@ -293,8 +296,10 @@ async function runList(options: RepositoryOptions): Promise<void> {
       ...('machines' in backup ? [backup.machines.join(', ')] : [])
     ].map(clean)
   )
-  const head = ['name', 'cluster', 'complete', ...(machines ? ['machines'] : [])]
+  const head = ['name', 'cluster', 'complete', ...(machines ? ['found on'] : [])]
   for (const line of tableLines(head, rows)) print(line)
+  const warning = backups.map(one => replacementWarning(backups, one)).find(Boolean)
+  if (warning) note(`warning: ${clean(warning)}`)
   for (const { name, atMs } of backups) {
     if (atMs > Date.now() + 60_000)
       note(`warning: the clock was wrong when these backups were named: ${clean(name)}`)

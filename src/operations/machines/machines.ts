@@ -220,7 +220,7 @@ async function runStep(run: Run, step: Step): Promise<void> {
     case 'copy':
     case 'finish': {
       const options = `--config ${installed.config} --data ${installed.data}${step.do === 'finish' ? ' --finish' : ''}`
-      const script = `${asNodeUser} files copy ${quoted(step.folder)} ${options}`
+      const script = `${asNodeUser} deploy files copy ${quoted(step.folder)} ${options}`
       return run.onProgress((await run.shell(step.host, script)).trim())
     }
     case 'join':

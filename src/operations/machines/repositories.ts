@@ -5,6 +5,7 @@ import { parseJson } from '@ringset/core/base/parse-json.ts'
 import { installed } from '@ringset/server/config/data-folder.ts'
 import type { BackupSettings } from '@ringset/server/config/schema/backup-schema.ts'
 import { z } from 'zod'
+import { positionSchema } from '#backup/repository/repository.ts'
 import { openObjectStore } from '../backup/repository/object-store.ts'
 import { Repository, type StoredBackup } from '../backup/repository/repository.ts'
 import { readDeployment } from '../deploy/deploy.ts'
@@ -23,7 +24,11 @@ export interface ReadableRepository {
 
 const backupSchema = z.object({ name: z.string(), clusterId: z.string(), atMs: z.number() })
 const errorSchema = z.object({ error: z.object({ text: z.string() }) })
-const listSchema = z.object({ backups: z.array(backupSchema.extend({ complete: z.boolean() })) })
+const listSchema = z.object({
+  backups: z.array(
+    backupSchema.extend({ complete: z.boolean(), position: positionSchema.optional() })
+  )
+})
 
 /** Returns the `backup` section, with the credentials path adjusted for this computer. */
 export function deployedSettings(directory: string): BackupSettings {

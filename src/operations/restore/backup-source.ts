@@ -2,7 +2,12 @@ import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
 import { BackupReader } from '#backup/backup-folder.ts'
-import { fetchBackup, findBackup, laterBackups } from '#backup/repository/fetch-backup.ts'
+import {
+  fetchBackup,
+  findBackup,
+  laterBackups,
+  replacementWarning
+} from '#backup/repository/fetch-backup.ts'
 import { decrypterFor, type StoredBackup } from '#backup/repository/repository.ts'
 import { decryptBundle, type RecoveryBundle } from '#deploy/recovery-key.ts'
 import type { ReadableRepository } from '#machines/repositories.ts'
@@ -47,30 +52,41 @@ export async function obtainBackup(
 /**
  * Fetches the newest later backup of each related cluster, newest first, for its revocations and
  * secrets. A backup that cannot be read must not prevent the restore of an earlier backup.
+ * @returns their folders, and those among them whose secrets and configuration may be used.
  */
 export async function obtainLaterBackups(
   source: BackupSource,
   chosenDirectory: string,
   work: string,
   warnings: string[]
-): Promise<string[]> {
+): Promise<{ folders: string[]; trusted: string[] }> {
   const warn = (what: string) => (error: unknown) =>
     void warnings.push(
       `The later revocations and secrets in ${what} cannot be read: ${reasonOf(error)}`
     )
   const opened = await source.open(work).catch(warn('the repository'))
-  const all = await opened?.repository.backups().catch(warn('the repository'))
+  const all = (await opened?.repository.backups().catch(warn('the repository'))) ?? []
   const folders = new Map<string, string>()
-  const chosen = all?.find(({ name }) => join(work, name) === chosenDirectory)
-  for (const backup of laterBackups(
-    all ?? [],
-    chosen ?? new BackupReader(chosenDirectory).manifest
-  )) {
+  const trusted: string[] = []
+  const chosen =
+    all.find(({ name }) => join(work, name) === chosenDirectory) ??
+    new BackupReader(chosenDirectory).manifest
+  const ofChosen = replacementWarning(all, chosen)
+  if (ofChosen) warnings.push(ofChosen)
+  for (const backup of laterBackups(all, chosen)) {
     if (folders.has(backup.clusterId)) continue
     const folder = await fetch(source, opened!, backup, work, true).catch(warn(backup.name))
-    if (folder !== undefined) folders.set(backup.clusterId, folder)
+    if (folder === undefined) continue
+    folders.set(backup.clusterId, folder)
+    // A replaced cluster may still have the secrets that its successor has rotated.
+    const isChosenBranch = ofChosen && backup.clusterId === chosen.clusterId
+    if (isChosenBranch || !replacementWarning(all, backup)) trusted.push(folder)
+    else
+      warnings.push(
+        `The secrets and the configuration in ${backup.name} are ignored, because its cluster had been replaced.`
+      )
   }
-  return [...folders.values()]
+  return { folders: [...folders.values()], trusted }
 }
 
 async function fetch(

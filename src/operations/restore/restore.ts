@@ -75,10 +75,10 @@ export async function planRestore(run: RestoreRun): Promise<Restore> {
     const text = `\`ringset restore ${last.command}\` is unfinished: rerun it, or add --again to start over`
     throw new RingsetError('USAGE', text)
   }
-  const { journal, restored } = await stage(run, command, async (draft, plan) => {
+  const { journal, restored } = await stage(run, command, async (draft, plan, later) => {
     // After a break-in, do not trust later backups, in which the intruder may have changed the
     // configuration.
-    const trusted = request.isBreakIn ? [] : plan.laterBackups
+    const trusted = request.isBreakIn ? [] : later
     const stored = await newestBundle(source, plan.backupDirectory, trusted)
     const { steps, warnings } = await writeDraft(site.directory, draft, request, stored)
     plan.steps.push(...steps)
@@ -128,16 +128,16 @@ type Placement = Omit<RestoreOptions, 'backupDirectory' | 'dataDirectory'>
 export async function stage(
   { site, source, request }: RestoreRun,
   command: string,
-  configure: (draft: string, plan: Fetched) => Promise<Placement>
+  configure: (draft: string, plan: Fetched, trustedBackups: string[]) => Promise<Placement>
 ): Promise<{ journal: Journal; restored: RestoredCluster }> {
   const work = mkdtempSync(resolve(site.directory, workPrefix))
   const workName = basename(work)
   const draft = draftOf(site, { workName })
   const warnings: string[] = []
   const backupDirectory = await obtainBackup(source, request.backup, work)
-  const laterBackups = await obtainLaterBackups(source, backupDirectory, work, warnings)
-  const plan = { backupDirectory, laterBackups, steps: [], warnings }
-  const placement = await configure(draft, plan)
+  const later = await obtainLaterBackups(source, backupDirectory, work, warnings)
+  const plan = { backupDirectory, laterBackups: later.folders, steps: [], warnings }
+  const placement = await configure(draft, plan, later.trusted)
   site.onProgress('verifying the backup, and preparing the data')
   const restored = await restoreBackup({ ...placement, backupDirectory, dataDirectory: draft })
   const { manifest, clusterId } = restored

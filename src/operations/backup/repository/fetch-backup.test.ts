@@ -24,6 +24,10 @@ it('`latest` follows restores and the cut-off, but never chooses between histori
     await expect(latest([rival, restored])).rejects.toThrow('several clusters')
 })
 
+it('the refusal of `latest` names a cluster that was replaced before its backup', async () => {
+  await expect(latest([stored('a', 4), restored])).rejects.toThrow('use a backup of b')
+})
+
 it('later backups are those of related clusters, in log order within one cluster', () => {
   const withWrongClock = stored('a', 0)
   const all = [unrelated, restored, withWrongClock, ...original]

@@ -39,9 +39,12 @@ export async function findBackup(
   // already have made a backup.
   if (newest.every(({ clusterId }) => familyOf(backup).includes(clusterId))) return backup
   const names = newest.map(({ name }) => name).join(', ')
+  const warnings = newest.flatMap(one => replacementWarning(candidates, one) ?? [])
   throw new RingsetError(
     'USAGE',
-    `the repository has backups of several clusters: specify one of ${names}`
+    [`the repository has backups of several clusters: specify one of ${names}`, ...warnings].join(
+      '. '
+    )
   )
 }
 
@@ -51,6 +54,20 @@ const familyOf = ({ clusterId, position }: DatedBackup): string[] => [
   ...(position?.ancestors ?? []),
   clusterId
 ]
+
+/**
+ * Returns a warning if a backup was made after a restore had replaced its cluster. Either a lost
+ * server has come back, or the operator has rolled the restore back.
+ */
+export function replacementWarning(
+  all: readonly DatedBackup[],
+  { clusterId, atMs }: DatedBackup
+): string | undefined {
+  const successor = all.find(one => one.atMs < atMs && one.position?.ancestors?.includes(clusterId))
+  if (successor === undefined) return undefined
+  const time = new Date(atMs).toISOString()
+  return `Cluster ${clusterId} made its backup of ${time} after cluster ${successor.clusterId} had replaced it, so that backup lacks the successor's messages and revocations. Unless you have rolled that restore back, stop cluster ${clusterId} and use a backup of ${successor.clusterId}.`
+}
 
 /** The complete backups of related clusters that are newer than `chosen`, in the order of `all`. */
 export function laterBackups(all: readonly StoredBackup[], chosen: DatedBackup): StoredBackup[] {

@@ -37,7 +37,7 @@ const indexSchema = z.object({
  * `entries` is the sum of all Raft groups' log indexes. The list of groups is fixed within an
  * epoch.
  */
-const positionSchema = z.object({
+export const positionSchema = z.object({
   epoch: size,
   entries: size,
   /** The clusters from which this one was restored. Version 3.0.0 did not record them. */

@@ -18,6 +18,7 @@ import { filesName, type NamedFile } from '../backup-files.ts'
 import { type BackupOptions, type CreatedBackup, createBackup } from '../create-backup.ts'
 import { verifyBackup } from '../verify-backup.ts'
 import { checkBackup } from './check-backup.ts'
+import { replacementWarning } from './fetch-backup.ts'
 import { prune } from './prune.ts'
 import {
   type BackupIndex,
@@ -48,6 +49,8 @@ export interface BackupRun extends CreatedBackup {
   readonly repaired: number
   /** Names of the deleted backups. */
   readonly pruned: readonly string[]
+  /** See `replacementWarning`. */
+  readonly warning: string | undefined
 }
 
 /**
@@ -82,7 +85,8 @@ export async function runBackup(
     })
     const { name, copied, repaired, earlierFiles } = upload
     const pruned = await prune(repository, { name, clusterId, atMs }, earlierFiles, settings)
-    return { ...created, name, copied, repaired, pruned }
+    const warning = replacementWarning(await repository.backups(), { clusterId, atMs })
+    return { ...created, name, copied, repaired, pruned, warning }
   } catch (error) {
     await upload.abandon().catch(() => {})
     throw error

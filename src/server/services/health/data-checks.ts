@@ -62,8 +62,9 @@ export const dataChecks: Check[] = [
     TrialCluster: {
       severity: 'warning',
       remedy: 'for production, run `ringset restore` without --trial',
-      find: ({ status: { mode } }) =>
-        ofCluster(mode === 'trial' && `${modeTexts[mode]}: ${heldBack}`)
+      // A production restore has this mode too, while it is still closed.
+      find: ({ status: { mode, closed } }) =>
+        ofCluster(mode === 'trial' && closed !== 'cluster' && `${modeTexts[mode]}: ${heldBack}`)
     },
     ClusterReplaced: {
       severity: 'critical',
