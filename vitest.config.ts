@@ -4,6 +4,7 @@ import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { defaultExclude, defineConfig, type TestProjectInlineConfiguration } from 'vitest/config'
 import { CountReporter } from './test/support/count-reporter.ts'
+import { hangTimeoutMs } from './test/support/hang-timeout.ts'
 import { slowIntegration } from './test/support/long-runs.ts'
 import { MixingSequencer } from './test/support/runner/mixing-sequencer.ts'
 import { SummaryReporter } from './test/support/runner/summary-reporter.ts'
@@ -14,7 +15,7 @@ type Options = TestProjectInlineConfiguration['test']
 /** Sufficient for a busy machine. No test waits until this timeout. */
 const testTimeout = isLongRun ? 300_000 : 30_000
 /** The default of `expect.poll` is one second, which a busy machine can exceed. */
-const expect = { poll: { timeout: 20_000 } }
+const expect = { poll: { timeout: hangTimeoutMs(20_000) } }
 const setupFiles = ['test/support/runner/file-setup.ts']
 /**
  * Files share their process and its modules, which takes a third less time. A test must therefore
@@ -34,8 +35,8 @@ const shared = {
 const ofProcesses = {
   isolate: false,
   setupFiles: ['test/support/registered-features.ts'],
-  testTimeout: 180_000,
-  hookTimeout: 120_000,
+  testTimeout: hangTimeoutMs(180_000),
+  hookTimeout: hangTimeoutMs(120_000),
   env: { COLUMNS: '1000' }
 }
 

@@ -1,4 +1,5 @@
 import { type ChildProcess, spawn } from 'node:child_process'
+import { hangTimeoutMs } from './hang-timeout.ts'
 import { builtProgram } from './test-cluster.ts'
 
 export interface Finished {
@@ -25,7 +26,7 @@ export class CommandLine {
   constructor(directory: string, data: string, patienceMs = usualPatienceMs) {
     this.#directory = directory
     this.#data = data
-    this.#patienceMs = patienceMs
+    this.#patienceMs = hangTimeoutMs(patienceMs)
   }
 
   start(...words: readonly string[]): RunningCommand {

@@ -1,17 +1,19 @@
 import { setTimeout as pause } from 'node:timers/promises'
+import { hangTimeoutMs } from './hang-timeout.ts'
 
 const pollMs = 20
 
 /**
  * Calls `look` until it returns a value other than false, null or undefined. Its errors are ignored
- * until `withinMs` have passed, and then included in the rejection.
+ * until the timeout, and then included in the rejection.
  */
 export async function eventually<T>(
   what: string,
   withinMs: number,
   look: () => T | Promise<T>
 ): Promise<Exclude<T, false | null | undefined>> {
-  const endMs = performance.now() + withinMs
+  const timeoutMs = hangTimeoutMs(withinMs)
+  const endMs = performance.now() + timeoutMs
   let last: unknown
   for (;;) {
     try {
@@ -24,7 +26,7 @@ export async function eventually<T>(
       last = error
     }
     if (performance.now() > endMs) {
-      throw new Error(`not within ${withinMs} ms: ${what}`, { cause: last })
+      throw new Error(`not within ${timeoutMs} ms: ${what}`, { cause: last })
     }
     await pause(pollMs)
   }
