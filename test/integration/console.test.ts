@@ -145,7 +145,7 @@ describe('the console in Chromium', { timeout: 6 * stepMs }, () => {
     const ann = test.client('ann')
     await ann.connect()
     await ann.send({ to: 'bob' }, 'hello')
-    await page.getByRole('row', { name: /got ACK/ }).waitFor()
+    await page.getByRole('row', { name: /received ACK/ }).waitFor()
     await expectAccessible()
     const pages = [
       ['Metrics', page.getByRole('img', { name: /Throughput: messages per second.* s1: / })],

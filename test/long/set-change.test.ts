@@ -110,7 +110,7 @@ describe('the sets of a cluster with traffic', () => {
     expect(await codeOf('remove', 's9')).toBe('SET_UNKNOWN')
     const nodes = cluster.routerNodes('s3')
     expect(nodes).toHaveLength(3)
-    const report = await inTwo('SIGKILL', 'remove', 's3')
+    const report = await inTwo('SIGKILL', 'remove', 's3', '--yes')
     expect(report).toMatchObject({ set: 's3', removed: true })
     expect(await ownersNow()).toEqual(targetOwners(slotCount, ['s1', 's2'].map(set)))
     expect((await cluster.newestTable()).sets.map(({ id }) => id)).toEqual(['s1', 's2'])

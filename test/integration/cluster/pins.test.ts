@@ -187,6 +187,8 @@ describe('the placement of users by an operator', () => {
     expect(await route()).toMatchObject(standIn)
     await cluster.startAll()
 
+    expect((await ringset.run('app', 'canary', 'undo')).stderr).toContain('specify the version')
+    await ringset.json('app', 'canary', 'undo', '9.9.9')
     expect(await ringset.json('app', 'canary', 'undo')).toMatchObject({ changed: true, rules: [] })
     expect(await operator.undo('')).toMatchObject({ changed: false })
     await expectEverywhere({ version: '', asRuled: true })
