@@ -14,7 +14,8 @@ const runSeconds = 2_400
 function unpackArchive(clone: string, target: string): void {
   mkdirSync(target, { recursive: true })
   const pack = ['--import', 'tsx', 'cmd/packaging/pack-archive.ts', target]
-  const file = execFileSync(process.execPath, pack, { cwd: clone, encoding: 'utf8' }).trim()
+  const env = { ...process.env, GZIP: '-1' }
+  const file = execFileSync(process.execPath, pack, { cwd: clone, env, encoding: 'utf8' }).trim()
   execFileSync('tar', ['-x', '-z', '-f', file, '-C', target, '--strip-components=1'])
   rmSync(file)
 }

@@ -93,6 +93,8 @@ hosts none >/mnt/hosts
 mount --bind /mnt/hosts /etc/hosts
 
 export NODE_EXTRA_CA_CERTS=/mnt/operator/public-ca.pem CURL_CA_BUNDLE=/mnt/operator/public-ca.pem
+# Compressing the program for each machine would take most of an installation's time.
+export GZIP=-1
 status=0
 timeout --foreground "$seconds" bash -eux -o pipefail "$script" || status=$?
 ((status == 0)) || for home in /mnt/machines/*.com; do ssh "${home##*/}" 'tail -n 15 /var/log/*.service || journalctl -n 30'; done >&2
