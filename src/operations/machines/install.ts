@@ -138,7 +138,7 @@ export function awaitNodes(site: Site, without: readonly string[]): Promise<void
         .map(node => ({ ...node, roles: node.roles.filter(({ role }) => role === 'entry') }))
       const [missing] = readiness({ ...listed, nodes }, sample).waitingFor
       if (missing !== undefined)
-        throw new RingsetError('TIMEOUT', `timed out waiting for this condition: ${missing}`)
+        throw new RingsetError('TIMEOUT', `the cluster is not ready until ${missing}`)
     })
   )
 }

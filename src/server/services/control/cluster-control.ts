@@ -102,6 +102,8 @@ export class ClusterControl {
   #table: RoutingTable | undefined
   /** Node with the newest table in the last sample. */
   #newest: string | undefined
+  /** The node that `any` asks first, because others were isolated. */
+  #preferred: ControlClient | undefined
   #hasChangedTable = false
   readonly #timeoutMs: number
   /** The nodes' slowdown factor, according to the last sample. */
@@ -137,6 +139,7 @@ export class ClusterControl {
   setNodes(nodes: readonly NodePlace[]): void {
     const before = new Map(this.#clients)
     this.#clients.clear()
+    this.#preferred = undefined
     for (const { id, controlAddress } of nodes) {
       const known = before.get(id)?.find(({ address }) => address === controlAddress)
       this.#clients.set(id, [known ?? this.#connect(controlAddress, id)])
@@ -177,7 +180,9 @@ export class ClusterControl {
         )
       )
       const control = new ClusterControl({ nodes: [], credential, follow: true, ...bound })
-      control.#learn(answers.flatMap(status => status ?? []))
+      const reports = answers.flatMap(status => status ?? [])
+      control.#learn(reports)
+      control.#avoidIsolated(reports)
       return control
     } finally {
       for (const first of firsts) first.close()
@@ -350,10 +355,14 @@ export class ClusterControl {
   ): Promise<T> {
     let timeouts = 0
     let last: unknown = new RingsetError('UNREACHABLE', 'the cluster has no nodes')
-    for (const client of [...this.#clients.values()].flat()) {
+    for (const client of new Set([this.#preferred ?? [], ...this.#clients.values()].flat())) {
       try {
         return await ask(client)
       } catch (error) {
+        if (await isDueToIsolation(error, client)) {
+          this.#avoidIsolated((await this.sample()).nodes.flatMap(({ status }) => status ?? []))
+          if (this.#preferred !== undefined) return await ask(this.#preferred)
+        }
         if (!worthAnother(error)) throw error
         if ((error as RingsetError).code === 'TIMEOUT' && ++timeouts >= timeoutsMax) throw error
         last = error
@@ -362,9 +371,23 @@ export class ClusterControl {
     throw last
   }
 
+  #avoidIsolated(reports: readonly NodeStatus[]): void {
+    const connected = reports.some(isIsolated) ? reports.find(one => !isIsolated(one)) : undefined
+    this.#preferred = connected && this.#clients.get(connected.nodeId)?.[0]
+  }
+
   close(): void {
     for (const client of [...this.#clients.values()].flat()) client.close()
   }
+}
+
+const isIsolated = ({ metrics }: NodeStatus): boolean => metrics.node_isolated === 1
+
+/** An isolated node reports sets as down, although the majority may be serving. */
+async function isDueToIsolation(error: unknown, client: ControlClient): Promise<boolean> {
+  const code = error instanceof RingsetError && error.code
+  if (code !== 'NO_LEADER' && code !== 'SET_UNAVAILABLE') return false
+  return await client.status().then(isIsolated, () => false)
 }
 
 /** Whether another node may succeed after this error. */

@@ -86,6 +86,32 @@ const codeOf = (call: Promise<unknown>) =>
     (error: RingsetError) => error.code
   )
 
+describe('a call to any node', () => {
+  async function failingAtFirst(isIsolated: boolean): Promise<string> {
+    const nodes = []
+    for (const id of ['n1', 'n2']) {
+      const metrics = { node_isolated: Number(isIsolated && id === 'n1') }
+      const { port } = await started(
+        { status: async () => statusWith({ nodeId: id, metrics }) },
+        id
+      )
+      nodes.push({ id, controlAddress: `127.0.0.1:${port}` })
+    }
+    const cluster = new ClusterControl({ nodes, credential })
+    closers.push(() => cluster.close())
+    return codeOf(
+      cluster.any(async node => {
+        if (node === cluster.node('n1')) throw new RingsetError('NO_LEADER')
+      })
+    )
+  }
+
+  it('moves on from an isolated node, but trusts a connected node that finds no leader', async () => {
+    expect(await failingAtFirst(true)).toBe('no error')
+    expect(await failingAtFirst(false)).toBe('NO_LEADER')
+  })
+})
+
 describe('control', () => {
   it('transports calls and their arguments', async () => {
     const server = await started()

@@ -133,7 +133,8 @@ const replicas = topic('replicas', {
       if (role === 'unreachable' && facts.nodes.some(other => other.id === node)) return false
       const peers = raftOf(facts, view.leader, set).flatMap(({ peers }) => peers)
       if (!peers.some(({ replica, active }) => replica === id && !active)) return false
-      const [cause] = reportOf(facts, node)?.shortages ?? []
+      const report = reportOf(facts, node)
+      const cause = report?.metrics.node_isolated ? { text: 'is isolated' } : report?.shortages[0]
       return `has no contact with its leader${cause ? `, probably because it ${cause.text}` : ''}`
     })
   },
