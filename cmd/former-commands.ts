@@ -103,6 +103,8 @@ export const removedCommands: Readonly<Record<string, readonly string[]>> = {
   'node drain': ['node gateway drain', 'node zone drain'],
   restart: ['node restart'],
   'set leader': ['set replica hand-over'],
+  start: ['up', 'node start'],
+  stop: ['down', 'node stop'],
   'user update': ['api update-profile']
 }
 

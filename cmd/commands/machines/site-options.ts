@@ -141,7 +141,7 @@ export function atSite<T>(
     ) {
       throw new RingsetError('DATA_INACCESSIBLE', `${directory} belongs to another user`)
     }
-    const text = `${directory} has no deployment: specify its folder, rebuild it with \`ringset deploy pull\`, or create one with \`ringset deploy init\``
+    const text = `the folder ${directory} has no deployment: specify its folder, rebuild it with \`ringset deploy pull\`, or create one with \`ringset deploy init\``
     throw new RingsetError('USAGE', text)
   }
   readDeployment(directory)

@@ -78,7 +78,7 @@ export async function initDeployment(options: InitOptions): Promise<Deployment> 
   const { directory, certificate, acme, store, publicUrl } = options
   const paths = pathsOf(directory)
   if (existsSync(directory) && readdirSync(directory).length > 0) {
-    const text = `${directory} is not empty; for an existing cluster, use \`ringset deploy update\``
+    const text = `${directory} is not empty; for an existing cluster, use \`ringset deploy update\`. If it was never installed, delete the folder and retry`
     throw new RingsetError('USAGE', text)
   }
   const publicHost = await publicHostOf(options)

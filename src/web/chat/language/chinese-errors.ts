@@ -32,7 +32,7 @@ export const chineseErrors: Texts['errors'] = {
   GROUP_MUTED: '只有管理员可以在此群组发言。',
   GROUP_NOT_FOUND: '没有这个名称的群组。',
   HANDLE_TAKEN: '这个用户名或与它相似的用户名已被使用。',
-  INVITATION_INVALID: '此链接已被使用或已过期。如果你已保存密码，请直接登录。',
+  INVITATION_INVALID: '此链接已被使用、替换或已过期。如果你已保存密码，请直接登录。',
   KICKED: '你已在另一个窗口中连接，或管理员断开了你的连接。',
   SLOW_MODE: '此群组已开启慢速模式，请稍后重新发送。',
   MEMBER_MUTED: '你在此群组中已被管理员禁言。',

@@ -36,7 +36,7 @@ export const englishErrors = {
   GROUP_NOT_FOUND: 'There is no group with this name.',
   HANDLE_TAKEN: 'Another person has this handle, or one that looks like it.',
   INVITATION_INVALID:
-    'This link was already used, or it has expired. If you have already set a password, sign ' +
+    'This link was already used or replaced, or has expired. If you have already set a password, sign ' +
     'in with it.',
   KICKED: 'You are connected in another window, or an administrator has disconnected you.',
   SLOW_MODE: 'This group is in slow mode. Wait a moment, then send the message again.',
