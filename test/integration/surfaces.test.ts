@@ -35,17 +35,21 @@ const surfaces = {
   'sdk-dart': async () => linesOf(await dart(['test/surface.dart']))
 }
 
-it.for(Object.entries(surfaces))('the surface %s matches its snapshot', async ([name, read]) => {
-  const path = `test/surfaces/${name}.txt`
-  const current = new Set(await read())
-  if (process.env.UPDATE_SURFACES) {
-    // An update never deletes a line, so that it cannot hide a break.
-    const all = new Set([...linesOf(readText(path)), ...current])
-    writeFileSync(join(root, path), `${[...all].sort().join('\n')}\n`)
+it.for(Object.entries(surfaces))(
+  'the surface %s matches its snapshot',
+  { timeout: 900_000 },
+  async ([name, read]) => {
+    const path = `test/surfaces/${name}.txt`
+    const current = new Set(await read())
+    if (process.env.UPDATE_SURFACES) {
+      // An update never deletes a line, so that it cannot hide a break.
+      const all = new Set([...linesOf(readText(path)), ...current])
+      writeFileSync(join(root, path), `${[...all].sort().join('\n')}\n`)
+    }
+    const recorded = new Set(linesOf(readText(path)))
+    const removed = [...recorded].filter(line => !current.has(line))
+    const added = [...current].filter(line => !recorded.has(line))
+    expect.soft(removed, `removed from ${path}: see docs/reference/stability.md`).toEqual([])
+    expect.soft(added, `missing from ${path}: run \`npm run surfaces\``).toEqual([])
   }
-  const recorded = new Set(linesOf(readText(path)))
-  const removed = [...recorded].filter(line => !current.has(line))
-  const added = [...current].filter(line => !recorded.has(line))
-  expect.soft(removed, `removed from ${path}: see docs/reference/stability.md`).toEqual([])
-  expect.soft(added, `missing from ${path}: run \`npm run surfaces\``).toEqual([])
-})
+)

@@ -56,7 +56,10 @@ function findData(command: Command): void {
     if (found === installed.data) accessSync(found, constants.R_OK)
   } catch {
     const text = `this machine has a deployment, and only root may read ${found}`
-    throw new RingsetError('DATA_INACCESSIBLE', text, { path: found, remedy: 'To read it, use sudo.' })
+    throw new RingsetError('DATA_INACCESSIBLE', text, {
+      path: found,
+      remedy: 'To read it, use sudo.'
+    })
   }
 }
 
