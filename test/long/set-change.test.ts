@@ -4,6 +4,7 @@ import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
 import type { PlannedMove } from '@ringset/operations/operators/move-sizes.ts'
 import type { ClusterStatus } from '@ringset/server/services/control/cluster-status.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { calibrate } from '../../src/verify/traffic/calibration.ts'
 import { HistoryRecorder, judgementText } from '../../src/verify/traffic/history-recorder.ts'
 import { Workload } from '../../src/verify/traffic/workload.ts'
 import { CommandLine } from '../support/command-line.ts'
@@ -53,6 +54,8 @@ describe('the sets of a cluster with traffic', () => {
     })
     await workload.connect()
     workload.start()
+    // A fixed rate would overload a busy machine.
+    await calibrate(workload, { least: messagesPerSecond / 4, most: messagesPerSecond })
   })
   afterAll(async () => {
     await workload?.close()

@@ -5,6 +5,7 @@ import type { PlannedMove } from '@ringset/operations/operators/move-sizes.ts'
 import { type MoveReport, SlotOperator } from '@ringset/operations/operators/slot-operator.ts'
 import type { ClusterStatus } from '@ringset/server/services/control/cluster-status.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { calibrate } from '../../src/verify/traffic/calibration.ts'
 import { HistoryRecorder, judgementText } from '../../src/verify/traffic/history-recorder.ts'
 import { Workload } from '../../src/verify/traffic/workload.ts'
 import { benchmark } from '../support/benchmark.ts'
@@ -65,6 +66,8 @@ describe('slots with active users', () => {
     })
     await workload.connect()
     workload.start()
+    // A fixed rate would overload a busy machine.
+    await calibrate(workload, { least: messagesPerSecond / 4, most: messagesPerSecond })
   })
   afterAll(async () => {
     await workload?.close()
