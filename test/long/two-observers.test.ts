@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import { eventually } from '../support/eventually.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
-const cutMs = 6_000
+const cutMs = 12_000
 const unseen = { flapMs: 0, delayMs: 0, jitterMs: 0, lossShare: 0, bytesPerSecond: 0 }
 const noOther = { isolatedGroups: [], disk: undefined, clockOffsetMs: 0, pressure: undefined }
 
@@ -13,7 +13,8 @@ let cluster: TestCluster
 beforeAll(async () => {
   cluster = await TestCluster.start({
     cluster: { name: 'observers', faultControl: true },
-    arbiter: { announceMs: 200, downAfterMs: 1_000 },
+    // The observers' answers need a detour, which must be found within the default `downAfterMs`.
+    arbiter: { announceMs: 200 },
     // The leader must not change, even on a busy machine.
     raft: { electionMinMs: 2_000 }
   })
