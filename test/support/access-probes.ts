@@ -14,6 +14,7 @@ import { dialOptions } from '@ringset/net/tls/tls-dial.ts'
 import type { Reads, Writes } from '@ringset/operations/console/api/console-api.ts'
 import { packagePath } from '@ringset/server/config/package-path.ts'
 import { recordKey } from '../../src/core/protocol/packets/record-kinds.ts'
+import { eventually } from './eventually.ts'
 import { packetSamples } from './packet-samples.ts'
 import { helloFrame } from './raw-node.ts'
 import { frameOf, RawPeer } from './raw-peer.ts'
@@ -80,14 +81,15 @@ export async function tryHttp(
       ...(token && { authorization: `Bearer ${token}` })
     }
     const body = method === 'GET' || method === 'HEAD' ? null : '{'
-    const answer = await fetch(origin + path.replaceAll(/[{}]/g, ''), {
-      method,
-      headers,
-      body,
-      redirect: 'manual'
+    const url = origin + path.replaceAll(/[{}]/g, '')
+    // The API has more methods than a user may call in one burst.
+    const { status, text } = await eventually(`${operation} is admitted`, 10_000, async () => {
+      const answer = await fetch(url, { method, headers, body, redirect: 'manual' })
+      const text = await answer.text()
+      return answer.status !== 429 && { status: answer.status, text }
     })
-    const [, code = ''] = /"code":"(\w+)"/.exec(await answer.text()) ?? []
-    if (answer.status === 429 || answer.status === 500) throw new Error(`${operation}: ${code}`)
+    const [, code = ''] = /"code":"(\w+)"/.exec(text) ?? []
+    if (status === 500) throw new Error(`${operation}: ${code}`)
     if (!refusals.test(code)) allowed.push(operation)
   }
   return allowed
