@@ -61,6 +61,7 @@ import { addAccounts, addFactors, personalize, removeUsers } from './write-peopl
 const unrecorded = [
   'command dropCopy',
   'command resetMembers',
+  'device-reset',
   'diverged',
   'era',
   'inbox-epoch',
@@ -114,7 +115,7 @@ async function consoleHeaders(user: string): Promise<Record<string, string>> {
   return { authorization: `Bearer ${token}`, 'x-ringset-console': '1' }
 }
 
-/** Without an archive, retention deletes files, and its change raises an alert. */
+/** Without an archive, retention deletes files, and its change raises an alert. A key expires. */
 async function useOtherSettings(): Promise<void> {
   const folder = join(directory, 'shared-files')
   mkdirSync(folder)
@@ -125,13 +126,14 @@ async function useOtherSettings(): Promise<void> {
       administrators: ['sam']
     },
     events: {},
-    files: { folder }
+    files: { folder },
+    limits: { ...config.limits, idempotencyWindowMs: 1_000 }
   })
   const sam = test.client('sam', { entry })
   await sam.connect()
   const to = { to: 'tom' }
   const file = await new Files(sam).upload(to, new Blob(['expired']))
-  await sam.send(to, { text: '', files: [file] })
+  await sam.send(to, { text: '', files: [file] }, { key: 'expires' })
   for (let i = 0; i < 2 * keptMessages; i++) await sam.send(to, 'later')
   await eventually(
     'the file is deleted',
