@@ -6,6 +6,8 @@ interface Path {
   readonly roundTripMs: number
   /** The lag that delays each response, and that the processes report. */
   readonly lagMs?: number
+  /** Further lag that the processes report, but that misses the probes. */
+  readonly otherLagMs?: number
 }
 
 /** A simulated link on which each transfer sends one chunk, then waits for all responses. */
@@ -27,12 +29,15 @@ class Link {
     return busyMs
   }
 
-  #send(sizeBytes: number, { bytesPerSecond, roundTripMs, lagMs = 0 }: Path): number {
+  #send(
+    sizeBytes: number,
+    { bytesPerSecond, roundTripMs, lagMs = 0, otherLagMs = 0 }: Path
+  ): number {
     this.#sentBytes += sizeBytes
     const isProbed = this.window.takeProbe(this.#sentBytes, () => this.nowMs)
     const busyMs = (1_000 * sizeBytes) / bytesPerSecond
     this.nowMs += busyMs + roundTripMs + lagMs
-    if (isProbed) this.window.answered(this.#sentBytes, this.nowMs, lagMs)
+    if (isProbed) this.window.answered(this.#sentBytes, this.nowMs, lagMs + otherLagMs)
     return busyMs
   }
 }
@@ -55,6 +60,12 @@ describe('the window of a link', () => {
     expect(busyMs).toBeLessThanOrEqual(300)
     expect(link.window.congestion(link.nowMs)?.bytesPerSecond).toBeCloseTo(187_500, -3)
     expect(link.window.congestion(link.nowMs + 60_000)).toBeUndefined()
+  })
+
+  it('does not overstate the rate on a busy machine', () => {
+    const link = new Link(slow)
+    link.transfer({ ...slow, otherLagMs: 80 }, 20)
+    expect(link.window.congestion(link.nowMs)?.bytesPerSecond).toBeCloseTo(187_500, -3)
   })
 
   it('closes after one long queue when a fast path becomes slow', () => {

@@ -37,6 +37,7 @@ interface Episode {
   readonly fromBytes: number
   probes: number
   delayMs: number
+  lagMs: number
 }
 
 /**
@@ -100,7 +101,7 @@ export class LinkWindow {
     this.#baseline.add(roundTripMs, nowMs)
     const delayMs = roundTripMs - this.#baseline.latencyMs - lagMs
     this.#adapt(delayMs, roundTripMs)
-    this.#record(delayMs, nowMs)
+    this.#record(delayMs, lagMs, nowMs)
     // Take the smaller of the last two delays, so that one stall of a process is ignored.
     const repeatedMs = Math.round(Math.min(delayMs, this.#lastDelayMs))
     this.#lastDelayMs = delayMs
@@ -137,21 +138,23 @@ export class LinkWindow {
     }
   }
 
-  #record(delayMs: number, atMs: number): void {
+  #record(delayMs: number, lagMs: number, atMs: number): void {
     if (delayMs < delaysMs.low / 2) {
       this.#episode = undefined
       return
     }
     const { sentBytes } = this.#probe
-    const next = { fromMs: atMs, fromBytes: sentBytes, probes: 0, delayMs: 0 }
+    const next = { fromMs: atMs, fromBytes: sentBytes, probes: 0, delayMs: 0, lagMs: 0 }
     const episode = this.#episode
     this.#episode ??= next
     if (episode === undefined) return
     episode.delayMs += delayMs
+    episode.lagMs += lagMs
     if (++episode.probes < congestedProbes) return
     this.#episode = next
     // If a transfer pauses between its chunks, the link was busy only while the probes waited.
-    const busyMs = Math.min(atMs - episode.fromMs, episode.delayMs)
+    // That includes the lag, which is only an upper bound of their wait for a CPU.
+    const busyMs = Math.min(atMs - episode.fromMs, episode.delayMs + episode.lagMs)
     const bytesPerSecond = (1_000 * (sentBytes - episode.fromBytes)) / busyMs
     this.#congestion = { atMs, bytesPerSecond, delayMs: episode.delayMs / episode.probes }
   }
