@@ -41,10 +41,11 @@ export async function asUser(
   const control = await openTarget(options)
   try {
     const addresses = await gatewaysOf(control, uid)
+    const token = await tokenSource(control, uid)
     const device = claimDevice(options.data, uid, verb)
     const client = createClient({
       uid,
-      token: () => tokenOf(control, uid),
+      token,
       entry: usesEntry ? await entryPointsOf(control) : undefined,
       class: 'bot',
       addresses,
@@ -98,14 +99,19 @@ export async function withEntry<T>(
   return await withControl(options, async control => {
     const entry = await entryPointsOf(control)
     if (entry === undefined) throw new RingsetError('NO_ENTRY_POINT', 'no entry point is running')
-    const client = createClient({ uid, token: () => tokenOf(control, uid), entry })
+    const client = createClient({ uid, token: await tokenSource(control, uid), entry })
     return await work(client).finally(() => client.close())
   })
 }
 
-async function tokenOf(control: ClusterControl, uid: string): Promise<string> {
-  const request = { uid, ttlSeconds: tokenSeconds }
-  return (await control.api.issueToken(request)).token
+/**
+ * Issues the first token at once, so that a refusal keeps its error code. The SDK would treat it as
+ * a network failure, and retry.
+ */
+async function tokenSource(control: ClusterControl, uid: string): Promise<() => Promise<string>> {
+  const issue = async () => (await control.api.issueToken({ uid, ttlSeconds: tokenSeconds })).token
+  const unused = [await issue()]
+  return async () => unused.pop() ?? (await issue())
 }
 
 /** URLs of the running entry points; undefined if there is none. */
