@@ -109,7 +109,7 @@ fails 'the last backup failed' status
 ssh a.example.com 'ringset backup run >/dev/null && ringset backup list && ringset status'
 stored=$(find /mnt/files -size +10M)
 mv "$stored" away
-fails 'lacks 1 of 1 sampled files' doctor
+fails 'is missing 1 of 1 sampled files' doctor
 mv away "$stored"
 ssh b.example.com 'setpriv --reuid ringset --regid ringset --clear-groups cat /etc/ringset/secrets/s3-key'
 ssh a.example.com 'setpriv --reuid ringset --regid ringset --clear-groups find /etc/ringset /var/lib/ringset \\( -name authority.pem -o -name sources.json \\) -readable || true'
@@ -146,7 +146,7 @@ it('"Three machines in ten minutes" works as it is written, and a machine may fa
   expect(stdout).toMatch(/ok +files +uploaded.*key of the store/s)
   expect(stdout).not.toMatch(/authority.pem|sources.json/)
   expect(stdout).toContain('no secret')
-  expect(stdout).toMatch(/a\.example\.com\s+means\s+127\.0\.1\.1/)
+  expect(stdout).toMatch(/a\.example\.com\s+resolves\s+to\s+127\.0\.1\.1/)
   expect(stdout).toMatch(/secret differs between nodes: \w+ on m1, m2; \w+ on m3/)
   expect(stdout).toContain('#2 in p2p/ann/bob')
 }, 330_000)

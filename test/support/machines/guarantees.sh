@@ -58,7 +58,7 @@ ringset config set limits.bodyBytes 16KiB
 edit 's/^limits:/&\n  bodyBytes: 8192/'
 refused 'ringset config unset limits.bodyBytes' ringset deploy install
 undo
-edit '/^backup:/,+1d'
+edit '/^backup:/,/^[^ ]/{/^backup:\|^ /d}'
 refused 'afterwards no backups are scheduled' ringset deploy install
 undo
 edit 's/^backup:/&\n  isOffMachine: true/'
