@@ -1,14 +1,19 @@
 import { encodeValue, keyIn } from '@ringset/core/protocol/records/declaration.ts'
 import { scheduleRecords } from '@ringset/core/protocol/records/schedule-records.ts'
 import type { RouteClient } from '@ringset/core/roles/route'
+import { planResume } from '@ringset/operations/recovery/resume-plan.ts'
 import type { SimVerdict } from '@ringset/verify/sim/simulate.ts'
-import type { Swarm } from '@ringset/verify/sim/swarm.ts'
+import { type Swarm, withRollback } from '@ringset/verify/sim/swarm.ts'
 import { describe, expect, it } from 'vitest'
+import { atArbiter } from '../../src/verify/sim/faults/slot-operations.ts'
+import { reportsOf, resumeArbiters } from '../../src/verify/sim/lineage/sim-resume.ts'
+import { TimeTravel } from '../../src/verify/sim/lineage/time-travel.ts'
 import { arbiterGroup } from '../../src/verify/sim/topology.ts'
-import type { World } from '../../src/verify/sim/world.ts'
+import { Trace } from '../../src/verify/sim/trace.ts'
+import { World } from '../../src/verify/sim/world.ts'
 import { mutantNamed } from '../mutants/registry.ts'
 import { sample } from '../support/sample.ts'
-import { leaderOf, play, repeatedly } from '../support/scripted-world.ts'
+import { calm, leaderOf, play, repeatedly } from '../support/scripted-world.ts'
 
 const mustPass = ({ ok, check, text }: SimVerdict): void =>
   expect(ok, `${check}: ${text}`).toBe(true)
@@ -17,7 +22,8 @@ const rolledBack = (
   seed: number,
   rollback: Swarm['rollback'],
   script: (world: World) => void = () => {}
-) => play({ seed, seconds: 3, world: { sets: 3, journal: true, rollback } }, script)
+) =>
+  play({ seed, seconds: 3, world: { ...withRollback, sets: 3, journal: true, rollback } }, script)
 
 const nodesOf = (world: World, group: string) =>
   world.topology.replicasOf(group).map(({ nodeId }) => world.node(nodeId))
@@ -118,4 +124,40 @@ it('a set that has started without the arbiters holds scheduled messages until t
   })
   mustPass(verdict)
   expect(due).toEqual([1, 0, 1])
+})
+
+it('the chosen arbiter keeps a revocation that was acknowledged just before a crash', () => {
+  const world = new World(1, new Trace(undefined), undefined, { ...calm, arbiters: 3 })
+  for (const device of world.devices) device.sending = false
+  const pass = (forMs: number) => world.kernel.runUntil(world.kernel.nowMs() + forMs)
+  const hashOf = (name: string) => name.repeat(64)
+  const addKey = (name: string) => {
+    const limits = { createdAtMs: 1, expiresAtMs: 0, callsPerSecond: 0 }
+    const key = { name, hash: hashOf(name), scopes: ['tokens'], tenant: '', ...limits }
+    atArbiter(world, ({ changes }) => changes.addKey(key, () => {}))
+    pass(1_000)
+  }
+  pass(2_000)
+  const chosen = leaderOf(world, arbiterGroup)
+  const table = () => chosen.keeper.view().table!
+  const others = world.nodes.filter(node => node !== chosen)
+  const snapshots = others.map(node => node.snapshot())
+  addKey('a')
+  addKey('b')
+  atArbiter(world, ({ changes }) => changes.revokeKey(hashOf('a'), () => {}))
+  while (table().apiKeys!.length > 1) pass(1)
+  for (const node of world.nodes) node.crash('killed', 0)
+  pass(1_000)
+
+  world.rollback = Object.assign(new TimeTravel(world, 0), { hasHappened: true })
+  world.invariants.allowForks()
+  for (const rollBack of snapshots) rollBack()
+  for (const node of others) node.start()
+  pass(5_000)
+  addKey('c')
+  chosen.start()
+  pass(5_000)
+  resumeArbiters(world, planResume(reportsOf(world), table(), [`arbiters=${chosen.nodeId}`])[0]!)
+  pass(2_000)
+  expect(table().apiKeys!.map(({ name }) => name)).toEqual(['b'])
 })

@@ -85,7 +85,7 @@ describe('replicas with two histories', () => {
     startHalted(...all)
     const learners = all.filter(id => id !== chosen)
     const request = { learners, term: 0, index: refoundingIndex(20), keepsTail: true }
-    group.replica(chosen).refound({ ...request, data: Buffer.from('again') }, () => {})
+    group.replica(chosen).refound({ ...request, data: () => Buffer.from('again') }, () => {})
     group.pass(1_500)
     group.replica(chosen).changeMembers({ voters: all, learners: [] })
     group.pass(500)

@@ -11,8 +11,8 @@ export interface Refounding {
   readonly index: number
   /** Whether entries that are not known to be committed are applied. Otherwise they are dropped. */
   readonly keepsTail: boolean
-  /** The first entry for the state machine. */
-  readonly data: Buffer
+  /** Returns the first entry for the state machine, after all kept entries were applied. */
+  data(): Buffer
 }
 
 /**
@@ -21,12 +21,12 @@ export interface Refounding {
  * @param branch the data of the entry that begins the new branch.
  */
 export function refoundingWrite(request: Refounding, status: RaftStatus, branch: Buffer) {
-  const { learners, index, data } = request
+  const { learners, index } = request
   const term = Math.max(status.term, request.term) + 1
   const membership = { voters: [status.id], outgoing: [], learners }
   const entries: LogEntry[] = [
     { index: index + 1, term, kind: entryKinds.noop, data: branch },
-    { index: index + 2, term, kind: entryKinds.normal, data }
+    { index: index + 2, term, kind: entryKinds.normal, data: request.data() }
   ]
   const hardState = { term, vote: status.id, commit: index + entries.length }
   return { skipTo: { index, term }, membership, entries, hardState, healed: true, sync: true }

@@ -100,7 +100,7 @@ describe('a replica that continues its group alone', () => {
       term: 40,
       index: 1_000,
       keepsTail: false,
-      data: Buffer.from('again')
+      data: () => Buffer.from('again')
     }
     group.replica(second).refound(refounding, () => {
       durable = true

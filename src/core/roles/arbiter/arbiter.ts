@@ -366,12 +366,16 @@ export class Arbiter implements Role {
     const own = { replicaId, nodeId: identity.nodeId, address: identity.address }
     const { newest, arbiters } = judgeRecovery(recovery, own, keeper.view().table)
     const { rivals, lastIndex } = this.#replica.lineage()
-    const table = rivals.length > 0 ? chosenTable(this.#table() ?? newest, newest) : newest
-    const data = encodeCommands([{ type: 'recover', table: encodeTable(table), arbiters }])
+    const isFork = rivals.length > 0
+    const data = (): Buffer => {
+      const table = isFork ? chosenTable(this.#table() ?? newest, newest) : newest
+      return encodeCommands([{ type: 'recover', table: encodeTable(table), arbiters }])
+    }
     const index = refoundingIndex(Math.max(lastIndex, recovery.lastIndex))
-    // Drop the uncommitted entries. Applying one could create an epoch that the lost majority has
-    // already issued with different content.
-    const params = { learners: recovery.kept, term: recovery.term, index, keepsTail: false, data }
+    // After a crash, the entries beyond the commit index may include acknowledged ones. In a fork,
+    // the table comes from this log, so they are kept. Otherwise it comes from the nodes, and
+    // applying one could create an epoch that the lost majority has issued with different content.
+    const params = { learners: recovery.kept, term: recovery.term, index, keepsTail: isFork, data }
     if (!this.#replica.refound(params, done)) {
       throw new RingsetError('CHANGE_PENDING', 'the arbiter is replacing its log')
     }

@@ -64,7 +64,7 @@ export class SetResumption {
     const writer = new ByteWriter(4_096)
     beginEntry(writer, table.slotCount, declaredTenants(table), table.splits)
     writeCommand(writer, 'resume', { index, epoch, era: table.recovery!.era, slots })
-    const data = finishEntry(writer, 1, env.wallMs())
+    const data = () => finishEntry(writer, 1, env.wallMs())
     const learners = this.#members().all.filter(id => id !== replicaId)
     const done = (): void => env.log.warn('set_resuming', { setId, replicaId, index })
     this.#hasNewTable = !replica.refound({ learners, term: 0, index, keepsTail: true, data }, done)
