@@ -2,6 +2,7 @@ import { packagePath } from '@ringset/server/config/package-path.ts'
 import { expect, it } from 'vitest'
 import { searchIndirectCosts } from '../support/costs/indirect.ts'
 import { type Finding, searchCosts, worstOf } from '../support/costs/search.ts'
+import { hangTimeoutMs } from '../support/hang-timeout.ts'
 
 /**
  * The work that one user may cause per second, with any request sent as fast as its rate limit
@@ -36,7 +37,7 @@ it.each(Object.entries(callers))(
     // Otherwise the probes do not reach the hostile state, or the counting is broken.
     expect(Math.max(...findings.map(({ rowsRead }) => rowsRead))).toBeGreaterThan(1_000)
   },
-  1_200_000
+  hangTimeoutMs(1_200_000)
 )
 
 const mib = 1024 * 1024
@@ -51,14 +52,18 @@ const indirectCeilings = {
   read: 4 * mib
 }
 
-it('no request causes much work later, or for other users', async () => {
-  const program = packagePath('dist', 'bin', 'ringset.js')
-  const { attacks, reads } = await searchIndirectCosts(program, true)
-  console.table({ ...attacks, ...reads })
-  for (const [name, { allocatedBytes }] of Object.entries({ ...attacks, ...reads })) {
-    const kind = name in reads ? 'read' : name.split(' for ')[1]
-    const ceiling = indirectCeilings[kind as keyof typeof indirectCeilings]
-    expect.soft(allocatedBytes, name).toBeLessThan(ceiling)
-    expect.soft(allocatedBytes, name).toBeGreaterThan(0)
-  }
-}, 600_000)
+it(
+  'no request causes much work later, or for other users',
+  async () => {
+    const program = packagePath('dist', 'bin', 'ringset.js')
+    const { attacks, reads } = await searchIndirectCosts(program, true)
+    console.table({ ...attacks, ...reads })
+    for (const [name, { allocatedBytes }] of Object.entries({ ...attacks, ...reads })) {
+      const kind = name in reads ? 'read' : name.split(' for ')[1]
+      const ceiling = indirectCeilings[kind as keyof typeof indirectCeilings]
+      expect.soft(allocatedBytes, name).toBeLessThan(ceiling)
+      expect.soft(allocatedBytes, name).toBeGreaterThan(0)
+    }
+  },
+  hangTimeoutMs(600_000)
+)

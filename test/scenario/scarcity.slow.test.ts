@@ -132,7 +132,8 @@ describe.each(seeds)('on a slow link, seed %d', seed => {
 })
 
 it.each(seeds)('with a tenth of a core for each node, 26 slots move (seed %d)', seed => {
-  const found = measured({ seed, seconds: 90, world: { users: 6 } }, world => {
+  // A gateway asks for a new token after half of its lifetime, but may stall for 2.5 s here.
+  const found = measured({ seed, seconds: 90, world: { users: 6, tokenMs: 12_000 } }, world => {
     at(world, 1_000, () => {
       for (const { cpu } of world.nodes) cpu.share = 0.1
     })

@@ -37,7 +37,8 @@ describe('the simulation', () => {
     let acked = 0
     let received = 0
     const marks = new Coverage()
-    const seeds = sample([1, 2, 3, 4, 5, 6, 7, 8, 9], 2)
+    // The seeds from 10 on have rollbacks.
+    const seeds = sample([1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 14, 22, 28, 35], 2)
     for (const seed of seeds) {
       const verdict = simulate({ seed, faultMs })
       const replay = `ringset chaos sim --seed ${seed} --seconds ${faultMs / 1_000} --trace`
@@ -49,7 +50,7 @@ describe('the simulation', () => {
     expect(acked).toBeGreaterThan(100 * seeds.length)
     expect(received).toBeGreaterThan(200 * seeds.length)
     if (!isLongRun) return
-    expect(marks.missing.length, `not come into: ${marks.missing.join(', ')}`).toBeLessThan(18)
+    expect(marks.missing.length, `not reached: ${marks.missing.join(', ')}`).toBeLessThan(18)
   })
 
   it.each(sample(broken, 1))(
