@@ -117,6 +117,17 @@ it('does not undo a sign-out by an operator where a name is enough to sign in', 
   await expect(signIn.token(true)).rejects.toMatchObject({ code: 'SIGNED_OUT' })
 })
 
+it('does not blame the credentials if it had only a renewal secret', async () => {
+  const { entry, signIn } = signInFor([['ws://a']])
+  await signIn.token(false)
+  entry.renew = () => Promise.reject(new RingsetError('BAD_TOKEN'))
+  entry.login = () => Promise.reject(new RingsetError('SIGN_IN_REFUSED'))
+  await expect(signIn.token(true)).rejects.toMatchObject({
+    code: 'SIGN_IN_REFUSED',
+    message: expect.stringContaining('has ended')
+  })
+})
+
 it('tabs share their renewal secret, and a copy of their store is detected', async () => {
   const open = async (store: MemoryStore): Promise<SignIn> => {
     const tab = signInWith(() => jwt(86_400_000), store)

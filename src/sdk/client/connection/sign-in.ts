@@ -258,13 +258,22 @@ export class SignIn {
       // Require a new credential, so that a name or password still in memory cannot undo an
       // operator's sign-out.
       const hasNewProof = this.#options.credential !== undefined && !this.#isProofGiven
-      if (error.code !== 'TOKEN_REVOKED') return await this.#login(entry)
+      if (error.code !== 'TOKEN_REVOKED') return await this.#loginAgain(entry, error)
       if (!hasNewProof) throw new RingsetError('SIGNED_OUT')
       return await this.#login(entry).catch(cause => {
         const isRefused = cause.code === 'SIGN_IN_REFUSED'
         throw isRefused ? new RingsetError('SIGNED_OUT', undefined, {}, cause) : cause
       })
     }
+  }
+
+  /** Tries even without a password or a credential, because a name may be enough to sign in. */
+  #loginAgain(entry: EntryApi, cause: RingsetError): Promise<SignedIn> {
+    const { password, credential } = this.#options
+    return this.#login(entry).catch(error => {
+      if (error.code !== 'SIGN_IN_REFUSED' || password || credential) throw error
+      throw new RingsetError(error.code, 'the sign-in has ended: sign in again', {}, cause)
+    })
   }
 
   /** Returns no key without a store: a new key on each run would evict a known device. */
