@@ -6,7 +6,8 @@ import {
   fetchBackup,
   findBackup,
   laterBackups,
-  replacementWarning
+  replacementWarning,
+  successorsFirst
 } from '#backup/repository/fetch-backup.ts'
 import { decrypterFor, type StoredBackup } from '#backup/repository/repository.ts'
 import { decryptBundle, type RecoveryBundle } from '#deploy/recovery-key.ts'
@@ -49,44 +50,66 @@ export async function obtainBackup(
   return await fetch(source, opened, backup, work, false)
 }
 
+/** The source of the revocations and secrets that are newer than the chosen backup. */
+export interface LaterBackup {
+  /** Undefined if the chosen backup is the newest that can be read. */
+  readonly folder?: string | undefined
+  /** Set if the current secrets are in a backup that cannot be read. */
+  readonly failure?: RingsetError | undefined
+}
+
 /**
- * Fetches the newest later backup of each related cluster, newest first, for its revocations and
- * secrets. A backup that cannot be read must not prevent the restore of an earlier backup.
- * @returns their folders, and those among them whose secrets and configuration may be used.
+ * Fetches the newest backup of the most recently restored cluster, or else the next readable one.
+ * One backup is enough, because each restore copies the revocation records of the cluster that it
+ * replaces. Whatever else a replaced cluster has recorded may be the work of an intruder.
  */
-export async function obtainLaterBackups(
+export async function obtainLaterBackup(
   source: BackupSource,
   chosenDirectory: string,
   work: string,
   warnings: string[]
-): Promise<{ folders: string[]; trusted: string[] }> {
+): Promise<LaterBackup> {
   const warn = (what: string) => (error: unknown) =>
     void warnings.push(
       `The later revocations and secrets in ${what} cannot be read: ${reasonOf(error)}`
     )
   const opened = await source.open(work).catch(warn('the repository'))
   const all = (await opened?.repository.backups().catch(warn('the repository'))) ?? []
-  const folders = new Map<string, string>()
-  const trusted: string[] = []
   const chosen =
     all.find(({ name }) => join(work, name) === chosenDirectory) ??
     new BackupReader(chosenDirectory).manifest
   const ofChosen = replacementWarning(all, chosen)
   if (ofChosen) warnings.push(ofChosen)
-  for (const backup of laterBackups(all, chosen)) {
-    if (folders.has(backup.clusterId)) continue
-    const folder = await fetch(source, opened!, backup, work, true).catch(warn(backup.name))
-    if (folder === undefined) continue
-    folders.set(backup.clusterId, folder)
-    // A replaced cluster may still have the secrets that its successor has rotated.
-    const isChosenBranch = ofChosen && backup.clusterId === chosen.clusterId
-    if (isChosenBranch || !replacementWarning(all, backup)) trusted.push(folder)
-    else
-      warnings.push(
-        `The secrets and the configuration in ${backup.name} are ignored, because its cluster had been replaced.`
-      )
+  const later = laterBackups(all, chosen)
+  const ordered = successorsFirst(all, [...later, chosen])
+  const unread: { backup: StoredBackup; error: RingsetError }[] = []
+  let folder: string | undefined
+  for (const backup of ordered.slice(0, ordered.indexOf(chosen)) as StoredBackup[]) {
+    folder = await fetch(source, opened!, backup, work, true).catch(error => {
+      unread.push({ backup, error })
+      return warn(backup.name)(error)
+    })
+    if (folder !== undefined) break
   }
-  return { folders: [...folders.values()], trusted }
+  const { clusterId } = ordered[unread.length]!
+  const ignored = ordered
+    .slice(unread.length)
+    .filter(one => one !== chosen && one.clusterId !== clusterId)
+  for (const id of new Set(ignored.map(one => one.clusterId)))
+    warnings.push(
+      `The later backups of cluster ${id} are ignored, because cluster ${clusterId} has replaced it. Reapply any revocations that you made in ${id} after that restore.`
+    )
+  // Tolerate damage within one cluster, which is a common reason to restore an earlier backup.
+  const missed = unread.find(
+    ({ backup, error }) => error.code === 'BACKUP_KEY_MISSING' || backup.clusterId !== clusterId
+  )
+  return { folder, failure: missed && unreadableSecrets(missed.backup, missed.error) }
+}
+
+function unreadableSecrets({ name }: StoredBackup, error: unknown): RingsetError {
+  const code = error instanceof RingsetError ? error.code : 'REPOSITORY_FAILED'
+  const text = `the current secrets are in ${name}, which cannot be read: ${reasonOf(error)}. Earlier secrets may be compromised. To restore without that backup and its revocations, add --break-in to create new secrets, or specify the current ones with --secrets`
+  return new RingsetError(code, text)
 }
 
 async function fetch(
@@ -106,18 +129,21 @@ async function fetch(
 /**
  * The newest recovery bundle, so that a secret or CA that was retired after the chosen backup stays
  * retired. If a set has been removed since, only the chosen backup's configuration fits its data.
+ * Throws `failure` rather than return secrets that may have been retired.
  */
 export async function newestBundle(
   { identities = '' }: BackupSource,
   chosen: string,
-  later: readonly string[]
+  { folder: later, failure }: LaterBackup
 ): Promise<RecoveryBundle | undefined> {
   const key = decrypterFor(identities)
   const own = await decryptBundle(chosen, key)
   // A backup without a bundle needs --secrets, whatever the repository holds.
-  const newest = own && later[0] && (await decryptBundle(later[0], key))
+  if (own === undefined) return undefined
+  if (failure) throw failure
+  const newest = later && (await decryptBundle(later, key))
   if (!newest) return own
   const setsOf = (folder: string) => new BackupReader(folder).manifest.groups.map(({ set }) => set)
-  if (setsOf(chosen).every(set => setsOf(later[0]!).includes(set))) return newest
+  if (setsOf(chosen).every(set => setsOf(later).includes(set))) return newest
   return { ...newest, sources: { ...newest.sources, 'cluster.yaml': own.sources['cluster.yaml']! } }
 }

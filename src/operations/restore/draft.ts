@@ -182,7 +182,7 @@ async function replaceKeys(directory: string, draft: string, notes: PlanNotes): 
   notes.steps.push('replace the cluster secret and the CA, which signs all users out')
   notes.warnings.push(
     'Back ends, relays, operators and Prometheus need new certificates, and services that create tokens need the new secret.',
-    'Replace the keys that ringset did not generate: those of the public certificate, S3, databases, the identity provider and webhooks.'
+    'Replace the API keys yourself, and also the keys of the public certificate, S3, databases, the identity provider and webhooks.'
   )
   if (loadConfig(configFileOf(draft)).backup.recipients.length === 0) return
   // Use a new recovery key, or an intruder with the old key could read the new secrets in the next

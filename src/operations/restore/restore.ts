@@ -26,9 +26,10 @@ import { pathsOf } from '#deploy/deploy-folder.ts'
 import { persist, type Site } from '#machines/site.ts'
 import {
   type BackupSource,
+  type LaterBackup,
   newestBundle,
   obtainBackup,
-  obtainLaterBackups
+  obtainLaterBackup
 } from './backup-source.ts'
 import { deployedTarget } from './deployed-target.ts'
 import { adoptDraft, configFileOf, isDeployment, type RestoreRequest, writeDraft } from './draft.ts'
@@ -77,8 +78,8 @@ export async function planRestore(run: RestoreRun): Promise<Restore> {
   }
   const { journal, restored } = await stage(run, command, async (draft, plan, later) => {
     // After a break-in, do not trust later backups, in which the intruder may have changed the
-    // configuration.
-    const trusted = request.isBreakIn ? [] : later
+    // configuration. With --secrets, their secrets are not needed.
+    const trusted = request.isBreakIn || request.secretsDirectory !== undefined ? {} : later
     const stored = await newestBundle(source, plan.backupDirectory, trusted)
     const { steps, warnings } = await writeDraft(site.directory, draft, request, stored)
     plan.steps.push(...steps)
@@ -128,16 +129,17 @@ type Placement = Omit<RestoreOptions, 'backupDirectory' | 'dataDirectory'>
 export async function stage(
   { site, source, request }: RestoreRun,
   command: string,
-  configure: (draft: string, plan: Fetched, trustedBackups: string[]) => Promise<Placement>
+  configure: (draft: string, plan: Fetched, later: LaterBackup) => Promise<Placement>
 ): Promise<{ journal: Journal; restored: RestoredCluster }> {
   const work = mkdtempSync(resolve(site.directory, workPrefix))
   const workName = basename(work)
   const draft = draftOf(site, { workName })
   const warnings: string[] = []
   const backupDirectory = await obtainBackup(source, request.backup, work)
-  const later = await obtainLaterBackups(source, backupDirectory, work, warnings)
-  const plan = { backupDirectory, laterBackups: later.folders, steps: [], warnings }
-  const placement = await configure(draft, plan, later.trusted)
+  const later = await obtainLaterBackup(source, backupDirectory, work, warnings)
+  const laterBackups = later.folder === undefined ? [] : [later.folder]
+  const plan = { backupDirectory, laterBackups, steps: [], warnings }
+  const placement = await configure(draft, plan, later)
   site.onProgress('verifying the backup, and preparing the data')
   const restored = await restoreBackup({ ...placement, backupDirectory, dataDirectory: draft })
   const { manifest, clusterId } = restored

@@ -171,3 +171,15 @@ it('after a break-in, the old secret, certificates and recovery key are useless'
   const verifying = cli.json('backup', 'verify', name, ...fromRepository, '--data', 'none')
   await expect(verifying).rejects.toThrow('BACKUP_KEY_MISSING')
 })
+
+it('does not reinstate the secrets from before a break-in for lack of the new key', async () => {
+  await cli.json('down')
+  const words = ['restore', first, ...fromRepository, '--data', 'new', '--dry-run']
+  await expect(cli.json(...words)).rejects.toThrow(/BACKUP_KEY_MISSING.*--break-in/s)
+  await cli.json(...words, '--break-in')
+  await cli.json(...words, '--secrets', 'data')
+  writeFileSync(join(folder, 'both'), `${read('key')}${read('data/recovery-key.txt')}`, {
+    mode: 0o600
+  })
+  await cli.json(...words, '--recovery-key', 'both')
+})

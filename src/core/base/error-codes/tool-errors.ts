@@ -32,7 +32,7 @@ export const toolErrors = {
   BACKUP_KEY_MISSING: refusal(
     761,
     'The backup is encrypted, and no matching private key was given.',
-    'Specify the recovery key with `--recovery-key`. The key file was created by `ringset deploy init` or `ringset backup keygen`.'
+    'Add the matching key to the `--recovery-key` file, which can hold several keys, one per line. Keys are created by `ringset deploy init`, `ringset backup keygen` and `ringset restore --break-in`.'
   ),
   TAKEOVER_REFUSED: refusal(
     601,

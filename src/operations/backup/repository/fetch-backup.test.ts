@@ -25,7 +25,9 @@ it('`latest` follows restores and the cut-off, but never chooses between histori
 })
 
 it('the refusal of `latest` names a cluster that was replaced before its backup', async () => {
-  await expect(latest([stored('a', 4), restored])).rejects.toThrow('use a backup of b')
+  await expect(latest([stored('a', 4), restored])).rejects.toThrow(
+    /one of b3, a4.*use a backup of b/
+  )
 })
 
 it('later backups are those of related clusters, in log order within one cluster', () => {

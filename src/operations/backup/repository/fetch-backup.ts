@@ -38,7 +38,9 @@ export async function findBackup(
   // Check that the newest backups are related: after a cluster is lost, its empty replacement may
   // already have made a backup.
   if (newest.every(({ clusterId }) => familyOf(backup).includes(clusterId))) return backup
-  const names = newest.map(({ name }) => name).join(', ')
+  const names = successorsFirst(candidates, newest)
+    .map(({ name }) => name)
+    .join(', ')
   const warnings = newest.flatMap(one => replacementWarning(candidates, one) ?? [])
   throw new RingsetError(
     'USAGE',
@@ -67,6 +69,27 @@ export function replacementWarning(
   if (successor === undefined) return undefined
   const time = new Date(atMs).toISOString()
   return `Cluster ${clusterId} made its backup of ${time} after cluster ${successor.clusterId} had replaced it, so that backup lacks the successor's messages and revocations. Unless you have rolled that restore back, stop cluster ${clusterId} and use a backup of ${successor.clusterId}.`
+}
+
+/**
+ * Orders `backups` so that each cluster precedes those that it has replaced. A cluster replaces its
+ * ancestors. Otherwise the cluster whose backups began later comes first. The time of the newest
+ * backup proves nothing, because a replaced server may come back and continue its backups.
+ */
+export function successorsFirst<T extends DatedBackup>(
+  all: readonly DatedBackup[],
+  backups: readonly T[]
+): T[] {
+  const ofCluster = (id: string) => [...all, ...backups].filter(one => one.clusterId === id)
+  const firstMs = (id: string) => Math.min(...ofCluster(id).map(({ atMs }) => atMs))
+  const ids = [...new Set(backups.map(one => one.clusterId))].sort(
+    (a, b) => firstMs(b) - firstMs(a)
+  )
+  const ancestors = ids.flatMap(ofCluster).flatMap(({ position }) => position?.ancestors ?? [])
+  const current = ids.find(id => !ancestors.includes(id))
+  if (current === undefined) return [...backups]
+  const others = backups.filter(one => one.clusterId !== current)
+  return [...backups.filter(one => one.clusterId === current), ...successorsFirst(all, others)]
 }
 
 /** The complete backups of related clusters that are newer than `chosen`, in the order of `all`. */
