@@ -88,7 +88,7 @@ describe.skipIf(process.platform !== 'linux')('in a drill', { timeout: 600_000 }
   it.for(cases)('the example in %s passes %s', async ([language, name]) => {
     const result = await usersCheck(name, examples[language]().drill)
     expect(result, JSON.stringify(result)).toMatchObject({ exit: 0, ok: true })
-    expect(result.detail).toMatch(/received once in order; the program had \d+ kills/)
+    expect(result.detail).toMatch(/received once in order; the program had [1-9]\d* kills?,/)
   })
 
   it.for([
