@@ -197,4 +197,9 @@ it('an open chat page continues in the restored cluster without a reload', async
   await shows(['kept', 'new'])
   await page.getByText('Messages may be missing here').waitFor()
   expect(await list.getByRole('link', { name: /carl/ }).count()).toBe(0)
+
+  await say(restored, 'dora', 'first')
+  await list.getByRole('link', { name: /dora/ }).click()
+  await shows(['first'])
+  expect(await page.locator('.separator.break').textContent()).toMatch(/^If this conversation/)
 })

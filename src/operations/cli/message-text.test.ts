@@ -32,5 +32,7 @@ describe('messages', () => {
     const gap = new ReceivedMessage('p2p/ann/bob', breakMessage(1, 7, 0))
     expect(messageLine(gap)).toMatch(/#4294967296 messages after #7 may have been lost/)
     expect(messageJson(gap)).toMatchObject({ type: 'break', from: '', body: '7' })
+    const first = new ReceivedMessage('p2p/ann/bob', breakMessage(1, 0, 0))
+    expect(messageLine(first)).toContain('if it had messages before')
   })
 })

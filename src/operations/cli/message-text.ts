@@ -1,3 +1,4 @@
+import { eraMessages } from '@ringset/core/protocol/eras.ts'
 import { isGroup, parseSession } from '@ringset/core/protocol/session.ts'
 import type { ClientEvents, History, Message, MessageUpdate } from '@ringset/sdk/client/api.ts'
 import type { GroupEvent } from '@ringset/sdk/client/groups/group-api.ts'
@@ -95,7 +96,15 @@ function placeText({ session, msgid, atMs }: Message | Change): string {
 export function messageLine(message: Message): string {
   const { from, type, text, editedAtMs, pinned, reactions } = message
   if (type === 'break') {
-    return `${placeText(message)} ${paint(`messages after #${clean(text)} may have been lost`, 'yellow')}`
+    // A conversation that is new since a recovery looks the same as one that was lost entirely.
+    const note =
+      text === '0' && message.msgid % eraMessages === 0
+        ? paint(
+            'start of the conversation; if it had messages before a recovery, they are lost',
+            'dim'
+          )
+        : paint(`messages after #${clean(text)} may have been lost`, 'yellow')
+    return `${placeText(message)} ${note}`
   }
   const notes = [
     editedAtMs && 'edited',

@@ -1,5 +1,5 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
-import { isBreak } from '@ringset/core/protocol/eras.ts'
+import { isBreak, isGap, lastBefore } from '@ringset/core/protocol/eras.ts'
 import type { Message as ProtocolMessage } from '@ringset/core/protocol/packets/layouts.ts'
 import { isContent, isThreadOnly } from '@ringset/core/protocol/packets/message-header.ts'
 import { policyIn } from '@ringset/core/protocol/packets/retention-kinds.ts'
@@ -38,7 +38,8 @@ export class Items {
       const event = groupEventOf(around.session, message)
       const policy = policyIn(message)
       let item: ConversationItem | undefined
-      if (isBreak(message)) item = { kind: 'break', ...place }
+      if (isBreak(message))
+        item = { kind: 'break', ...place, isFirst: lastBefore(message) === 0 && !isGap(message) }
       else if (event) item = { kind: 'event', ...place, event }
       else if (policy) item = { kind: 'retention', ...place, from: message.from, policy }
       this.#listed.set(message, item)

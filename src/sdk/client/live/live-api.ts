@@ -75,6 +75,11 @@ export interface EventItem {
  */
 export interface BreakItem {
   readonly kind: 'break'
+  /**
+   * True if the conversation starts here, after a recovery or a restore. Usually it is simply new,
+   * but the cluster cannot distinguish it from a conversation that was lost entirely.
+   */
+  readonly isFirst: boolean
   readonly key: string
   readonly msgid: number
   readonly atMs: number

@@ -223,6 +223,7 @@ export const chinese: Texts = {
     newCount: n => `${number(n)} 条新消息`,
     newest: '最新消息',
     gap: '此处可能缺少消息',
+    firstGap: '如果此会话曾有更早的消息，它们已在服务器恢复时丢失',
     notOnDevice: {
       all: '这些消息不在此设备上，连接后将显示。',
       earlier: '更早的消息不在此设备上。',

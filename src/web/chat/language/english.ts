@@ -252,6 +252,7 @@ export const english = {
     newCount: (n: number) => `${number(n)} new`,
     newest: 'Jump to latest',
     gap: 'Messages may be missing here',
+    firstGap: 'If this conversation had earlier messages, they were lost in a server recovery',
     notOnDevice: {
       all: 'These messages are not on this device. They are shown once you are connected.',
       earlier: 'Earlier messages are not on this device.',

@@ -200,7 +200,7 @@ function Separator({ row, chat }: { readonly row: Exclude<Row, MessageRow>; read
     >
       {row.kind === 'event' && eventText(row.event, uid, labelOf, teamName())}
       {row.kind === 'retention' && retentionText(row, uid, labelOf)}
-      {row.kind === 'break' && t.conversation.gap}
+      {row.kind === 'break' && (row.isFirst ? t.conversation.firstGap : t.conversation.gap)}
     </li>
   )
 }
