@@ -163,7 +163,7 @@ function dataVerdictOf(status: ClusterStatus, health: Health): Omit<Verdict, 'se
 function redundancyOf({ replicas }: RaftGroupView, { nodes }: ClusterStatus) {
   const voters = replicas.filter(({ voter }) => voter)
   const sound = voters.filter(({ node, role, isBehind, isolated }) => {
-    if (isolated || role === 'unreachable' || role === 'quarantined') return false
+    if (isolated || ['unreachable', 'quarantined', 'halted'].includes(role)) return false
     if (nodes.find(({ id }) => id === node)?.scrub?.repairPending) return false
     return !isBehind
   }).length

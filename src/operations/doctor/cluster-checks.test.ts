@@ -6,7 +6,7 @@ import { healthOf } from '@ringset/server/services/health/health.ts'
 import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { describe, expect, it } from 'vitest'
 import { examineCluster, type Surroundings } from './cluster-checks.ts'
-import { withoutContradictions } from './finding.ts'
+import { warn, withoutContradictions } from './finding.ts'
 
 interface Shape {
   /** Modifies a node's status. Return undefined to simulate an unresponsive node. */
@@ -85,6 +85,21 @@ describe('the checks of a cluster', () => {
     expect(checks.join(' ')).toBe(
       'rate-limits event-loops nodes resources leaders replicas tables processes node-disks damage keys clocks invariants versions'
     )
+  })
+
+  it('ignore verdicts about copies that come from the table of halted arbiters', () => {
+    const verdict = { promise: 'message-copies', level: 'fail', text: 'h is down', remedy: '' }
+    const textsWith = (rivals: number[]) => {
+      const { arbiters } = statusWith({ arbiters: [{ raft: { replica: 3, lineage: { rivals } } }] })
+      return wrong({ say: onNode(3, { arbiters, promises: [verdict] }) }).map(({ text }) => text)
+    }
+    expect(textsWith([])).toContain(verdict.text)
+    expect(textsWith([1])).not.toContain(verdict.text)
+  })
+
+  it('report a problem once, even if two checks find it', () => {
+    const findings = ['file-copies', 'files'].map(check => warn(check, 'no store', 'add one'))
+    expect(withoutContradictions(findings)).toEqual([findings[0]])
   })
 
   it('name the replicas of a lost machine, and its replacement', () => {

@@ -33,12 +33,19 @@ const relatedChecks: readonly (readonly string[])[] = [
   ['config', 'configuration']
 ]
 
-/** Drops an `ok` finding if a related check reports a problem with the same subject. */
+/**
+ * Drops an `ok` finding if a related check reports a problem with the same subject, and a problem
+ * that an earlier check has reported in the same words.
+ */
 export function withoutContradictions(findings: readonly Finding[]): Finding[] {
   const troubled = new Set(findings.filter(({ level }) => level !== 'ok').map(({ check }) => check))
   const isContradicted = (check: string): boolean =>
     relatedChecks.some(
       group => group.includes(check) && group.some(other => other !== check && troubled.has(other))
     )
-  return findings.filter(({ check, level }) => level !== 'ok' || !isContradicted(check))
+  return findings.filter(({ check, level, text }) =>
+    level === 'ok'
+      ? !isContradicted(check)
+      : findings.find(first => first.level === level && first.text === text)!.check === check
+  )
 }

@@ -57,7 +57,13 @@ export async function refreshGuarantees(control: ClusterControl, { nodes }: Clus
 /** The verdicts of all nodes. A guarantee holds if no node finds it broken. */
 export function guaranteeFindings(sample: ClusterSample): Finding[] {
   const all = sample.nodes.flatMap(({ status }) => status ?? [])
+  const isHalted = all.some(({ arbiters }) =>
+    arbiters.some(({ raft }) => raft?.lineage?.rivals.length)
+  )
   return guaranteeNames.flatMap(name => {
+    // The nodes read from the routing table which machines are down. Halted arbiters do not update
+    // it, and another check reports them.
+    if (name === 'message-copies' && isHalted) return []
     if (name === 'backups') {
       // The repositories of all machines are evaluated together.
       const backups = backupFactsOf(all, sample.table, Date.now())

@@ -25,6 +25,7 @@ const roleTones: Readonly<Record<string, Tone>> = {
   follower: 'quiet',
   unreachable: 'bad',
   isolated: 'bad',
+  halted: 'bad',
   quarantined: 'bad'
 }
 
