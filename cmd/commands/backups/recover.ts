@@ -131,8 +131,9 @@ async function confirm(
   if (!options.json)
     for (const text of [...planLines(plan, file), ...(replay?.lines ?? [])]) print(text)
   if (replay === undefined) {
-    const text = `choose a history of ${plan.undecided.map(groupName).join(', ')} with --history-of`
-    throw new RingsetError('HISTORIES_DIVERGED', text)
+    const text = `there are several histories of ${plan.undecided.map(groupName).join(', ')}`
+    const remedy = 'Choose one with `--history-of NODE`.'
+    throw new RingsetError('HISTORIES_DIVERGED', text, { remedy })
   }
   if (!(await isConfirmed(options))) {
     throw new RingsetError('LOSS_NOT_ACCEPTED', 'this plan was not executed: confirm it with --yes')

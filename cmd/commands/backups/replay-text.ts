@@ -66,6 +66,7 @@ export function replayReport({ sources, ignored, choices }: RevocationReplay, pl
     choices,
     gap,
     voidsSignIns,
+    affectsAll: plan.affectsAll,
     revocations: listsOf(effective.filter(change => !isDeletion(change))),
     deletions: listsOf(effective.filter(isDeletion)),
     precautions: listsOf(plan.precautions),
@@ -118,7 +119,10 @@ export function replayLines(report: ReplayReport, linksFile: string | undefined)
       `Revocations${since} may be missing, because ${gap?.reason}. If data directories or a later backup survive elsewhere, pass them with --newer.${choices.resetPasswords ? '' : ' Passwords that were changed in that period work again, unless you add --reset-passwords.'}`
     ),
     ...section('Revoked as a precaution:', report.precautions),
-    ...paragraph(report.voidsSignIns, 'The affected users must sign in again.'),
+    ...paragraph(
+      report.voidsSignIns,
+      `All users${report.affectsAll ? '' : ' of the recovered sets'} must sign in again.`
+    ),
     ...section(
       'The following will have access, in addition to those in the configuration file. Revoke ' +
         'any that should not:',

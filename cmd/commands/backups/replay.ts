@@ -184,8 +184,9 @@ async function decideDeletions(
   if (replay.choices.deletions !== undefined || Object.keys(lists).length === 0) return
   if (!isInteractive(options)) {
     const counts = Object.entries(lists).map(([title, items]) => `${title}: ${items.length}`)
-    const text = `there are deletions to replay (${counts.join('; ')}): add --deletions replay, or --deletions skip`
-    throw new RingsetError('PLAN_UNCONFIRMED', text)
+    const text = `there are deletions to replay (${counts.join('; ')})`
+    const remedy = 'Add `--deletions replay` or `--deletions skip`.'
+    throw new RingsetError('PLAN_UNCONFIRMED', text, { remedy })
   }
   for (const line of section('These were deleted in the abandoned history:', lists))
     note(clean(line))

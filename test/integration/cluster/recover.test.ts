@@ -81,9 +81,12 @@ it('two of three machines go back in time, halt, and resume with one history', a
     isOk: false,
     text: expect.stringMatching(report)
   })
-  expect((await ringset(test, 'recover', '--yes')).text).toContain('HISTORIES_DIVERGED')
+  expect((await ringset(test, 'status')).text).toContain('1:halted 2:halted 3:halted')
+  expect((await ringset(test, 'recover', '--yes')).text).toMatch(
+    /HISTORIES_DIVERGED.* Choose one with/
+  )
   expect((await ringset(test, 'recover', '--history-of', 'm3')).text).toMatch(
-    /drops 3 conflicting messages.*LOSS_NOT_ACCEPTED/
+    /drops 3 conflicting messages.*All users must sign in again.*LOSS_NOT_ACCEPTED/
   )
   const pids = test.pids()
   const file = join(test.directory, 'dropped.jsonl')

@@ -61,6 +61,8 @@ export interface ReplayInput extends ReplayChoices {
   readonly gap: Gap | undefined
   /** Whether the data stored under `name` was rolled back. Pass undefined for the routing table. */
   hasReverted(name: string | undefined): boolean
+  /** Whether the data of all users has reverted, not only that of some sets. */
+  readonly affectsAll: boolean
   /** The known values of `accessLists`. */
   readonly lists: ReadonlyMap<string, unknown>
 }
@@ -73,6 +75,8 @@ export interface ReplayPlan extends MissedRevocations {
   readonly precautions: readonly AccessChange[]
   /** Whether all earlier sign-ins in the reverted data are invalidated. */
   readonly voidsSignIns: boolean
+  /** Whether the data of all users has reverted, not only that of some sets. */
+  readonly affectsAll: boolean
   /** The groups that lose their owner. */
   readonly ownerless: readonly string[]
   /** The users who cannot sign in until they get a new link. */
@@ -111,6 +115,7 @@ export function planOf(input: ReplayInput): ReplayPlan {
     gap,
     effective,
     precautions,
+    affectsAll: input.affectsAll,
     voidsSignIns:
       gap !== undefined ||
       effective.some(({ kind, name }) => kind === 'cutoff' && !prefixes.includes(name)) ||

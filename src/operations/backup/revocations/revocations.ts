@@ -183,7 +183,9 @@ export class RevocationReplay {
       (name !== undefined &&
         (isClosedTo(table, name) || closing.includes(owners[slotOfKey(name, table)]!)))
     const gap = closing.length > 0 || table.closure ? this.#gap(table) : undefined
-    return planOf({ ...this.choices, chosen, sources: this.sources, gap, hasReverted, lists })
+    const affectsAll = hasReverted(undefined) || owners.every(set => closing.includes(set))
+    const { choices, sources } = this
+    return planOf({ ...choices, chosen, sources, gap, hasReverted, affectsAll, lists })
   }
 
   #gap({ closure }: RoutingTable): Gap | undefined {
@@ -259,10 +261,9 @@ export class RevocationReplay {
     const { epoch } = await arbiters.ask(({ calls }) => calls.changeAccess(command))
     await arbiters.spread(epoch)
     if ((await arbiters.table(epoch)).closure === undefined) return plan
-    throw new RingsetError(
-      'PLAN_UNCONFIRMED',
-      'more slots were closed to users in the meantime: run `ringset recover`'
-    )
+    throw new RingsetError('PLAN_UNCONFIRMED', 'more slots were closed to users in the meantime', {
+      remedy: 'Run `ringset recover`.'
+    })
   }
 }
 
