@@ -57,7 +57,10 @@ writable() { as_node test -w "$1" || fail "the user ringset cannot write to $1 (
 outdated=
 cmp -s ringset-proxy.service $units/ringset-proxy.service || outdated=ringset-proxy.service
 if [ -d store ] && [ -d $target/store ] && ! diff -r store $target/store >/dev/null; then
-  outdated="$outdated ringset-store-master ringset-store-volume ringset-store-filer"
+  # If the members change, `ringset deploy` restarts all masters together afterwards.
+  ! grep -qxF "$(grep ^peers= store/master.options)" $target/store/master.options ||
+    outdated="$outdated ringset-store-master"
+  outdated="$outdated ringset-store-volume ringset-store-filer"
 fi
 
 # copy_folder GROUP FOLDER. No service can read the secrets of another one.

@@ -50,6 +50,10 @@ it('files in SeaweedFS are read and written without any one machine', { timeout 
   expect((await run('store', []))('files.txt')).toContain('without-c')
 })
 
+it('SeaweedFS tolerates another loss after its first member is replaced', { timeout }, async () => {
+  expect((await run('store-member', ['d']))('files.txt')).toContain('without-b')
+})
+
 it('a filer that has missed the start of another one gets its files', { timeout }, async () => {
   expect((await run('filers', []))('restarts.txt')).toContain('a.example.com:7063')
 })

@@ -9,7 +9,7 @@ import { installArchive } from './archive.ts'
 import { installedSources, mustKeepGuarantees } from './consent.ts'
 import { send } from './shell.ts'
 import { persist, type Site, withNodes } from './site.ts'
-import { awaitStore } from './store.ts'
+import { awaitFilers, awaitStore, mustServe, repairMasters, stopMaster } from './store.ts'
 import {
   archiveFor,
   changeLines,
@@ -75,27 +75,38 @@ export interface Prepared {
  * machines. Throws MACHINE_FAILED.
  * @param needsCertificate if true, throws ACME_FAILED when no certificate is issued. If false, a CA
  * failure cannot hold up a repair.
+ * @param joiner a new member of a running SeaweedFS. It is installed first, so that two members can
+ * store an upload while the third restarts.
  */
 export async function installAll(
   site: Site,
   { surveys, deployment }: Prepared,
-  needsCertificate: boolean
+  needsCertificate: boolean,
+  joiner?: string
 ): Promise<Deployment> {
   const { acme, seaweedfs = [] } = readDeployment(site.directory).setup
   const forget = existsSync(pathsOf(site.directory).change) ? '' : `rm -f ${installed.change}`
   const surveyOf = (name: string) => surveys.find(({ host }) => host === name)
   const machines = deployment.machines.filter(({ host }) => surveyOf(host))
-  // Install a new store member after the others, because it copies the file names from the running
-  // members.
-  const rank = (host: string) =>
-    seaweedfs.includes(host) ? seaweedfs.indexOf(host) : seaweedfs.length
+  if (joiner !== undefined && !surveyOf(joiner)!.serviceFiles.includes('  store/')) {
+    const others = seaweedfs.filter(host => host !== joiner)
+    await awaitFilers(site, others)
+  }
+  const order = [joiner, ...seaweedfs]
+  const rank = (host: string) => (order.includes(host) ? order.indexOf(host) : order.length)
   for (const { host, folder } of machines.toSorted((a, b) => rank(a.host) - rank(b.host))) {
     site.onProgress(`installing on ${host}`)
     const archive = archiveFor(site, surveyOf(host)!)
     if (archive) await installArchive(site.shell, host, archive)
-    await send(site.shell, host, { folder }, `sh "$d/install.sh"; ${forget}`)
+    // The running masters do not know the new one, which could start a second Raft group. So it
+    // stays stopped until `repairMasters`.
+    const hold = host === joiner ? `${stopMaster}; ` : ''
+    await send(site.shell, host, { folder }, `sh "$d/install.sh"; ${hold}${forget}`)
+    // The other members must not restart while it copies the file names from them.
+    if (host === joiner) await persist(site, () => mustServe(site, host))
   }
   const hosts = machines.map(({ host }) => host)
+  if (seaweedfs.every(host => hosts.includes(host))) await repairMasters(site, seaweedfs)
   if (acme) await certify(site, hosts, needsCertificate)
   await awaitStore(
     site,

@@ -8,7 +8,7 @@ import { mustBeCurrent, openChange } from './machines.ts'
 import { replicasOf } from './placement.ts'
 import type { Request } from './plan.ts'
 import type { Site } from './site.ts'
-import { awaitStore, copiesFault, eraseFault } from './store.ts'
+import { awaitStore, copiesFault, eraseFault, repairMasters } from './store.ts'
 
 const at = (...numbers: number[]) => numbers.map(number => `10.0.0.${number}`)
 const store = { kind: 'seaweedfs' } as const
@@ -146,4 +146,19 @@ it('a filer that misses changes is restarted once, before the bucket is created'
   const site = { shell, onProgress: () => {}, timeoutMs: 10_000 } as unknown as Site
   await awaitStore(site, ['a', 'b'])
   expect([actions, failedChecks]).toEqual([['restart b', 'create a', 'create b'], -1])
+})
+
+it.each([
+  ['{"Leader":"b:7061.17061","Peers":["b:7061.17061"]}', ''],
+  ['{"Leader":"b:7061.17061","Peers":["a:7061.17061"]}', 'stop stop start start'],
+  ['{"Peers":["b:7061.17061"]}', 'stop stop start start'],
+  ['', 'stop stop start start']
+])('if one master reports `%s`, the masters get `%s`', async (status, expected) => {
+  const verbs: string[] = []
+  const shell = async (host: string, script: string) => {
+    verbs.push(...(script.match(/(?<=systemctl )\w+/) ?? []))
+    return host === 'c' ? status : '{"Leader":"b:7061.17061"}'
+  }
+  await repairMasters({ shell, onProgress: () => {} } as unknown as Site, ['b', 'c'])
+  expect(verbs.join(' ')).toBe(expected)
 })

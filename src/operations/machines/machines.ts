@@ -214,7 +214,8 @@ async function runStep(run: Run, step: Step): Promise<void> {
       if (request.domain) await applyCertificate(directory, request.domain)
       changeSetup(directory, step.setup)
       write(path, edited(readYaml(path), step.edit))
-      await installAll(run, await prepareInstall(run, lost), request.domain !== undefined)
+      const prepared = await prepareInstall(run, lost)
+      await installAll(run, prepared, request.domain !== undefined, step.joiner)
       return awaitNodes(run, lost)
     }
     case 'copy':

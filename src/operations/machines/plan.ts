@@ -39,7 +39,13 @@ export interface Request {
 
 /** One idempotent step of a plan. */
 export type Step = { readonly text: string } & (
-  | { readonly do: 'configure'; readonly edit: ConfigEdit; readonly setup: Setup }
+  | {
+      readonly do: 'configure'
+      readonly edit: ConfigEdit
+      readonly setup: Setup
+      /** The machine that replaces a member of SeaweedFS. */
+      readonly joiner?: string | undefined
+    }
   | { readonly do: 'copy' | 'finish'; readonly host: string; readonly folder: string }
   | { readonly do: 'leave'; readonly moved?: Placement['moved'] }
   | { readonly do: 'erase'; readonly replicas: readonly StaleReplica[] }
@@ -124,11 +130,10 @@ export async function planChange(
   steps.push(...leaveSteps(config, remove, stale, leaving))
   const hasHomes = Object.keys(homes).length > 0
   if (add.length + remove.length + moved.length > 0 || leaving || hasHomes) {
-    const text = `install the final configuration${leaving ? `, with SeaweedFS on ${seaweedfs!.join(', ')}` : ''}`
-    steps.push(
-      { do: 'configure', text, edit: last, setup: { lastNumber, ...(seaweedfs && { seaweedfs }) } },
-      rollStep(hosts)
-    )
+    const text = `install the final configuration${leaving ? `, with SeaweedFS on ${seaweedfs!.join(', ')}; uploads can fail for about a minute at each restart` : ''}`
+    const joiner = seaweedfs?.find(host => !setup.seaweedfs!.includes(host))
+    const next = { lastNumber, ...(seaweedfs && { seaweedfs }) }
+    steps.push({ do: 'configure', text, edit: last, setup: next, joiner }, rollStep(hosts))
   }
   if (leaving) steps.push({ do: 'replicate', text: 'check that each file has two copies' })
   if (leaving || store)

@@ -1,6 +1,7 @@
 import { counted } from '@ringset/core/base/counted.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { hostPort } from '@ringset/core/base/host-port.ts'
+import { parseJson } from '@ringset/core/base/parse-json.ts'
 import { installed } from '@ringset/server/config/data-folder.ts'
 import { machinesOf, storeDataCentres } from '@ringset/server/config/guarantees/losses.ts'
 import { readDeployment } from '../deploy/deploy.ts'
@@ -9,6 +10,7 @@ import { persist, type Site } from './site.ts'
 
 const querySeconds = 20
 const dataFolder = '/var/lib/ringset-store'
+export const stopMaster = 'systemctl stop ringset-store-master.service'
 const logAdvice = 'check the firewall, and `journalctl -t ringset-store`'
 
 /**
@@ -25,6 +27,45 @@ function weed(
   const script = `timeout -s KILL ${seconds} weed -logtostderr -config_dir=${installed.store} shell ${addresses} ||
     { echo SeaweedFS does not respond >&2; exit 1; }`
   return site.shell(host, script, `${commands.join('\n')}\n`)
+}
+
+/**
+ * Waits until the leader lists exactly the filers of these machines, which can take minutes after a
+ * machine is lost. A new filer copies the file names only at its first start, from a listed filer.
+ */
+export function awaitFilers(site: Site, hosts: readonly string[]): Promise<void> {
+  const expected = hosts.map(host => hostPort(host, storePorts.filer)).sort()
+  const address = new RegExp(`(?<=\\* )\\S+:${storePorts.filer}`, 'g')
+  return persist(site, async () => {
+    const listed = new Set((await weed(site, hosts[0]!, ['cluster.ps'])).match(address))
+    if ([...listed].sort().join() === expected.join()) return
+    const text = `SeaweedFS on ${hosts.join(', ')} is not ready for a new member: ${logAdvice}`
+    throw new RingsetError('FILE_STORE_FAILED', text)
+  })
+}
+
+/**
+ * Restarts all masters together if one has no leader or still counts a former member. They keep no
+ * state on disk, so they then form a new Raft group. A rolling restart cannot do that: it either
+ * passes on the old log with the former member, or loses the log and never elects a leader.
+ * @param members all members, because only the one with the lowest address starts a new group.
+ */
+export async function repairMasters(site: Site, members: readonly string[]): Promise<void> {
+  const onAll = (script: string) => Promise.all(members.map(host => site.shell(host, script)))
+  // A master delays its response during an election.
+  const statuses = await onAll(`curl --silent --noproxy '*' --max-time ${querySeconds} \
+    --cacert ${installed.store}/ca.pem --cert ${installed.store}/own.pem \
+    https://127.0.0.1:${storePorts.master}/cluster/status || true`)
+  const isMember = (address: string) =>
+    members.some(host => address.startsWith(hostPort(host, storePorts.master)))
+  const isHealthy = (text: string) => {
+    const status = parseJson(text) as { Leader?: string; Peers?: string[] } | undefined
+    return [status?.Leader ?? '', ...(status?.Peers ?? [])].every(isMember)
+  }
+  if (statuses.every(isHealthy)) return
+  site.onProgress('restarting the masters of SeaweedFS; uploads fail until they have a leader')
+  await onAll(stopMaster)
+  await onAll('systemctl start ringset-store-master.service')
 }
 
 /**
@@ -50,7 +91,8 @@ async function mustHaveJoined(site: Site, host: string, hosts: readonly string[]
   await mustServe(site, host)
 }
 
-async function mustServe({ shell }: Site, host: string): Promise<void> {
+/** Throws until the S3 server listens. A new member first copies all file names. */
+export async function mustServe({ shell }: Site, host: string): Promise<void> {
   await shell(
     host,
     `ss -Hltn sport = :${storePorts.s3} | grep . || { echo no S3 server >&2; exit 1; }`

@@ -194,7 +194,7 @@ export function changeLines(site: Site, surveys: readonly Survey[]): string[] {
 
 /** install.sh restarts a service if one of these files changes. */
 const restartedServices = {
-  'store/': 'SeaweedFS restarts; the other machines serve the files meanwhile',
+  'store/': 'SeaweedFS restarts, which can interrupt uploads and delay downloads',
   'turn/': 'the TURN server restarts, which interrupts the calls that it relays',
   'ringset-proxy.service': 'nginx restarts, and the clients of this machine reconnect'
 }
