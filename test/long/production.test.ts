@@ -2,6 +2,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
+import { benchmark } from '../support/benchmark.ts'
 import { runOnMachines } from '../support/machines.ts'
 import { programPath } from '../support/programs.ts'
 import { readText } from '../tidy/files.ts'
@@ -51,7 +52,9 @@ it('files in SeaweedFS are read and written without any one machine', { timeout 
 })
 
 it('SeaweedFS tolerates another loss after its first member is replaced', { timeout }, async () => {
-  expect((await run('store-member', ['d']))('files.txt')).toContain('without-b')
+  const output = await run('store-member', ['d'])
+  expect(output('files.txt')).toContain('without-b')
+  benchmark('seconds of the slowest upload', Number(output('slowest.txt')), 90)
 })
 
 it('a filer that has missed the start of another one gets its files', { timeout }, async () => {
