@@ -168,7 +168,10 @@ it('a replay destroys nothing by itself, and continues after a failure without i
   const site = await Site.start({ backup, original: former })
   await site.test.takeOver()
   const newer = [former.directory]
-  await expect(site.replay(backup, { newer })).rejects.toThrow('--deletions')
+  await expect(site.replay(backup, { newer })).rejects.toMatchObject({
+    code: 'PLAN_UNCONFIRMED',
+    facts: { remedy: expect.stringContaining('--deletions') }
+  })
   await expect(site.replay(backup, { newer, deletions: 'skip' })).rejects.toThrow(
     'TOO_MANY_ROOM_BANS'
   )
