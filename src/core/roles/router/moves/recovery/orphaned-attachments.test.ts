@@ -34,7 +34,7 @@ it('a resumed set deletes the attachment of a message that has disappeared only 
   // The fake replicas share one log, so refounding the group only appends the first command.
   Object.assign(replica, {
     status: () => ({ ...status(), membership: { voters: [1, 2, 3], learners: [] } }),
-    refound: ({ data }: { data: Buffer }) => !replica.propose(data, () => {})
+    refound: ({ data }: { data(): Buffer }) => !replica.propose(data(), () => {})
   })
   // The index must be above all entries of the abandoned history.
   const index = 1_000_000
