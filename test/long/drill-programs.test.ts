@@ -77,7 +77,8 @@ describe.skipIf(process.platform !== 'linux')(
           ok: false,
           examples: expect.arrayContaining([expect.stringContaining('used a new idempotency key')])
         })
-        expect(drill.processes().size).toBe(9)
+        // The scenario has two sets of three nodes, and one arbiter.
+        expect(drill.processes().size).toBe(7)
         ringset('status')
       } finally {
         ringset('down')

@@ -110,7 +110,7 @@ it('an endpoint that is frozen, answers 502 or is killed is found without reques
   const proxy = startNginx(b, upstream)
   await setEndpoints({ a, b })
   const faults = [
-    ['no answer', () => behindProxy.kill('SIGSTOP'), () => behindProxy.kill('SIGCONT')],
+    ['no response', () => behindProxy.kill('SIGSTOP'), () => behindProxy.kill('SIGCONT')],
     ['status 502', () => behindProxy.kill('SIGKILL'), () => startService('b', upstream)],
     ['ECONNREFUSED', () => proxy.kill('SIGKILL'), () => startNginx(b, upstream)]
   ] as const

@@ -26,7 +26,7 @@ const ip = (words: string) => run('ip', ...words.split(' '))
 const startOn = (machine: string, ...command: string[]) =>
   spawn('ip', ['netns', 'exec', machine, ...command], { env, stdio: ['ignore', 2, 2] })
 const transfer = (...words: string[]) =>
-  run(...ringset, 'transfer', ...words, '--connect', '10.0.0.10:7011')
+  run(...ringset, 'node', 'gateway', ...words, '--connect', '10.0.0.10:7011')
 
 /** This process is the client at 10.0.0.50. Machine `m10` has the load balancer and the router. */
 function buildNetwork(): void {
@@ -69,7 +69,7 @@ async function startCluster(): Promise<void> {
   const cluster = { name: 'balanced', proxyProtocolFrom: ['10.0.0.10'] }
   const rest = { tls: { allowPlaintext: true }, limits: { connectionsPerAddress } }
   writeFileSync(file, JSON.stringify({ cluster, sets: [{ id: set }], nodes, ...rest }))
-  run(...ringset, 'pki', 'init', '-c', file)
+  run(...ringset, 'deploy', 'pki', 'init', '-c', file)
   for (const { id } of nodes) startOn(id, ...ringset, 'node', 'run', id, '-c', file)
   for (const { host } of nodes) {
     await eventually(`${host} is ready`, withinMs, async () => {
