@@ -4,10 +4,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, it, onTestFinished } from 'vitest'
+import { hangTimeoutMs } from '../support/hang-timeout.ts'
 import { runOnMachines } from '../support/machines.ts'
 import { readText, root } from '../tidy/files.ts'
 
-const runSeconds = 600
+const runSeconds = hangTimeoutMs(600_000) / 1_000
 
 it('the lost-server runbook works as written, with a changed address', {
   timeout: (runSeconds + 200) * 1_000

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { percentiles } from '../../src/verify/chaos/report/recovery.ts'
 import { benchmark } from '../support/benchmark.ts'
+import { hangTimeoutMs } from '../support/hang-timeout.ts'
 import type { UserEvent } from '../support/machines/site-users.ts'
 import { runOnMachines } from '../support/machines.ts'
 import { programPath } from '../support/programs.ts'
@@ -17,7 +18,7 @@ const faults = (
   process.env.RINGSET_LINK_FAULTS ??
   'cut-1-2 60,cut-1-3 60,cut-2-3 60,oneway-1-2 15,loss-1-3 15,mtu-2-3 15,flap-1-2 15,isolate-1 15,setadd-2-3 30,setfill-1-2 15'
 ).split(',')
-const runSeconds = 1_200
+const runSeconds = hangTimeoutMs(1_200_000) / 1_000
 const curlTimeout = 'exit code 28'
 
 it(

@@ -1,8 +1,9 @@
 import { execFile } from 'node:child_process'
 import { expect, it } from 'vitest'
 import { leakMutants } from '../support/confidentiality/mutants.ts'
+import { hangTimeoutMs } from '../support/hang-timeout.ts'
 
-const timeout = 900_000
+const timeout = hangTimeoutMs(900_000)
 const vitest = ['node_modules/vitest/vitest.mjs', 'run', 'test/integration/confidentiality']
 
 it.each(Object.entries(leakMutants))(

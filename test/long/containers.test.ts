@@ -8,6 +8,7 @@ import { expect, it, onTestFinished } from 'vitest'
 import { parseAllDocuments } from 'yaml'
 import { write } from '../../src/operations/deploy/deploy-folder.ts'
 import { quoted } from '../../src/operations/deploy/templates.ts'
+import { hangTimeoutMs } from '../support/hang-timeout.ts'
 import { runOnMachines } from '../support/machines.ts'
 import { programPath } from '../support/programs.ts'
 import { readText, root } from '../tidy/files.ts'
@@ -24,7 +25,7 @@ interface Container {
   readonly volumes: readonly { source: string; target: string; isReadOnly: boolean }[]
 }
 
-const runSeconds = 400
+const runSeconds = hangTimeoutMs(400_000) / 1_000
 const timeout = (runSeconds + 20) * 1_000
 const publicUrl = 'https://chat.example.com'
 const image = readText('cluster-configs/deploy/Containerfile')

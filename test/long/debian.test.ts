@@ -16,15 +16,16 @@ import { tmpdir } from 'node:os'
 import { basename, join, resolve } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, it } from 'vitest'
+import { hangTimeoutMs } from '../support/hang-timeout.ts'
 import { runOnMachines } from '../support/machines.ts'
 import { programPath } from '../support/programs.ts'
 import { readText, root } from '../tidy/files.ts'
 
 /** The first test takes more than 20 minutes on two cores. */
-const runSeconds = 2_400
+const runSeconds = hangTimeoutMs(1_800_000) / 1_000
 const timeout = (runSeconds + 20) * 1_000
 const work = mkdtempSync(join(tmpdir(), 'ringset-debian-'))
-const debian = resolve(process.env.RINGSET_DEBIAN_ROOT ?? join(work, 'debian'))
+const debian = resolve(process.env.RINGSET_DEBIAN_ROOT ?? join(work, 'root'))
 let archive: string
 
 beforeAll(async () => {

@@ -3,10 +3,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { ChaosReport } from '@ringset/verify/chaos/report/report.ts'
 import { expect, it, onTestFinished } from 'vitest'
+import { hangTimeoutMs } from '../support/hang-timeout.ts'
 import { runOnMachines } from '../support/machines.ts'
 import { readText } from '../tidy/files.ts'
 
-const runSeconds = 900
+const runSeconds = hangTimeoutMs(900_000) / 1_000
 
 it(
   'drills run against three machines with systemd, TLS and nginx, and leave no faults or users',

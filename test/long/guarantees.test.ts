@@ -4,11 +4,12 @@ import { join } from 'node:path'
 import type { Command } from 'commander'
 import { expect, it, onTestFinished } from 'vitest'
 import { createProgram } from '../../cmd/program.ts'
+import { hangTimeoutMs } from '../support/hang-timeout.ts'
 import { runOnMachines } from '../support/machines.ts'
 import { programPath } from '../support/programs.ts'
 import { readText } from '../tidy/files.ts'
 
-const runSeconds = 900
+const runSeconds = hangTimeoutMs(900_000) / 1_000
 const timeout = (runSeconds + 20) * 1_000
 
 /** Returns a reader of the files that the script has written. */

@@ -2,8 +2,9 @@ import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { expect, it } from 'vitest'
 import { isBenchmarkRun } from '../support/benchmark.ts'
+import { hangTimeoutMs } from '../support/hang-timeout.ts'
 
-const timeout = 900_000
+const timeout = hangTimeoutMs(900_000)
 
 // Needs Linux, and root or `sudo` without a password.
 it('the tests with sound and video pass in a network of their own', { timeout }, async () => {

@@ -3,11 +3,12 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { benchmark } from '../support/benchmark.ts'
+import { hangTimeoutMs } from '../support/hang-timeout.ts'
 import { runOnMachines } from '../support/machines.ts'
 import { programPath } from '../support/programs.ts'
 import { readText } from '../tidy/files.ts'
 
-const runSeconds = 1_500
+const runSeconds = hangTimeoutMs(1_500_000) / 1_000
 const timeout = (runSeconds + 20) * 1_000
 
 /** Returns a reader of the files that the script has written. */

@@ -6,6 +6,7 @@ import { expect, it, onTestFinished } from 'vitest'
 import { percentiles } from '../../src/verify/chaos/report/recovery.ts'
 import { pathRows } from '../../src/verify/chaos/report/sites.ts'
 import { benchmark, isBenchmarkRun } from '../support/benchmark.ts'
+import { hangTimeoutMs } from '../support/hang-timeout.ts'
 import type { UserEvent } from '../support/machines/site-users.ts'
 import { runOnMachines } from '../support/machines.ts'
 import { programPath } from '../support/programs.ts'
@@ -14,7 +15,7 @@ import { readText } from '../tidy/files.ts'
 const defaultRoundTrips = isBenchmarkRun ? '150,30,2' : '150'
 /** The cluster is installed with the first of these. */
 const roundTripsMs = (process.env.RINGSET_ROUND_TRIPS ?? defaultRoundTrips).split(',').map(Number)
-const runSeconds = 600 + 300 * roundTripsMs.length
+const runSeconds = hangTimeoutMs(600_000 + 300_000 * roundTripsMs.length) / 1_000
 /** As in sites.sh. */
 const outageMinMs = 25_000
 /** For each path, the round trips until the acknowledgement and until the delivery. */

@@ -3,12 +3,13 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
+import { hangTimeoutMs } from '../support/hang-timeout.ts'
 import { runOnMachines } from '../support/machines.ts'
 import { readText, root } from '../tidy/files.ts'
 
 /** A built clone of the previous release. */
 const previous = process.env.RINGSET_PREVIOUS_RELEASE
-const runSeconds = 2_400
+const runSeconds = hangTimeoutMs(2_400_000) / 1_000
 
 /** Packs the archive of a built clone with its own script, and unpacks it into `target`. */
 function unpackArchive(clone: string, target: string): void {

@@ -87,8 +87,11 @@ start_traffic() {
     for ((i = 1; ; i++)); do
       [[ -e enough ]] && break
       head -c $((i % 5 == 1 ? 9000000 : 50000)) /dev/urandom >"sent/$i"
+      started=$SECONDS
       if ringset send --as ann --to ann --file "sent/$i" >upload.txt 2>&1; then
         echo "$i $(grep -oP '#\K\d+' upload.txt)" >>files.txt
+        # Otherwise a busy machine, on which the test takes longer, also gets more files to check.
+        sleep $((2 * (SECONDS - started)))
       else
         echo "$SECONDS s: $(grep -A 1 error upload.txt | tr '\n' ' ')" >>refused-files.txt
       fi
