@@ -36,6 +36,8 @@ it.each(Object.entries(callers))(
     expect.soft(failed.map(({ probe, outcome }) => `${probe.name}: ${outcome}`)).toEqual([])
     // Otherwise the probes do not reach the hostile state, or the counting is broken.
     expect(Math.max(...findings.map(({ rowsRead }) => rowsRead))).toBeGreaterThan(1_000)
+    const mostBytes = Math.max(...findings.map(({ allocatedBytes }) => allocatedBytes))
+    expect(mostBytes).toBeGreaterThan(ceilings.allocatedBytes / 100)
   },
   hangTimeoutMs(1_200_000)
 )

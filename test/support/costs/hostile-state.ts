@@ -66,7 +66,8 @@ export async function startTarget(program: string, settings: Partial<ClusterConf
     await addConversations(test.logicClient({ deadlineMs: 60_000 }))
     const echo: Handler = ({ data }) => data
     await test.logicClient().serve({ a: echo, 'orders.cancel': echo })
-    const target: Target = { ports, ...keys, token: test.token(attacker) }
+    // The token must outlast the search, even on a busy machine.
+    const target: Target = { ports, ...keys, token: test.token(attacker, 6 * 3_600_000) }
     await addScheduled(target)
     for (let n = 0; n < devices; n++) sockets.push(...connectDevices(target, n))
     return { test, target, close }

@@ -1,12 +1,9 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import { userCallsPerSecond } from '@ringset/server/services/api/callers.ts'
-import {
-  allocatedBytes,
-  type Inspected,
-  inspectNode
-} from '../../../src/verify/bench/counts/inspected.ts'
+import { type Inspected, inspectNode } from '../../../src/verify/bench/counts/inspected.ts'
 import type { TestCluster } from '../test-cluster.ts'
+import { heapGrowthBytes } from './heap-growth.ts'
 import { startTarget } from './hostile-state.ts'
 import { type Answer, Attack, type Port, type Probe } from './probes.ts'
 
@@ -134,9 +131,9 @@ const idle = { bytes: 1024 * 1024, windowMs: 250, timeoutMs: 60_000 }
 
 async function untilIdle(node: Inspected, last: Probe): Promise<void> {
   for (const endMs = performance.now() + idle.timeoutMs; performance.now() < endMs; ) {
-    await allocatedBytes.start(node)
+    await heapGrowthBytes.start(node)
     await pause(idle.windowMs)
-    if ((await allocatedBytes.stop(node)) < idle.bytes) return
+    if ((await heapGrowthBytes.stop(node)) < idle.bytes) return
   }
   throw new Error(`The node is still busy ${idle.timeoutMs} ms after "${last.name}".`)
 }
@@ -166,7 +163,7 @@ export async function searchCosts({
   try {
     const untimed = async () => ({ cpuMs: 0, stretchMs: 0 })
     const takeUsage = isCounting ? untimed : await meterUsage(node)
-    const counter = isCounting ? allocatedBytes : undefined
+    const counter = isCounting ? heapGrowthBytes : undefined
     const measure = async (probe: Probe): Promise<Finding> => {
       // The first request fills the caches, and lets V8 compile its code.
       let answer = await sendAdmitted(probe)
