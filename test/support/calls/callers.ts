@@ -1,5 +1,5 @@
 import type { Browser } from 'playwright-core'
-import { expect } from 'vitest'
+import { expect, vi } from 'vitest'
 import { type Person, visit } from '../page-person.ts'
 
 /** A camera with a low frame rate, and a microphone that beeps. */
@@ -61,7 +61,8 @@ export async function expectMedia(person: Person, count: number, hasVideo = true
   const isNew = ({ frames, energy }: Received, i: number) =>
     (!hasVideo || frames > (before[i]?.frames ?? 0) + 2) &&
     energy > (before[i]?.energy ?? 0) + 0.001
-  await expect
-    .poll(async () => (await received(person)).filter(isNew), patience)
-    .toHaveLength(count)
+  await vi.waitFor(async () => {
+    const after = await received(person)
+    expect(after.filter(isNew), JSON.stringify({ before, after })).toHaveLength(count)
+  }, patience)
 }
