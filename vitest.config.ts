@@ -113,6 +113,15 @@ function nodeOnlyProjects(): TestProjectInlineConfiguration[] {
   ]
 }
 
+function longProjects(): TestProjectInlineConfiguration[] {
+  // Browsers encode sound and video in real time, which a longer timeout cannot slow down.
+  const media = 'test/long/media.test.ts'
+  return [
+    project('long', { ...ofProcesses, exclude: [...exclude, media] }),
+    project('long-alone', { ...ofProcesses, include: [media], sequence: { groupOrder: 3 } })
+  ]
+}
+
 /**
  * docs/internals/testing.md describes the projects. `npm run test:full` runs all except
  * `integration` and `long`.
@@ -145,7 +154,7 @@ export default defineConfig({
       }),
       // test/long/media.test.ts runs it in a network namespace.
       ...(process.env.RINGSET_MEDIA ? [project('media', ofProcesses)] : []),
-      ...(isLongRun ? [project('long', ofProcesses)] : [])
+      ...(isLongRun ? longProjects() : [])
     ]
   }
 })
