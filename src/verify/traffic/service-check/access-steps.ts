@@ -1,17 +1,29 @@
 import { randomBytes } from 'node:crypto'
+import { pause } from '@ringset/core/base/wait.ts'
 import { p2pSession } from '@ringset/core/protocol/session.ts'
 import { createToken } from '@ringset/sdk/backend/create-token.ts'
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import type { BasicClient } from '@ringset/sdk/client/api.ts'
 import { isConnected } from '../driver.ts'
-import {
-  type CheckUser,
-  type CheckUsers,
-  endOf,
-  promptMs,
-  refused,
-  tokenMs
-} from './check-users.ts'
+import { type CheckUser, type CheckUsers, endOf, promptMs, refused } from './check-users.ts'
+
+/** The lifetime of a short token. A client is asked for a new token halfway through it. */
+const tokenMs = 3_000
+
+/** Checks that a connection outlasts its first two tokens. */
+export async function renewTokens(users: CheckUsers, secret: Buffer, uid: string): Promise<void> {
+  const client = users.lasting(uid, { token: () => createToken(secret, uid, Date.now() + tokenMs) })
+  await users.connect(client)
+  const lost: string[] = []
+  client.on('state', ({ state, error }) => {
+    if (state !== 'connected') lost.push(error?.code ?? 'no reason')
+  })
+  await pause(1.5 * tokenMs + 500)
+  if (lost.length === 0) return
+  // On a busy machine the renewal may take longer than these tokens are valid.
+  const results = lost[0] === 'TOKEN_EXPIRED' ? users.late : users.wrong
+  results.push(`${uid} lost its connection instead of renewing its token: ${lost[0]}`)
+}
 
 /**
  * Checks that expired tokens and tokens signed by another cluster are rejected, and that a

@@ -6,7 +6,6 @@ import { silentLog } from '@ringset/core/base/ports.ts'
 import { waitUntil } from '@ringset/core/base/wait.ts'
 import { eraMessages } from '@ringset/core/protocol/eras.ts'
 import { p2pSession } from '@ringset/core/protocol/session.ts'
-import { createToken } from '@ringset/sdk/backend/create-token.ts'
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import { createClient } from '@ringset/sdk/client'
 import type {
@@ -56,11 +55,6 @@ interface CheckUsersOptions {
  */
 export const promptMs = 6_000
 const pollMs = 20
-/**
- * The token lifetime. A client is asked for a new token halfway through it. The connections of a
- * check must outlast the second token.
- */
-export const tokenMs = 3_000
 
 /** The devices of a check, and what its steps have found. */
 export class CheckUsers {
@@ -97,7 +91,7 @@ export class CheckUsers {
     const isWeb = deviceClass === 'web' && webAddresses.length > 0
     const options: ClientOptions = {
       uid: this.noted(uid),
-      token: () => createToken(secret, uid, Date.now() + tokenMs),
+      token: () => longLivedToken(secret, uid),
       addresses: isWeb ? webAddresses : addresses,
       deviceId: deviceClass,
       class: deviceClass,
@@ -120,7 +114,10 @@ export class CheckUsers {
   }
 
   /** Creates a client whose token lasts the whole drill. Its connections are not checked. */
-  lasting(uid: string, settings: ClientSettings & { token?: string } = {}): BasicClient {
+  lasting(
+    uid: string,
+    settings: ClientSettings & { token?: string | (() => string) } = {}
+  ): BasicClient {
     const client = createClient({ ...this.#lastingOptions(uid), ...settings })
     this.#lasting.push(client)
     return client

@@ -1,5 +1,5 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
-import { pause, within } from '@ringset/core/base/wait.ts'
+import { within } from '@ringset/core/base/wait.ts'
 import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
 import { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import { withTimeout } from '@ringset/sdk/client/promises.ts'
@@ -11,9 +11,9 @@ import {
   routerAddresses
 } from '../addresses.ts'
 import { isConnected } from '../driver.ts'
-import { ban, kick, tryInvalidTokens, tryOtherConversation } from './access-steps.ts'
+import { ban, kick, renewTokens, tryInvalidTokens, tryOtherConversation } from './access-steps.ts'
 import { restartApplication } from './application-restart.ts'
-import { CheckUsers, type Pair, promptMs, tokenMs } from './check-users.ts'
+import { CheckUsers, type Pair, promptMs } from './check-users.ts'
 import { Contacts } from './contacts.ts'
 import { measureData } from './data-steps.ts'
 import {
@@ -64,8 +64,6 @@ export interface ServiceCheckOptions {
   readonly signal: AbortSignal
 }
 
-/** The check's duration. By then, the second token has expired and the third is in use. */
-const checkMs = 1.5 * tokenMs + 500
 const namesMax = 50
 /** After this number of problems, including earlier ones, the check skips its remaining steps. */
 const problemsMax = 5
@@ -209,10 +207,8 @@ export class ServiceCheck {
   }
 
   async #steps(backend: LogicClient, electedMs: number): Promise<void> {
-    const { prefix, others } = this.#options
-    const config = this.#config
-    const { devices, limits } = config
-    const entry = demoEntryPoint(config)
+    const { prefix, others, secret } = this.#options
+    const { limits } = this.#config
     const users = this.#users
     const ann = `${prefix}check-ann`
     const lou = `${prefix}check-lou`
@@ -221,10 +217,9 @@ export class ServiceCheck {
       laptop: users.add(ann, 'desktop'),
       friend: users.add(this.#inOtherSet(ann, `${prefix}check-böb@example.org`), 'web')
     }
-    const { phone, laptop, friend } = pair
+    const { phone, friend } = pair
     await users.soon('devices are connected', () => users.all.every(isConnected))
     await this.#idle.judge()
-    const connectedMs = performance.now()
     await countDevices(users, backend, ann, ['mobile mobile', 'desktop desktop'])
     this.tried.push('connect')
     await send(users, pair, () => beginOthers(users, pair, backend, `${prefix}check-`))
@@ -243,6 +238,22 @@ export class ServiceCheck {
       ...(this.#isPrepared ? this.#fromTheStart(backend) : [])
     ])
     if (this.#cutShort()) return
+    // Short tokens leave only a second or two to respond, so they must not compete with the many
+    // concurrent steps above.
+    await Promise.all([
+      this.#try('tokens', renewTokens(users, secret, `${prefix}check-tom`)),
+      this.#try('invalid tokens', tryInvalidTokens(users, secret, `${prefix}check-eve`)),
+      this.#deviceSteps(backend, pair, electedMs)
+    ])
+  }
+
+  /** Steps that add and disconnect devices, one after the other. */
+  async #deviceSteps(backend: LogicClient, pair: Pair, electedMs: number): Promise<void> {
+    const { prefix } = this.#options
+    const config = this.#config
+    const entry = demoEntryPoint(config)
+    const users = this.#users
+    const { laptop, friend } = pair
     const guest = `${prefix}check-max`
     const near = this.#gatewaysOf(guest)
     if (near.length > 1) await this.#try('another gateway', loseGateway(users, guest, near))
@@ -255,15 +266,14 @@ export class ServiceCheck {
         this.#try('chat page', openPage(users, entry, `${prefix}check José Lee`))
       ])
     }
-    await pause(connectedMs + checkMs - performance.now())
     this.#judgeConnections()
     judgeNotifications(users, pair)
-    this.tried.push('tokens', 'notifications', 'idle users')
-    const newPhones = await replacePhone(users, pair, devices.mobile)
+    this.tried.push('notifications', 'idle users')
+    const newPhones = await replacePhone(users, pair, config.devices.mobile)
     this.tried.push('new phone')
     await laptop.client.close()
     const connected = newPhones.map(({ client }) => `mobile ${client.deviceId}`)
-    await countDevices(users, backend, ann, connected)
+    await countDevices(users, backend, laptop.client.uid, connected)
     await this.#try('kick', kick(users, backend, newPhones[0]!, friend))
     await this.#try('ban', ban(users, backend, friend))
     // Users of a failed gateway stay online until its lease expires.
@@ -274,7 +284,7 @@ export class ServiceCheck {
 
   /** Steps that create their own users. */
   #ofFurtherUsers(backend: LogicClient): Promise<void>[] {
-    const { prefix, secret, setOf } = this.#options
+    const { prefix, setOf } = this.#options
     const config = this.#config
     const users = this.#users
     const named = (name: string): string => `${prefix}check-${name}`
@@ -290,7 +300,6 @@ export class ServiceCheck {
       this.#try('redirects', followRedirects(users, named('ray'), foreign)),
       this.#try('notes', writeNotes(users, longName, config.devices)),
       this.#try('privacy', watchOthers(users, backend, `${prefix}check-`)),
-      this.#try('invalid tokens', tryInvalidTokens(users, secret, named('eve'))),
       this.#try('use of data', measureData(users, backend, `${prefix}check-`, config)),
       this.#try('change of the network', changeNetwork(users, backend, ...placed('pat'))),
       this.#try('restart of an application', restartApplication(users, backend, named('rob'))),
@@ -344,14 +353,10 @@ export class ServiceCheck {
   }
 
   #judgeConnections(): void {
-    const { all, wrong, late } = this.#users
+    const { all, wrong } = this.#users
     for (const { client, lost } of all) {
       if (lost.length === 0) continue
-      const text = `${client.uid} lost a connection that was in use: ${lost.join(', ')}`
-      // On a busy machine the renewal may take longer than these tokens are valid.
-      const isLate = lost.every(code => code === 'TOKEN_EXPIRED')
-      if (isLate) late.push(text)
-      else wrong.push(text)
+      wrong.push(`${client.uid} lost a connection that was in use: ${lost.join(', ')}`)
     }
   }
 
