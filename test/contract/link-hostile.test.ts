@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { connect } from 'node:tls'
 import { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
 import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
-import { packet } from '@ringset/core/protocol/packets/packet.ts'
+import { errorPayload, packet } from '@ringset/core/protocol/packets/packet.ts'
 import { dialOptions } from '@ringset/net/tls/tls-dial.ts'
 import { afterEach, describe, expect, it } from 'vitest'
 import { testCredential } from '../support/credentials.ts'
@@ -247,6 +247,25 @@ describe('a process after its handshake', () => {
     expect(under.peers).toEqual(['logic/raw up', 'logic/raw down'])
     await stillServes(under)
   })
+
+  it.for([
+    ['logic-client', request(1)],
+    ['node', packet('LINK_PING', {})],
+    ['node', packet('ERROR', errorPayload('WRONG_CLUSTER'))]
+  ] as const)(
+    'is closed if it turns out to be a %s of another cluster',
+    async ([purpose, sent]) => {
+      const under = await start({ table: fakeTable(1, '', 7) })
+      const raw = await enter(under, { purpose })
+      raw.write(
+        frameOf(sent, { to: 0, from: 0, clusterTag: 8 }),
+        frameOf(request(2), { to: 0, from: 0 })
+      )
+      await raw.gone()
+      expect(raw.errors.at(-1)).toBe(number('WRONG_CLUSTER'))
+      expect(under.received).toEqual([])
+    }
+  )
 
   it('is cut off when it is silent for too long', async () => {
     const under = await start({ limits: { linkTimeoutMs: 300, pingMs: 50 } })

@@ -68,6 +68,9 @@ export class PeerReceiver {
     const own = this.#context.keeper.view().clusterTag
     if (own !== 0 && received.clusterTag !== 0 && own !== received.clusterTag) {
       this.#refuse(process, link, frame, 'WRONG_CLUSTER')
+      // One side had no table during the handshake. The next handshake fails, which tells the
+      // dialer that the refusal is permanent.
+      link.fail('WRONG_CLUSTER')
     } else if (!link.trusted && !maySend(link.peer?.role ?? '', received)) {
       this.#refuse(process, link, frame, 'FORBIDDEN')
     } else if (!this.#isForLink(process, link, frame)) {
