@@ -53,7 +53,10 @@ export const coverage: FeatureCoverage = {
       ['import-conversation', { ...place, members: ['sam'], name: 'old' }],
       ['import-messages', { ...place, session: 'group/old', messages }]
     ] as const) {
-      await expect(api(method, request)).rejects.toMatchObject({ outcome: 'not-done' })
+      // The refusal becomes TIMEOUT if the healthy set has already stored a part of the call.
+      await expect(api(method, request)).rejects.toSatisfy(
+        ({ code, outcome }) => outcome === 'not-done' || code === 'TIMEOUT'
+      )
     }
   }
 }
