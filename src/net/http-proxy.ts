@@ -5,6 +5,7 @@ import type { Duplex } from 'node:stream'
 import { type ConnectionOptions, connect } from 'node:tls'
 import { hostPort, isLoopback } from '@ringset/core/base/host-port.ts'
 import { NetworkBlock } from './clients/network-block.ts'
+import { closeOnError } from './transports/socket-transport.ts'
 
 /** The idle timeout is below the 5 s after which many servers close an idle connection. */
 const agentOptions = { keepAlive: true, timeout: 4_000 }
@@ -166,6 +167,14 @@ export function openTunnel(
       clearTimeout(timer)
       resolve(socket)
     })
-    request.end()
+    endHandshake(request)
   })
+}
+
+/**
+ * Ends a CONNECT or upgrade request. Node stops handling the socket's errors with the response, so
+ * an invalid TLS record in the same read would otherwise crash the process.
+ */
+export function endHandshake(request: ClientRequest): void {
+  request.once('socket', socket => socket.on('error', closeOnError)).end()
 }

@@ -2,6 +2,7 @@ import { EventEmitter } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { createContext, runInContext } from 'node:vm'
+import { endHandshake } from '@ringset/net/http-proxy.ts'
 import { WebSocket } from 'ws'
 import { reactNativeBundle } from '../../cmd/packaging/build-react-native.ts'
 import type { KeyValueStorage } from '../../src/sdk/client/react-native/key-value-store.ts'
@@ -38,7 +39,10 @@ export class AppState extends EventEmitter {
 class NativeWebSocket extends WebSocket {
   override readonly bufferedAmount = undefined as never
   constructor(url: string, _: undefined, { headers }: { headers: object }) {
-    super(url, { headers: { origin: new URL(url).origin.replace('ws', 'http'), ...headers } })
+    super(url, {
+      headers: { origin: new URL(url).origin.replace('ws', 'http'), ...headers },
+      finishRequest: endHandshake
+    })
     this.on('error', () => {})
   }
 }

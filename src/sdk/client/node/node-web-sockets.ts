@@ -2,6 +2,7 @@ import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { ClientTransports } from '@ringset/net/clients/client-connection.ts'
 import { contextTrusting } from '@ringset/net/clients/gateway-sockets.ts'
 import { avoid } from '@ringset/net/dial/dial.ts'
+import { endHandshake } from '@ringset/net/http-proxy.ts'
 import { WriteTurn } from '@ringset/net/packet-stream.ts'
 import { turnEnd } from '@ringset/net/turn-end.ts'
 import { WebSocket } from 'ws'
@@ -33,6 +34,7 @@ export function webSockets(
       const options = {
         ...trust,
         ...route,
+        finishRequest: endHandshake,
         perMessageDeflate: false,
         origin: originFor(new URL(url))
       }
