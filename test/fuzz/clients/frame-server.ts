@@ -1,4 +1,5 @@
 import { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import type { RingsetError } from '@ringset/core/base/errors.ts'
 import { decodeFrame, type Frame, FrameReader } from '@ringset/core/protocol/packets/frame.ts'
 import type { KindName } from '@ringset/core/protocol/packets/kinds.ts'
 import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
@@ -95,11 +96,22 @@ export function serveFrames(faults: Faults, wire: Wire, address: string): (bytes
     faults.send(request?.packet.kind ?? 'the first frame', wire, response, refusal)
   }
 
+  const decode = (): Frame | undefined => {
+    try {
+      return decodeFrame(reader.buffer, reader.start, reader.end, true)
+    } catch (error) {
+      // Only a client that was given an oversized token or address may send an invalid packet.
+      if (faults.mode !== 'garbage' || !(error as RingsetError).facts?.limitBytes) throw error
+      return undefined
+    }
+  }
+
   respond([])
   return bytes => {
     reader.push(bytes)
     while (reader.next()) {
-      const request = decodeFrame(reader.buffer, reader.start, reader.end, true)
+      const request = decode()
+      if (request === undefined) return wire.end('close')
       const { kind } = request.packet
       const kinds = responses[kind] ?? allKinds.filter(other => other === `${kind}_OK`)
       if (kinds.length > 0) respond(kinds, request)

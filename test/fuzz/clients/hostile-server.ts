@@ -7,7 +7,7 @@
  */
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
-import { type AddressInfo, createServer, type Socket } from 'node:net'
+import { type AddressInfo, createServer, type Server, type Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import { createSecureContext, TLSSocket, type TLSSocketOptions } from 'node:tls'
 import { protocols } from '../../../src/net/tls/tls-dial.ts'
@@ -82,11 +82,22 @@ function overTls(faults: Faults, options: TLSSocketOptions, serve: Serve): Serve
   }
 }
 
+/** Clients of earlier cases may still call these ports, or have connection pools for them. */
+const recentPorts: number[] = []
+const recentPortsMax = 4_000
+
+async function listenOnNewPort(server: Server): Promise<void> {
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const { port } = server.address() as AddressInfo
+  if (recentPorts.includes(port)) return await listenOnNewPort(server.close())
+  if (recentPorts.push(port) > recentPortsMax) recentPorts.shift()
+}
+
 /** Starts a server. `entry` is the URL of its entry point, and `address` that of its frames. */
 export async function startHostileServer(faults: Faults, scheme: Scheme) {
   const servers = [createServer({ noDelay: true }), createServer({ noDelay: true })]
   const sockets: Socket[] = []
-  await Promise.all(servers.map(server => once(server.listen(0, '127.0.0.1'), 'listening')))
+  await Promise.all(servers.map(listenOnNewPort))
   const [webHost, frameHost] = servers.map(it => `127.0.0.1:${(it.address() as AddressInfo).port}`)
   const isPlain = scheme === 'tcp' || scheme === 'ws'
   const host = scheme.startsWith('ws') ? webHost! : frameHost!
