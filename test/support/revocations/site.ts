@@ -3,7 +3,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { restoreBackup } from '@ringset/operations/backup/restore-backup.ts'
 import { freePorts } from '@ringset/operations/launch/free-ports.ts'
+import { controlFor } from '@ringset/operations/restore/local-target.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import { onTestFinished } from 'vitest'
 import { planReplay, type ReplayOptions } from '../../../cmd/commands/backups/replay.ts'
 import { CommandLine } from '../command-line.ts'
@@ -31,6 +33,8 @@ export class Site {
   readonly cli: CommandLine
   readonly entryUrl: string
   readonly #apiUrl: string
+  /** Replaces the cluster's client, which remembers the routing table of an abandoned history. */
+  #control: ClusterControl | undefined
 
   private constructor(test: TestCluster, entryPort: number, apiPort: number) {
     this.test = test
@@ -101,7 +105,7 @@ export class Site {
   }
 
   get control() {
-    return this.test.cluster.control
+    return this.#control ?? this.test.cluster.control
   }
 
   /** The server API with the operator's certificate. */
@@ -156,6 +160,9 @@ export class Site {
     }
     const { cluster } = this.test
     await Promise.all(cluster.config.nodes.map(({ id }) => cluster.startNode(id)))
+    const control = controlFor(cluster.config, dataFolder(this.directory).credentialFile)
+    onTestFinished(() => control.close())
+    this.#control = control
     // `cluster` remembers the newest routing table, so it would wait for the former processes.
     await eventually(
       'the cluster is healthy',
