@@ -391,7 +391,11 @@ it('each operation has got a request that succeeds for some caller', () => {
   expect(missed).toEqual([])
 })
 
-it('each kind of row and each collection has a marker, or a reason', { timeout }, async () => {
+// This replays the whole Raft log, which a long run compacts. Both runs mark the same kinds.
+it('each kind of row and each collection has a marker, or a reason', {
+  timeout,
+  skip: isLongRun
+}, async () => {
   for (const device of devices.values()) device.close()
   world.clock.close()
   await world.test.stop()

@@ -9,6 +9,7 @@ import { parseRecordKey, type StoredRecord } from '@ringset/core/protocol/packet
 import { expect, vi } from 'vitest'
 import { taskRetryMs } from '../../../src/server/services/foundation/records/records.ts'
 import { loadCredential, Pki } from '../../../src/server/services/pki/pki.ts'
+import { hangTimeoutMs } from '../hang-timeout.ts'
 import { greetRaw } from '../raw-node.ts'
 import { frameOf } from '../raw-peer.ts'
 import type { TestCluster } from '../test-cluster.ts'
@@ -43,7 +44,8 @@ export class ClusterClock {
       // A running task has been postponed by its retry delay.
       return tasks.filter(task => task.dueAtMs <= this.wallMs() + taskRetryMs).map(collectionOf)
     }
-    const patiently = { timeout: 3 * taskRetryMs, interval: 250 }
+    // Overdue messages with the same time are sent in order, up to one retry delay apart.
+    const patiently = { timeout: hangTimeoutMs(3 * taskRetryMs), interval: 250 }
     await vi.waitFor(async () => expect(await unfinished()).toEqual([]), patiently)
   }
 

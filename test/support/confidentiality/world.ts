@@ -61,7 +61,10 @@ function groupPlaces(): Place[] {
     const name = ['acme', ...Object.values(deciding), ...(isDissolved ? ['ended'] : [])].join('-')
     return placeOf('group', name, groupSession(name), { settings, isDissolved })
   }
-  return [...chosen.map((one, n) => group(one, n)), group(all.find(isWidest)!, 0, true)]
+  // Each status has its own rotation. Otherwise, members could add users only in archived groups.
+  const turnOf = (one: Record<string, string>): number =>
+    chosen.filter(({ status }) => status === one.status).indexOf(one)
+  return [...chosen.map(one => group(one, turnOf(one))), group(all.find(isWidest)!, 0, true)]
 }
 
 /** One process with two sets, all ports and three tenants, and everyone who calls it. */
