@@ -62,7 +62,7 @@ export function printFailure(
   for (const line of story.slice(-storyLinesMax)) print(`          ${paint(clean(line), 'dim')}`)
   printBroken(smallest.check ?? '', smallest.text ?? '')
   print(`        replay: ${replay}`)
-  print('        to see what happened to a message, replace --trace with --follow MESSAGE')
+  print('        to see what happened to a message, replace --trace with --message MESSAGE')
 }
 
 function printBroken(check: string, text: string): void {
