@@ -468,9 +468,11 @@ export class TimeTravel implements Rollback {
   }
 
   #until(check: string, problem: () => string | undefined): void {
-    const { kernel, devices } = this.#world
-    // With small pages, a device needs minutes to load all its conversations again.
+    const { kernel, devices, replicaWatch } = this.#world
+    // With small pages, a device needs minutes to load all its conversations again. So does a
+    // snapshot with small chunks, and the rest of the step may have to wait for it.
     const isLoading = (): boolean =>
+      replicaWatch.installsSince(kernel.nowMs() - stepMs) ||
       devices.some(it => it.receivedMs > kernel.nowMs() - 2 * contactMs)
     const byMs = kernel.nowMs() + stepMs
     for (let found = problem(); found !== undefined; found = problem()) {
