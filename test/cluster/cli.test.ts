@@ -138,7 +138,7 @@ describe('a cluster', () => {
     const healthy = await json('doctor')
     expect(healthy.ok).toBe(true)
     const checks = new Set(healthy.findings.map(({ check }: { check: string }) => check))
-    for (const check of ['config', 'secrets', 'ports', 'leaders', 'tables', 'clocks'])
+    for (const check of ['configuration', 'secrets', 'ports', 'leaders', 'tables', 'clocks'])
       expect(checks).toContain(check)
 
     const sent = await json('send', '--as', 'ann', '--to', 'bob', 'one')

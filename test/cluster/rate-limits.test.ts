@@ -163,6 +163,9 @@ it('the doctor names the limit, the caller and the setting', async () => {
   await expect.poll(findings).toContainEqual({
     check: 'rate-limits',
     level: 'warn',
+    code: 'CallersRefused',
+    severity: 'notice',
+    subject: expect.stringMatching(/^sentBytes on /),
     text: expect.stringMatching(/`sentBytes`.*"flooder".*`limits.sendBytesPerSecondPerUser`/),
     remedy: expect.stringContaining('limits.sendBytesPerSecondPerUser')
   })

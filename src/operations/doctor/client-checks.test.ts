@@ -8,7 +8,7 @@ import { testAuthorities as ca, certificateFiles } from '@ringset/test/support/c
 import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { wholeClusterConfig } from '../launch/whole-cluster.ts'
-import { certificates, clientFiles, clientPorts, encryptedAddresses } from './client-checks.ts'
+import { certificates, clientFiles, encryptedAddresses } from './client-checks.ts'
 
 const sampleWith = (status: Parameters<typeof statusWith>[0]) =>
   ({
@@ -16,21 +16,6 @@ const sampleWith = (status: Parameters<typeof statusWith>[0]) =>
   }) as unknown as ClusterSample
 
 describe('the checks of client ports', () => {
-  it('name the cause of problems that only users notice', () => {
-    expect(clientPorts(sampleWith({}))).toMatchObject([{ level: 'ok' }])
-    const metrics = {
-      entry_untrusted_proxies_total: 1,
-      client_origins_refused_total: 3,
-      client_polling_connections: 6,
-      client_connections: 11
-    }
-    expect(clientPorts(sampleWith({ metrics }))).toMatchObject([
-      { check: 'proxies', level: 'warn', remedy: expect.stringContaining('entry.trustedProxies') },
-      { check: 'origins', level: 'warn', remedy: expect.stringContaining('cluster.origins') },
-      { check: 'proxies', level: 'warn', remedy: expect.stringContaining('Upgrade') }
-    ])
-  })
-
   it('include the encrypted addresses of gateways and entry points', () => {
     const transfers = [
       { id: 't1', clientAddresses: ['tls://h:1', 'ws://h:2'], relays: [], handlers: [] }
@@ -94,7 +79,7 @@ describe('the check of certificates', () => {
     const found = await certificates([address, `${address}/2`], options())
     expect(found).toMatchObject([{ check: 'certificates', level }])
     expect(found[0]!.text).toMatch(text)
-    expect(found[0]!.text).toContain(`${address} ${address}/2`)
+    expect(found[0]!.text).toContain(`${address}, ${address}/2`)
   })
 
   it('reports one for another host, and addresses without TLS', async () => {

@@ -7,57 +7,12 @@ import type { ClusterConfig, RoleConfig } from '@ringset/server/config/schema/sc
 import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import { userVerifier } from '@ringset/server/services/foundation/sign-in/sign-in.ts'
 import type { Finding } from '@ringset/server/services/health/finding.ts'
+import { shortList } from '@ringset/server/services/health/guarantee-checks.ts'
 import { publicWarningDays } from '@ringset/server/services/health/security-checks.ts'
 import { fail, ok, orOk, warn } from './finding.ts'
 import { isHere } from './port-checks.ts'
 
-/**
- * The minimum number of long-polling clients for a finding. A smaller number may simply be on
- * networks that block WebSocket.
- */
-const pollingClientsMin = 5
-
 const connectMs = 2_000
-/** The maximum number of addresses listed per finding. */
-const shownMax = 3
-
-/** Checks of the gateways and entry points, from the data that nodes report. */
-export function clientPorts({ nodes }: ClusterSample): Finding[] {
-  const found = nodes.flatMap(({ id, status }): Finding[] => {
-    const metric = (name: string): number => status?.metrics[name] ?? 0
-    const findings: Finding[] = []
-    if (metric('entry_untrusted_proxies_total') > 0) {
-      const text = `the entry point on node ${id} gets requests through a proxy that it does not trust`
-      const remedy =
-        'if `proxy_not_trusted` in the log names your proxy, add it to entry.trustedProxies; until then, its users count as one address'
-      findings.push(warn('proxies', text, remedy))
-    }
-    const refused = metric('client_origins_refused_total')
-    if (refused > 0) {
-      const text = `gateways on node ${id} have refused web pages ${refused} times`
-      const remedy =
-        'if `origin_refused` in the log names your own pages, add their origins to cluster.origins'
-      findings.push(warn('origins', text, remedy))
-    }
-    const polling = metric('client_polling_connections')
-    if (polling >= pollingClientsMin && polling > metric('client_connections') / 2) {
-      const text = `${polling} clients of node ${id}, more than half, use long polling, which costs more than WebSocket`
-      const remedy =
-        'if you operate the proxy in front of the gateways, configure it to forward the ' +
-        'Upgrade header'
-      findings.push(warn('proxies', text, remedy))
-    }
-    const headers = metric('client_proxy_headers_refused_total')
-    if (headers > 0) {
-      const text = `gateways on node ${id} have refused ${headers} connections without a valid PROXY header`
-      const remedy =
-        '`proxy_header_refused` in the log names the sender: make it send the header, or remove it from cluster.proxyProtocolFrom'
-      findings.push(warn('proxies', text, remedy))
-    }
-    return findings
-  })
-  return orOk(found, 'client-ports', 'no refused pages or proxies')
-}
 
 /** The encrypted addresses of the running gateways, relays and entry points. */
 export function encryptedAddresses({ nodes }: ClusterSample): string[] {
@@ -84,24 +39,15 @@ export async function certificates(
   { nowMs = Date.now(), ca }: CertificateCheckOptions = {}
 ): Promise<Finding[]> {
   if (addresses.length === 0) return []
-  const problems = new Map<string, { readonly finding: Finding; readonly at: string[] }>()
-  await Promise.all(
-    addresses.map(async address => {
-      const finding = judge(await present(address, ca), nowMs)
-      const known = problems.get(finding.text)
-      if (known === undefined) problems.set(finding.text, { finding, at: [address] })
-      else known.at.push(address)
-    })
+  const judged = await Promise.all(
+    addresses.map(async address => ({ address, ...judge(await present(address, ca), nowMs) }))
   )
-  const found = [...problems.values()].filter(({ finding }) => finding.level !== 'ok')
-  return orOk(
-    found.map(({ finding, at }) => {
-      const more = at.length > shownMax ? ` and ${at.length - shownMax} more` : ''
-      return { ...finding, text: `${finding.text}: ${at.slice(0, shownMax).join(' ')}${more}` }
-    }),
-    'certificates',
-    `valid at ${addresses.length} addresses`
-  )
+  const problems = new Map(judged.filter(({ level }) => level !== 'ok').map(it => [it.text, it]))
+  const found = [...problems.values()].map(({ check, level, text, remedy }) => {
+    const at = judged.flatMap(other => (other.text === text ? other.address : []))
+    return { check, level, text: `${text}: ${shortList(at)}`, remedy }
+  })
+  return orOk(found, 'certificates', `valid at ${addresses.length} addresses`)
 }
 
 interface Presented {

@@ -6,7 +6,7 @@ import { healthOf } from '@ringset/server/services/health/health.ts'
 import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { describe, expect, it } from 'vitest'
 import { examineCluster, type Surroundings } from './cluster-checks.ts'
-import { warn, withoutContradictions } from './finding.ts'
+import { ok, warn, withoutContradictions } from './finding.ts'
 
 interface Shape {
   /** Modifies a node's status. Return undefined to simulate an unresponsive node. */
@@ -83,7 +83,7 @@ describe('the checks of a cluster', () => {
     expect(wrong({})).toEqual([])
     const checks = examineCluster(sampleOf(), plain).map(({ check }) => check)
     expect(checks.join(' ')).toBe(
-      'rate-limits event-loops nodes resources leaders replicas tables processes node-disks damage keys clocks invariants versions'
+      'nodes resources leaders replicas tables processes disks storage damage client-ports rate-limits keys clocks invariants versions'
     )
   })
 
@@ -266,6 +266,7 @@ describe('the checks of a cluster', () => {
     for (const membership of ['waiting', 'removed']) {
       expect(wrong({ say: router({ membership }) })).toMatchObject([{ level: 'warn' }])
     }
+    expect(wrong({ say: router({ membership: 'waiting' }) })[0]!.remedy).toContain('s1 --node n2')
     const behind = (status: NodeStatus, id: number): NodeStatus => {
       const [own] = status.routers
       const peers = [{ ...own!.raft!.peers[0]!, match: 3_999 }]
@@ -290,13 +291,13 @@ describe('the checks of a cluster', () => {
     expect(wrong({ downInTable: [3] })).toMatchObject([{ check: 'processes', level: 'fail' }])
   })
 
-  it('report full disks, delayed event loops, broken invariants and mixed versions', () => {
+  it('report full disks, broken invariants and mixed versions', () => {
     const low = { disk_free_bytes: 15, disk_reserve_bytes: 10 }
     expect(wrong({ say: onNode(1, { metrics: low }) })).toMatchObject([
-      { check: 'node-disks', level: 'warn' }
+      { check: 'disks', level: 'warn' }
     ])
     expect(wrong({ say: onNode(1, { metrics: { ...low, disk_nearly_full: 1 } }) })).toMatchObject([
-      { check: 'node-disks', level: 'fail', impact: 'delays', sets: ['s1'] }
+      { check: 'disks', level: 'fail', impact: 'delays', sets: ['s1'] }
     ])
     const damaged = { storage_damaged_files: 1, storage_repair_pending: 1 }
     expect(wrong({ say: onNode(2, { metrics: damaged }) })).toMatchObject([
@@ -309,12 +310,6 @@ describe('the checks of a cluster', () => {
     const repaired = { ...damaged, storage_repair_pending: 0 }
     expect(wrong({ say: onNode(2, { metrics: repaired }) })).toMatchObject([
       { check: 'damage', level: 'warn', text: expect.stringMatching(/all repaired$/) }
-    ])
-    const eventLoopDelayMs = { count: 1, mean: 1, p50: 1, p99: 51, max: 99 }
-    const late = statusWith({ process: { eventLoopDelayMs } }).process
-    expect(wrong({ say: onNode(2, { process: late, uptimeMs: 5_000 }) })).toEqual([])
-    expect(wrong({ say: onNode(2, { process: late, uptimeMs: 90_000 }) })).toMatchObject([
-      { check: 'event-loops', text: expect.stringMatching(/: n2 51 ms$/) }
     ])
     expect(wrong({ say: onNode(2, { metrics: { backup_failed: 1 } }) })).toMatchObject([
       { check: 'backups', level: 'fail' }
@@ -363,9 +358,58 @@ describe('the checks of a cluster', () => {
     ['SlowAcknowledgements', { metrics: { recent_ack_p99_ms: 501 } }],
     ['GatewayOverloaded', { metrics: { recent_shed_rate: 0.1 } }],
     ['CpuAboveWatermark', { metrics: { recent_cpu_ratio: 0.9, cpu_watermark_ratio: 0.8 } }],
+    ['NodeCloned', { metrics: { link_duplicate_nodes_total: 1 } }],
+    ['ProxyNotTrusted', { metrics: { entry_untrusted_proxies_total: 1 } }],
+    ['ProxyHeaderMissing', { metrics: { client_proxy_headers_refused_total: 1 } }],
+    ['OriginRefused', { metrics: { client_origins_refused_total: 3 } }],
+    ['MostClientsPoll', { metrics: { client_polling_connections: 6, client_connections: 11 } }],
     ['BackupTooOld', { uptimeMs: 7_200_000 }]
   ])('report %s', (code, change) => {
-    expect(wrong({ say: onNode(2, change) })).toMatchObject([{ code }])
+    const say = onNode(2, change)
+    expect(wrong({ say })).toMatchObject([{ code }])
+    // `status` and the console get the same finding.
+    expect(healthOf(sampleOf({ say })).findings).toEqual(wrong({ say }))
+  })
+
+  it('report a saturated process, with the command for its kind of cluster', () => {
+    const finding = (status: Partial<NodeStatus>, ms = 30_000) => {
+      const metrics = { recent_saturated_ms: ms, recent_idle_cores: 6 }
+      const all = wrong({ say: onNode(2, { metrics, ...status }) })
+      return all.find(({ code }) => code === 'ProcessSaturated')
+    }
+    expect(finding({}, 25_000)).toBeUndefined()
+    expect(finding({})?.text).toMatch(/^node n2 was saturated for 30 s .* 6 idle cores$/)
+    expect(finding({})?.remedy).toContain('`ringset set add`')
+    expect(finding({ configurationId: 'c' })?.remedy).toContain('set add --processes set')
+    expect(finding({ supervisor: 'kubernetes' })?.remedy).toContain('`cores`')
+    const withoutSet = { configurationId: 'c', routers: [], transfers: [], logics: [] }
+    expect(finding(withoutSet)?.remedy).toContain('deploy machine add')
+  })
+
+  it('warn of refused callers, and only list delayed ones', () => {
+    const findings = (refused: number) => {
+      const use = { limit: 'sends', setting: 'limits.x', delayed: 2, refused, callers: ['ann'] }
+      const { limits } = statusWith({ limits: [use] })
+      const all = examineCluster(sampleOf({ say: onNode(2, { limits }) }), plain)
+      return all.filter(({ check }) => check === 'rate-limits')
+    }
+    const text = expect.stringMatching(/2 delays recently, mostly of "ann"/)
+    expect(findings(0)).toMatchObject([{ level: 'ok', text }])
+    // The subject becomes a metric label, so it must not name the user.
+    expect(findings(1)).toMatchObject([{ level: 'warn', text, subject: 'sends on n2' }])
+  })
+
+  it('list the cost of compactions', () => {
+    const metrics = {
+      storage_written_bytes_total: 100 * 2 ** 20,
+      storage_compacted_bytes_total: 250 * 2 ** 20,
+      storage_found_reads_total: 90_000,
+      storage_empty_reads_total: 1_000
+    }
+    const findings = examineCluster(sampleOf({ say: onNode(2, { metrics }) }), plain)
+    expect(findings.find(({ check }) => check === 'storage')!.text).toMatch(
+      /250 MiB for 100 MiB of writes, and 90000 of 91000 reads/
+    )
   })
 })
 
@@ -411,18 +455,8 @@ describe('findings do not contradict each other', () => {
     })
   })
 
-  it('a late event loop is not `ok` by another figure', () => {
-    const levels = (change: Partial<NodeStatus>) =>
-      withoutContradictions(examineCluster(sampleOf({ say: onNode(2, change) }), plain))
-        .filter(({ check }) => check === 'resources' || check === 'event-loops')
-        .map(({ check, level }) => `${level} ${check}`)
-    const text = 'stalls repeatedly, and responds up to 242 ms late'
-    const shortages = [
-      { resource: 'processor', peer: '', via: '', figure: 242, text, isHung: false }
-    ]
-    const { process } = statusWith({ process: { eventLoopDelayMs: { p99: 300 } } })
-    expect(levels({})).toEqual(['ok event-loops', 'ok resources'])
-    expect(levels({ shortages })).toEqual(['warn resources'])
-    expect(levels({ process, uptimeMs: 600_000 })).toEqual(['warn event-loops'])
+  it('a topic with a problem is not also `ok`', () => {
+    const [full, other] = [warn('disks', 'm1 is full', 'free space'), ok('clocks', 'equal')]
+    expect(withoutContradictions([ok('disks', '9 GiB free'), full, other])).toEqual([full, other])
   })
 })

@@ -5,7 +5,7 @@ import { configurationId } from '@ringset/server/config/guarantees/configuration
 import { textOf } from '@ringset/server/config/text-of.ts'
 import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import type { Finding } from '@ringset/server/services/health/finding.ts'
-import { adviceFor, nodeList } from '@ringset/server/services/health/guarantee-checks.ts'
+import { adviceFor, shortList } from '@ringset/server/services/health/guarantee-checks.ts'
 import { pathsOf } from '../deploy/deploy-folder.ts'
 import { withPublicAddresses } from '../deploy/edits.ts'
 import { missingKeyAdvice } from '../deploy/recovery-key.ts'
@@ -61,7 +61,7 @@ function uninstalledEdits({ root }: DataFolder, sample: ClusterSample): Finding[
   }
   const others = sample.nodes.filter(({ status }) => (status?.configurationId || id) !== id)
   if (others.length === 0) return []
-  const finding = `${path} differs from the file of ${nodeList(others.map(node => node.id))}`
+  const finding = `${path} differs from the file of ${shortList(others.map(node => node.id))}`
   const remedy = `${adviceFor(sample).install}; if this folder is outdated, run \`ringset deploy pull\``
   return [fail('configuration', finding, remedy)]
 }

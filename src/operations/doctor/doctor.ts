@@ -18,10 +18,9 @@ import { healthOf } from '@ringset/server/services/health/health.ts'
 import { readRecord } from '../launch/cluster-record.ts'
 import { isRunning, logTail } from '../launch/node-process.ts'
 import { secretsFolder, supervisedNodes } from '../launch/supervised.ts'
-import { certificates, clientFiles, clientPorts, encryptedAddresses } from './client-checks.ts'
+import { certificates, clientFiles, encryptedAddresses } from './client-checks.ts'
 import { examineCluster, movedTo, type Surroundings } from './cluster-checks.ts'
-import { copiedFolders, refusedCopies, restoredCluster } from './copy-checks.ts'
-import { coreChecks } from './core-checks.ts'
+import { copiedFolders } from './copy-checks.ts'
 import { deploymentChecks } from './deployment-checks.ts'
 import { fileChecks, storedFileChecks } from './file-checks.ts'
 import { fail, orOk, warn, withoutContradictions } from './finding.ts'
@@ -38,7 +37,6 @@ import {
 import { ports } from './port-checks.ts'
 import { publicReach } from './public-checks.ts'
 import { secretFiles } from './security-checks.ts'
-import { storageChecks } from './storage-checks.ts'
 
 /** A feature's active probes. They are skipped while the cluster is failing. */
 export type FeatureProbe = (control: ClusterControl) => Promise<Finding[]>
@@ -84,15 +82,11 @@ async function runChecks(options: DoctorOptions): Promise<Finding[]> {
     const control = await ClusterControl.discover(connect, readCredential(credential), answerMs)
     const config = configFile === undefined ? undefined : configuration(configFile).config
     const around = { checks, config, living: new Set<string>(), supervised: true }
-    return withCluster(control, async sample => {
-      const found = await clusterFindings(control, sample, around, probes)
-      const own = deploymentChecks(folder, sample)
-      // Local findings override an `ok` from the nodes, which cannot see edits in the deployment
-      // folder.
-      const stands = ({ check, level }: Finding) =>
-        level !== 'ok' || own.every(other => other.check !== check)
-      return [...found.filter(stands), ...drills(folder), ...own]
-    })
+    return withCluster(control, async sample => [
+      ...(await clusterFindings(control, sample, around, probes)),
+      ...drills(folder),
+      ...deploymentChecks(folder, sample)
+    ])
   }
   const findings = [nodeVersion()]
   const [own] = supervisedNodes(folder)
@@ -208,11 +202,6 @@ async function clusterFindings(
     const issued = await issuedTable(control, sample)
     return [
       ...examineCluster(sample, { ...around, issued, dueEpoch: first.table?.epoch }),
-      ...restoredCluster(sample),
-      ...refusedCopies(sample),
-      ...storageChecks(sample),
-      ...(await coreChecks(control, sample)),
-      ...clientPorts(sample),
       ...(await certificates(encryptedAddresses(sample))),
       ...(await publicReach(sample))
     ]

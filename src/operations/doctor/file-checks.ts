@@ -23,6 +23,11 @@ const probeBytes = 2 * 1024 * 1024
 const timeoutMs = 15_000
 const storeRemedy =
   'check the `files` section on its machine; `ringset restore BACKUP --stores-only` restores lost files'
+const sizeRemedy = 'let the proxy pass large requests to /v1/files: see docs/operate/files.md'
+const uploadRemedies: Partial<Record<RingsetError['code'], string>> = {
+  FILE_STORE_FAILED: 'check the `files` section; `entry_failed` in the log gives the reason',
+  FILE_STORE_NOT_OWNED: 'mount or configure the right store, or see `ringset restore --stores-only`'
+}
 
 /**
  * Uploads a file through the public address, downloads it as a device would, and deletes it.
@@ -128,25 +133,8 @@ function uploadFindings(url: string, { code, message, facts }: RingsetError): Fi
   if (code === 'NOT_IN_PRODUCTION') return []
   if (code === 'FILE_STORE_MISSING') return [warn(check, message, 'see docs/operate/files.md')]
   const text = `an upload through ${url} failed: ${message}`
-  if (code === 'FILE_STORE_FAILED') {
-    return [
-      fail(check, text, 'check the `files` section; `entry_failed` in the log gives the reason')
-    ]
-  }
-  if (code === 'FILE_STORE_NOT_OWNED') {
-    return [
-      fail(
-        check,
-        text,
-        'mount or configure the right store, or see `ringset restore --stores-only`'
-      )
-    ]
-  }
-  if (facts.status === 413) {
-    return [
-      fail(check, text, 'let the proxy pass large requests to /v1/files: see docs/operate/files.md')
-    ]
-  }
+  const cause = uploadRemedies[code] ?? (facts.status === 413 ? sizeRemedy : undefined)
+  if (cause !== undefined) return [fail(check, text, cause)]
   const remedy =
     'check the address and its proxy; for a private authority, set NODE_EXTRA_CA_CERTS=FILE'
   return [warn(check, text, remedy)]

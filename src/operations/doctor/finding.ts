@@ -26,26 +26,15 @@ export function orOk(findings: readonly Finding[], check: string, text: string):
   return findings.length > 0 ? [...findings] : [ok(check, text)]
 }
 
-/** Groups of checks that assess the same subject by different metrics. */
-const relatedChecks: readonly (readonly string[])[] = [
-  ['resources', 'event-loops', 'cores'],
-  ['disk-space', 'node-disks', 'disk-forecast'],
-  ['config', 'configuration']
-]
-
 /**
- * Drops an `ok` finding if a related check reports a problem with the same subject, and a problem
- * that an earlier check has reported in the same words.
+ * Drops the `ok` findings of each topic that has a problem, and a problem that another topic has
+ * already reported in the same words.
  */
 export function withoutContradictions(findings: readonly Finding[]): Finding[] {
-  const troubled = new Set(findings.filter(({ level }) => level !== 'ok').map(({ check }) => check))
-  const isContradicted = (check: string): boolean =>
-    relatedChecks.some(
-      group => group.includes(check) && group.some(other => other !== check && troubled.has(other))
-    )
+  const problems = findings.filter(({ level }) => level !== 'ok')
   return findings.filter(({ check, level, text }) =>
     level === 'ok'
-      ? !isContradicted(check)
-      : findings.find(first => first.level === level && first.text === text)!.check === check
+      ? problems.every(problem => problem.check !== check)
+      : problems.find(first => first.text === text)!.check === check
   )
 }

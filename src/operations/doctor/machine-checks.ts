@@ -9,6 +9,7 @@ import { isLocalOnly } from '@ringset/server/config/node-ports.ts'
 import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import { textOf } from '@ringset/server/config/text-of.ts'
 import type { Finding } from '@ringset/server/services/health/finding.ts'
+import { mebibytes } from '@ringset/server/services/health/resource-checks.ts'
 import { holderLives } from '../launch/launch-lock.ts'
 import { logTail } from '../launch/node-process.ts'
 import { changesText, type DrillRecord, drillLives, readDrill } from '../launch/open-changes.ts'
@@ -38,29 +39,20 @@ export function fileLimit(config: ClusterConfig | undefined, limit = descriptorL
   return warn('file-limit', text, remedy)
 }
 
-/** @param freeBytes the free space on the disk that holds the data directory. */
+/** Checks the data directory's disk, which also works if a full disk keeps the nodes down. */
 export function diskSpace(
   folder: DataFolder,
   config: ClusterConfig | undefined,
   freeBytes = freeBytesAt(folder.root)
 ): Finding {
-  return spaceFinding('disk-space', folder.root, freeBytes, config?.storage.reserveBytes ?? 0)
-}
-
-/** @param where the folder or node to name in the message. */
-function spaceFinding(
-  check: string,
-  where: string,
-  freeBytes: number,
-  reserveBytes: number
-): Finding {
-  const mebibytes = (bytes: number): string => `${Math.round(bytes / 2 ** 20)} MiB`
-  const text = `${mebibytes(freeBytes)} free at ${where}`
-  if (freeBytes >= 2 * reserveBytes) return ok(check, text)
-  const reserve = `storage.reserveBytes is ${mebibytes(reserveBytes)}`
-  const remedy = 'free disk space: below the reserve, routers reject messages'
-  if (freeBytes >= reserveBytes) return warn(check, `${text}, but ${reserve}`, remedy)
-  return fail(check, `${text}, but ${reserve}`, remedy)
+  const reserveBytes = config?.storage.reserveBytes ?? 0
+  const text = `${mebibytes(freeBytes)} free at ${folder.root}`
+  if (freeBytes >= 2 * reserveBytes) return ok('disks', text)
+  return (freeBytes >= reserveBytes ? warn : fail)(
+    'disks',
+    `${text}, but storage.reserveBytes is ${mebibytes(reserveBytes)}`,
+    'free disk space: below the reserve, routers reject messages'
+  )
 }
 
 /** Reports that a node started by `up` has exited. The last line of its log may give the reason. */
@@ -130,26 +122,26 @@ export function configuration(path: string): {
     text = readYaml(path)
   } catch (error) {
     if (!(error instanceof RingsetError)) throw error
-    return { config: undefined, findings: [fail('config', error.message, error.remedy)] }
+    return { config: undefined, findings: [fail('configuration', error.message, error.remedy)] }
   }
   const { config, problems, warnings } = checkConfigText(text)
   const remedy = `ringset config check ${path} lists all problems`
   const findings = [
     ...problems.slice(0, problemsShown).map(problem => {
-      return fail('config', describeProblem(path, problem), remedy)
+      return fail('configuration', describeProblem(path, problem), remedy)
     }),
     // The file store check already reports the `shared-file-store` warning.
     ...warnings
       .filter(({ rule }) => rule !== 'shared-file-store')
       .map(warning =>
         warn(
-          'config',
+          'configuration',
           describeProblem(path, warning),
           `ringset config explain ${warning.field.split('[')[0]}`
         )
       )
   ]
-  return { config, findings: orOk(findings, 'config', path) }
+  return { config, findings: orOk(findings, 'configuration', path) }
 }
 
 /** Folders of nodes that are not in the configuration. */

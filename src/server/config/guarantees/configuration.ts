@@ -124,6 +124,16 @@ function unknown(kind: string, named: readonly (string | undefined)[], known: re
   return name && `the cluster has no ${kind} ${name}`
 }
 
+/** The prerequisite of a list whose items may name a tenant: the cluster has that tenant. */
+function tenantIn(
+  itemsOf: (config: ClusterConfig) => readonly { readonly tenant?: string | undefined }[]
+): Dependency['missing'] {
+  return (config, tenants) => {
+    const named = itemsOf(config).map(({ tenant }) => tenant)
+    return unknown('tenant', named, tenants)
+  }
+}
+
 const dependencies: readonly Dependency[] = [
   {
     field: 'cluster.isolateTenants',
@@ -131,55 +141,11 @@ const dependencies: readonly Dependency[] = [
     missing: (_, tenants) =>
       tenants.length === 0 && 'the cluster has no tenants; `ringset tenant add` adds one'
   },
-  {
-    field: 'retention.quotas',
-    isSerious: true,
-    missing: ({ retention }, tenants) =>
-      unknown(
-        'tenant',
-        retention.quotas.map(({ tenant }) => tenant),
-        tenants
-      )
-  },
-  {
-    field: 'retention.tenants',
-    isSerious: true,
-    missing: ({ retention }, tenants) =>
-      unknown(
-        'tenant',
-        retention.tenants.map(({ tenant }) => tenant),
-        tenants
-      )
-  },
-  {
-    field: 'entry.rules',
-    isSerious: true,
-    missing: ({ entry }, tenants) =>
-      unknown(
-        'tenant',
-        entry.rules.map(({ tenant }) => tenant),
-        tenants
-      )
-  },
-  {
-    field: 'handlers.endpoints',
-    isSerious: true,
-    missing: ({ handlers }, tenants) =>
-      unknown(
-        'tenant',
-        handlers.endpoints.map(({ tenant }) => tenant),
-        tenants
-      )
-  },
-  {
-    field: 'handlers.services',
-    missing: ({ handlers }, tenants) =>
-      unknown(
-        'tenant',
-        handlers.services.map(({ tenant }) => tenant),
-        tenants
-      )
-  },
+  { field: 'retention.quotas', isSerious: true, missing: tenantIn(it => it.retention.quotas) },
+  { field: 'retention.tenants', isSerious: true, missing: tenantIn(it => it.retention.tenants) },
+  { field: 'entry.rules', isSerious: true, missing: tenantIn(it => it.entry.rules) },
+  { field: 'handlers.endpoints', isSerious: true, missing: tenantIn(it => it.handlers.endpoints) },
+  { field: 'handlers.services', missing: tenantIn(it => it.handlers.services) },
   {
     field: 'entry.oidc.',
     among: fieldNames,

@@ -16,6 +16,8 @@ type Figures = Record<string, number>
  * The number of points in two minutes, the period over which the health checks average the load.
  */
 const recentPoints = 24
+/** The number of points in five minutes, the period in which they look for saturation. */
+const saturationPoints = 60
 
 /** Maps each rate metric to its underlying counter. */
 const counters = {
@@ -23,6 +25,16 @@ const counters = {
   shed: 'transfer_shed_messages_total',
   signIns: 'entry_sign_ins_total',
   apiCalls: 'api_calls_total'
+}
+
+/** How long the process was saturated while whole cores of its machine were idle. */
+export function saturationOf(points: readonly Point[]): Figures {
+  // An event loop that is busy without using a core is waiting for the disk or for its CPU quota.
+  const idle = points.flatMap(({ values: { loopShare = 0, cores = 0, idleCores = 0 } }) =>
+    loopShare >= 0.9 && cores >= 0.8 && idleCores >= 1 ? Math.floor(idleCores) : []
+  )
+  if (idle.length === 0) return {}
+  return { recent_saturated_ms: idle.length * historyStepMs, recent_idle_cores: Math.min(...idle) }
 }
 
 /** The metrics of this node in the last hour. `HistoryPoint` in control.proto lists them. */
@@ -78,6 +90,7 @@ export class History {
       recent_shed_rate: means.shed ?? 0,
       recent_cpu_ratio: means.cpuShare ?? 0,
       recent_memory_ratio: means.memoryShare ?? 0,
+      ...saturationOf(this.#points.slice(-saturationPoints)),
       cpu_watermark_ratio: cpuPercent / 100,
       memory_watermark_ratio: memoryPercent / 100
     }

@@ -103,7 +103,8 @@ const leaders = topic('leaders', {
 })
 
 /**
- * @param judge returns the text to show after the replica's name, or a falsy value if all is well.
+ * @param judge returns the text to show after the replica's name, optionally with a remedy, or a
+ * falsy value if all is well.
  */
 const perReplica =
   (
@@ -111,14 +112,14 @@ const perReplica =
       replica: ReplicaView,
       group: { set?: string; view: RaftGroupView },
       facts: Facts
-    ) => string | false | undefined
+    ) => string | [string, string] | false | undefined
   ) =>
   (facts: Facts): Case[] =>
     activeRaftGroups(facts).flatMap(group =>
       group.view.replicas.flatMap(replica => {
         const subject = `${group.name}: replica ${replica.id} on ${replica.node}`
-        const words = judge(replica, group, facts)
-        return words ? { subject, text: `${subject} ${words}` } : []
+        const [words, remedy] = [judge(replica, group, facts) || []].flat(2)
+        return words ? { subject, text: `${subject} ${words}`, remedy } : []
       })
     )
 
@@ -148,6 +149,21 @@ const replicas = topic('replicas', {
         reportOf(facts, node)?.state === 'running' &&
         "is missing from its node's configuration"
     )
+  },
+  ReplicaNotAdded: {
+    severity: 'notice',
+    remedy: 'add it to its group with `ringset set replica add` or `ringset node arbiter add`',
+    find: perReplica(({ role, node }, { set }) => {
+      const remedy = set
+        ? `run ringset set replica add ${set} --node ${node}, or ringset set add for a new set`
+        : `run ringset node arbiter add --node ${node}`
+      return role === 'waiting' && ['is waiting to be added', remedy]
+    })
+  },
+  ReplicaRemoved: {
+    severity: 'notice',
+    remedy: 'remove its role from the configuration',
+    find: perReplica(({ role }) => role === 'removed' && 'was removed')
   },
   ReplicaInQuarantine: {
     severity: 'degraded',

@@ -1,6 +1,6 @@
 import { timeUnits } from '@ringset/core/base/units/units.ts'
 import { modeTexts } from '@ringset/core/protocol/table/lineage.ts'
-import type { ClusterStatus } from '../control/cluster-status.ts'
+import { type ClusterStatus, openUpgrade } from '../control/cluster-status.ts'
 import { fenceText } from '../control/histories.ts'
 import { type Check, ofCluster, perNode, topic } from './check.ts'
 
@@ -162,7 +162,26 @@ export const dataChecks: Check[] = [
       )
     }
   }),
+  topic('copies', {
+    NodeCloned: {
+      severity: 'notice',
+      remedy:
+        'a data directory was copied and started: `duplicate_node` in the log gives its address',
+      ...perNode(
+        ({ metrics: { link_duplicate_nodes_total: count } }) =>
+          count && 'refused a second process with the id of a running node'
+      )
+    }
+  }),
   topic('versions', {
+    UpgradeInProgress: {
+      severity: 'notice',
+      remedy: 'complete the upgrade, or roll it back',
+      find: ({ status }) => {
+        const upgrade = openUpgrade(status)
+        return upgrade ? [{ subject: 'cluster', ...upgrade }] : []
+      }
+    },
     UpgradeNotFinalized: {
       severity: 'warning',
       alertMinutes: 0,

@@ -120,7 +120,7 @@ function reportedFindings(all: readonly NodeStatus[], check: string): Finding[] 
   const distinct = new Map(verdicts.map(verdict => [verdict.text, verdict]))
   return [...distinct.values()].map(({ level, text, remedy }) => {
     const ids = verdicts.flatMap(other => (other.text === text ? other.nodeId : []))
-    const source = level === 'ok' || ids.length === judges ? '' : ` (reported by ${nodeList(ids)})`
+    const source = level === 'ok' || ids.length === judges ? '' : ` (reported by ${shortList(ids)})`
     return { check, level: level as Level, text: text + source, remedy }
   })
 }
@@ -131,11 +131,11 @@ function differentFiles(sample: ClusterSample): Finding[] {
     ({ status }) => status!.configurationId !== known[0]!.status!.configurationId
   )
   if (others.length === 0) return []
-  const text = `the configuration file of ${nodeList(others.map(({ id }) => id))} differs from that of ${known[0]!.id}`
+  const text = `the configuration file of ${shortList(others.map(({ id }) => id))} differs from that of ${known[0]!.id}`
   return [{ check: 'configuration', level: 'fail', text, remedy: adviceFor(sample).install }]
 }
 
-export function nodeList(ids: readonly string[]): string {
+export function shortList(ids: readonly string[]): string {
   const more = ids.length > namedMax ? ` and ${ids.length - namedMax} more` : ''
   return ids.slice(0, namedMax).join(', ') + more
 }

@@ -11,7 +11,7 @@ it('examines many handlers in linear time, and reports a bounded number', () => 
   const sample = { atMs: 0, nodes: [], table: { stableVersions } } as unknown as ClusterSample
   const problems = handlerProblems(sample)
   expect(problems).toHaveLength(100)
-  expect(problems[0]).toMatchObject({ kind: 'gone', subject: 'orders.n0 of acme' })
+  expect(problems[0]).toMatchObject({ code: 'HandlerStopped', subject: 'orders.n0 of acme' })
   expect(problems.at(-1)).toMatchObject({ subject: 'other of beta' })
 })
 
@@ -20,6 +20,6 @@ it('does not advise starting endpoints that fail their health checks', () => {
   const nodes = [{ status: { transfers: [{ handlers, handlerFigures: [], handlerServices: [] }] } }]
   const table = { stableVersions: [{ tenant: '', name: 'web', version: '1' }] }
   expect(handlerProblems({ nodes, table } as unknown as ClusterSample)).toMatchObject([
-    { kind: 'gone', remedy: expect.stringContaining('repair its endpoints') }
+    { code: 'HandlerStopped', remedy: expect.stringContaining('repair its endpoints') }
   ])
 })

@@ -6,7 +6,7 @@ import { serviceOfHandler } from '@ringset/core/protocol/table/handlers/rejected
 import type { ClusterSample } from '../control/cluster-control.ts'
 import { handlerStatsViews, handlerViews } from '../control/handler-views.ts'
 import type { HandlerStatsView } from '../control/service-views.ts'
-import { type CheckBody, type Facts, topic } from './check.ts'
+import { type Case, type CheckBody, type Facts, topic } from './check.ts'
 
 /**
  * A handler is impaired once its recent errors reach both this count and this fraction of requests.
@@ -19,20 +19,17 @@ const errorsMin = { count: 5, share: 0.05 } as const
 const problemsMax = 100
 /** This many restarts within five minutes indicate a crash loop. */
 const restartsMin = 3
-const failures: readonly HandlerOutcome[] = ['failed', 'timeout', 'lost']
 
-interface HandlerProblem {
-  readonly kind: 'gone' | 'failing' | 'saturated' | 'rejected' | 'degraded' | 'restarting'
-  /** The handler or the service, with its tenant and version if they matter. */
-  readonly subject: string
-  readonly text: string
-  /**
-   * Whether requests have failed. False for a handler without instances that no user has called
-   * recently.
-   */
-  readonly hasErrors: boolean
-  /** What to do, if the usual remedy of its kind does not apply. */
-  readonly remedy?: string
+/** The checks for failed requests: the outcomes that each counts, and how it describes them. */
+const errorKinds = {
+  HandlerGone: [['unavailable'], 'found no instance in their set'],
+  HandlerSaturated: [['overloaded'], 'found all instances busy'],
+  HandlerFailing: [['failed', 'timeout', 'lost'], 'failed, were lost or missed their deadline']
+} satisfies Record<string, [HandlerOutcome[], string]>
+
+/** A case of the check `code`. The subject is a handler or a service. */
+interface HandlerProblem extends Case {
+  readonly code: string
 }
 
 const downRemedy =
@@ -67,30 +64,28 @@ export function handlerProblems(sample: ClusterSample): HandlerProblem[] {
       // If the service is running, it has simply removed this handler, which matters only if users
       // still call it.
       const isMissed = rows.some(({ isStable }) => isStable) && !running.has(serviceOf(rows[0]!))
+      const code = unserved > 0 ? 'HandlerGone' : 'HandlerStopped'
       const refused =
         unserved > 0 ? `, and ${counted(unserved, 'request')} could not be served` : ''
       if (withDownEndpoints.has(subject)) {
         const text = `handler ${subject} has no endpoint that passes its health check${refused}`
-        return [{ kind: 'gone', subject, text, hasErrors: unserved > 0, remedy: downRemedy }]
+        return [{ code, subject, text, remedy: downRemedy }]
       }
       const text = `handler ${subject} has no instance${refused}`
-      return isMissed || unserved > 0
-        ? [{ kind: 'gone', subject, text, hasErrors: unserved > 0 }]
-        : []
+      return isMissed || unserved > 0 ? [{ code, subject, text }] : []
     }
     return [
-      ...impairment('gone', subject, rows, ['unavailable'], 'found no instance in their set'),
-      ...impairment('saturated', subject, rows, ['overloaded'], 'found all instances busy'),
+      ...impairment('HandlerGone', subject, rows),
+      ...impairment('HandlerSaturated', subject, rows),
       ...rows
         .filter(row => row.isUsual && row.isRejected)
         .map(({ version }): HandlerProblem => {
           const text = `handler ${subject} is served by the rejected version ${version}, because no other version is running`
-          return { kind: 'rejected', subject, text, hasErrors: false }
+          return { code: 'HandlerRejectedVersion', subject, text }
         }),
-      ...rows.flatMap(row => {
-        const what = 'failed, were lost or missed their deadline'
-        return impairment('failing', `${subject} ${row.version}`.trim(), [row], failures, what)
-      })
+      ...rows.flatMap(row =>
+        impairment('HandlerFailing', `${subject} ${row.version}`.trim(), [row])
+      )
     ]
   }
   const problems = [...bySubject].flatMap(([subject, rows]) =>
@@ -99,7 +94,7 @@ export function handlerProblems(sample: ClusterSample): HandlerProblem[] {
   // Interleave the tenants, so that one tenant's problems do not hide another's.
   const counts = new Tally()
   const ranked = [...problems, ...serviceProblems(sample)]
-    .sort((a, b) => +b.hasErrors - +a.hasErrors)
+    .sort((a, b) => Number(b.code in errorKinds) - Number(a.code in errorKinds))
     .map(({ tenant, ...problem }) => ({ problem, turn: counts.add(tenant, 1) }))
   const shown = new Set(ranked.toSorted((a, b) => a.turn - b.turn).slice(0, problemsMax))
   return ranked.flatMap(one => (shown.has(one) ? one.problem : []))
@@ -120,32 +115,28 @@ function serviceProblems({ nodes }: ClusterSample): (HandlerProblem & { tenant: 
       b.desired - b.healthy > a.desired - a.healthy ? b : a
     )
     const { restarts, restarted } = own.reduce((a, b) => (b.restarts > a.restarts ? b : a))
-    const problem = (kind: HandlerProblem['kind'], text: string) => {
-      return { kind, subject, tenant, text: `service ${subject}: ${text}`, hasErrors: false }
-    }
     const lost = missing.length > 0 ? `; missing: ${missing.slice(0, 5).join(', ')}` : ''
-    const lack = `${healthy} of ${counted(desired, 'instance')} healthy${lost}`
-    const loop = `instance ${restarted} has restarted ${restarts} times in 5 minutes`
+    const lack = `service ${subject}: ${healthy} of ${counted(desired, 'instance')} healthy${lost}`
+    const loop = `service ${subject}: instance ${restarted} has restarted ${restarts} times in 5 minutes`
     return [
-      ...(healthy < desired ? [problem('degraded', lack)] : []),
-      ...(restarts >= restartsMin ? [problem('restarting', loop)] : [])
-    ]
+      healthy < desired ? { code: 'HandlerDegraded', subject, tenant, text: lack } : [],
+      restarts >= restartsMin ? { code: 'HandlerRestarting', subject, tenant, text: loop } : []
+    ].flat()
   })
 }
 
 function impairment(
-  kind: HandlerProblem['kind'],
+  code: keyof typeof errorKinds,
   subject: string,
-  rows: readonly HandlerStatsView[],
-  outcomes: readonly HandlerOutcome[],
-  what: string
+  rows: readonly HandlerStatsView[]
 ): HandlerProblem[] {
+  const [outcomes, what] = errorKinds[code]
   const errors = sum(rows, outcomes)
   // Exclude rate-limited requests. A user can make any number of them, which would hide the errors.
   const requests = sum(rows) - sum(rows, ['limited'])
   if (errors < Math.max(errorsMin.count, requests * errorsMin.share)) return []
   const text = `handler ${subject}: ${errors} of ${requests} requests in the last 30 s ${what}`
-  return [{ kind, subject, text, hasErrors: true }]
+  return [{ code, subject, text }]
 }
 
 const instanceTexts = {
@@ -159,18 +150,13 @@ const instanceTexts = {
 /** Caches the problems, so that all checks share one pass over the handlers. */
 const problemsByFacts = new WeakMap<Facts, HandlerProblem[]>()
 
-function problems(
-  kind: HandlerProblem['kind'],
-  hasErrors: boolean
-): Pick<CheckBody, 'find' | 'impact'> {
+function problems(code: string): Pick<CheckBody, 'find' | 'impact'> {
   const find = (facts: Facts) => {
     const all = problemsByFacts.get(facts) ?? handlerProblems(facts)
     problemsByFacts.set(facts, all)
-    return all
-      .filter(problem => problem.kind === kind && problem.hasErrors === hasErrors)
-      .map(({ subject, text, remedy }) => ({ subject, text, remedy }))
+    return all.filter(problem => problem.code === code)
   }
-  return hasErrors ? { find, impact: 'handlers' } : { find }
+  return code in errorKinds ? { find, impact: 'handlers' } : { find }
 }
 
 const startRemedy = 'start its instances. If the handler is retired: ringset app canary forget NAME'
@@ -180,48 +166,48 @@ export const handlerChecks = topic('handlers', {
     severity: 'critical',
     alertMinutes: 1,
     remedy: startRemedy,
-    ...problems('gone', true)
+    ...problems('HandlerGone')
   },
   // The handler has no callers. If its instances have crashed or are declared, it is also degraded.
   HandlerStopped: {
     severity: 'notice',
     alertMinutes: 5,
     remedy: startRemedy,
-    ...problems('gone', false)
+    ...problems('HandlerStopped')
   },
   HandlerFailing: {
     severity: 'critical',
     alertMinutes: 2,
     remedy:
       'read the logs of its instances. If a new version fails: ringset app canary undo VERSION. The gateways log `handler_user_paused` for a user who crashes instances',
-    ...problems('failing', true)
+    ...problems('HandlerFailing')
   },
   HandlerSaturated: {
     severity: 'degraded',
     alertMinutes: 2,
     remedy:
       'start more instances, raise their `concurrency`, or find what makes them slow. Restart instances whose handlers hang',
-    ...problems('saturated', true)
+    ...problems('HandlerSaturated')
   },
   HandlerDegraded: {
     severity: 'warning',
     alertMinutes: 2,
     remedy:
       'start or repair the instances. If fewer are intended, set their number in `handlers.services`',
-    ...problems('degraded', false)
+    ...problems('HandlerDegraded')
   },
   HandlerRestarting: {
     severity: 'warning',
     alertMinutes: 0,
     remedy: 'check the logs of the instance and its supervisor',
-    ...problems('restarting', false)
+    ...problems('HandlerRestarting')
   },
   HandlerRejectedVersion: {
     severity: 'warning',
     alertMinutes: 1,
     remedy:
       'start the stable version, and stop the rejected one. To accept it after all: ringset app canary promote VERSION',
-    ...problems('rejected', false)
+    ...problems('HandlerRejectedVersion')
   },
   HandlerInstanceUnhealthy: {
     severity: 'warning',

@@ -11,7 +11,9 @@
 import type { ClusterSample } from '../control/cluster-control.ts'
 import { clusterStatus } from '../control/cluster-status.ts'
 import { availabilityChecks } from './availability-checks.ts'
+import { cacheChecks } from './cache-checks.ts'
 import type { Check, Facts } from './check.ts'
+import { clientChecks } from './client-checks.ts'
 import { dataChecks } from './data-checks.ts'
 import type { Finding, Impact } from './finding.ts'
 import { guaranteeChecks } from './guarantee-checks.ts'
@@ -26,6 +28,8 @@ export const clusterChecks: readonly Check[] = [
   ...dataChecks,
   ...availabilityChecks,
   ...resourceChecks,
+  ...cacheChecks,
+  ...clientChecks,
   ...securityChecks,
   ...timeChecks,
   ...sinkChecks

@@ -1,4 +1,6 @@
+import { counted } from '@ringset/core/base/counted.ts'
 import { sizeUnits } from '@ringset/core/base/units/units.ts'
+import { advice } from '#config/guarantees/supervisors.ts'
 import { diskShareOf } from '../control/cluster-status.ts'
 import type { NodeStatus } from '../control/control-source.ts'
 import { type Check, perNode, topic } from './check.ts'
@@ -7,6 +9,8 @@ import { diskOutlooks, outlookText } from './disk-outlooks.ts'
 /** The share of its connection limit above which a gateway is nearly full. */
 export const connectionsWatermark = 0.8
 const slowAckMs = 500
+/** Shorter bursts, such as reconnects after a restart, do not justify more processes. */
+const saturatedMsMin = 30_000
 
 export const mebibytes = (bytes: number): string => `${Math.round(bytes / sizeUnits.MiB)} MiB`
 
@@ -19,6 +23,17 @@ const shortage = (resource: string, isHung = false) =>
         text: `node ${nodeId} ${text}`
       }))
   )
+
+/** How to spread a node's work over more processes. */
+function spreadRemedy({ routers, transfers, logics, configurationId, supervisor }: NodeStatus) {
+  if (routers.length + transfers.length + logics.length === 0) {
+    const how = configurationId && ': `ringset deploy machine add HOST`'
+    return `it serves no set, so spread its requests over more entry points or API nodes${how}`
+  }
+  const how =
+    configurationId || supervisor ? advice(supervisor).addProcesses : 'run `ringset set add`'
+  return `move a share of the users to new processes: ${how}`
+}
 
 const resources = topic('resources', {
   DiskHangs: {
@@ -42,6 +57,17 @@ const resources = topic('resources', {
     remedy:
       'give the node more CPU time: raise its quota, move other programs away, or use a larger machine',
     ...shortage('processor')
+  },
+  // JavaScript runs on one core, so a larger machine would not help, but more processes would.
+  ProcessSaturated: {
+    severity: 'notice',
+    remedy: 'move a share of the users to new processes',
+    ...perNode(report => {
+      const { nodeId: subject, metrics } = report
+      const { recent_saturated_ms: ms = 0, recent_idle_cores: idleCores = 0 } = metrics
+      const text = `node ${subject} was saturated for ${ms / 1_000} s of the last 5 minutes, while its machine had ${counted(idleCores, 'idle core')}`
+      return ms >= saturatedMsMin && [{ subject, text, remedy: spreadRemedy(report) }]
+    })
   },
   SlowLink: {
     severity: 'warning',
@@ -125,7 +151,7 @@ function spaceText({ nodeId, metrics }: NodeStatus): string {
   return `${mebibytes(freeBytes)} free at node ${nodeId}, but storage.reserveBytes is ${mebibytes(reserveBytes)}`
 }
 
-const disks = topic('node-disks', {
+const disks = topic('disks', {
   DiskNearlyFull: {
     severity: 'critical',
     impact: 'delays',
@@ -150,10 +176,7 @@ const disks = topic('node-disks', {
       const text = `the disk of node ${subject} is ${Math.floor(share * 100)} % full`
       return share > (metrics.disk_watermark_ratio ?? 1) && [{ subject, text }]
     })
-  }
-})
-
-const forecast = topic('disk-forecast', {
+  },
   DiskFillsUp: {
     severity: 'warning',
     alertMinutes: 60,
@@ -167,4 +190,4 @@ const forecast = topic('disk-forecast', {
 })
 
 /** Checks that there is enough disk space, CPU, memory and network capacity. */
-export const resourceChecks: Check[] = [resources, capacity, disks, forecast].flat()
+export const resourceChecks: Check[] = [resources, capacity, disks].flat()

@@ -139,7 +139,7 @@ export class HandlerDrill {
       ])
     )
     const findings = handlerProblems(await cluster.control.sample())
-      .filter(({ kind }) => kind === 'degraded' || kind === 'restarting')
+      .filter(({ code }) => code === 'HandlerDegraded' || code === 'HandlerRestarting')
       .map(({ text }) => `doctor reports ${text}`)
     const unserved = last.filter(code => code !== 'ok' && code !== 'RATE_LIMITED')
     const faults = `the instances had ${counted(kill, 'kill')} and ${counted(freeze, 'freeze')}`
