@@ -4,7 +4,7 @@ import type { ReplicaStatus } from '@ringset/server/services/control/control-sou
 import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { routerTable } from '@ringset/test/support/router-table.ts'
 import { expect, it } from 'vitest'
-import { type Choices, diagnose } from './diagnosis.ts'
+import { type Choices, closedGroupsOf, diagnose } from './diagnosis.ts'
 
 /** A replica's report; null if it does not respond. */
 type Said = Partial<ReplicaStatus> | null
@@ -13,19 +13,20 @@ const leader = { role: 'leader', leader: 1 }
 const healthy = [leader, {}, {}]
 const damaged = (lastIndex: number): Said => ({ lastIndex, damaged: true })
 
+const base = routerTable(
+  1,
+  runsOf(
+    targetOwners(
+      64,
+      ['a', 'b'].map(id => ({ id, weight: 1 }))
+    ),
+    new Array<number>(64).fill(1)
+  ),
+  ['a', 'b']
+).table!
+
 /** Plans the repair of two sets, whose replicas are on nodes a1 to a3 and b1 to b3. */
 function repairs(said: Record<'a' | 'b', Said[]>, choices: Choices = {}, mayRetire = true): string {
-  const base = routerTable(
-    1,
-    runsOf(
-      targetOwners(
-        64,
-        ['a', 'b'].map(id => ({ id, weight: 1 }))
-      ),
-      new Array<number>(64).fill(1)
-    ),
-    ['a', 'b']
-  ).table!
   const sets = base.sets.map(set => ({
     ...set,
     routers: set.routers.map(it => ({ ...it, nodeId: `${set.id}${it.replicaId}` }))
@@ -79,4 +80,18 @@ it('continues in place after a conflict, or if no healthy set can take the slots
   expect(repairs({ a: alone, b: healthy }, {}, false)).toBe('a1 without 2,3')
   expect(repairs({ a: alone, b: alone })).toBe('a1 without 2,3; b1 without 2,3')
   expect(repairs({ a: alone, b: alone }, { only: ['b'] })).toBe('b1 without 2,3')
+})
+
+it('closes the cluster if the arbiters have forked from a replica that is down', () => {
+  const arbiters = [1, 2, 3].map(replicaId => ({ replicaId, nodeId: `m${replicaId}`, address: '' }))
+  const table = { ...base, sets: [], arbiters }
+  const nodes = [1, 2].map(replica => {
+    const log = { lastIndex: 9, commit: 9 }
+    const lineage = { ...log, rivals: [3] }
+    const raft = { replica, membership: 'voter', voters: [1, 2, 3], ...log, lineage }
+    const status = statusWith({ nodeId: `m${replica}`, arbiters: [{ raft }] })
+    return { id: status.nodeId, controlAddress: '', status, error: undefined }
+  })
+  // The history of m3 may have revoked an API key.
+  expect(closedGroupsOf(diagnose({ atMs: 0, nodes, table }, {}))).toEqual([''])
 })

@@ -168,8 +168,10 @@ export function isDamaged({ arbiters, resumed, retired }: Diagnosis): boolean {
 export function closedGroupsOf({ resumed, retired }: Diagnosis): string[] {
   const sets = resumed.filter(({ group }) => group.set !== '')
   const arbiters = resumed.find(({ group }) => group.set === '')
+  // The other history of a fork is not among the heads if its replicas are down.
+  const isFork = arbiters?.group.cause === 'diverged' || (arbiters?.group.heads.length ?? 0) > 1
   return [
-    ...(arbiters?.isComplete === false && arbiters.group.heads.length > 1 ? [''] : []),
+    ...(isFork && !arbiters?.isComplete ? [''] : []),
     // All these sets are closed, because slots can pass between them.
     ...(sets.some(({ isComplete }) => !isComplete) ? sets.map(({ group }) => group.set) : []),
     ...retired.map(({ group }) => group.set)
