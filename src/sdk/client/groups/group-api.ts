@@ -41,10 +41,7 @@ export type GroupSummary = Pick<
   GroupInfo,
   'name' | 'title' | 'memberCount' | 'dissolved' | 'state' | 'role'
 > & {
-  /**
-   * The `joining` setting of the group; undefined for a former member, and in a version 2.1
-   * cluster.
-   */
+  /** The `joining` setting of the group; undefined for a former member. */
   readonly joining?: GroupInfo['joining'] | undefined
 }
 
