@@ -255,7 +255,9 @@ export class TestCluster {
    */
   async open(restored?: { backup: string; former: ClusterControl | string }): Promise<this> {
     const { control } = this.cluster
-    const chosen = restored ?? { control, survivors: new Map() }
+    const chosen = restored
+      ? { backup: restored.backup, clusterId: (await this.status()).clusterId }
+      : { control, survivors: new Map() }
     const replay = await RevocationReplay.begin(chosen, this.directory, { deletions: 'replay' })
     await replay.read(restored ? [restored.former] : [], true)
     await replay.run(control)

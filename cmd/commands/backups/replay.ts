@@ -1,6 +1,6 @@
 import { appendFileSync, chmodSync, existsSync, statSync } from 'node:fs'
 import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
-import type { AccessChange } from '@ringset/core/protocol/revocations/revocations.ts'
+import { type AccessChange, permissionOf } from '@ringset/core/protocol/revocations/revocations.ts'
 import { isDeletion } from '@ringset/operations/backup/revocations/missed-revocations.ts'
 import type {
   ReplayChoices,
@@ -118,7 +118,7 @@ export async function planReplay(
   }
   const run: Replay['run'] = async (control, stopped = []) => {
     await replay.read(stopped)
-    // The plan already has these sources' records, so a failure loses only the newest records.
+    // If these sources have become unreachable, the final plan has a gap, and fails closed.
     await readNamed(replay, running, options).catch(() => {})
     const onRefused = (refused: ReadonlyMap<AccessChange, string>) =>
       reportRefused(refused, options)
@@ -130,7 +130,8 @@ export async function planReplay(
     if (links !== undefined) await writeLinks(control, done.needLinks, links)
     replay.forget()
     Object.assign(report, replayReport(replay, done))
-    if (!json) for (const line of followUpLines(done, links)) printText(clean(line))
+    const lines = done.gap && !plan.gap ? replayLines(report, links) : followUpLines(done, links)
+    if (!json) for (const line of lines) printText(clean(line))
   }
   return { lines: replayLines(report, links).map(clean), report, confirm: () => confirm(plan), run }
 }
@@ -174,14 +175,24 @@ async function openSource(
   return name
 }
 
-/** Decides whether to replay deletions. They cannot be undone, so `--yes` does not confirm them. */
+/**
+ * Decides whether to replay deletions. They cannot be undone, so `--yes` does not confirm them, and
+ * an earlier answer covers only the deletions that were known at the time.
+ */
 async function decideDeletions(
   replay: RevocationReplay,
   plan: ReplayPlan,
   options: ReplayOptions
 ): Promise<void> {
-  const lists = listsOf(plan.effective.filter(isDeletion))
-  if (replay.choices.deletions !== undefined || Object.keys(lists).length === 0) return
+  const all = plan.effective.filter(isDeletion)
+  if (all.every(one => replay.decided.has(permissionOf(one)))) return
+  const deletions = options.deletions ?? (await askAboutDeletions(all, options))
+  replay.choices = { ...replay.choices, deletions }
+  for (const one of all) replay.decided.add(permissionOf(one))
+}
+
+async function askAboutDeletions(deletions: readonly AccessChange[], options: ReplayOptions) {
+  const lists = listsOf(deletions)
   if (!isInteractive(options)) {
     const counts = Object.entries(lists).map(([title, items]) => `${title}: ${items.length}`)
     const text = `there are deletions to replay (${counts.join('; ')})`
@@ -191,7 +202,7 @@ async function decideDeletions(
   for (const line of section('These were deleted in the abandoned history:', lists))
     note(clean(line))
   const isReplayed = await askYesOrNo('Delete them again? With "no", their content stays readable.')
-  replay.choices = { ...replay.choices, deletions: isReplayed ? 'replay' : 'skip' }
+  return isReplayed ? 'replay' : 'skip'
 }
 
 function reportRefused(

@@ -191,7 +191,7 @@ async function complete(
   const title = `${isBegun() ? 'Resume restoring' : 'Restore'} ${backupText(journal)} to ${target.place}`
   const plan = { ...result, ...planOf(journal, options) }
   const replay = await withSurvivors(run.site, { journal, target }, async found => {
-    const replay = await planReplay({ backup: journal.backupDirectory }, found, options)
+    const replay = await planReplay({ backup: journal.backupDirectory, clusterId }, found, options)
     return (await confirm(title, plan, replay, options)) ? replay : undefined
   })
   if (replay === undefined) return

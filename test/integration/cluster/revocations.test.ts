@@ -1,5 +1,7 @@
 import { Prng } from '@ringset/core/base/prng.ts'
-import { expect, it } from 'vitest'
+import type { Source } from '@ringset/operations/backup/revocations/revocations.ts'
+import { describe, expect, it } from 'vitest'
+import { planReplay, type ReplayOptions } from '../../../cmd/commands/backups/replay.ts'
 import type { ReplayReport } from '../../../cmd/commands/backups/replay-text.ts'
 import { erase } from '../../support/revocations/grants.ts'
 import { AccessModel } from '../../support/revocations/model.ts'
@@ -202,6 +204,60 @@ it('a replay destroys nothing by itself, and continues after a failure without i
   )
   await site.cli.json('group', 'set-owner', group, 'heir')
   await site.api.sendMessage({ from: 'heir', group, text: 'a' })
+})
+
+describe('a confirmed plan that was not completed', () => {
+  /** A restored cluster that is still closed, and its former cluster, which is still running. */
+  async function restoring() {
+    const former = await Site.start()
+    for (const from of ['first', 'second'])
+      await former.api.sendMessage({ from, to: 'reader', text: 'a' })
+    const backup = await former.backUp()
+    await erase(former, 'first')
+    const site = await Site.start({ backup, original: former })
+    await site.test.takeOver()
+    const ownId = (await site.test.status()).clusterId
+    const confirm = async (
+      sources: Source[],
+      choices: Partial<ReplayOptions>,
+      clusterId = ownId
+    ) => {
+      const options = { data: site.directory, json: true as const, ...choices }
+      const replay = await planReplay({ backup, clusterId }, sources, options)
+      await replay.confirm()
+      return replay
+    }
+    return { former, site, backup, confirm }
+  }
+  const unconfirmed = { code: 'PLAN_UNCONFIRMED' }
+
+  it('passes on its records to a new restore, but not its choices or its coverage', async () => {
+    const { former, site, backup, confirm } = await restoring()
+    await former.test.killAll()
+    const choices = { deletions: 'replay', resetPasswords: 'all' } as const
+    expect((await confirm([former.directory], choices, 'abandoned')).report.gap).toBeNull()
+    await expect(site.replay(backup, {})).rejects.toMatchObject(unconfirmed)
+    const plan = await site.replay(backup, { deletions: 'skip' })
+    expect(plan.choices).toEqual({ deletions: 'skip' })
+    expect(Object.values(plan.deletions)).toEqual([['first']])
+    // The former cluster may have served users again after the first attempt.
+    expect(plan.gap).not.toBeNull()
+  })
+
+  it('covers neither later deletions nor the later life of a running source', async () => {
+    const { former, site, confirm } = await restoring()
+    await confirm([former.control], { deletions: 'replay' })
+    await confirm([former.control], {})
+    await erase(former, 'second')
+    await expect(confirm([former.control], {})).rejects.toMatchObject(unconfirmed)
+
+    const replay = await confirm([former.control], { deletions: 'replay' })
+    expect(replay.report.gap).toBeNull()
+    await former.cli.json('user', 'sign-out', '--yes', '--all')
+    await former.test.killAll()
+    await replay.run(site.control)
+    expect(replay.report).toMatchObject({ gap: {}, voidsSignIns: true })
+  })
 })
 
 it('a replay spares what another history has created under the same name', async () => {

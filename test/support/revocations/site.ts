@@ -90,7 +90,8 @@ export class Site {
 
   /** The last step of `ringset restore`. */
   async replay(backup: string, options: Partial<ReplayOptions>) {
-    const replay = await planReplay({ backup }, [], {
+    const { clusterId } = await this.test.status()
+    const replay = await planReplay({ backup, clusterId }, [], {
       data: this.directory,
       json: true,
       ...options

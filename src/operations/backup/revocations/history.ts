@@ -30,6 +30,8 @@ export interface History {
   readonly isRecording: boolean
   /** Whether the history contains everything that the Raft groups had committed. */
   readonly isComplete: boolean
+  /** Whether the cluster was running, and so may have revoked more since it was read. */
+  readonly isRunning?: boolean | undefined
   /**
    * The backup time, if this history comes from a backup. The cluster kept running after that time.
    */

@@ -35,7 +35,8 @@ const leaderWaitMs = 60_000
 
 /** The history that is kept. */
 export type ChosenHistory =
-  | { readonly backup: string }
+  /** `clusterId` is the id of the cluster that the backup is restored as. */
+  | { readonly backup: string; readonly clusterId: string }
   | {
       readonly control: ClusterControl
       /**
@@ -51,45 +52,50 @@ export type ChosenHistory =
 export type Source = ClusterControl | string
 
 interface Saved {
-  /** Identifies the chosen history. The choices do not apply to any other history. */
-  readonly chosenId: string
+  /** The cluster that is repaired. Each attempt at a restore has its own id. */
+  readonly clusterId: string
   readonly choices: ReplayChoices
+  readonly decided: readonly string[]
   readonly sources: readonly History[]
 }
+
+/** Keeps the records of a source that is no longer known to be its cluster's last state. */
+const outdated = (source: History): History => ({ ...source, isComplete: false })
 
 /** The file that exists while a confirmed replay is unfinished. */
 export const savedReplayIn = (directory: string): string => join(directory, 'revocations.json')
 
 /** Plans and runs one revocation replay. */
 export class RevocationReplay {
-  readonly sources: History[] = []
+  sources: History[] = []
   /** The sources that are not used, with the reasons. */
   readonly ignored: string[] = []
   choices: ReplayChoices
+  /** The permissions of the deletions for which the operator has chosen `choices.deletions`. */
+  readonly decided: Set<string>
   readonly chosen: ChosenData
+  readonly #clusterId: string
   readonly #closing: readonly string[]
   readonly #file: string
 
   private constructor(
     chosen: ChosenData,
+    clusterId: string,
     closing: readonly string[],
     directory: string,
     choices: ReplayChoices
   ) {
     this.chosen = chosen
+    this.#clusterId = clusterId
     this.#closing = closing
     this.#file = savedReplayIn(directory)
     const saved: Saved | undefined = JSON.parse(textOf(this.#file) ?? 'null') ?? undefined
     const given = Object.entries(choices).filter(([, value]) => value !== undefined)
-    const ids = [
-      this.#chosenId,
-      `${chosen.table.origin?.clusterId} ${chosen.table.origin?.backupAtMs}`
-    ]
-    this.choices = {
-      ...(saved && ids.includes(saved.chosenId) && saved.choices),
-      ...Object.fromEntries(given)
-    }
-    for (const source of saved?.sources ?? []) this.#add(source)
+    const resumed = saved?.clusterId === clusterId ? saved : undefined
+    this.choices = { ...resumed?.choices, ...Object.fromEntries(given) }
+    this.decided = new Set(resumed?.decided)
+    // After an abandoned attempt, the former cluster may have served users again.
+    for (const source of saved?.sources ?? []) this.#add(resumed ? source : outdated(source))
   }
 
   /**
@@ -102,17 +108,13 @@ export class RevocationReplay {
     choices: ReplayChoices = {}
   ): Promise<RevocationReplay> {
     if ('backup' in of) {
-      return new RevocationReplay(
-        chosenDataOf(...(await readBackup(of.backup))),
-        [''],
-        directory,
-        choices
-      )
+      const chosen = chosenDataOf(...(await readBackup(of.backup)))
+      return new RevocationReplay(chosen, of.clusterId, [''], directory, choices)
     }
     const chosen = chosenDataOf(...(await readRunning(of.control, of.survivors)))
     // A replaced cluster is closed when it takes its stores back.
     const closing = of.closing ?? (modeOf(chosen.table) === 'replaced' ? [''] : [])
-    const replay = new RevocationReplay(chosen, closing, directory, choices)
+    const replay = new RevocationReplay(chosen, chosen.table.clusterId, closing, directory, choices)
     for (const one of await readReplicas(of.control, [...of.survivors.keys()], chosen.table))
       replay.#add(one)
     return replay
@@ -159,10 +161,6 @@ export class RevocationReplay {
     return true
   }
 
-  get #chosenId(): string {
-    return `${this.chosen.table.clusterId} ${this.chosen.backupAtMs}`
-  }
-
   /** Returns the replay plan, as far as it can be determined before the repair. */
   plan(): ReplayPlan {
     const { settings } = this.chosen.table
@@ -197,9 +195,14 @@ export class RevocationReplay {
     }
   }
 
-  /** Saves the sources and choices, so that the replay can be rerun. `forget` deletes them. */
+  /**
+   * Saves the sources and choices, so that the replay can be rerun. `forget` deletes them. A running
+   * source covers the time from now on only if it is read again.
+   */
   save(): void {
-    const saved: Saved = { chosenId: this.#chosenId, choices: this.choices, sources: this.sources }
+    this.sources = this.sources.map(source => (source.isRunning ? outdated(source) : source))
+    const { choices, sources, decided } = this
+    const saved: Saved = { clusterId: this.#clusterId, choices, decided: [...decided], sources }
     mkdirSync(dirname(this.#file), { recursive: true, mode: 0o700 })
     replaceFile(this.#file, JSON.stringify(saved))
   }

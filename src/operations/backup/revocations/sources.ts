@@ -72,7 +72,10 @@ export async function readRunning(
   const isComplete = replicas.length > table.sets.length && table.moves.length === 0
   const source = `the running cluster ${table.clusterId}`
   return [
-    historyOf({ source, table: tablesIn(replicas)[0] ?? table, isComplete }, replicas),
+    historyOf(
+      { source, table: tablesIn(replicas)[0] ?? table, isComplete, isRunning: true },
+      replicas
+    ),
     replicas
   ]
 }
