@@ -167,10 +167,11 @@ export const dataChecks: Check[] = [
       severity: 'notice',
       remedy:
         'a data directory was copied and started: `duplicate_node` in the log gives its address',
-      ...perNode(
-        ({ metrics: { link_duplicate_nodes_total: count } }) =>
-          count && 'refused a second process with the id of a running node'
-      )
+      find: ({ reports }) => {
+        const refusing = reports.filter(({ metrics }) => metrics.link_duplicate_nodes_total)
+        const ids = refusing.map(({ nodeId }) => nodeId).join(', ')
+        return ofCluster(ids && `${ids} refused a second process with the id of a running node`)
+      }
     }
   }),
   topic('versions', {
