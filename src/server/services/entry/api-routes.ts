@@ -3,21 +3,13 @@ import { preferringTcp } from '@ringset/core/base/host-port.ts'
 import { guestOrigin, requireOpen } from '@ringset/core/protocol/table/access/credentials.ts'
 import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 import { readToken, signToken } from '@ringset/net/clients/cluster-tokens.ts'
-import type { FastifyInstance } from 'fastify'
+import { z } from 'zod'
 import { bearerOf } from '../foundation/callers/callers.ts'
 import type { EntryContext } from '../foundation/routes/service.ts'
 import type { DeviceOptions, SignInClaim } from '../foundation/sign-in/devices.ts'
 import type { SignInOptions } from '../foundation/sign-in/sign-in.ts'
 import { demoGroup } from '../foundation/sign-in/user-verifier.ts'
-import {
-  type ClientFacts,
-  type LoginBody,
-  type RenewalBody,
-  routeSchemas,
-  type SignedIn,
-  type SignInMethod,
-  schemesOf
-} from './api-schemas.ts'
+import * as schemas from './api-schemas.ts'
 import type { ChoiceRules } from './choice-rules.ts'
 import { chooseGateways, type RankedGateway } from './gateway-choice.ts'
 import type { GatewayLoads } from './gateway-loads.ts'
@@ -34,8 +26,6 @@ export interface ApiOptions extends SignInOptions, DeviceOptions {
   ensureDemoGroup(): Promise<void>
 }
 
-type Addresses = Pick<SignedIn, 'gateways' | 'fallbacks' | 'relays' | 'isDrained'>
-
 /** Maps `entry.signIn` values to the names that tell clients which credentials to ask for. */
 const methods = {
   none: 'none',
@@ -46,30 +36,48 @@ const methods = {
   webhook: 'password'
 } as const
 
+const get = { method: 'GET', access: 'public' } as const
+const post = { method: 'POST', access: 'public' } as const
+
 /** Registers the client routes described in docs/build/entry-point.md. */
 export function addApiRoutes(context: EntryContext, options: ApiOptions): void {
-  const { routes, devices, verifier } = context
-  const { app } = routes
-  app.addHook('onRequest', async request => context.callers.limitAddress(request))
-  const { cluster, settings, clock } = options
+  addDescriptions(context, options)
+  addSignIn(context, options)
+  if (options.settings.signIn === 'demo') addDemoGroup(context, options)
+}
 
-  const choose = async (uid: string, facts: ClientFacts, address: string): Promise<Addresses> => {
-    const client = { ...facts, uid, address, schemes: schemesOf(facts) }
-    await options.loads.refresh(uid)
-    const { gateways, fallbacks, relays } = chooseGateways(options.table(), options, client)
-    return {
-      gateways: addressesOf(gateways),
-      fallbacks: addressesOf(fallbacks),
-      relays: relays.flatMap(({ addresses }) => preferringTcp(addresses)),
-      ...(options.isDrained?.() && { isDrained: true })
+function addDescriptions({ routes }: EntryContext, { cluster, settings }: ApiOptions): void {
+  let description: Buffer | undefined
+  routes.add(
+    { ...get, path: '/openapi.json', summary: 'This description', description: { hide: true } },
+    async ({ reply }) => {
+      // The URL is relative, because a proxy may serve the entry point below a path.
+      const servers = [{ url: '..' }]
+      description ??= Buffer.from(JSON.stringify({ ...routes.app.swagger(), servers }))
+      return reply.type('application/json; charset=utf-8').send(description)
     }
-  }
+  )
+  routes.add(
+    { ...get, path: '/sign-in', summary: 'How users sign in', answer: schemas.signInMethod },
+    async () => {
+      const { signIn, jwt, oidc, accounts } = settings
+      return {
+        cluster,
+        method: methods[signIn],
+        ...(signIn === 'jwt' && { uidClaim: jwt.uidClaim }),
+        ...(signIn === 'oidc' && { provider: oidc.name }),
+        ...(signIn === 'accounts' && { passwordMinLength: accounts.passwordMinLength })
+      }
+    }
+  )
+}
+
+function addSignIn(context: EntryContext, options: ApiOptions): void {
+  const { routes, devices, verifier } = context
+  const { settings, clock } = options
 
   /** Always re-signs the renewal secret, so that devices pick up a rotated cluster secret. */
-  const signedIn = async (
-    claim: SignInClaim,
-    { body, ip }: { readonly body: ClientFacts; readonly ip: string }
-  ): Promise<SignedIn> => {
+  const signedIn = async (claim: SignInClaim, facts: schemas.ClientFacts, address: string) => {
     const { uid, signInId, untilMs } = claim
     const nowMs = clock.wallMs()
     if (nowMs >= untilMs) throw new RingsetError('TOKEN_EXPIRED')
@@ -82,46 +90,64 @@ export function addApiRoutes(context: EntryContext, options: ApiOptions): void {
       accountId: claim.accountId,
       origin: claim.isGuest ? guestOrigin : settings.signIn
     })
-    const choice = await choose(uid, body, ip)
+    const choice = await choose(options, uid, facts, address)
     return { uid, token, expiresInMs, renewal, renewableForMs: untilMs - nowMs, ...choice }
   }
 
-  let description: Buffer | undefined
-  app.get('/openapi.json', { schema: { hide: true } }, async (_, reply) => {
-    // The URL is relative, because a proxy may serve the entry point below a path.
-    description ??= Buffer.from(JSON.stringify({ ...app.swagger(), servers: [{ url: '..' }] }))
-    return reply.type('application/json; charset=utf-8').send(description)
-  })
-  app.get('/sign-in', { schema: routeSchemas.signInMethod }, async (): Promise<SignInMethod> => {
-    const { signIn, jwt, oidc, accounts } = settings
-    return {
-      cluster,
-      method: methods[signIn],
-      ...(signIn === 'jwt' && { uidClaim: jwt.uidClaim }),
-      ...(signIn === 'oidc' && { provider: oidc.name }),
-      ...(signIn === 'accounts' && { passwordMinLength: accounts.passwordMinLength })
+  const signingIn = { ...post, answer: schemas.signedIn }
+  routes.add(
+    { ...signingIn, path: '/login', summary: 'Sign a user in', body: schemas.login },
+    async ({ body, request }) => {
+      const user = await verifier.login(body, request.ip)
+      return signedIn(await devices.signIn(user, request, body.deviceName), body, request.ip)
     }
-  })
-  app.post<{ Body: LoginBody }>('/login', { schema: routeSchemas.login }, async request => {
-    const user = await verifier.login(request.body, request.ip)
-    return signedIn(await devices.signIn(user, request, request.body.deviceName), request)
-  })
-  app.post<{ Body: RenewalBody }>('/token', { schema: routeSchemas.token }, async request => {
-    const claim = await devices.renew(request.body.renewal, request, request.body.rotates)
-    await requireCondition(context, options, claim)
-    return signedIn(claim, request)
-  })
-  app.get<{ Querystring: ClientFacts }>(
-    '/gateways',
-    { schema: routeSchemas.gateways },
-    async request => {
+  )
+  routes.add(
+    {
+      ...signingIn,
+      path: '/token',
+      summary: 'Get a new connect token without credentials',
+      body: schemas.renewal
+    },
+    async ({ body, request }) => {
+      const claim = await devices.renew(body.renewal, request, body.rotates)
+      await requireCondition(context, options, claim)
+      return signedIn(claim, body, request.ip)
+    }
+  )
+  routes.add(
+    {
+      ...get,
+      path: '/gateways',
+      summary: "List the gateways for the token's user",
+      description: { security: [{ token: [] }] },
+      query: schemas.client,
+      answer: schemas.choice
+    },
+    async ({ query, request }) => {
       const claim = readToken(options, bearerOf(request))
       if (typeof claim === 'string') throw new RingsetError(claim)
       requireOpen(options.table().table, claim.uid)
-      return choose(claim.uid, request.query, request.ip)
+      return choose(options, claim.uid, query, request.ip)
     }
   )
-  if (settings.signIn === 'demo') addDemoGroup(app, options)
+}
+
+async function choose(
+  options: ApiOptions,
+  uid: string,
+  facts: schemas.ClientFacts,
+  address: string
+) {
+  const client = { ...facts, uid, address, schemes: schemas.schemesOf(facts) }
+  await options.loads.refresh(uid)
+  const { gateways, fallbacks, relays } = chooseGateways(options.table(), options, client)
+  return {
+    gateways: addressesOf(gateways),
+    fallbacks: addressesOf(fallbacks),
+    relays: relays.flatMap(({ addresses }) => preferringTcp(addresses)),
+    ...(options.isDrained?.() && { isDrained: true })
+  }
 }
 
 /**
@@ -145,8 +171,10 @@ async function requireCondition(
 }
 
 /** The group is created on request, so that a cluster without visitors remains empty. */
-function addDemoGroup(app: FastifyInstance, options: ApiOptions): void {
-  app.post('/demo-group', { schema: routeSchemas.demoGroup }, async () => {
+function addDemoGroup({ routes }: EntryContext, options: ApiOptions): void {
+  const summary = 'Create the open group of demo mode, unless it exists'
+  const answer = z.object({ name: z.string().describe('Name of the group.') })
+  routes.add({ ...post, path: '/demo-group', summary, answer }, async () => {
     await options.ensureDemoGroup()
     return { name: demoGroup.name }
   })

@@ -1,12 +1,11 @@
 import { type ClientScheme, clientSchemes } from '@ringset/core/base/host-port.ts'
-import type { FastifySchema } from 'fastify'
 import { z } from 'zod'
-import { answers, deviceKey, jsonSchema } from '../foundation/routes/route-schemas.ts'
+import { deviceKey } from '../foundation/routes/route-schemas.ts'
 
 const schemeWord = clientSchemes.join('|')
 
 /** The client metadata sent with each request. */
-const client = {
+export const client = z.object({
   schemes: z
     .string()
     .regex(new RegExp(`^(${schemeWord})(,(${schemeWord})){0,5}$`))
@@ -25,9 +24,9 @@ const client = {
     .describe(
       'A room that the client will listen to. Its listeners are concentrated on a few gateways.'
     )
-}
+})
 
-const login = z.object({
+export const login = z.object({
   user: z.string().max(256).optional().describe('Name of the user.'),
   password: z.string().max(1_024).optional(),
   deviceKey,
@@ -41,10 +40,11 @@ const login = z.object({
     .string()
     .max(8_192)
     .optional()
-    .describe("A JWT, or any other credential that the operator's service accepts.")
+    .describe("A JWT, or any other credential that the operator's service accepts."),
+  ...client.shape
 })
 
-const renewal = z.object({
+export const renewal = z.object({
   renewal: z.string().max(1_024).describe('The `renewal` value from the latest response.'),
   rotates: z
     .boolean()
@@ -52,10 +52,11 @@ const renewal = z.object({
     .describe(
       'Whether the client stores the `renewal` from each response. If so, reusing an older one ' +
         'revokes the sign-in.'
-    )
+    ),
+  ...client.shape
 })
 
-const choice = {
+export const choice = z.object({
   gateways: z
     .array(z.string())
     .describe("Addresses of the gateways in the user's set. Try them in this order."),
@@ -71,18 +72,18 @@ const choice = {
     .boolean()
     .optional()
     .describe('True if this entry point is in a drained zone. Use another one, if you know one.')
-}
+})
 
-const signedIn = z.object({
+export const signedIn = z.object({
   uid: z.string().describe('The uid of the user.'),
   token: z.string().describe('Connect token for the gateways.'),
   expiresInMs: z.int().describe('Remaining lifetime of `token`.'),
   renewal: z.string().describe('Secret used to obtain new tokens from `POST /v1/token`.'),
   renewableForMs: z.int().describe('Remaining lifetime of `renewal`.'),
-  ...choice
+  ...choice.shape
 })
 
-const signInMethod = z.object({
+export const signInMethod = z.object({
   cluster: z.string().describe('Name of the cluster.'),
   method: z
     .enum(['none', 'demo', 'password', 'token', 'oidc'])
@@ -100,47 +101,9 @@ const signInMethod = z.object({
     .describe('Only for built-in accounts: the minimum length of a new password.')
 })
 
-export type LoginBody = z.output<typeof login> & ClientFacts
-export type RenewalBody = z.output<typeof renewal> & ClientFacts
-export type SignedIn = z.output<typeof signedIn>
-export type SignInMethod = z.output<typeof signInMethod>
-
-export interface ClientFacts {
-  readonly schemes: string
-  readonly sdkVersion: string
-  readonly environment: string
-  readonly room?: string | undefined
-}
+export type ClientFacts = z.output<typeof client>
 
 /** Parses the schemes of a validated request. */
 export function schemesOf({ schemes: text }: ClientFacts): ClientScheme[] {
   return text.split(',') as ClientScheme[]
 }
-
-/** Fastify checks requests with these schemas and generates the OpenAPI description from them. */
-export const routeSchemas = {
-  signInMethod: {
-    summary: 'How users sign in',
-    response: answers(signInMethod)
-  },
-  login: {
-    summary: 'Sign a user in',
-    body: jsonSchema(login.extend(client)),
-    response: answers(signedIn)
-  },
-  token: {
-    summary: 'Get a new connect token without credentials',
-    body: jsonSchema(renewal.extend(client)),
-    response: answers(signedIn)
-  },
-  demoGroup: {
-    summary: 'Create the open group of demo mode, unless it exists',
-    response: answers(z.object({ name: z.string().describe('Name of the group.') }))
-  },
-  gateways: {
-    summary: "List the gateways for the token's user",
-    querystring: jsonSchema(z.object(client)),
-    security: [{ token: [] }],
-    response: answers(z.object(choice))
-  }
-} satisfies Record<string, FastifySchema & { readonly security?: unknown }>

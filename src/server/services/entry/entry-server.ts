@@ -68,9 +68,6 @@ export async function startEntryServer(options: EntryServerOptions): Promise<Ent
     bodyLimit: maxBodyBytes,
     // An incoming webhook's token is long: it contains an encoded group name and a secret.
     routerOptions: { maxParamLength: 128 },
-    // Reject fields of the wrong type, which Fastify would coerce by default. The schemas come from
-    // zod, so validating them would only slow down startup.
-    ajv: { customOptions: { coerceTypes: false, validateSchema: false, meta: false } },
     // Handles paths that cannot be decoded.
     frameworkErrors: (thrown, _, reply) => {
       const { error, status } = codedError(thrown)

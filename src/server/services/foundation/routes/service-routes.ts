@@ -29,8 +29,8 @@ export interface Route<A, Body, Query, Params, Answer> {
   readonly path: string
   /** The route's summary in the OpenAPI description. */
   readonly summary: string
-  /** OpenAPI extension fields, or `hide` to omit the route from the description. */
-  readonly description?: { readonly hide?: boolean; readonly [name: `x-${string}`]: unknown }
+  /** Further fields of the OpenAPI operation, or `hide` to omit the route from the description. */
+  readonly description?: { readonly hide?: boolean; readonly [field: string]: unknown }
   readonly access: A
   /** Marks a route needed to evict an intruder, so other devices cannot exhaust its rate limit. */
   readonly isRecovery?: boolean
