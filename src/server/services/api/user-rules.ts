@@ -8,35 +8,35 @@ const both = ['user', 'bot'] as const
 const user = ['user'] as const
 const bot = ['bot'] as const
 
-/** The core methods that users and bots may call. They act as that user (`Call.actor`). */
-const rules: {
-  readonly [Name in MethodName]?: readonly [readonly Principal[], UserRule['ownField']]
-} = {
-  getKey: [both, ''],
-  sync: [both, 'uid'],
-  request: [both, 'uid'],
-  sendMessage: [both, 'from'],
-  editMessage: [both, 'from'],
-  recallMessage: [both, 'from'],
-  addReaction: [both, 'uid'],
-  removeReaction: [both, 'uid'],
-  listReactors: [both, 'uid'],
-  listMessages: [both, 'uid'],
-  listConversations: [both, 'uid'],
-  updateConversation: [both, 'uid'],
-  sendTyping: [both, 'uid'],
-  listThreads: [both, 'uid'],
-  followThread: [both, 'uid'],
-  markRead: [both, 'uid'],
-  getFileAddress: [both, ''],
-  getGroup: [both, ''],
-  listGroupMembers: [both, ''],
-  leaveGroup: [both, 'uid'],
+type Row = readonly [readonly Principal[], UserRule['ownField'], 'guests too'?]
 
-  searchMessages: [user, 'uid'],
+/** The core methods that users and bots may call. Each row holds the fields of a `UserRule`. */
+const rules: { readonly [Name in MethodName]?: Row } = {
+  getKey: [both, '', 'guests too'],
+  sync: [both, 'uid', 'guests too'],
+  request: [both, 'uid'],
+  sendMessage: [both, 'from', 'guests too'],
+  editMessage: [both, 'from', 'guests too'],
+  recallMessage: [both, 'from', 'guests too'],
+  addReaction: [both, 'uid', 'guests too'],
+  removeReaction: [both, 'uid', 'guests too'],
+  listReactors: [both, 'uid', 'guests too'],
+  listMessages: [both, 'uid', 'guests too'],
+  listConversations: [both, 'uid', 'guests too'],
+  updateConversation: [both, 'uid', 'guests too'],
+  sendTyping: [both, 'uid', 'guests too'],
+  listThreads: [both, 'uid', 'guests too'],
+  followThread: [both, 'uid', 'guests too'],
+  markRead: [both, 'uid', 'guests too'],
+  getFileAddress: [both, '', 'guests too'],
+  getGroup: [both, '', 'guests too'],
+  listGroupMembers: [both, '', 'guests too'],
+  leaveGroup: [both, 'uid', 'guests too'],
+
+  searchMessages: [user, 'uid', 'guests too'],
   createGroup: [user, 'owner'],
   joinGroup: [user, 'uid'],
-  listGroupReaders: [user, ''],
+  listGroupReaders: [user, '', 'guests too'],
   updateGroup: [user, ''],
   addGroupMembers: [user, ''],
   removeGroupMembers: [user, ''],
@@ -55,31 +55,6 @@ const rules: {
   getProfiles: [bot, ''],
   createUpload: [bot, 'from']
 }
-
-/** The methods that guests may call too: see `UserRule.admitsGuests`. */
-const ofGuests: ReadonlySet<string> = new Set<MethodName>([
-  'getKey',
-  'sync',
-  'sendMessage',
-  'editMessage',
-  'recallMessage',
-  'addReaction',
-  'removeReaction',
-  'listReactors',
-  'listMessages',
-  'listConversations',
-  'updateConversation',
-  'sendTyping',
-  'listThreads',
-  'followThread',
-  'markRead',
-  'getFileAddress',
-  'searchMessages',
-  'getGroup',
-  'listGroupMembers',
-  'listGroupReaders',
-  'leaveGroup'
-])
 
 /** The conversations named in a guest's request. Throws FORBIDDEN, BAD_UID, BAD_SESSION. */
 export function sessionsOfGuest(
@@ -100,7 +75,7 @@ export function sessionsOfGuest(
 /** Undefined if users and bots cannot call this method of the core. */
 export function coreUserRule(name: string): UserRule | undefined {
   const rule = rules[name as MethodName]
-  return rule && { principals: rule[0], ownField: rule[1], admitsGuests: ofGuests.has(name) }
+  return rule && { principals: rule[0], ownField: rule[1], admitsGuests: rule[2] !== undefined }
 }
 
 /** Throws FORBIDDEN and BAD_REQUEST. */
