@@ -66,7 +66,7 @@ const botMethods = {
     audit: { of: 'all', title: ({ uid }) => `Delete the bot ${uid}` },
     resolve,
     names,
-    run: ({ uid }, call) => new Bots(call).delete(uid).then(() => ({}))
+    run: ({ uid }, call) => new Bots(call).delete(uid)
   },
   listBots: {
     names: () => [],
@@ -85,14 +85,8 @@ const botMethods = {
     audit: { of: 'people', title: ({ uid }) => `Set the commands of ${uid}` },
     resolve,
     names,
-    async run({ uid, commands }, call) {
-      await new Bots(call).setCommands(
-        uid,
-        commands,
-        call.caller.bot ? call.asUser(uid) : undefined
-      )
-      return {}
-    }
+    run: ({ uid, commands }, call) =>
+      new Bots(call).setCommands(uid, commands, call.caller.bot ? call.asUser(uid) : undefined)
   },
   streamMessage: {
     users: { principals: ['bot'], ownField: 'from' },
@@ -164,7 +158,6 @@ export const botApi: ApiExtension<{ webhooks: IncomingWebhooks; commandReads: Li
     ),
     removeWebhook: onBehalf(async ({ uid, group, id }, _, { webhooks }) => {
       await webhooks.remove(uid, group, id)
-      return {}
     }, 'Remove an incoming webhook')
   }
 }

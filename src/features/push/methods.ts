@@ -25,7 +25,6 @@ export const pushApi: ApiExtension<PushService> = {
     }, 'Subscribe to push notifications'),
     unsubscribePush: onBehalf(async ({ uid, deviceId }, _, service) => {
       await service.unsubscribe(uid, one => one.deviceId === deviceId)
-      return {}
     }, 'End a push subscription'),
     listPushDevices: onBehalf(async ({ uid }, _, service) => ({
       devices: await service.devices(uid)

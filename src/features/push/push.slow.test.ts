@@ -92,9 +92,10 @@ describe('the push service', () => {
         servePush(given, service)
       }
     ]
-    harness.callMethod = ({ uid, signInId }, name, request) => {
+    harness.callMethod = async ({ uid, signInId }, name, request) => {
       const call = { clock, caller: { actsAs: uid, signInId } }
-      return pushApi.methods[name]!.run({ ...request, uid } as never, call as never, service)
+      const { run } = pushApi.methods[name]!
+      return (await run({ ...request, uid } as never, call as never, service)) ?? {}
     }
     entry = await harness.start({})
   })

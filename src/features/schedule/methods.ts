@@ -95,7 +95,6 @@ export const scheduleMethods = {
         { body, atMs, localTime, timeZone },
         visibleTo(call)
       )
-      return {}
     }
   },
   cancelScheduled: {
@@ -105,7 +104,6 @@ export const scheduleMethods = {
     async run({ uid, id }, call) {
       checkUid(uid)
       await new Schedule(call).cancel(uid, id, visibleTo(call))
-      return {}
     }
   }
 } satisfies Partial<Methods>

@@ -382,7 +382,7 @@ export class Dispatcher {
       if (method.targets && !isExact) await refuseMistakenUids(call, method.targets(request))
       await refuseCreator(call, method, request)
       if (caller.key?.tenant) await this.#refuseBanned(authorsOf(described, method, request))
-      return await method.run(request, call, methods.stateFor(described, this.#ports))
+      return (await method.run(request, call, methods.stateFor(described, this.#ports))) ?? {}
     }
     const title = this.#auditTitle(method, request, caller)
     if (title === undefined) return await this.#once(call, described, run)

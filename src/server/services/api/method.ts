@@ -160,9 +160,13 @@ export interface Method<Request, Response, State = unknown> {
   run(request: Request, call: Call, state: State): Promise<Response>
 }
 
+/** A method whose response has no fields returns nothing. */
+// biome-ignore lint/suspicious/noConfusingVoidType: it is the type of a promise.
+type Result<Response> = keyof Response extends never ? void : Response
+
 /** An implementation for each method of api.proto. */
 export type Methods<State = unknown> = {
-  readonly [Name in MethodName]: Method<ApiRequest<Name>, ApiResponse<Name>, State>
+  readonly [Name in MethodName]: Method<ApiRequest<Name>, Result<ApiResponse<Name>>, State>
 }
 
 /** Sends an SMS to one phone number. */

@@ -303,10 +303,7 @@ export const accountMethods = {
       result: () => 'The link was revoked.'
     },
     names: () => [],
-    async run({ id }, call) {
-      await new TeamLinks(call).revoke(id, prefix => manages(call, prefix))
-      return {}
-    }
+    run: ({ id }, call) => new TeamLinks(call).revoke(id, prefix => manages(call, prefix))
   }
 } satisfies Partial<Methods>
 

@@ -73,7 +73,6 @@ export const conversationMethods = {
         version = state.settings?.version ?? 0
         return state
       })
-      return {}
     }
   },
   sendTyping: {
@@ -84,7 +83,6 @@ export const conversationMethods = {
       checkUid(uid)
       const name = typing ? typingSignals.begin : typingSignals.end
       await call.asUser(uid).signal(sessionAt(uid, request), name)
-      return {}
     }
   }
 } satisfies Partial<Methods>

@@ -222,7 +222,6 @@ export const guestMethods = {
       const guests = new Guests(call)
       if (untilMs !== undefined) await guests.setExpiry(uid, untilMs)
       await guests.addToGroups(uid, groups, by)
-      return {}
     }
   },
   demoteMember: {
@@ -250,7 +249,7 @@ export const guestMethods = {
       const guests = new Guests(call)
       const isComplete = await guests.demote(uid, { groups, untilMs, invitedBy: call.caller.name })
       await guests.addToGroups(uid, groups, by)
-      if (isComplete) return {}
+      if (isComplete) return
       throw new RingsetError(
         'SET_UNAVAILABLE',
         `${uid} is now a guest, and will leave the remaining groups when their set recovers`
@@ -274,7 +273,6 @@ export const guestMethods = {
       const isAddress = (await guests.invitationOf(uid)) !== undefined
       await guests.promote(uid)
       if (!isAddress) await defaultGroups(call)(uid).catch(ignoring('SET_UNAVAILABLE'))
-      return {}
     }
   }
 } satisfies Partial<Methods>

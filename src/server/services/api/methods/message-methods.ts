@@ -126,7 +126,6 @@ function reacting(kind: 'react' | 'unreact'): Methods['addReaction'] {
       const { uid, msgid, emoji } = request
       const session = sessionAt(uid, request)
       await actor[kind]({ uid, session, msgid, emoji, key: idempotency?.id })
-      return {}
     }
   }
 }
@@ -172,7 +171,6 @@ export const messageMethods = {
       const { from: uid, msgid } = request
       const session = sessionAt(uid, request)
       await actor.edit({ uid, session, msgid, body: bodyOf(request), key: idempotency?.id })
-      return {}
     }
   },
   recallMessage: {
@@ -186,7 +184,6 @@ export const messageMethods = {
     async run(request, { actor, idempotency }) {
       const { from: uid, msgid } = request
       await actor.recall({ uid, session: sessionAt(uid, request), msgid, key: idempotency?.id })
-      return {}
     }
   },
   addReaction: reacting('react'),
@@ -267,7 +264,6 @@ export const messageMethods = {
       const { version } = await user.request(uid, 'THREAD_MARK', { ...mark, following: undefined })
       const state = await user.request(uid, 'THREAD_MARK', { ...mark, version, following })
       if (state.version === version) throw new RingsetError('MESSAGE_NOT_FOUND')
-      return {}
     }
   },
   getFileAddress: {

@@ -44,7 +44,6 @@ export const personalMethods: Partial<Methods> = {
   }, 'Update the timer of a conversation'),
   pinMessage: onBehalf(async ({ uid, msgid, pinned = true, ...place }, { asUser }) => {
     await asUser(uid).setPinned({ session: sessionAt(uid, place), msgid }, pinned)
-    return {}
   }, 'Pin or unpin a message'),
   listPins: onBehalf(({ uid, ...place }, { asUser }) =>
     asUser(uid).request(uid, 'PINS', { session: sessionAt(uid, place) })
@@ -61,7 +60,6 @@ export const personalMethods: Partial<Methods> = {
       }
       await saved.put(uid, key, { session, msgid, savedAtMs: Math.floor(call.clock.wallMs()) })
     }
-    return {}
   }, 'Change the saved messages'),
   listSaved: onBehalf(async ({ uid }, call) => ({ messages: await savedBy(uid, call) })),
   listMentions: onBehalf(async ({ uid, after }, { asUser }) => {
