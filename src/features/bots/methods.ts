@@ -11,7 +11,7 @@ import {
   sessionAt
 } from '@ringset/server/services/api/method.ts'
 import { onBehalf } from '@ringset/server/services/api/methods/on-behalf.ts'
-import { pageCursorOf, pageTokenOf } from '@ringset/server/services/api/page-token.ts'
+import { listPage } from '@ringset/server/services/api/page-token.ts'
 import { readAvailable } from '@ringset/server/services/foundation/records/sets.ts'
 import { Bots } from './bots.ts'
 import { IncomingWebhooks } from './incoming-webhooks.ts'
@@ -71,13 +71,11 @@ const botMethods = {
   listBots: {
     names: () => [],
     async run({ pageToken }, call) {
-      const after = pageCursorOf(call, pageToken, 'bots') || undefined
-      const { bots, next, isPartial } = await new Bots(call).list(after, call.caller.tenant?.prefix)
-      return {
-        bots: bots.filter(({ uid }) => call.caller.owns(uid)),
-        isPartial,
-        nextPageToken: next && pageTokenOf(call, next, 'bots')
-      }
+      const { caller } = call
+      const page = await listPage(call, 'bots', pageToken, after =>
+        new Bots(call).list(after, caller.tenant?.prefix)
+      )
+      return { ...page, bots: page.bots.filter(({ uid }) => caller.owns(uid)) }
     }
   },
   setBotCommands: {

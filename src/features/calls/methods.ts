@@ -3,7 +3,7 @@ import { callLimits } from '@ringset/core/protocol/calls/call-types.ts'
 import { dialScope } from '@ringset/core/protocol/table/api-keys.ts'
 import { maskedNumber } from '@ringset/server/config/schema/phone-numbers.ts'
 import { type ApiExtension, inRange, type Methods } from '@ringset/server/services/api/method.ts'
-import { pageCursorOf, pageTokenOf } from '@ringset/server/services/api/page-token.ts'
+import { listPage } from '@ringset/server/services/api/page-token.ts'
 import { ignoreUnavailable } from '@ringset/server/services/foundation/records/sets.ts'
 import { callTargetOf } from './call-access.ts'
 import { CallStore } from './call-store.ts'
@@ -21,26 +21,15 @@ const methods = {
   listCalls: {
     names: () => [],
     async run({ pageToken }, call, { calls: store }) {
-      const after = pageCursorOf(call, pageToken, 'calls') || undefined
-      const { calls, next, isPartial } = await store.list(after, call.caller.tenant?.prefix)
-      return {
-        calls: calls
-          .filter(({ place }) => callTargetOf(place).names.every(name => call.caller.owns(name)))
-          .map(({ id, place, kind, from, state, startedAtMs, members, server }) => {
-            return {
-              id,
-              place,
-              kind,
-              from,
-              state,
-              startedAtMs,
-              server,
-              uids: kind === 'phone' ? [from] : members.map(({ uid }) => uid)
-            }
-          }),
-        nextPageToken: next && pageTokenOf(call, next, 'calls'),
-        isPartial
-      }
+      const prefix = call.caller.tenant?.prefix
+      const page = await listPage(call, 'calls', pageToken, after => store.list(after, prefix))
+      const calls = page.calls
+        .filter(({ place }) => callTargetOf(place).names.every(name => call.caller.owns(name)))
+        .map(({ id, place, kind, from, state, startedAtMs, members, server }) => {
+          const uids = kind === 'phone' ? [from] : members.map(({ uid }) => uid)
+          return { id, place, kind, from, state, startedAtMs, server, uids }
+        })
+      return { ...page, calls }
     }
   },
   getCallServers: {

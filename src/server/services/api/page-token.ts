@@ -22,6 +22,20 @@ export function pageTokenOf({ tokenKeys }: ApiPorts, position: string, list = ''
   return Buffer.concat([nonce, ...text, cipher.getAuthTag()]).toString('base64url')
 }
 
+/**
+ * Reads the page of `list` that the token names, and replaces its cursor `next` by the token of the
+ * following page. Rejects with BAD_REQUEST.
+ */
+export async function listPage<Page extends { readonly next?: string | undefined }>(
+  ports: ApiPorts,
+  list: string,
+  token: string | undefined,
+  read: (after: string | undefined) => Promise<Page>
+) {
+  const { next, ...page } = await read(pageCursorOf(ports, token, list) || undefined)
+  return { ...page, nextPageToken: next && pageTokenOf(ports, next, list) }
+}
+
 /** Decrypts a token's page cursor. Returns an empty string without a token. Throws BAD_REQUEST. */
 export function pageCursorOf(
   { tokenKeys }: ApiPorts,

@@ -18,7 +18,7 @@ import { refuseRetired, uidToInvite } from '../../foundation/users/retired-uids.
 import { TeamLinks } from '../../team/team-links.ts'
 import { keepAnAdministrator } from '../lock-out.ts'
 import { type Call, inRange, type Methods, requireIsolation } from '../method.ts'
-import { pageCursorOf, pageTokenOf } from '../page-token.ts'
+import { listPage } from '../page-token.ts'
 
 const linkSecondsMax = 90 * 86_400
 export const nameLength = 256
@@ -239,24 +239,18 @@ export const accountMethods = {
   listAccounts: {
     names: () => [],
     async run({ pageToken }, call) {
-      const after = pageCursorOf(call, pageToken, 'accounts') || undefined
-      const { accounts, next, isPartial } = await call.accounts.list(
-        after,
-        call.caller.tenant?.prefix
+      const page = await listPage(call, 'accounts', pageToken, after =>
+        call.accounts.list(after, call.caller.tenant?.prefix)
       )
       const deactivations = new Deactivations(call)
       const { found, hasGaps } = await readAvailable(
-        accounts.filter(({ uid }) => call.caller.owns(uid)),
+        page.accounts.filter(({ uid }) => call.caller.owns(uid)),
         async account => ({
           ...account,
           state: (await deactivations.has(account.uid)) ? 'deactivated' : account.state
         })
       )
-      return {
-        accounts: found,
-        isPartial: isPartial || hasGaps,
-        nextPageToken: next && pageTokenOf(call, next, 'accounts')
-      }
+      return { ...page, accounts: found, isPartial: page.isPartial || hasGaps }
     }
   },
   createTeamLink: {
@@ -285,13 +279,9 @@ export const accountMethods = {
   listTeamLinks: {
     names: () => [],
     async run({ pageToken }, call) {
-      const after = pageCursorOf(call, pageToken, 'team links') || undefined
-      const { links, next, isPartial } = await new TeamLinks(call).list(after)
-      return {
-        links: links.filter(({ prefix }) => manages(call, prefix)),
-        isPartial,
-        nextPageToken: next && pageTokenOf(call, next, 'team links')
-      }
+      const links = new TeamLinks(call)
+      const page = await listPage(call, 'team links', pageToken, after => links.list(after))
+      return { ...page, links: page.links.filter(({ prefix }) => manages(call, prefix)) }
     }
   },
   revokeTeamLink: {

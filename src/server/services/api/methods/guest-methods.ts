@@ -12,7 +12,7 @@ import { defaultGroups } from '../../team/default-groups.ts'
 import { invitedUid } from '../../team/provider-guests.ts'
 import { keepAnAdministrator } from '../lock-out.ts'
 import { type Call, inRange, type Methods, requireIsolation } from '../method.ts'
-import { pageCursorOf, pageTokenOf } from '../page-token.ts'
+import { listPage } from '../page-token.ts'
 import {
   creatorOf,
   hasRole,
@@ -182,20 +182,15 @@ export const guestMethods = {
     names: () => [],
     async run({ pageToken }, call) {
       const { caller, directory } = call
-      const after = pageCursorOf(call, pageToken, 'guests') || undefined
       const prefix = caller.isOnChatPage ? directory.prefixOf(caller.uid!) : caller.tenant?.prefix
-      const { guests, next, isPartial } = await new Guests(call).list(after, prefix)
-      const showsGroups = caller.hasScope('groups:read')
-      return {
-        guests: guests
-          .filter(({ uid }) => manages(call, uid))
-          .map(guest => ({
-            ...guest,
-            groups: guest.groups.filter(group => showsGroups && caller.owns(group))
-          })),
-        isPartial,
-        nextPageToken: next && pageTokenOf(call, next, 'guests')
-      }
+      const page = await listPage(call, 'guests', pageToken, after =>
+        new Guests(call).list(after, prefix)
+      )
+      const showsGroup = (group: string) => caller.hasScope('groups:read') && caller.owns(group)
+      const guests = page.guests
+        .filter(({ uid }) => manages(call, uid))
+        .map(guest => ({ ...guest, groups: guest.groups.filter(showsGroup) }))
+      return { ...page, guests }
     }
   },
   updateGuest: {

@@ -4,7 +4,7 @@ import { directoryLimits } from '../../foundation/directory/directory.ts'
 import { refuseRetired } from '../../foundation/users/retired-uids.ts'
 import { inRange, type Methods, oneOf } from '../method.ts'
 import { ignoreUnknownUser } from '../mistaken-uids.ts'
-import { pageCursorOf, pageTokenOf } from '../page-token.ts'
+import { listPage } from '../page-token.ts'
 
 export const profileMethods = {
   getProfiles: {
@@ -48,9 +48,8 @@ export const profileMethods = {
       const { caller, directory } = call
       if (uid !== '') checkUid(uid)
       if (text === undefined && handle === undefined) {
-        const after = pageCursorOf(call, pageToken, 'people') || undefined
-        const { next, ...people } = await directory.list(directory.prefixOf(uid), after)
-        return { ...people, nextPageToken: next && pageTokenOf(call, next, 'people') }
+        const prefix = directory.prefixOf(uid)
+        return await listPage(call, 'people', pageToken, after => directory.list(prefix, after))
       }
       const wanted = oneOf({ text, handle })
       if (wanted.length > 256) throw new RingsetError('BAD_REQUEST', 'the text is too long')
