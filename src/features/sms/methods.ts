@@ -1,14 +1,13 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
 import { smsScope } from '@ringset/core/protocol/table/api-keys.ts'
 import { mustBeProduction } from '@ringset/core/protocol/table/lineage.ts'
 import { maskedNumber } from '@ringset/server/config/schema/phone-numbers.ts'
-import type { ApiExtension, Call } from '@ringset/server/services/api/method.ts'
+import { type ApiExtension, type Call, requireScope } from '@ringset/server/services/api/method.ts'
 import { SmsGateway } from './sms-gateway.ts'
 
 /** Checks the caller and the number, and returns the function that sends. */
-function senderTo(to: string, { caller, table }: Call, sms: SmsGateway) {
-  if (!caller.hasScope(smsScope))
-    throw new RingsetError('SCOPE_MISSING', `sending an SMS requires the scope ${smsScope}`)
+function senderTo(to: string, call: Call, sms: SmsGateway) {
+  const { caller, table } = call
+  requireScope(call, smsScope, 'sending an SMS')
   sms.checkRecipient(to)
   mustBeProduction(table().table)
   const payer = `${caller.tenant?.prefix ?? ''}#sms/${caller.key?.name ?? ''}`

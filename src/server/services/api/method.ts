@@ -191,6 +191,12 @@ export function requireIsolation({ caller, config }: Call): void {
     throw new RingsetError('TENANT_NOT_ISOLATED')
 }
 
+/** For a scope that only some requests of a method need. Throws SCOPE_MISSING. */
+export function requireScope({ caller }: Call, scope: string, action: string): void {
+  if (!caller.hasScope(scope))
+    throw new RingsetError('SCOPE_MISSING', `${action} requires the scope ${scope}`)
+}
+
 /** Throws BAD_REQUEST. */
 export function inRange(name: string, value: number, min: number, max: number): number {
   if (value >= min && value <= max) return value
@@ -211,6 +217,9 @@ export interface ConversationFields {
   readonly group?: string | undefined
   readonly session?: string | undefined
 }
+
+export const hasPlace = ({ to, group, session }: ConversationFields): boolean =>
+  (to ?? group ?? session) !== undefined
 
 /**
  * Resolves the conversation from the point of view of `uid`. Throws BAD_REQUEST, BAD_UID and

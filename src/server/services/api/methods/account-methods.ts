@@ -57,7 +57,7 @@ export function hasRole({ config: { entry } }: Call, uid: string, role = 'none')
   return role !== 'none' || entry.administrators.includes(uid) || entry.viewers.includes(uid)
 }
 
-export const isNarrowKey = ({ caller }: Call): true | undefined =>
+const isNarrowKey = ({ caller }: Call): true | undefined =>
   !caller.hasScope(rolesScope) || undefined
 
 /**
@@ -100,8 +100,14 @@ export function lifetimeOf(
 }
 
 /** The display name of the administrator who makes a call. Undefined for a program. */
-export async function inviterOf({ caller: { uid }, directory }: Call): Promise<string | undefined> {
+async function inviterOf({ caller: { uid }, directory }: Call): Promise<string | undefined> {
   return uid && (await directory.fullProfile(uid).catch(() => undefined))?.name
+}
+
+/** What an invitation records about the caller who creates it. */
+export async function issuerOf(call: Call) {
+  const inviter = await inviterOf(call)
+  return { inviter, creator: creatorOf(call), isOfNarrowKey: isNarrowKey(call) }
 }
 
 /**
@@ -174,14 +180,7 @@ export const accountMethods = {
       if (await new Deactivations(call).has(uid)) throw new RingsetError('USER_DEACTIVATED')
       await checkRole(call, uid, role)
       const isOfNewUser = !(await hasConversations(call, uid))
-      const invitation = {
-        name,
-        role,
-        isOfNarrowKey: isNarrowKey(call),
-        isOfNewUser,
-        inviter: await inviterOf(call),
-        creator: creatorOf(call)
-      }
+      const invitation = { name, role, isOfNewUser, ...(await issuerOf(call)) }
       const link = await call.accounts.invite(uid, invitation, lifetimeMs, guard)
       // Create a profile, so that other users can find this person and add them to groups.
       await call.directory.ensure(

@@ -11,13 +11,12 @@ import { refuseRetired, uidToInvite } from '../../foundation/users/retired-uids.
 import { defaultGroups } from '../../team/default-groups.ts'
 import { invitedUid } from '../../team/provider-guests.ts'
 import { keepAnAdministrator } from '../lock-out.ts'
-import { type Call, inRange, type Methods, requireIsolation } from '../method.ts'
+import { type Call, inRange, type Methods, requireIsolation, requireScope } from '../method.ts'
 import { listPage } from '../page-token.ts'
 import {
   creatorOf,
   hasRole,
-  inviterOf,
-  isNarrowKey,
+  issuerOf,
   lifetimeOf,
   linkGuard,
   mailerOf,
@@ -57,12 +56,7 @@ function checkExpiry({ clock }: Call, untilMs: number): void {
  */
 async function checkGroups(call: Call, { uid, groups }: OfGuest): Promise<string> {
   const { caller } = call
-  if (groups.length > 0 && !caller.hasScope('groups:write')) {
-    throw new RingsetError(
-      'SCOPE_MISSING',
-      'adding a guest to groups requires the scope groups:write'
-    )
-  }
+  if (groups.length > 0) requireScope(call, 'groups:write', 'adding a guest to groups')
   const by = caller.isOnChatPage ? caller.uid! : ''
   for (const name of groups) {
     groupSession(name)
@@ -125,12 +119,7 @@ async function inviteAddress(call: Call, request: ApiRequest<'inviteGuest'>) {
 /** Checks the caller's permissions for a demotion, which removes both memberships and roles. */
 async function checkDemotion(call: Call, uid: string): Promise<void> {
   const { accounts, caller } = call
-  if (!caller.hasScope('groups:write')) {
-    throw new RingsetError(
-      'SCOPE_MISSING',
-      'removing a user from groups requires the scope groups:write'
-    )
-  }
+  requireScope(call, 'groups:write', 'removing a user from groups')
   await refuseRetired(call, uid)
   const account = await accounts.get(uid)
   if (account === undefined) throw new RingsetError('ACCOUNT_NOT_FOUND')
@@ -168,13 +157,7 @@ export const guestMethods = {
       if (await new Deactivations(call).has(uid)) throw new RingsetError('USER_DEACTIVATED')
       await guests.ensureProfile(uid, name, preferredHandle(uid))
       await guests.addToGroups(uid, groups, by)
-      const invitation = {
-        name,
-        isOfNarrowKey: isNarrowKey(call),
-        isOfNewUser: true,
-        inviter: await inviterOf(call),
-        creator: creatorOf(call)
-      }
+      const invitation = { name, isOfNewUser: true, ...(await issuerOf(call)) }
       return await mail({ uid, ...(await accounts.invite(uid, invitation, lifetimeMs, guard)) })
     }
   },

@@ -16,7 +16,7 @@ import { mapPaced, shownMessage } from '../answers/shown-message.ts'
 import { contentAfter, contentBefore, type MessagePage } from '../message-pages.ts'
 import {
   type Call,
-  type ConversationFields,
+  hasPlace,
   inRange,
   type Methods,
   namesAt,
@@ -81,9 +81,6 @@ const names = (request: Pick<SendRequest, 'from' | 'to' | 'group' | 'session'>) 
   if (request.from !== '' || request.to === undefined) return namesAt(request.from, request)
   throw new RingsetError('BAD_REQUEST', '`from` is required in a direct conversation')
 }
-
-const hasPlace = ({ to, group, session }: ConversationFields): boolean =>
-  (to ?? group ?? session) !== undefined
 
 /**
  * A page of messages ends after this much work. A back end's page fits the maximum number of

@@ -4,6 +4,7 @@ import { refuseRetired } from '../../foundation/users/retired-uids.ts'
 import {
   type Audit,
   type ConversationFields,
+  hasPlace,
   type Method,
   namesAt,
   requireIsolation
@@ -31,10 +32,8 @@ export function onBehalf<Request extends OwnRequest, Response, State>(
       of: audited,
       title: ({ uid, group }) => action && `${action} as ${uid}${group ? ` in ${group}` : ''}`
     },
-    names({ uid, to, group, session, groups = [] }) {
-      const hasPlace = (to ?? group ?? session) !== undefined
-      return hasPlace ? namesAt(uid, { to, group, session }) : [uid, ...groups]
-    },
+    names: ({ uid, groups = [], ...place }) =>
+      hasPlace(place) ? namesAt(uid, place) : [uid, ...groups],
     async run(request, call, state) {
       const { uid } = request
       // For a user, token authentication has already made these checks.

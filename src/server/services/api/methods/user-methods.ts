@@ -199,10 +199,9 @@ export const userMethods = {
       const expiresAtMs = Math.min(wantedMs, caller.key?.expiresAtMs || wantedMs)
       // Without a sign-in method, such a token carries the role of its user in the console.
       const usualOrigin = caller.via === 'control' ? operatorOrigin : apiOrigin
-      const isGuest =
-        ['accounts', 'oidc'].includes(call.config.entry.signIn) && (await new Guests(call).has(uid))
-      const origin = isGuest ? issuedGuestOrigin : usualOrigin
       const hasAccounts = ['accounts', 'oidc'].includes(call.config.entry.signIn)
+      const isGuest = hasAccounts && (await new Guests(call).has(uid))
+      const origin = isGuest ? issuedGuestOrigin : usualOrigin
       const accountId = hasAccounts ? (await call.accounts.get(uid))?.id : undefined
       const token = signToken(call, { uid, expiresAtMs, issuedAtMs: nowMs, origin, accountId })
       return { token, expiresAtMs }
