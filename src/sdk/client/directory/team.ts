@@ -43,6 +43,9 @@ export interface GuestAccess {
   readonly untilMs?: number | undefined
 }
 
+type GuestPage = { guests: Guest[]; isPartial: boolean; nextPageToken?: string }
+type LinkPage = { links: TeamLink[]; isPartial: boolean; nextPageToken?: string }
+
 /** The timeout for an invitation. A slow mail server may take 8 s for each of several steps. */
 const inviteMs = 60_000
 const groupPagesMax = 10
@@ -69,11 +72,7 @@ export class Team {
     after?: string,
     options?: CallOptions
   ): Promise<{ groups: OpenGroup[]; next?: string; isPartial: boolean }> {
-    return this.#client.request('POST', 'find-groups', {
-      ...options,
-      body: { text, after },
-      idempotent: true
-    })
+    return this.#post('find-groups', { text, after }, options)
   }
 
   /** The open groups that the user has not joined, among the first 500. */
@@ -96,9 +95,7 @@ export class Team {
    *   then also gets the default group `general`.
    */
   async setName(name: string, { ifNew = false } = {}): Promise<boolean> {
-    const request = { body: { name, ifNew }, idempotent: true }
-    return (await this.#client.request<{ isChanged: boolean }>('POST', 'admin/team', request))
-      .isChanged
+    return (await this.#post<{ isChanged: boolean }>('admin/team', { name, ifNew })).isChanged
   }
 
   /**
@@ -126,10 +123,8 @@ export class Team {
    * @param after the `next` cursor from the previous page, even if that page was empty.
    */
   async guests(after?: string): Promise<{ guests: Guest[]; next?: string; isPartial: boolean }> {
-    const { nextPageToken: next, ...page } = await this.#list<{ guests: Guest[] }>(
-      'admin/list-guests',
-      { pageToken: after }
-    )
+    const body = { pageToken: after }
+    const { nextPageToken: next, ...page } = await this.#post<GuestPage>('admin/list-guests', body)
     return { ...page, ...(next && { next }) }
   }
 
@@ -138,8 +133,7 @@ export class Team {
    * with ACCOUNT_NOT_FOUND, NOT_MEMBER and NOT_ADMIN.
    */
   updateGuest(uid: string, change: Partial<GuestAccess>): Promise<unknown> {
-    const request = { body: { uid, ...change }, idempotent: true }
-    return this.#client.request('POST', 'admin/update-guest', request)
+    return this.#post('admin/update-guest', { uid, ...change })
   }
 
   /**
@@ -147,8 +141,7 @@ export class Team {
    * access to their past messages. Rejects with ACCOUNT_NOT_FOUND, NOT_MEMBER and NOT_ADMIN.
    */
   demoteMember(uid: string, access: GuestAccess): Promise<unknown> {
-    const request = { body: { uid, ...access }, idempotent: true, timeoutMs: inviteMs }
-    return this.#client.request('POST', 'admin/demote-member', request)
+    return this.#post('admin/demote-member', { uid, ...access }, { timeoutMs: inviteMs })
   }
 
   /** Makes a guest an ordinary user. Rejects with ACCOUNT_NOT_FOUND. */
@@ -163,11 +156,7 @@ export class Team {
     groups: readonly string[],
     options?: CallOptions
   ): Promise<{ groups: string[]; isPartial: boolean }> {
-    return this.#client.request('POST', 'find-groups-with-guests', {
-      ...options,
-      body: { groups },
-      idempotent: true
-    })
+    return this.#post('find-groups-with-guests', { groups }, options)
   }
 
   /**
@@ -179,8 +168,16 @@ export class Team {
   }
 
   /** Lists the team links that have not expired. */
-  links(): Promise<{ links: TeamLink[]; isPartial: boolean }> {
-    return allTeamLinks(body => this.#list('admin/list-team-links', body))
+  async links(): Promise<{ links: TeamLink[]; isPartial: boolean }> {
+    const all = { links: [] as TeamLink[], isPartial: false }
+    let pageToken: string | undefined
+    do {
+      const page = await this.#post<LinkPage>('admin/list-team-links', { pageToken })
+      all.links.push(...page.links)
+      all.isPartial ||= page.isPartial
+      pageToken = page.nextPageToken
+    } while (pageToken)
+    return all
   }
 
   /** Revokes a team link. Accounts created with it are kept. */
@@ -188,24 +185,8 @@ export class Team {
     return this.#client.request('POST', 'admin/revoke-team-link', { body: { id } })
   }
 
-  #list<T>(path: string, body: object): Promise<Page<T>> {
-    return this.#client.request('POST', path, { body, idempotent: true })
+  /** Sends a request that is safe to retry. */
+  #post<T>(path: string, body: object, options?: CallOptions): Promise<T> {
+    return this.#client.request('POST', path, { ...options, body, idempotent: true })
   }
-}
-
-type Page<T> = T & { isPartial: boolean; nextPageToken?: string }
-
-/** Concatenates the pages of `ListTeamLinks`. */
-async function allTeamLinks(
-  list: (request: { pageToken: string | undefined }) => Promise<Page<{ links: TeamLink[] }>>
-): ReturnType<Team['links']> {
-  const all = { links: [] as TeamLink[], isPartial: false }
-  let pageToken: string | undefined
-  do {
-    const page = await list({ pageToken })
-    all.links.push(...page.links)
-    all.isPartial ||= page.isPartial
-    pageToken = page.nextPageToken
-  } while (pageToken)
-  return all
 }
