@@ -12,8 +12,9 @@ const server = createServer((request, response) => {
   else if (action === 'large') response.end(Buffer.alloc(1_001))
   else if (action === 'slow') response.write('a')
   else if (action === 'pieces') {
-    for (let i = 0; i < 2_000; i++) response.write('a')
-    response.end()
+    // Write to the socket, because recent versions of Node merge a response's chunks.
+    const head = 'HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n'
+    request.socket.end(`${head}${'1\r\na\r\n'.repeat(2_000)}0\r\n\r\n`)
   } else if (action === 'interim') {
     for (let i = 0; i < 2_000; i++) response.writeProcessing()
     response.end()
