@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
 import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
 import { fakeTable } from '@ringset/test/support/fake-table-keeper.ts'
@@ -94,7 +95,8 @@ overEach('a client that sends more than its share', () => {
     const [flooding] = await enter(under, 'mal')
     const [witness, witnessId] = await enter(under, 'ann')
     flooding.write(Buffer.concat(Array<Buffer>(1_000).fill(frameOf(send(1)))))
-    await until('the first', () => under.received.length > 2)
+    // Check in every event-loop turn, because many slices fit between two ticks of a timer.
+    while (under.received.length <= 2) await nextTurn()
     witness.write(frameOf(send(1)))
     await until('all', () => under.received.length === 1_003)
     const place = under.received.findLastIndex(({ connId }) => connId === witnessId)
