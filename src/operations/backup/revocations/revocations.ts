@@ -196,8 +196,8 @@ export class RevocationReplay {
   }
 
   /**
-   * Saves the sources and choices, so that the replay can be rerun. `forget` deletes them. A running
-   * source covers the time from now on only if it is read again.
+   * Saves the sources and choices, so that the replay can be rerun. `forget` deletes them. A
+   * running source covers the time from now on only if it is read again.
    */
   save(): void {
     this.sources = this.sources.map(source => (source.isRunning ? outdated(source) : source))
