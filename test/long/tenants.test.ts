@@ -104,9 +104,12 @@ describe('a tenant for users who exist', { timeout: 280_000 }, () => {
   })
 
   it('is added and moved to a set of its own by a command that is killed and repeated', async () => {
-    const first = ringset.start(...add)
+    // The arbiters finish all moves that have begun, so most must not have begun at the kill.
+    const first = ringset.start(...add, '--per-second', '1')
     const arrived = async () => (await cluster.newestTable()).runs.length
-    await expect.poll(async () => (await cluster.newestTable()).moves.length, patiently).not.toBe(0)
+    await expect
+      .poll(async () => (await cluster.newestTable()).placements, patiently)
+      .toHaveLength(1)
     const before = await arrived()
     await expect.poll(arrived, patiently).not.toBe(before)
     first.signal('SIGKILL')
