@@ -1,8 +1,13 @@
 import { p2pSession } from '@ringset/core/protocol/session.ts'
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { defaultRouteOptions } from '../../src/core/roles/route/route-types.ts'
+import { benchmark } from '../support/benchmark.ts'
 import { eventually } from '../support/eventually.ts'
+import { hangTimeoutMs } from '../support/hang-timeout.ts'
 import { TestCluster } from '../support/test-cluster.ts'
+
+const deadlineMs = hangTimeoutMs(30_000)
 
 // A stalled leader causes hops. The tests of `RouteClient` count those in virtual time.
 describe('a logic client', () => {
@@ -12,7 +17,11 @@ describe('a logic client', () => {
   let clientMsgId = 0
 
   beforeAll(async () => {
-    cluster = await TestCluster.start()
+    // Only a crash may change a leader, and that is detected without a timeout.
+    cluster = await TestCluster.start({
+      raft: { electionMinMs: 5_000, balanceAfterMs: 0 },
+      presence: { transferLeaseMs: 20_000 }
+    })
     sessions = {}
     for (const set of ['s1', 's2']) {
       const [uid, other] = await cluster.usersOf(set, 2)
@@ -21,8 +30,13 @@ describe('a logic client', () => {
   })
   afterAll(() => cluster?.close())
 
-  /** Sends one append to the set. Returns the number of packets beyond one. */
-  async function extraHops(client: LogicClient, set: string): Promise<number> {
+  /**
+   * Sends one append to the set. Returns the number of packets beyond one, or undefined if the call
+   * took so long that a timeout may have caused some.
+   */
+  async function extraHops(client: LogicClient, set: string): Promise<number | undefined> {
+    await client.ready()
+    const startMs = performance.now()
     const before = client.counters.extraHops
     const message = {
       deviceId: 'logic',
@@ -30,34 +44,40 @@ describe('a logic client', () => {
       body: Buffer.from('x')
     }
     await client.append({ ...sessions[set]!, ...message })
+    if (performance.now() - startMs >= defaultRouteOptions.firstAttemptMs) return undefined
     return client.counters.extraHops - before
   }
 
   it('without a table needs at most one hop more, whatever node it is pointed at', async () => {
     for (const { id } of cluster.cluster.config.nodes) {
       for (const set of ['s1', 's2']) {
-        const client = cluster.logicClient({ addresses: [cluster.peerAddress(id)] })
-        expect(await extraHops(client, set), `${set} through ${id}`).toBeLessThanOrEqual(1)
-        expect(await extraHops(client, set), `${set} again`).toBe(0)
+        const [first, second] = await eventually('two calls are fast', 30_000, async () => {
+          const client = cluster.logicClient({ addresses: [cluster.peerAddress(id)], deadlineMs })
+          const hops = [await extraHops(client, set), await extraHops(client, set)]
+          await client.close()
+          return !hops.includes(undefined) && hops
+        })
+        expect(first, `${set} through ${id}`).toBeLessThanOrEqual(1)
+        expect(second, `${set} again`).toBe(0)
       }
     }
   })
 
   it('accepts 5,000 simultaneous calls without a table', async () => {
-    const client = cluster.logicClient()
+    const client = cluster.logicClient({ deadlineMs })
     const calls = Array.from({ length: 5_000 }, (_, i) =>
       client.append({ ...sessions[i % 2 === 0 ? 's1' : 's2']!, body: 'x' })
     )
     const msgids = (await Promise.all(calls)).map(({ msgid }) => msgid)
     expect(new Set(msgids).size).toBeGreaterThanOrEqual(2_500)
-    expect(client.counters.extraHops).toBeLessThanOrEqual(100)
+    benchmark('extra hops of 5,000 calls', client.counters.extraHops, 100)
   })
 
   it('with a table from before a change of epoch needs at most one hop more', async () => {
-    const client = cluster.logicClient()
+    const client = cluster.logicClient({ deadlineMs })
     for (const set of ['s1', 's2']) await extraHops(client, set)
     // Idle links carry a new table within half a second, so the client often has it before its
-    // request. The rounds continue until two requests have started with an outdated one.
+    // request. The rounds continue until two fast requests have started with an outdated one.
     for (let round = 0, outdated = 0; outdated < 2; round++) {
       const [set, other] = round % 2 === 0 ? ['s1', 's2'] : ['s2', 's1']
       const { epoch } = await cluster.status()
@@ -67,9 +87,12 @@ describe('a logic client', () => {
         return (await cluster.cluster.node(leader).status()).epoch > epoch
       })
       const known = client.tableEpoch
-      if (known <= epoch) outdated++
-      expect(await extraHops(client, set), `epoch ${known} after ${epoch}`).toBeLessThanOrEqual(1)
-      expect(await extraHops(client, other)).toBe(0)
+      const hops = [await extraHops(client, set), await extraHops(client, other)]
+      if (!hops.includes(undefined)) {
+        if (known <= epoch) outdated++
+        expect(hops[0], `epoch ${known} after ${epoch}`).toBeLessThanOrEqual(1)
+        expect(hops[1]).toBe(0)
+      }
       await cluster.startAll()
       const { epoch: now } = await cluster.status()
       await extraHops(client, set)

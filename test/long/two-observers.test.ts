@@ -4,7 +4,9 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import { eventually } from '../support/eventually.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
-const cutMs = 12_000
+/** Longer than any stall of a busy machine. The scenario tests use the default, in virtual time. */
+const downAfterMs = 15_000
+const cutMs = 3 * downAfterMs
 const unseen = { flapMs: 0, delayMs: 0, jitterMs: 0, lossShare: 0, bytesPerSecond: 0 }
 const noOther = { isolatedGroups: [], disk: undefined, clockOffsetMs: 0, pressure: undefined }
 
@@ -13,10 +15,11 @@ let cluster: TestCluster
 beforeAll(async () => {
   cluster = await TestCluster.start({
     cluster: { name: 'observers', faultControl: true },
-    // The observers' answers need a detour, which must be found within the default `downAfterMs`.
-    arbiter: { announceMs: 200 },
+    // The observers' answers need a detour, which must be found within `downAfterMs`.
+    arbiter: { announceMs: 200, downAfterMs },
     // The leader must not change, even on a busy machine.
-    raft: { electionMinMs: 2_000 }
+    raft: { electionMinMs: 5_000 },
+    presence: { transferLeaseMs: 20_000 }
   })
 })
 afterAll(() => cluster?.close())
@@ -61,7 +64,7 @@ it('a node without a path to the leading arbiter stays in the table until it end
   expect(log).toContain('arbiter.node_heard_by_others')
 
   await cluster.cluster.killNode('s1-a')
-  await eventually('the table calls all of it down', 10_000, async () =>
+  await eventually('the table calls all of it down', 2 * downAfterMs, async () =>
     (await statesOf('s1-a')).every(state => state === 'down')
   )
   expect(await leadingArbiter()).toBe(leader)
