@@ -4,6 +4,7 @@ import type { ReplicaWrite } from '@ringset/core/raft'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { RaftGroupKeys } from '../../src/server/storage/keys.ts'
 import { createLevel } from '../../src/server/storage/level.ts'
+import { hangTimeoutMs } from '../support/hang-timeout.ts'
 import { sample } from '../support/sample.ts'
 import { flipBit, judge, newestLog, work, zeroPage } from './level-damage.ts'
 import { openAt, TestFolder } from './level-harness.ts'
@@ -40,25 +41,29 @@ describe('a damaged write-ahead log', () => {
     ['a lost tail', truncateSync]
   ]
   for (const [what, damage] of damages) {
-    it(`${what} anywhere quarantines`, async () => {
-      const sizeBytes = statSync(newestLog(original)).size
-      const outcomes = new Map<number, string>()
-      const percents = [...damagedPercents]
-      const hurt = async (percent: number): Promise<void> => {
-        const directory = folder.copy(original)
-        damage(newestLog(directory), Math.floor((sizeBytes * percent) / 100))
-        outcomes.set(percent, await judge(directory, end))
-        rmSync(directory, { recursive: true })
-      }
-      const worker = async (): Promise<void> => {
-        for (let next = percents.shift(); next !== undefined; next = percents.shift()) {
-          await hurt(next)
+    it(
+      `${what} anywhere quarantines`,
+      async () => {
+        const sizeBytes = statSync(newestLog(original)).size
+        const outcomes = new Map<number, string>()
+        const percents = [...damagedPercents]
+        const hurt = async (percent: number): Promise<void> => {
+          const directory = folder.copy(original)
+          damage(newestLog(directory), Math.floor((sizeBytes * percent) / 100))
+          outcomes.set(percent, await judge(directory, end))
+          rmSync(directory, { recursive: true })
         }
-      }
-      await Promise.all(Array.from({ length: atOnce }, worker))
-      expect(outcomes.size).toBe(damagedPercents.length)
-      expect([...outcomes].filter(([, outcome]) => outcome !== 'quarantined')).toEqual([])
-    }, 120_000)
+        const worker = async (): Promise<void> => {
+          for (let next = percents.shift(); next !== undefined; next = percents.shift()) {
+            await hurt(next)
+          }
+        }
+        await Promise.all(Array.from({ length: atOnce }, worker))
+        expect(outcomes.size).toBe(damagedPercents.length)
+        expect([...outcomes].filter(([, outcome]) => outcome !== 'quarantined')).toEqual([])
+      },
+      hangTimeoutMs(120_000)
+    )
   }
 
   it('a flipped bit anywhere keeps the only replica from starting, and nothing changes on disk', async () => {

@@ -5,6 +5,7 @@ import { type Metrics, noMetrics } from '@ringset/core/base/ports.ts'
 import type { Database } from '@ringset/server/storage'
 import { afterAll, describe, expect, it } from 'vitest'
 import { eventually } from '../support/eventually.ts'
+import { hangTimeoutMs } from '../support/hang-timeout.ts'
 import { sample } from '../support/sample.ts'
 import { damageRows, flipBit, levelFiles, newestLog, work } from './level-damage.ts'
 import { openAt, TestFolder } from './level-harness.ts'
@@ -53,32 +54,36 @@ async function write(database: Database, value: string, applied: number): Promis
 }
 
 describe('the scrub', () => {
-  it('finds five flipped bits anywhere in any table of a running database', async () => {
-    const original = await filled()
-    for (const at of [0, -1]) {
-      for (const share of sample([0.5, 0, 0.97], 1)) {
-        const directory = folder.copy(original)
-        const gauges = new Gauges()
-        // The deletion of obsolete rows, which begins when the store opens, may read the damage
-        // first.
-        const reported: RingsetError[] = []
-        const onFatal = (error: RingsetError) => reported.push(error)
-        const database = await openAt(directory, { ...fast, metrics: gauges, onFatal })
-        await eventually('a pass', 20_000, () => gauges.values.get('storage_scrub_finished_ms'))
-        const table = levelFiles(directory, '.ldb').at(at)!
-        const from = Math.floor(statSync(table).size * share)
-        for (let bit = 0; bit < 5; bit++) flipBit(table, from + bit * 7)
-        const damage = await eventually(
-          'it is found',
-          20_000,
-          () => reported[0] ?? database.damage()
-        )
-        expect(damage.code).toBe('DATA_DAMAGED')
-        if (damage !== reported[0]) expect(damage.facts.file).toBe(table)
-        await database.close()
+  it(
+    'finds five flipped bits anywhere in any table of a running database',
+    async () => {
+      const original = await filled()
+      for (const at of [0, -1]) {
+        for (const share of sample([0.5, 0, 0.97], 1)) {
+          const directory = folder.copy(original)
+          const gauges = new Gauges()
+          // The deletion of obsolete rows, which begins when the store opens, may read the damage
+          // first.
+          const reported: RingsetError[] = []
+          const onFatal = (error: RingsetError) => reported.push(error)
+          const database = await openAt(directory, { ...fast, metrics: gauges, onFatal })
+          await eventually('a pass', 20_000, () => gauges.values.get('storage_scrub_finished_ms'))
+          const table = levelFiles(directory, '.ldb').at(at)!
+          const from = Math.floor(statSync(table).size * share)
+          for (let bit = 0; bit < 5; bit++) flipBit(table, from + bit * 7)
+          const damage = await eventually(
+            'it is found',
+            20_000,
+            () => reported[0] ?? database.damage()
+          )
+          expect(damage.code).toBe('DATA_DAMAGED')
+          if (damage !== reported[0]) expect(damage.facts.file).toBe(table)
+          await database.close()
+        }
       }
-    }
-  }, 60_000)
+    },
+    hangTimeoutMs(60_000)
+  )
 
   it('shows a share of a new database, which has no tables', async () => {
     const shares: number[] = []
@@ -128,7 +133,7 @@ describe('the scrub', () => {
     await eventually('a pass', 20_000, () => gauges.values.get('storage_scrub_finished_ms'))
     expect(database.damage()).toBeUndefined()
     await database.close()
-  }, 30_000)
+  })
 
   it('counts damage once, whether the scrub, a read or the next start finds it', async () => {
     const original = await filled()
@@ -167,31 +172,35 @@ describe('the scrub', () => {
     }
   })
 
-  it('raises no false alarm while tables are written and compacted, and goes on where it was', async () => {
-    const directory = await filled()
-    const gauges = new Gauges()
-    const options = { ...fast, metrics: gauges }
-    let database = await openAt(directory, options)
-    for (let i = 0; i < 12; i++) await work(database, 50, 100)
-    await eventually('a pass', 20_000, () => gauges.values.get('storage_scrub_finished_ms'))
-    expect(database.damage()).toBeUndefined()
-    expect(gauges.values.get('storage_scrub_share')).toBeGreaterThan(0)
-    await database.close()
+  it(
+    'raises no false alarm while tables are written and compacted, and goes on where it was',
+    async () => {
+      const directory = await filled()
+      const gauges = new Gauges()
+      const options = { ...fast, metrics: gauges }
+      let database = await openAt(directory, options)
+      for (let i = 0; i < 12; i++) await work(database, 50, 100)
+      await eventually('a pass', 20_000, () => gauges.values.get('storage_scrub_finished_ms'))
+      expect(database.damage()).toBeUndefined()
+      expect(gauges.values.get('storage_scrub_share')).toBeGreaterThan(0)
+      await database.close()
 
-    const statePath = join(directory, 'scrub.json')
-    const state = JSON.parse(readFileSync(statePath, 'utf8'))
-    const oldest = levelFiles(directory, '.ldb')[0]!
-    const next = Number.parseInt(basename(oldest), 10) + 1
-    writeFileSync(statePath, JSON.stringify({ ...state, next }))
-    flipBit(oldest, 100)
-    const seen: string[] = []
-    const gauge = (name: string, value: number): void => {
-      if (name === 'storage_scrub_finished_ms' && value > state.finishedAtMs) seen.push('passed')
-      if (name === 'storage_damaged_files' && value > 0) seen.push('damage')
-    }
-    database = await openAt(directory, { ...fast, metrics: { ...noMetrics, gauge } })
-    expect((await found(database)).file).toBe(oldest)
-    expect(seen).toEqual(['passed', 'damage'])
-    await database.close()
-  }, 60_000)
+      const statePath = join(directory, 'scrub.json')
+      const state = JSON.parse(readFileSync(statePath, 'utf8'))
+      const oldest = levelFiles(directory, '.ldb')[0]!
+      const next = Number.parseInt(basename(oldest), 10) + 1
+      writeFileSync(statePath, JSON.stringify({ ...state, next }))
+      flipBit(oldest, 100)
+      const seen: string[] = []
+      const gauge = (name: string, value: number): void => {
+        if (name === 'storage_scrub_finished_ms' && value > state.finishedAtMs) seen.push('passed')
+        if (name === 'storage_damaged_files' && value > 0) seen.push('damage')
+      }
+      database = await openAt(directory, { ...fast, metrics: { ...noMetrics, gauge } })
+      expect((await found(database)).file).toBe(oldest)
+      expect(seen).toEqual(['passed', 'damage'])
+      await database.close()
+    },
+    hangTimeoutMs(60_000)
+  )
 })

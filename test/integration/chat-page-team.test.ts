@@ -6,9 +6,7 @@ import { follow, inspect, shownValue, shows, submit, teamStory } from '../suppor
 const story = teamStory(launchBrowser)
 const row = (name: RegExp) => story.admin.page.getByRole('row', { name }).first()
 
-it('the console creates, changes and removes a webhook, but none with a private address', {
-  timeout: 120_000
-}, async () => {
+it('the console creates, changes and removes a webhook, but none with a private address', async () => {
   const { admin, ann } = story
   const receiver = await new WebhookReceiver().start()
   onTestFinished(() => receiver.close())
@@ -31,9 +29,7 @@ it('the console creates, changes and removes a webhook, but none with a private 
   await shows(admin, 'No sinks.')
 })
 
-it('the console changes keys, settings, roles and groups, and records no secret', {
-  timeout: 120_000
-}, async () => {
+it('the console changes keys, settings, roles and groups, and records no secret', async () => {
   const { admin, people } = story
   const { page } = admin
   await admin.choose('New key')

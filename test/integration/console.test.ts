@@ -7,6 +7,7 @@ import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { launchBrowser } from '../support/browser.ts'
 import { confirm, figure, press, shownLeader, startConsoleCluster } from '../support/console.ts'
+import { hangTimeoutMs } from '../support/hang-timeout.ts'
 import type { TestCluster } from '../support/test-cluster.ts'
 
 let test: TestCluster
@@ -14,7 +15,7 @@ let browser: Browser
 let page: Page
 const errors: string[] = []
 /** Slots move under traffic, with twelve processes on the machine. */
-const stepMs = 60_000
+const stepMs = hangTimeoutMs(60_000)
 
 beforeAll(async () => {
   // Load must not replace the leader between the page's report and its kill. A crash is detected

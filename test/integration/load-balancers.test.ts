@@ -5,7 +5,7 @@ import { programPath } from '../support/programs.ts'
 import { root } from '../tidy/files.ts'
 
 // Needs Linux, and root or `sudo` without a password. All processes and files end with the script.
-it('HAProxy, nginx and keepalived work with the shipped files', { timeout: 180_000 }, async () => {
+it('HAProxy, nginx and keepalived work with the shipped files', async () => {
   for (const name of ['ip', 'curl', 'the stream module of nginx'] as const) programPath(name)
   const [command, ...words] = [
     ...(process.getuid?.() === 0 ? [] : ['sudo', '--non-interactive']),

@@ -7,6 +7,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import { listedLibraries } from '../../cmd/packaging/contents/contents.ts'
 import { installedLibraries } from '../../cmd/packaging/contents/libraries.ts'
 import { checkedContents, librariesNamedIn } from '../support/contents.ts'
+import { hangTimeoutMs } from '../support/hang-timeout.ts'
 import { isLongRun } from '../support/sample.ts'
 import { type Installation, runListings, takeTour } from '../support/tour.ts'
 import { readText, root } from '../tidy/files.ts'
@@ -150,6 +151,10 @@ it('the archive and the npm package print all listings, with names in several sc
   for (const team of teams()) await runListings(team)
 })
 
-it('they run the tour of the README, and serve the page and the API at each step', async () => {
-  for (const team of teams()) await takeTour(team)
-}, 360_000)
+it(
+  'they run the tour of the README, and serve the page and the API at each step',
+  async () => {
+    for (const team of teams()) await takeTour(team)
+  },
+  hangTimeoutMs(360_000)
+)

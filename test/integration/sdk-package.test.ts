@@ -9,6 +9,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { bundlers } from '../support/bundlers.ts'
 import { ClientPages } from '../support/client-page.ts'
 import { checkedContents, librariesNamedIn } from '../support/contents.ts'
+import { hangTimeoutMs } from '../support/hang-timeout.ts'
 import { isLongRun } from '../support/sample.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 import { blocks, readText } from '../tidy/files.ts'
@@ -299,7 +300,7 @@ describe('the examples of docs/build/logic-client.md', () => {
     expect(await node('traced.js')).toBe('sequence ok true\ngroup.dissolve GROUP_NOT_FOUND true\n')
   })
 
-  it('kill a leader in a test of Jest', { timeout: 300_000 }, async () => {
+  it('kill a leader in a test of Jest', { timeout: hangTimeoutMs(300_000) }, async () => {
     const jest = join(root, 'node_modules/jest/bin/jest.js')
     expect(await node(jest, '--no-color', '--cacheDirectory', join(folder, '.jest'))).toMatch(
       /^Tests: +1 passed, 1 total$/m

@@ -2,10 +2,14 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
+import { hangTimeoutMs } from '../support/hang-timeout.ts'
 import { runOnMachines } from '../support/machines.ts'
 import { programPath } from '../support/programs.ts'
 import { isLongRun } from '../support/sample.ts'
 import { readText } from '../tidy/files.ts'
+
+const runSeconds = hangTimeoutMs(300_000) / 1_000
+const timeout = (runSeconds + 20) * 1_000
 
 /** All machines have the same /mnt. */
 const addFiles = `
@@ -130,34 +134,38 @@ ip neighbour replace 10.99.0.2 lladdr 02:00:00:00:00:02 dev switch
 ringset send --as ann --to bob "without b"
 `
 
-it('"Three machines in ten minutes" works as it is written, and a machine may fail', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'ringset-machines-'))
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
-  const script = scriptOf(readText('docs/operate/three-machines.md')) + monitoring() + afterwards
-  const { code, stdout, transcript } = await runOnMachines(folder, script, 300)
-  expect(code, transcript).toBe(0)
-  expect(stdout).toMatch(
-    /#1 in p2p\/ann\/bob.*hello.*"method":"password".*#invitation=.*"method":"oidc"/s
-  )
-  expect(stdout).toContain('inbox/users/cleo/messages through nginx')
-  expect(hostQueries).toHaveLength(9)
-  expect(stdout).toMatch(/^scrapes: 200 400 400 404 $/m)
-  expect(stdout).toMatch(/^failed: $/m)
-  expect(stdout).toMatch(/ok +files +uploaded.*key of the store/s)
-  expect(stdout).not.toMatch(/authority.pem|sources.json/)
-  expect(stdout).toContain('no secret')
-  expect(stdout).toMatch(/a\.example\.com\s+resolves\s+to\s+127\.0\.1\.1/)
-  expect(stdout).toMatch(/secret differs between nodes: \w+ on m1, m2; \w+ on m3/)
-  expect(stdout).toContain('#2 in p2p/ann/bob')
-}, 330_000)
+it(
+  '"Three machines in ten minutes" works as it is written, and a machine may fail',
+  async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'ringset-machines-'))
+    onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
+    const script = scriptOf(readText('docs/operate/three-machines.md')) + monitoring() + afterwards
+    const { code, stdout, transcript } = await runOnMachines(folder, script, runSeconds)
+    expect(code, transcript).toBe(0)
+    expect(stdout).toMatch(
+      /#1 in p2p\/ann\/bob.*hello.*"method":"password".*#invitation=.*"method":"oidc"/s
+    )
+    expect(stdout).toContain('inbox/users/cleo/messages through nginx')
+    expect(hostQueries).toHaveLength(9)
+    expect(stdout).toMatch(/^scrapes: 200 400 400 404 $/m)
+    expect(stdout).toMatch(/^failed: $/m)
+    expect(stdout).toMatch(/ok +files +uploaded.*key of the store/s)
+    expect(stdout).not.toMatch(/authority.pem|sources.json/)
+    expect(stdout).toContain('no secret')
+    expect(stdout).toMatch(/a\.example\.com\s+resolves\s+to\s+127\.0\.1\.1/)
+    expect(stdout).toMatch(/secret differs between nodes: \w+ on m1, m2; \w+ on m3/)
+    expect(stdout).toContain('#2 in p2p/ann/bob')
+  },
+  timeout
+)
 
 it.runIf(isLongRun)(
   'the proxies of a deployment follow a drain',
   async () => {
     const folder = mkdtempSync(join(tmpdir(), 'ringset-machines-'))
     onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
-    const { code, transcript } = await runOnMachines(folder, drain, 200)
+    const { code, transcript } = await runOnMachines(folder, drain, runSeconds)
     expect(code, transcript).toBe(0)
   },
-  230_000
+  timeout
 )

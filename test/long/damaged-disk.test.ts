@@ -81,5 +81,5 @@ describe('flipped bits on the disk of a running node', () => {
     await sending
     await eventually('bob has everything', 60_000, () => received.length >= sent.length)
     expect(received).toEqual(sent)
-  }, 220_000)
+  })
 })

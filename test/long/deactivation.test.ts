@@ -4,9 +4,7 @@ import { TestCluster } from '../support/test-cluster.ts'
 
 const patience = { timeout: 90_000, interval: 500 }
 
-it('a deactivation reaches a set that was down and a new one, and ends with an erasure', {
-  timeout: 400_000
-}, async () => {
+it('a deactivation reaches a set that was down and a new one, and ends with an erasure', async () => {
   const test = await TestCluster.startSmall({ cluster: { name: 'team', slotCount: 64 } })
   onTestFinished(() => test.close())
   const { api } = test.cluster.control

@@ -2,8 +2,12 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
+import { hangTimeoutMs } from '../support/hang-timeout.ts'
 import { runOnMachines } from '../support/machines.ts'
 import { programPath } from '../support/programs.ts'
+
+const runSeconds = hangTimeoutMs(200_000) / 1_000
+const timeout = (runSeconds + 20) * 1_000
 
 const script = `
 ringset deploy init --hosts a.example.com --cores 2 \\
@@ -22,11 +26,13 @@ ssh b.example.com 'set -e
     node --import tsx test/support/machines/distant-clients.ts /mnt/operator/deploy'
 `
 
-it('clients connect with a dead name server, no IPv6 route and a round trip of 720 ms', async () => {
+it('clients connect with a dead name server, no IPv6 route and a round trip of 720 ms', {
+  timeout
+}, async () => {
   const folder = mkdtempSync(join(tmpdir(), 'ringset-distant-'))
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
   programPath('Python')
-  const { code, stdout, transcript } = await runOnMachines(folder, script, 200)
+  const { code, stdout, transcript } = await runOnMachines(folder, script, runSeconds)
   expect(code, transcript).toBe(0)
   expect(stdout).toContain('the user sent #1\nthe back end sent #2\n')
-}, 230_000)
+})

@@ -90,8 +90,7 @@ describe('a drill on a running cluster', () => {
       expect(drillProblems(checks).filter(check => isFailure(check, report))).toEqual([])
       expect(open.map(({ name }) => name)).toEqual(expect.arrayContaining(unknown))
       expect(checks.find(({ name }) => name === 'service')?.detail).toContain('sign-in')
-    },
-    240_000
+    }
   )
 
   it('does not begin if its users would exceed a limit', async () => {
@@ -99,7 +98,7 @@ describe('a drill on a running cluster', () => {
     expect(code).toBe(1)
     expect(stderr).toContain('DRILL_UNABLE')
     expect(stderr).toContain('`limits.sendBytesPerSecondPerUser` must be at least 16384, not 4096')
-  }, 60_000)
+  })
 
   it('does not begin if there is no gateway for its browsers', async () => {
     const { nodes } = await wholeClusterConfig(['s1', 's2'])
@@ -110,5 +109,5 @@ describe('a drill on a running cluster', () => {
     const { code, stderr } = await drill({ nodes, entry: {} }, browsers)
     expect(code).toBe(1)
     expect(stderr).toContain('needs a gateway with a `wsPort`')
-  }, 60_000)
+  })
 })

@@ -24,17 +24,13 @@ describe.skipIf(process.platform !== 'linux')('the service check of a correct cl
   let drill: Drill
   afterEach(() => rmSync(drill.folder, { recursive: true, force: true }))
 
-  it.each(Object.entries(scenarios))(
-    'finds no wrong result if %s',
-    async (_when, scenario) => {
-      drill = new Drill(`${common}${scenario}\n`)
-      await drill.ended
-      const file = join(drill.report, 'report.json')
-      const report = JSON.parse(readFileSync(file, 'utf8')) as ChaosReport
-      const { checks } = report
-      expect(drillProblems(checks).filter(check => isFailure(check, report))).toEqual([])
-      expect(checks.find(({ name }) => name === 'service')?.detail).toContain('sign-in')
-    },
-    240_000
-  )
+  it.each(Object.entries(scenarios))('finds no wrong result if %s', async (_when, scenario) => {
+    drill = new Drill(`${common}${scenario}\n`)
+    await drill.ended
+    const file = join(drill.report, 'report.json')
+    const report = JSON.parse(readFileSync(file, 'utf8')) as ChaosReport
+    const { checks } = report
+    expect(drillProblems(checks).filter(check => isFailure(check, report))).toEqual([])
+    expect(checks.find(({ name }) => name === 'service')?.detail).toContain('sign-in')
+  })
 })

@@ -86,4 +86,4 @@ it('all receivers get every message in order, whatever is killed', async () => {
   )
   expect(rows).toHaveLength(acked.size)
   expect(new Map(rows.map(({ key, text }) => [key, text]))).toEqual(acked)
-}, 600_000)
+})

@@ -35,7 +35,7 @@ beforeAll(() => {
   execFileSync(programPath('Java'), [...compiler, 'Client.java', 'Drill.java'], {
     cwd: file('java')
   })
-}, 600_000)
+})
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
 describe('a person', () => {
@@ -76,7 +76,7 @@ async function usersCheck(name: string, command: readonly string[]) {
   return { exit, failed, ...checks.find(check => check.name === 'program-users') }
 }
 
-describe.skipIf(process.platform !== 'linux')('in a drill', { timeout: 600_000 }, () => {
+describe.skipIf(process.platform !== 'linux')('in a drill', () => {
   it('the SDK for Dart passes leader-kill', async () => {
     const program = await compileDart('exe', 'example/drill.dart')
     expect(await usersCheck('leader-kill', [program])).toMatchObject({ exit: 0, ok: true })

@@ -108,7 +108,7 @@ it('an empty replica is filled by a snapshot over a slow link, once, and the lin
   )
   expect(await doctor()).toMatch(named)
   await cluster.cluster.waitReady()
-}, 400_000)
+})
 
 it('slow disks are named', async () => {
   for (const id of nodeIds)

@@ -17,7 +17,7 @@ const patiently = { timeout: 60_000, interval: 100 }
 const slotCount = 256
 const sites = ['frankfurt', 'paris', 'warsaw']
 
-describe('a tenant for users who exist', { timeout: 280_000 }, () => {
+describe('a tenant for users who exist', () => {
   let cluster: TestCluster
   let ringset: CommandLine
   const clients = new Map<string, BasicClient>()
@@ -86,7 +86,7 @@ describe('a tenant for users who exist', { timeout: 280_000 }, () => {
     await ann.send({ to: 'acme-bob' }, { text: 'egrets', files: [file] })
     traffic = Promise.all(uids.map(keepSending))
     traffic.catch(() => {})
-  }, 120_000)
+  })
 
   afterAll(async () => {
     isRunning = false

@@ -120,7 +120,7 @@ it('two of three machines go back in time, halt, and resume with one history', a
   await test.startAll()
   await expect.poll(async () => (await roles()).has('leader'), { timeout }).toBe(false)
   expect(await ringset(test, 'recover', '--history-of', 'm3', '--yes')).toEqual(recovered)
-}, 180_000)
+})
 
 it('one of three machines continues alone, although the first run is killed', async () => {
   const test = await TestCluster.startOnThree()
@@ -156,4 +156,4 @@ it('one of three machines continues alone, although the first run is killed', as
     'before',
     'after'
   ])
-}, 180_000)
+})
