@@ -27,8 +27,11 @@ const mib = 1_024 * kib
 
 /** The `storage.cacheBytes` setting of a soak. The smallest caches fill during the warm-up. */
 export const cacheBytes = 8 * mib
-/** Each node of a soak has a gateway and a router of both sets, and an arbiter. */
-const perNode = { gateways: 2, routers: 2, replicas: 3 }
+/**
+ * Each node of a soak has a gateway and a router of both sets, and an arbiter. It has seven gRPC
+ * connections, and a few more while one replaces another.
+ */
+const perNode = { gateways: 2, routers: 2, replicas: 3, grpcConnections: 10 }
 
 /**
  * Buffers that take longer than a soak test to reach their limit. A ceiling covers all matching
@@ -41,6 +44,8 @@ const buffers: readonly (readonly [name: string, holder: RegExp, ceilingBytes: n
   // A log keeps 10,000 entries for slow followers, and only their positions are in memory.
   ['Raft log index', /RaftGroupLog\.#records/, perNode.replicas * 10_000 * 256],
   ['chart points', /History\.#points/, 720 * 4 * kib],
+  // Each call adds its timeout and date to the HPACK tables. A connection ends up at 41 KiB.
+  ['HTTP/2 header tables', /^nghttp2$/, perNode.grpcConnections * 48 * kib],
   ['change index', /> Chains\.#\w+$/, perNode.routers * 512 * 1_024 * 96],
   ['cache of short texts', /> texts$/, 8_192 * 128],
   ['prefetched rows', /ReadAhead\.#(young|old)$/, perNode.replicas * mib * 2],

@@ -33,6 +33,11 @@ const containers =
   /^(Object|Array|(Safe|Weak)*(Map|Set)|Buffer|\w+Array|ArrayBuffer|Promise|_?LRUCache|Queue|SmallMap)$|^\{| \/ /
 /** Compiled code and hidden classes, which grow for as long as V8 optimizes. */
 const codeTypes: ReadonlySet<string> = new Set(['code', 'object shape'])
+/**
+ * The retainer of what Node's HTTP/2 library has allocated. No field refers to this memory, so it
+ * would otherwise count towards the root.
+ */
+const http2Holder = { field: 'nghttp2', path: 'nghttp2' }
 
 /** Reads the flat arrays of a snapshot as a graph, whose nodes are numbers from 0, the root. */
 class HeapGraph {
@@ -58,9 +63,13 @@ class HeapGraph {
     return this.#heap.snapshot.meta.node_types[0][this.field(node, 'type')]!
   }
 
+  nameOf(node: number): string {
+    return this.#heap.strings[this.field(node, 'name')]!
+  }
+
   /** The class of an object; empty for a string, a function or V8's own data. */
   classOf(node: number): string {
-    return this.typeOf(node) === 'object' ? this.#heap.strings[this.field(node, 'name')]! : ''
+    return this.typeOf(node) === 'object' ? this.nameOf(node) : ''
   }
 
   /** The strong references of a node. Only those of properties and variables have a name. */
@@ -84,7 +93,7 @@ export function takeCensus(heap: HeapSnapshot): HeapCensus {
   holderOf[0] = { field: '(root)', path: '(root)' }
   const queue = [0]
   for (const node of queue) {
-    const holder = holderOf[node]!
+    const holder = graph.nameOf(node) === 'Node / nghttp2_memory' ? http2Holder : holderOf[node]!
     const className = graph.classOf(node)
     const sizeBytes = graph.field(node, 'self_size')
     census.holders.set(holder.path, (census.holders.get(holder.path) ?? 0) + sizeBytes)

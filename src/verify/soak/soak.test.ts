@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
-import { isGrowing, isNearlySorted, problemOf, seriesOf } from './growth.ts'
+import { isGrowing, isNearlySorted, problemOf, type Series, seriesOf } from './growth.ts'
 import { takeCensus } from './heap-census.ts'
 
 it.each([
@@ -39,6 +39,17 @@ it.each(['Store.#log > RaftGroupLog.#records', 'Replica.#ahead > ReadAhead.#youn
   }
 )
 
+/** Runs a program that writes heap snapshots to the files `0`, `1` and `2`, and compares them. */
+function seriesOfProgram(program: string): Series[] {
+  const cwd = mkdtempSync(join(tmpdir(), 'ringset-heaps-'))
+  execFileSync(process.execPath, ['--eval', program], { cwd })
+  const sizes = ['0', '1', '2'].map(name => ({
+    ...takeCensus(JSON.parse(readFileSync(join(cwd, name), 'utf8'))),
+    descriptors: 20
+  }))
+  return seriesOf(sizes)
+}
+
 it('finds a leaking map by its name, and leaking timers and listeners, in a real heap', () => {
   const program = `
     class Gateway { #closed = new Map(); close(id) { this.#closed.set(id, Buffer.alloc(100).toString()) } }
@@ -49,12 +60,29 @@ it('finds a leaking map by its name, and leaking timers and listeners, in a real
       for (let i = 0; i < 20; i++) process.on('never', () => {}), setTimeout(() => {}, 1e6).unref()
       require('node:v8').writeHeapSnapshot(String(round))
     }`
-  const cwd = mkdtempSync(join(tmpdir(), 'ringset-heaps-'))
-  execFileSync(process.execPath, ['--eval', program], { cwd })
-  const sizes = ['0', '1', '2'].map(name => ({
-    ...takeCensus(JSON.parse(readFileSync(join(cwd, name), 'utf8'))),
-    descriptors: 20
-  }))
-  const growing = seriesOf(sizes).flatMap(series => (series.isGrowing ? series.name : []))
+  const growing = seriesOfProgram(program).flatMap(series => (series.isGrowing ? series.name : []))
   expect(growing).toEqual(['timers', 'listeners', expect.stringContaining('Gateway.#closed')])
+})
+
+it('lets the header tables of HTTP/2 connections fill, in a real heap', () => {
+  const program = `
+    const { once } = require('node:events')
+    const { connect, createServer } = require('node:http2')
+    const server = createServer().on('stream', (stream, { turn }) => {
+      stream.respond({ turn }, { endStream: true, sendDate: false })
+    })
+    server.listen(0, '127.0.0.1', async () => {
+      const url = 'http://127.0.0.1:' + server.address().port
+      const clients = Array.from({ length: 4 }, () => connect(url))
+      for (let round = 0; round < 3; round++) {
+        for (let turn = round * 30; turn < (round + 1) * 30; turn++) {
+          await Promise.all(clients.map(client => once(client.request({ turn }).resume(), 'close')))
+        }
+        require('node:v8').writeHeapSnapshot(String(round))
+      }
+      process.exit()
+    })`
+  const tables = seriesOfProgram(program).find(({ name }) => name === 'HTTP/2 header tables')!
+  expect(tables.isGrowing).toBe(true)
+  expect(problemOf(tables)).toBeUndefined()
 })
