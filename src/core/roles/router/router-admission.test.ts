@@ -28,7 +28,7 @@ describe('the status matrix', () => {
     ['owned', leader, ownedHere, ['STALE_SLOT', 'OK', 'ROUTER_BEHIND']],
     ['owned', follower, ownedHere, ['NOT_LEADER', 'NOT_LEADER', 'ROUTER_BEHIND']],
     ['sealed', leader, ownedHere, ['SLOT_SEALED', 'SLOT_SEALED', 'SLOT_SEALED']],
-    ['importing', leader, ownedHere, ['MOVED', 'MOVED', 'ROUTER_BEHIND']],
+    ['importing', leader, ownedElsewhere, ['MOVED', 'MOVED', 'ROUTER_BEHIND']],
     ['none', leader, ownedElsewhere, ['MOVED', 'MOVED', 'ROUTER_BEHIND']],
     ['gone', leader, ownedElsewhere, ['MOVED', 'MOVED', 'ROUTER_BEHIND']]
   ]
@@ -58,9 +58,17 @@ describe('the status matrix', () => {
     expect(alarms()).toBe(1)
   })
 
-  it('reports ROUTER_BEHIND while the table assigns a slot that its log does not have', () => {
-    const world = new RouterWorld(ownedHere, ['s1'])
+  it('reports ROUTER_BEHIND while the table assigns a slot that its log has not claimed yet', () => {
+    const world = new RouterWorld(emptyTableView, ['s1'])
+    world.adopt(oneSetTable())
     expect(codeOf(world.append(leader, 'ann', 'bob', 1))).toBe('ROUTER_BEHIND')
+    world.pass(100)
+    expect(codeOf(world.append(leader, 'ann', 'bob', 1))).toBe('OK')
+  })
+
+  it('is unavailable if the table assigns a slot by a move that its log does not have', () => {
+    const world = new RouterWorld(ownedHere, ['s1'])
+    expect(codeOf(world.append(leader, 'ann', 'bob', 1))).toBe('SET_UNAVAILABLE')
   })
 
   it('carries the hint of its own leader, or of the set that owns the slot', () => {

@@ -206,17 +206,19 @@ describe('channels between sets', () => {
   })
 
   it('pulls the missing messages of a copy from the home set', () => {
-    const world = new RouterWorld(
-      routerTable(1, [{ first: 0, count: 64, setId: 's1', slotEpoch: 1 }], ['s1', 's2']),
-      ['s1', 's2']
-    )
+    // At first, s3 has the slots of s2, and gets the messages.
+    const sets = ['s1', 's2', 's3']
+    const runs = table.table!.runs.map(run => (run.setId === 's2' ? { ...run, setId: 's3' } : run))
+    const world = new RouterWorld(routerTable(1, runs, sets), sets)
     for (let id = 1; id <= 1_200; id++) {
       world.post(leader, 'APPEND', appendPayload(ann, bob, id), world.sessionHeader(ann, bob))
     }
     world.settle()
+    world.pass(500)
     world.adopt(twoSetTable(2))
     world.append(leader, ann, bob, 1_201)
     world.pass(500)
+    expect(world.carried.map(({ packet }) => packet.kind)).toContain('HISTORY_READ')
     const { router, replica } = world.leader('s2')
     Object.assign(replica, { status: () => ({ commit: 0, applied: 0, quarantined: false }) })
     expect(router.status().messages).toBe(1_201)

@@ -324,10 +324,7 @@ export class TimeTravel implements Rollback {
     for (const { cause } of stopped) {
       if (cause !== 'unreachable') world.marks.hit(`group stopped: ${cause}`)
     }
-    const refusing = stopped.filter(
-      ({ cause, copies }) => cause !== 'outdated' || copies.some(it => it.router?.fence)
-    )
-    this.#stopped = { sets: refusing.map(({ set }) => set), sinceMs: world.kernel.nowMs() }
+    this.#stopped = { sets: stopped.map(({ set }) => set), sinceMs: world.kernel.nowMs() }
     this.#write(1_000)
     this.#stopped.sets = []
   }

@@ -206,6 +206,46 @@ describe('a fenced set', () => {
   })
 })
 
+describe('a set whose log and routing table disagree about a move', () => {
+  /** Moves Bob to s2, and then adopts a newer table from a history without that move. */
+  function afterLostMove() {
+    const world = new World()
+    world.move(bob, 's2')
+    const moved = world.view.table!
+    world.adopt(compileTable({ ...table.table!, epoch: moved.epoch + 1 }))
+    return { world, moved }
+  }
+
+  it('is fenced if it gave the slot away, and if it received the slot', () => {
+    const { world } = afterLostMove()
+    expect([world.send(guest), world.send(host)]).toEqual(['SET_UNAVAILABLE', 'SET_UNAVAILABLE'])
+  })
+
+  it('stays fenced under a new leader', () => {
+    const { world } = afterLostMove()
+    world.lead('s1', 2)
+    expect(world.send(guest)).toBe('SET_UNAVAILABLE')
+  })
+
+  it('serves again with a table that has the move', () => {
+    const { world, moved } = afterLostMove()
+    world.adopt(compileTable({ ...moved, epoch: moved.epoch + 2 }))
+    world.pass(200)
+    expect([world.send(guest), world.send(host)]).toEqual([1, 1])
+  })
+
+  it('is fenced if its log lacks the move, even though no witness responds', () => {
+    const world = new World()
+    const restore = world.snapshot('s1')
+    world.move(bob, 's2')
+    world.isolate(() => {
+      restore()
+      world.pass(waitMs + 200)
+      expect(world.send(guest)).toBe('SET_UNAVAILABLE')
+    })
+  })
+})
+
 describe('a healthy set', () => {
   it('does not wait for its witnesses after an ordinary election', () => {
     const world = new World()

@@ -8,7 +8,8 @@
  * set gives marks to its *witnesses*: the arbiters (`ArbiterWitness`) and the other sets
  * (`Witness`). In each term, and on each new link, the leader asks the witnesses for the marks that
  * they have stored. A mark that its log lacks is a *proof* of a rollback. The leader logs it
- * (`SetHistory`), and the set is *fenced*: it refuses all requests.
+ * (`SetHistory`), and the set is *fenced*: it refuses all requests. It is also fenced while its
+ * log contradicts the routing table (`TableCheck`).
  *
  * The first leader after a start waits up to `witnessWaitMs` for the responses. Then it serves
  * *unchecked* and keeps asking, so that a dead witness does not take this set down too.
@@ -28,14 +29,13 @@ import { restMs } from '#base/collections/tick-list.ts'
 import { backoffMs } from '#base/retry/backoff.ts'
 import { type EndpointId, isFrom } from '#protocol/endpoint.ts'
 import type { Packet } from '#protocol/packets/packet.ts'
-import { resumptionOf } from '#protocol/table/lineage.ts'
 import type { SetMark } from '#protocol/witnesses/set-marks.ts'
 import { isCommandError } from '../../state/commands/command.ts'
 import { type CommandOf, writeCommand } from '../../state/commands.ts'
-import type { RouterParts } from '../admission.ts'
 import type { SharedPorts } from '../shared-ports.ts'
 import type { BranchStart } from '../sync/branch-start.ts'
 import { ArbiterWitness, markReportMs } from './arbiter-witness.ts'
+import { isAbandoned, TableCheck } from './table-check.ts'
 import type { WarmUp } from './warm-up.ts'
 
 /**
@@ -55,12 +55,6 @@ interface Question {
   dueAtMs: number
 }
 
-/** Whether an operator has resumed the set with a history that this replica does not have. */
-export function isAbandoned({ env, machine, rows, setId }: RouterParts): boolean {
-  const request = resumptionOf(env.table().table, setId)
-  return request !== undefined && request.index > machine.resumption.ofGroup(rows).index
-}
-
 /** Checks the leader's log against the witnesses, and tells the router whether it may serve. */
 export class Fence {
   /**
@@ -68,7 +62,8 @@ export class Fence {
    * - `waiting`: it is the first leader since startup, and a witness has not answered yet. Or it
    *   has an uncommitted proof of a rollback, which may just mean that a newer leader has replaced
    *   it.
-   * - `fenced`: the log contains such a proof, or belongs to an abandoned history.
+   * - `fenced`: the log contains such a proof, belongs to an abandoned history, or contradicts the
+   *   routing table.
    * - `resuming`: an operator has chosen this history, and `SetResumption` has not ended.
    */
   state: 'open' | 'waiting' | 'fenced' | 'resuming' = 'open'
@@ -77,6 +72,7 @@ export class Fence {
   readonly #warmUp: WarmUp
   readonly #arbiters: () => readonly EndpointId[]
   #ofArbiters: ArbiterWitness
+  #tableCheck: TableCheck
   readonly #questions = new Map<string, Question>()
   /** The proofs that have not been proposed yet, keyed by witness. */
   readonly #proofs = new Map<string, CommandOf<'fence'>>()
@@ -109,6 +105,7 @@ export class Fence {
     this.#warmUp = warmUp
     this.#arbiters = arbiters
     this.#ofArbiters = new ArbiterWitness(ports.parts, arbiters)
+    this.#tableCheck = new TableCheck(ports.parts)
     branchStart.onBegun = () => this.tick(ports.parts.env.nowMs())
   }
 
@@ -122,6 +119,7 @@ export class Fence {
     this.#proofs.clear()
     this.#accusers.clear()
     this.#ofArbiters = new ArbiterWitness(parts, this.#arbiters)
+    this.#tableCheck = new TableCheck(parts)
     const waits = leading && !this.#warmUp.isWarm
     this.#waitsUntilMs = waits ? parts.env.nowMs() + limits.witnessWaitMs : 0
     this.#update()
@@ -355,6 +353,7 @@ export class Fence {
     if (!this.#isLeading) this.state = 'open'
     else if (facts !== undefined || isAbandoned(this.#ports.parts)) this.state = 'fenced'
     else if (machine.resumption.ofGroup(rows).isRunning) this.state = 'resuming'
+    else if (this.#tableCheck.hasFailed()) this.state = 'fenced'
     else if (this.#hasProof) this.state = 'waiting'
     else this.state = this.#advanceWait() ? 'waiting' : 'open'
     this.#isUnchecked = this.#isLeading && (this.#hasGivenUp || machine.history.isUnchecked(rows))

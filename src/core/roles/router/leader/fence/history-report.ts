@@ -1,6 +1,6 @@
-import { resumptionOf } from '#protocol/table/lineage.ts'
-import { isBehind, type RouterParts } from '../admission.ts'
-import { type Fence, isAbandoned } from './fence.ts'
+import type { RouterParts } from '../admission.ts'
+import type { Fence } from './fence.ts'
+import { contradictsTable, isAbandoned } from './table-check.ts'
 
 /**
  * Summarizes this replica's history: its message counts and slots. After a rollback or a fork, an
@@ -12,9 +12,9 @@ export function historyReport(parts: RouterParts, fence: Fence) {
   const { machine, rows, replica } = parts
   const { history, ownership, resumption } = machine
   const { isRunning: isResuming } = resumption.ofGroup(rows)
-  const contradictsTable = !isBehind(parts) && (isAbandoned(parts) || hasOtherSlots(parts))
+  const hasOtherHistory = contradictsTable(parts)
   const isHealthy =
-    replica.leader() !== 0 && !contradictsTable && !isResuming && !history.fence(rows)
+    replica.leader() !== 0 && !hasOtherHistory && !isResuming && !history.fence(rows)
   const states = [
     'owned',
     'sealed',
@@ -31,29 +31,8 @@ export function historyReport(parts: RouterParts, fence: Fence) {
     isRelisting:
       replica.leading() &&
       (parts.env.table().table?.recovery?.era ?? 0) > history.relistedEra(rows),
-    contradictsTable: contradictsTable && replica.leading(),
+    contradictsTable: hasOtherHistory && replica.leading(),
     counts: isHealthy ? [] : history.branchCounts(rows),
     slots: slots.map(slot => ({ slot, epoch: ownership.slotEpoch(rows, slot) }))
   }
-}
-
-/** Whether the log and the routing table disagree about a move or a resumption. */
-function hasOtherSlots({ env, machine, rows, setId }: RouterParts): boolean {
-  const { table } = env.table()
-  const { ownership } = machine
-  const { epoch, isRunning } = machine.resumption.ofGroup(rows)
-  if (table === undefined) return false
-  if (epoch !== (resumptionOf(table, setId)?.epoch ?? 0)) return true
-  for (const run of isRunning ? [] : table.runs) {
-    const isOwn = run.setId === setId
-    for (let slot = run.first; slot < run.first + run.count; slot++) {
-      const state = ownership.state(rows, slot)
-      const slotEpoch = ownership.slotEpoch(rows, slot)
-      // A new set may not have claimed its slots from the first table yet.
-      if (state === 'sealed' || state === 'imported' || (slotEpoch === 0 && run.slotEpoch === 1))
-        continue
-      if (state === 'owned' ? !isOwn || slotEpoch !== run.slotEpoch : isOwn) return true
-    }
-  }
-  return false
 }

@@ -4,7 +4,7 @@ import type { Packet } from '#protocol/packets/packet.ts'
 import { covers, markScope, type SetMark } from '#protocol/witnesses/set-marks.ts'
 import { writeCommand } from '../../state/commands.ts'
 import type { SharedPorts } from '../shared-ports.ts'
-import { isAbandoned } from './fence.ts'
+import { isAbandoned } from './table-check.ts'
 
 /**
  * Tracks the log progress of other sets, so that they can detect their own rollback (see fence.ts).

@@ -39,7 +39,8 @@ it('a resumed set deletes the attachment of a message that has disappeared only 
   // The index must be above all entries of the abandoned history.
   const index = 1_000_000
   const resumptions = [{ setId: 's1', replicaId: 1, bootId: env.bootId, index, epoch }]
-  world.adopt(compileTable({ ...table, epoch, resumptions, recovery: { era: 1, epoch } }))
+  const runs = table.runs.map(run => (run.setId === 's1' ? { ...run, slotEpoch: epoch } : run))
+  world.adopt(compileTable({ ...table, epoch, runs, resumptions, recovery: { era: 1, epoch } }))
   world.pass(5_000)
   // A real refounding also begins a new term.
   world.lead('s1', 2)
