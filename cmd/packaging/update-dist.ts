@@ -11,7 +11,7 @@ import {
   writeFileSync
 } from 'node:fs'
 import { dirname, join } from 'node:path'
-import pRetry from 'p-retry'
+import { lock } from './process-lock.ts'
 
 export interface BuildOptions {
   /** The folder that contains `dist`. */
@@ -38,7 +38,6 @@ const manifestName = 'build.json'
 const stagingPrefix = '.ringset-build-'
 /** Entry files reference the other files, so they are replaced last. */
 const entryFile = /(^|\/)(ringset\.js|index\.html|service-worker\.js)$/
-const lockRetryMs = 100
 
 /**
  * Builds `dist` unless it is current. Each file is replaced atomically, and a failed build changes
@@ -120,20 +119,4 @@ function removeOthers(dist: string, files: readonly string[]): void {
 
 function remove(path: string): void {
   rmSync(path, { recursive: true, force: true, maxRetries: 3 })
-}
-
-/**
- * Acquires a lock by opening an empty LevelDB database, because Node has no file locks. The
- * operating system releases the lock when the process exits, even after SIGKILL.
- */
-async function lock(folder: string): Promise<AsyncDisposable> {
-  const { Level } = await import('level')
-  const database = new Level(folder)
-  await pRetry(() => database.open(), {
-    retries: Number.POSITIVE_INFINITY,
-    minTimeout: lockRetryMs,
-    factor: 1,
-    shouldRetry: ({ error }) => (error.cause as { code?: string })?.code === 'LEVEL_LOCKED'
-  })
-  return { [Symbol.asyncDispose]: () => database.close() }
 }

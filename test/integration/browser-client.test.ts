@@ -1,4 +1,4 @@
-import type { BrowserContext, Page } from 'playwright-core'
+import type { BrowserContext, Page } from '@ringset/tools/playwright.ts'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest'
 import { benchmark } from '../support/benchmark.ts'
 import { ClientPages } from '../support/client-page.ts'

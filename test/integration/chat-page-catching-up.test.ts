@@ -1,5 +1,5 @@
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
-import type { Browser } from 'playwright-core'
+import type { Browser } from '@ringset/tools/playwright.ts'
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
 import { launchBrowser } from '../support/browser.ts'
 import { type Person, visit } from '../support/page-person.ts'

@@ -1,6 +1,6 @@
 import { Schedule } from '@ringset/sdk/client'
 import type { BasicClient } from '@ringset/sdk/client/api.ts'
-import type { Browser } from 'playwright-core'
+import type { Browser } from '@ringset/tools/playwright.ts'
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
 import { launchBrowser } from '../support/browser.ts'
 import { CommandLine } from '../support/command-line.ts'

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import type { Browser, Page } from 'playwright-core'
+import type { Browser, Page } from '@ringset/tools/playwright.ts'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { launchBrowser, openSettings } from '../support/browser.ts'
 import { TestCluster } from '../support/test-cluster.ts'

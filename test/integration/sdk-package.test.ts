@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
+import { toolModules } from '@ringset/tools/install.ts'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { bundlers } from '../support/bundlers.ts'
 import { ClientPages } from '../support/client-page.ts'
@@ -294,14 +295,13 @@ describe('the examples of docs/build/logic-client.md', () => {
   })
 
   it('create spans of OpenTelemetry', async () => {
-    const scope = 'node_modules/@opentelemetry'
-    symlinkSync(join(root, scope), join(folder, scope))
+    symlinkSync(join(toolModules, '@opentelemetry'), join(folder, 'node_modules/@opentelemetry'))
     writeFileSync(join(folder, 'traced.js'), traced)
     expect(await node('traced.js')).toBe('sequence ok true\ngroup.dissolve GROUP_NOT_FOUND true\n')
   })
 
   it('kill a leader in a test of Jest', { timeout: hangTimeoutMs(300_000) }, async () => {
-    const jest = join(root, 'node_modules/jest/bin/jest.js')
+    const jest = join(toolModules, 'jest/bin/jest.js')
     expect(await node(jest, '--no-color', '--cacheDirectory', join(folder, '.jest'))).toMatch(
       /^Tests: +1 passed, 1 total$/m
     )

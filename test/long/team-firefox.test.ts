@@ -1,4 +1,4 @@
-import { firefox } from 'playwright-core'
+import { firefox } from '@ringset/tools/playwright.ts'
 import { programPath } from '../support/programs.ts'
 import { teamStory } from '../support/team-story.ts'
 

@@ -5,7 +5,7 @@
  */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Page } from 'playwright-core'
+import type { Page } from '@ringset/tools/playwright.ts'
 import { launchBrowser } from '../support/browser.ts'
 import { confirm, figure, press, shownLeader, startConsoleCluster } from '../support/console.ts'
 

@@ -5,7 +5,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { Page } from 'playwright-core'
+import type { Page } from '@ringset/tools/playwright.ts'
 import { buildPage } from '../../cmd/packaging/build-page.ts'
 import { launchBrowser } from '../support/browser.ts'
 import { servePage } from './serve-page.ts'

@@ -1,4 +1,4 @@
-import type { Browser, BrowserContext, CDPSession, Page } from 'playwright-core'
+import type { Browser, BrowserContext, CDPSession, Page } from '@ringset/tools/playwright.ts'
 
 /**
  * RINGSET_DELAY slows down one part of the browser, so that a race which fails occasionally on a

@@ -1,4 +1,4 @@
-import type { BrowserContext, Page } from 'playwright-core'
+import type { BrowserContext, Page } from '@ringset/tools/playwright.ts'
 import { openSettings } from './browser.ts'
 import { eventually } from './eventually.ts'
 import type { PushEndpoint } from './push-endpoint.ts'

@@ -1,4 +1,4 @@
-import { type Browser, chromium, type Page } from 'playwright-core'
+import { type Browser, chromium, type Page } from '@ringset/tools/playwright.ts'
 import { actionDelayMs, addDelays } from './browser-delays.ts'
 import { programPath } from './programs.ts'
 

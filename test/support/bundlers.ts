@@ -1,10 +1,8 @@
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { nodeResolve } from '@rollup/plugin-node-resolve'
+import { nodeResolve, type RollupLog, rollup, webpack } from '@ringset/tools/bundlers.ts'
 import { build as esbuild } from 'esbuild'
-import { type RollupLog, rollup } from 'rollup'
 import { build as vite } from 'vite'
-import webpack from 'webpack'
 
 export interface BundleJob {
   /** The project, which has the SDK in its node_modules. */

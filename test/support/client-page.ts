@@ -1,8 +1,8 @@
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { fileURLToPath } from 'node:url'
+import type { Browser, BrowserContext, Page } from '@ringset/tools/playwright.ts'
 import { build } from 'esbuild'
-import type { Browser, BrowserContext, Page } from 'playwright-core'
 import { launchBrowser } from './browser.ts'
 
 const entry = fileURLToPath(new URL('../../src/sdk/client/browser/browser.ts', import.meta.url))

@@ -1,7 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { Version } from '@cyclonedx/cyclonedx-library/Spec'
-import { JsonStrictValidator } from '@cyclonedx/cyclonedx-library/Validation'
+import { JsonStrictValidator, Version } from '@ringset/tools/cyclonedx.ts'
 import { expect } from 'vitest'
 
 const validator = new JsonStrictValidator(Version.v1dot6)

@@ -3,10 +3,11 @@ import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
+import { toolModules } from '@ringset/tools/install.ts'
 import { WebSocket } from 'ws'
 import { root } from '../tidy/files.ts'
 
-const require = createRequire(import.meta.url)
+const require = createRequire(`${toolModules}/`)
 
 /** Transforms a script as Metro does, with the helpers of Babel inside it. */
 function forHermes(code: string): string {
@@ -94,7 +95,7 @@ export async function runInHermes(app: string): Promise<unknown> {
         result => callHost('done', result), error => callHost('fail', error + error.stack))`)
   ]
   const system = process.platform === 'darwin' ? 'osx' : 'linux64'
-  const engine = join(root, `node_modules/hermes-engine-cli/${system}-bin/hermes`)
+  const engine = join(toolModules, `hermes-engine-cli/${system}-bin/hermes`)
   const child = spawn(engine, ['-w'], { timeout: 120_000 })
   const enter = (line: string) => child.stdin.write(`${line}\n`)
   const host = new Host((id, value) => enter(`fromHost(${id}, ${JSON.stringify(value)})`))

@@ -1,4 +1,4 @@
-/* Selects the test files of the three long runs that docs/internals/testing.md describes. */
+/* Selects the test files of the long runs that docs/internals/testing.md describes. */
 
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -36,9 +36,12 @@ const measurements = ['failover-time', 'level-snapshot-stall', 'work-counts'].ma
   name => `test/long/${name}.test.ts`
 )
 
+/** They test the checkers, not the product. Like the mutants, they have a job of their own. */
+const checkerTests = ['confidentiality-mutants', 'soak'].map(name => `test/long/${name}.test.ts`)
+
 /** The modules that a file imports, directly or through the helpers in test/. */
-function importsOf(file: string, found = new Set<string>()): Set<string> {
-  for (const [, name = ''] of readText(file).matchAll(/^(?:import .*|\}) from '(.+)'$/gm)) {
+export function importsOf(file: string, found = new Set<string>()): Set<string> {
+  for (const [, name = ''] of readText(file).matchAll(/^(?:import (?!type ).*|\}) from '(.+)'$/gm)) {
     const path = name.startsWith('.') ? join(dirname(file), name) : name.replace('@ringset/', '')
     if (found.has(path)) continue
     found.add(path)
@@ -52,16 +55,18 @@ const selections: Record<string, (file: string, imports: Set<string>) => boolean
   // `.ci/run` has already run all cases of the other files.
   gate: (file, imports) =>
     file.startsWith('test/long/')
-      ? !measurements.includes(file)
+      ? !measurements.includes(file) && !checkerTests.includes(file)
       : slowIntegration.includes(file) || imports.has('test/support/sample.ts'),
+  checkers: file => checkerTests.includes(file),
   explore: (_, imports) => imports.has('test/support/seed.ts') || imports.has('fast-check'),
   bench: (file, imports) => measurements.includes(file) || imports.has('test/support/benchmark.ts')
 }
 
-/** The test files of `gate`, `explore` or `bench`. test/long/media.test.ts runs test/media. */
+/** The test files of a long run. test/long/media.test.ts runs test/media. */
 export function filesOfRun(kind: string): string[] {
   const isSelected = selections[kind]
-  if (isSelected === undefined) throw new Error(`expected gate, explore or bench, not "${kind}"`)
+  if (isSelected === undefined)
+    throw new Error(`expected gate, checkers, explore or bench, not "${kind}"`)
   return writtenFiles()
     .filter(file => file.endsWith('.test.ts') && !file.startsWith('test/media/'))
     .filter(file => isSelected(file, importsOf(file)))

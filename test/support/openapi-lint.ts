@@ -1,4 +1,8 @@
-import { createConfig, lintFromString } from '@redocly/openapi-core'
+import { installTools } from '@ringset/tools/install.ts'
+
+// Only the integration tests and the long tests install the tools before they start.
+await installTools()
+const { createConfig, lintFromString } = await import('@ringset/tools/redocly.ts')
 
 /** The errors and warnings of Redocly's recommended rules. */
 export async function openApiProblems(source: string): Promise<string[]> {

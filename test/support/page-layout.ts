@@ -1,4 +1,4 @@
-import type { Page } from 'playwright-core'
+import type { Page } from '@ringset/tools/playwright.ts'
 
 /** These float above other controls by design, and only for a moment. */
 const floating =

@@ -1,6 +1,6 @@
 import { join } from 'node:path'
-import axe from 'axe-core'
-import type { Browser, BrowserContextOptions, Locator, Page } from 'playwright-core'
+import { axe } from '@ringset/tools/axe.ts'
+import type { Browser, BrowserContextOptions, Locator, Page } from '@ringset/tools/playwright.ts'
 import { layoutFaults } from './page-layout.ts'
 
 const timeout = 20_000

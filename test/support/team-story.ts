@@ -1,4 +1,4 @@
-import type { Browser } from 'playwright-core'
+import type { Browser } from '@ringset/tools/playwright.ts'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { type Person, visit } from './page-person.ts'
 import { startTeamCluster, teamPassword } from './team.ts'

@@ -1,6 +1,4 @@
-import { execFileSync } from 'node:child_process'
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
@@ -66,22 +64,6 @@ describe('what is listed twice agrees', () => {
   it('the program says the version of package.json', () => {
     expect(JSON.parse(read('package.json')).version).toBe(version)
   })
-
-  it('src/net/rpc/gen is what proto/ generates', () => {
-    const out = mkdtempSync(join(tmpdir(), 'ringset-gen-'))
-    const bin = join(root, 'node_modules', '.bin')
-    const env = { ...process.env, PATH: `${bin}:${process.env.PATH}` }
-    try {
-      execFileSync(join(bin, 'buf'), ['lint'], { cwd: root, env })
-      execFileSync(join(bin, 'buf'), ['generate', '--output', out], { cwd: root, env })
-      for (const name of ['api', 'control']) {
-        const file = `src/net/rpc/gen/ringset/${name}/v1/${name}_pb.ts`
-        expect(readFileSync(join(out, file), 'utf8')).toBe(read(file))
-      }
-    } finally {
-      rmSync(out, { recursive: true, force: true })
-    }
-  }, 180_000)
 })
 
 /** Explained once, above the table. */

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { importsOf } from '../support/long-runs.ts'
 import { missingPackages, programPath } from '../support/programs.ts'
 import { readText, writtenFiles } from './files.ts'
 
@@ -19,4 +20,13 @@ describe('programs other than Node', () => {
     const launchers = /support\/(browser|client-page|programs)\.ts/
     expect(others.filter(path => launchers.test(readText(path)))).toEqual([])
   })
+})
+
+it('`npm test` imports none of the tools that are installed on first use', () => {
+  const usesTools = (path: string) => [...importsOf(path)].some(name => name.startsWith('tools/'))
+  const quickFiles = writtenFiles()
+    .filter(path => /^(?!test.(integration|long|media)).*\.test\.ts$/.test(path))
+    .filter(path => !/\.(slow|integration)\.test\.ts$/.test(path))
+  expect(quickFiles.filter(usesTools)).toEqual([])
+  expect(usesTools('test/integration/chat-page.test.ts')).toBe(true)
 })

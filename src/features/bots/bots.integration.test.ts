@@ -22,7 +22,7 @@ import { eventually } from '@ringset/test/support/eventually.ts'
 import { visit } from '@ringset/test/support/page-person.ts'
 import { programPath } from '@ringset/test/support/programs.ts'
 import { withoutDuplicates } from '@ringset/test/support/receivers.ts'
-import type { Browser } from 'playwright-core'
+import type { Browser } from '@ringset/tools/playwright.ts'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 
 let site: Awaited<ReturnType<typeof startWithFront>>

@@ -4,7 +4,7 @@ import { freePorts } from '@ringset/operations/launch/free-ports.ts'
 import type { ClusterConfigInput } from '@ringset/server/config/schema/schema.ts'
 import { RawMqtt } from '@ringset/test/support/mqtt.ts'
 import { builtProgram, TestCluster } from '@ringset/test/support/test-cluster.ts'
-import { connectAsync } from 'mqtt'
+import { connectAsync } from '@ringset/tools/mqtt.ts'
 import type { IConnectPacket } from 'mqtt-packet'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 

@@ -9,7 +9,7 @@ import { launchBrowser } from '@ringset/test/support/browser.ts'
 import { programPath } from '@ringset/test/support/programs.ts'
 import { TestCluster } from '@ringset/test/support/test-cluster.ts'
 import { root } from '@ringset/test/tidy/files.ts'
-import { connectAsync } from 'mqtt'
+import { connectAsync } from '@ringset/tools/mqtt.ts'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 
 const timeout = 30_000

@@ -1,12 +1,12 @@
 import { randomUUID } from 'node:crypto'
-import mqtt from 'mqtt'
+import { connect } from '@ringset/tools/mqtt.ts'
 import type { Adapter, Setup, Start } from './adapter.ts'
 
 const sessionTakenOver = 0x8e
 
 function startMqtt(setup: Setup, hadSession: boolean): Start {
   return async report => {
-    const client = mqtt.connect(`mqtt://127.0.0.1:${setup.mqttPort}`, {
+    const client = connect(`mqtt://127.0.0.1:${setup.mqttPort}`, {
       protocolVersion: 5,
       clientId: 'd',
       clean: false,

@@ -1,4 +1,5 @@
 import { spawnSync } from 'node:child_process'
+import { toolModules } from '@ringset/tools/install.ts'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { runInHermes } from '../../support/hermes.ts'
 import { AppState, loadReactNative, MemoryStorage } from '../../support/react-native.ts'
@@ -15,7 +16,7 @@ afterAll(() => test?.close())
 
 it('Hermes compiles the bundle', () => {
   const system = process.platform === 'darwin' ? 'osx' : 'linux64'
-  const compiler = `node_modules/hermes-compiler/hermesc/${system}-bin/hermesc`
+  const compiler = `${toolModules}/hermes-compiler/hermesc/${system}-bin/hermesc`
   const words = ['-w', '-dump-bytecode', 'dist/src/sdk/react-native.cjs']
   const { status, stderr } = spawnSync(compiler, words, { stdio: ['ignore', 'ignore', 'pipe'] })
   expect([status, `${stderr}`]).toEqual([0, ''])

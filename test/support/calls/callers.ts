@@ -1,4 +1,4 @@
-import type { Browser } from 'playwright-core'
+import type { Browser } from '@ringset/tools/playwright.ts'
 import { expect, vi } from 'vitest'
 import { type Person, visit } from '../page-person.ts'
 

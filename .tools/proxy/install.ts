@@ -1,0 +1,44 @@
+import { spawnSync } from 'node:child_process'
+import { createHash } from 'node:crypto'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { lock } from '../../cmd/packaging/process-lock.ts'
+
+const toolsFolder = join(import.meta.dirname, '..')
+
+/** The folder of the installed tools. */
+export const toolModules = join(toolsFolder, 'node_modules')
+
+/**
+ * Installs the packages in the lock file of `folder`, unless they are current. Concurrent calls
+ * share one installation, and an interrupted one is repeated by the next call. It prints only to
+ * stderr, because stdout may be an editor's connection to the formatter.
+ * @throws if npm fails.
+ */
+export async function installTools(folder = toolsFolder): Promise<void> {
+  // Some packages contain programs for one platform.
+  const wanted = createHash('sha256')
+    .update(readFileSync(join(folder, 'package.json')))
+    .update(readFileSync(join(folder, 'package-lock.json')))
+    .update(`${process.platform} ${process.arch}`)
+    .digest('hex')
+  const stamp = join(folder, 'node_modules/.installed')
+  const isCurrent = () => existsSync(stamp) && readFileSync(stamp, 'utf8') === wanted
+  if (isCurrent()) return
+  await using _lock = await lock(join(folder, '.ringset-install-lock'))
+  if (isCurrent()) return
+
+  console.error('Installing the development tools from .tools/package-lock.json (once, 650 MB)')
+  // These options override what an enclosing `npm run` passes down, such as its workspace.
+  const options = ['--prefix', folder, '--workspaces=false', '--ignore-scripts', '--no-progress']
+  const { npm_config_workspace: _, ...env } = process.env
+  const { status, error } = spawnSync('npm', ['ci', ...options], { env, stdio: ['ignore', 2, 2] })
+  if (status !== 0) {
+    const remedy = 'It needs access to the npm registry. Run the command again to retry.'
+    throw new Error(`The development tools could not be installed. ${remedy}`, { cause: error })
+  }
+  writeFileSync(stamp, wanted)
+}
+
+/** For Vitest's `globalSetup`. */
+export const setup = (): Promise<void> => installTools()

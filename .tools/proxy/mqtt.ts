@@ -1,0 +1,1 @@
+export { connect, connectAsync } from 'mqtt'
