@@ -6,7 +6,8 @@ import { defaultExclude, defineConfig, type TestProjectInlineConfiguration } fro
 import { CountReporter } from './test/support/count-reporter.ts'
 import { hangTimeoutMs } from './test/support/hang-timeout.ts'
 import { slowIntegration } from './test/support/long-runs.ts'
-import { MixingSequencer } from './test/support/runner/mixing-sequencer.ts'
+import { DurationReporter } from './test/support/runner/duration-reporter.ts'
+import { DurationSequencer } from './test/support/runner/duration-sequencer.ts'
 import { SummaryReporter } from './test/support/runner/summary-reporter.ts'
 import { isLongRun } from './test/support/sample.ts'
 
@@ -34,6 +35,7 @@ const shared = {
 /** These tests look for sentences in the output of commands, which must not be wrapped. */
 const ofProcesses = {
   isolate: false,
+  globalSetup: '.tools/proxy/install.ts',
   setupFiles: ['test/support/registered-features.ts'],
   testTimeout: hangTimeoutMs(180_000),
   hookTimeout: hangTimeoutMs(120_000),
@@ -45,6 +47,9 @@ const processWorkers = process.env.RINGSET_RUN === 'bench' ? 1 : 2
 
 /** Their nodes have a low priority, so no other test runs beside them. */
 const soloDrills = ['test/integration/cluster/chaos.test.ts']
+
+/** The media tests run as root, and must not leave root's files in the clone. */
+const isAsRoot = Boolean(process.env.RINGSET_MEDIA)
 
 /** A feature keeps its integration tests in its folder. */
 const featureIntegration = 'src/features/**/*.integration.test.ts'
@@ -87,30 +92,22 @@ function project(name: string, options: Options): TestProjectInlineConfiguration
   return { test: { name, include, exclude, testTimeout, expect, ...options } }
 }
 
-/** The tests that need no other programs. */
-function nodeOnlyProjects(): TestProjectInlineConfiguration[] {
-  const unit = {
+/**
+ * The tests that need no other programs. They are one project, because each project starts new
+ * workers, which import and optimize the sources again.
+ */
+function nodeOnlyProject(): TestProjectInlineConfiguration {
+  return project('node', {
     ...shared,
     include: [
-      'src/**/*.test.ts',
-      'cmd/**/*.test.ts',
-      'test/{script,scenario,mutants,compare}/**/*.test.ts'
+      '{src,cmd}/**/*.test.ts',
+      'test/{cluster,compare,contract,mutants,scenario,script,support,tidy}/**/*.test.ts'
     ],
     setupFiles: [...setupFiles, 'test/support/cheap-scrypt.ts'],
     testTimeout: isLongRun ? 1_200_000 : ofProcesses.testTimeout,
-    hookTimeout: ofProcesses.hookTimeout
-  }
-  // Each project starts new workers, which import and optimize the sources again.
-  if (isQuick) {
-    const include = [...unit.include, 'test/{contract,tidy,cluster}/**/*.test.ts']
-    return [project('quick', { ...unit, include })]
-  }
-  return [
-    project('unit', { ...unit, ...pureOptions[process.env.RINGSET_PURE ?? ''] }),
-    project('contract', shared),
-    project('tidy', shared),
-    project('cluster', ofProcesses)
-  ]
+    hookTimeout: ofProcesses.hookTimeout,
+    ...pureOptions[process.env.RINGSET_PURE ?? '']
+  })
 }
 
 function longProjects(): TestProjectInlineConfiguration[] {
@@ -128,18 +125,22 @@ function longProjects(): TestProjectInlineConfiguration[] {
  */
 export default defineConfig({
   test: {
-    reporters: [isQuick ? new SummaryReporter() : 'default', new CountReporter()],
-    sequence: isQuick ? { sequencer: MixingSequencer } : {},
+    reporters: [
+      isQuick ? new SummaryReporter() : 'default',
+      // test/long/run.ts records the durations of the gate.
+      ...(isLongRun || isAsRoot ? [] : [new DurationReporter('ci')]),
+      new CountReporter()
+    ],
+    sequence: { sequencer: DurationSequencer },
     globalSetup: 'test/support/run-folder.ts',
-    // The media tests run as root, and must not leave root's files in the cache.
     experimental: {
-      fsModuleCache: !process.env.RINGSET_MEDIA,
+      fsModuleCache: !isAsRoot,
       fsModuleCachePath: moduleCachePath()
     },
     // Many tests wait for timers or other processes.
     maxWorkers: isLongRun ? processWorkers : Math.min(availableParallelism() + 1, 8),
     projects: [
-      ...nodeOnlyProjects(),
+      nodeOnlyProject(),
       project('integration', {
         ...ofProcesses,
         maxWorkers: processWorkers,

@@ -4,13 +4,15 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "11 1 * * *"
   workflow_call:
 
 permissions:
   contents: read
 
 concurrency:
-  group: ci-${{ github.ref }}
+  group: ci-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: true
 
 jobs:
@@ -21,7 +23,8 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        node: [20, 22, 24, 26]
+        # A change runs everything on one version. Each night and each release run all versions.
+        node: ${{ fromJSON((github.event_name == 'schedule' || github.ref_type == 'tag') && '[20, 22, 24, 26]' || '[24]') }}
     # The integration tests use Debian's packages, and create network namespaces.
     container:
       image: node:${{ matrix.node }}-bookworm
@@ -36,6 +39,25 @@ jobs:
       - run: .ci/run
       - name: Run the tour and the listings from the archive, and again from the npm package
         run: npm run test:gate -- test/integration/program-archive.test.ts
+
+  quick:
+    name: npm test, Node ${{ matrix.node }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 15
+    strategy:
+      fail-fast: false
+      matrix:
+        node: [20, 22, 24, 26]
+    steps:
+      - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
+        with:
+          node-version: ${{ matrix.node }}
+          cache: npm
+      - run: npm ci
+      - run: npm test
 
   site:
     runs-on: ubuntu-latest

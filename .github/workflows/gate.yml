@@ -27,7 +27,7 @@ jobs:
       - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
         with:
           persist-credentials: false
-          # `.ci/run gate` builds the commit in .ci/previous-release for the upgrade tests.
+          # The upgrade tests build the commit in .ci/previous-release.
           fetch-depth: 0
       - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
         with:
@@ -57,7 +57,7 @@ jobs:
   mutants:
     name: Mutants
     runs-on: ubuntu-latest
-    timeout-minutes: 120
+    timeout-minutes: 180
     steps:
       - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
         with:
@@ -67,3 +67,4 @@ jobs:
           node-version-file: cmd/packaging/node-version
       - run: npm ci
       - run: npm run test:mutants
+      - run: npm run test:checkers

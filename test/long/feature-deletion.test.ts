@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
 import { nodeFeatures } from '@ringset/features/node-features.ts'
+import { toolModules } from '@ringset/tools/install.ts'
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
 import { takeTour, withCluster } from '../support/tour.ts'
 import { blocks, readText, root } from '../tidy/files.ts'
@@ -47,8 +48,10 @@ const buildProgram = () =>
     await (await import('./cmd/packaging/build-program.ts')).buildProgram('dist/bin')"`)
 
 beforeAll(async () => {
+  const excluded = ['.cache', './.git', './.ringset*', './.tools/node_modules']
   await shell(
-    `tar -C '${root}' --exclude=.cache --exclude=./.git --exclude=./.ringset -c . | tar -x`
+    `tar -C '${root}' ${excluded.map(path => `--exclude='${path}'`).join(' ')} -c . | tar -x
+    ln -s '${toolModules}' .tools/node_modules`
   )
   const project = { extends: './tsconfig.json', include: ['cmd/ringset.ts', 'src/**/*.d.ts'] }
   writeFileSync(join(home, 'tsconfig.program.json'), JSON.stringify(project))
@@ -61,22 +64,23 @@ beforeEach(() => {
 })
 afterAll(() => rmSync(home, { recursive: true }), timeout)
 
-it.each(names)(
-  'without %s, the rest builds, starts and delivers a message',
-  { timeout },
-  async feature => {
-    for (const { name, uses } of nodeFeatures)
-      if (name === feature || uses?.includes(feature)) remove(name)
-    // Before the tables change, because the SDK keeps the error codes of all features.
-    await checkTypes()
-    await writeTables()
-    await buildProgram()
-    await withCluster(installation, 'single.yaml', String, async ({ run }) => {
-      await run('ringset send --as ann --to bob "still here"')
-      expect(await run('ringset listen --as bob --count 1')).toContain('still here')
-    })
-  }
-)
+// The import rules keep the other features independent of each other.
+it('without a feature and those that use it, the rest builds, starts and delivers a message', {
+  timeout
+}, async () => {
+  const feature = 'slack-format'
+  const dependents = nodeFeatures.filter(({ uses }) => uses?.includes(feature))
+  expect(dependents).not.toEqual([])
+  for (const name of [feature, ...dependents.map(({ name }) => name)]) remove(name)
+  // Before the tables change, because the SDK keeps the error codes of all features.
+  await checkTypes()
+  await writeTables()
+  await buildProgram()
+  await withCluster(installation, 'single.yaml', String, async ({ run }) => {
+    await run('ringset send --as ann --to bob "still here"')
+    expect(await run('ringset listen --as bob --count 1')).toContain('still here')
+  })
+})
 
 it('without any feature, the tour of the README works', { timeout }, async () => {
   names.forEach(remove)

@@ -15,11 +15,11 @@ import type { ClusterStatus } from '@ringset/server/services/control/cluster-sta
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 import { benchmark } from '../support/benchmark.ts'
 import { CommandLine } from '../support/command-line.ts'
+import { previousRelease } from '../support/previous-release.ts'
 import { Postgres, WebhookReceiver } from '../support/receivers.ts'
 import { teamPassword as password } from '../support/team.ts'
 
-/** A built clone of the previous release. */
-const previous = process.env.RINGSET_PREVIOUS_RELEASE
+const previous = await previousRelease()
 const timeout = 600_000
 const patiently = { timeout: 120_000, interval: 500 }
 const team = 'group/team'
@@ -27,7 +27,7 @@ const keptMessages = 10
 const names = ['ann', 'bob', 'cid', 'dan', 'eve', 'fay']
 const uids = names.map(name => `${name}@example.com`)
 
-describe.runIf(previous)('an upgrade with accounts, files and an archive', { timeout }, () => {
+describe('an upgrade with accounts, files and an archive', { timeout }, () => {
   let folder: string
   let cli: CommandLine
   let postgres: Postgres
@@ -47,7 +47,7 @@ describe.runIf(previous)('an upgrade with accounts, files and an archive', { tim
     new Set(sent.map(one => one.session).filter(one => one === team || one.includes(uid)))
 
   async function oldCli(...words: string[]) {
-    const program = resolve(previous!, 'dist/bin/ringset.js')
+    const program = resolve(previous, 'dist/bin/ringset.js')
     const all = [program, ...words, '--data', join(folder, 'data'), '--json']
     return JSON.parse((await promisify(execFile)(process.execPath, all)).stdout)
   }
@@ -55,7 +55,7 @@ describe.runIf(previous)('an upgrade with accounts, files and an archive', { tim
   beforeAll(async () => {
     folder = mkdtempSync(join(tmpdir(), 'ringset-upgrade-'))
     cli = new CommandLine(folder, join(folder, 'data'), timeout)
-    oldSdk = await import(resolve(previous!, 'dist/src/sdk/client/node/node.js'))
+    oldSdk = await import(resolve(previous, 'dist/src/sdk/client/node/node.js'))
     ;[postgres, webhook] = await Promise.all([
       new Postgres().start(),
       new WebhookReceiver().start()
@@ -140,7 +140,7 @@ describe.runIf(previous)('an upgrade with accounts, files and an archive', { tim
           `  to ${version}: ${sent.length - before} messages in ${report.seconds} s; longest gap ${report.longestGapMs} ms`
         )
       }
-      const rollback = ['--rollback', resolve(previous!, 'dist/bin/ringset.js')]
+      const rollback = ['--rollback', resolve(previous, 'dist/bin/ringset.js')]
       expect((await cli.run('node', 'restart')).stderr).toContain('only restarts')
       await changeTo(version)
       await changeTo(nodes[0]!.version, ...rollback)

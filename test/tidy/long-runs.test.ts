@@ -1,10 +1,14 @@
 import { expect, it } from 'vitest'
 import { filesOfRun } from '../support/long-runs.ts'
 
-const runs = ['gate', 'explore', 'bench'].map(kind => ({ kind, files: filesOfRun(kind) }))
+const runs = ['gate', 'checkers', 'explore', 'bench'].map(kind => ({
+  kind,
+  files: filesOfRun(kind)
+}))
 
 it.each([
   ['test/long/crash.test.ts', ['gate']],
+  ['test/long/soak.test.ts', ['checkers']],
   ['test/long/outages.test.ts', ['gate', 'bench']],
   ['test/long/failover-time.test.ts', ['bench']],
   ['test/integration/lost-server.test.ts', ['gate']],

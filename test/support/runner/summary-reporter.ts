@@ -1,12 +1,78 @@
-import { DefaultReporter, type TestModule } from 'vitest/node'
+import { DefaultReporter, type TestModule, type TestSpecification } from 'vitest/node'
+import { secondsOf } from './duration-reporter.ts'
+import { durationText, sum } from './durations.ts'
 
-/** Prints failed tests with their output, and the totals. A terminal also shows the progress. */
+const progressEveryMs = 10_000
+
+/** What a newcomer cannot guess from the name of the folder. */
+const subjects: Record<string, string> = {
+  cmd: 'the command line',
+  'test/cluster': 'real processes and failover',
+  'test/compare': 'the comparison with other systems',
+  'test/contract': 'real sockets, disks and stored formats',
+  'test/mutants': 'the checkers',
+  'test/scenario': 'the simulation',
+  'test/script': 'Raft, message by message',
+  'test/support': 'the test runner',
+  'test/tidy': 'docs agree with the code'
+}
+
+/** The package of a file, or its folder in `test/`. */
+const areaOf = ({ relativeModuleId }: TestModule): string =>
+  /^(?:src\/|test\/)?[^/]+/.exec(relativeModuleId)![0]
+
+const countOf = (modules: readonly TestModule[], state: 'passed' | 'failed'): number =>
+  sum(modules.map(module => [...module.children.allTests(state)].length))
+
+/**
+ * Prints the progress, the failed tests with their output, and a summary by area. In a terminal,
+ * Vitest's own display shows the progress.
+ */
 export class SummaryReporter extends DefaultReporter {
+  readonly #ended: TestModule[] = []
+  #timer: NodeJS.Timeout | undefined
+
   constructor() {
     super({ silent: 'passed-only' })
   }
 
+  override onTestRunStart(files: readonly TestSpecification[]): void {
+    super.onTestRunStart(files)
+    if (this.isTTY) return
+    const startMs = performance.now()
+    this.log(`Running ${files.length} test files, the slowest first`)
+    this.#timer = setInterval(() => {
+      const elapsed = durationText((performance.now() - startMs) / 1_000).padStart(6)
+      const [passed, failed] = [countOf(this.#ended, 'passed'), countOf(this.#ended, 'failed')]
+      const tests = `${passed} tests passed${failed > 0 ? `, ${failed} failed` : ''}`
+      this.log(`${elapsed}  ${this.#ended.length} of ${files.length} files, ${tests}`)
+    }, progressEveryMs).unref()
+  }
+
   protected override printTestModule(module: TestModule): void {
     if (module.state() === 'failed') super.printTestModule(module)
+  }
+
+  override onTestModuleEnd(module: TestModule): void {
+    this.#ended.push(module)
+    super.onTestModuleEnd(module)
+  }
+
+  override onTestRunEnd(...end: Parameters<DefaultReporter['onTestRunEnd']>): void {
+    clearInterval(this.#timer)
+    super.onTestRunEnd(...end)
+    const [modules] = end
+    for (const area of new Set(modules.map(areaOf).sort())) {
+      const own = modules.filter(module => areaOf(module) === area)
+      const failed = own.filter(module => !module.ok()).length
+      const cells = [
+        (failed > 0 ? 'FAILED' : 'ok').padEnd(6),
+        area.padEnd(18),
+        `${countOf(own, 'passed')} passed`.padStart(11),
+        durationText(sum(own.map(secondsOf))).padStart(7),
+        failed > 0 ? `${failed} of ${own.length} files failed` : (subjects[area] ?? '')
+      ]
+      this.log(cells.join('  ').trimEnd())
+    }
   }
 }

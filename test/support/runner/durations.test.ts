@@ -1,0 +1,22 @@
+import fc from 'fast-check'
+import { expect, it } from 'vitest'
+import { longestFirst, shards, sum } from './durations.ts'
+
+it('takes the longest file first, and an unknown file for an average one', () => {
+  expect(longestFirst(['a', 'b', 'c', 'new'], { a: 1, b: 9, c: 2 })).toEqual(['b', 'new', 'c', 'a'])
+})
+
+it('shards are a partition, whose parts differ by at most the longest file', () => {
+  const lists = fc.array(fc.nat(100), { minLength: 1 })
+  fc.assert(
+    fc.property(lists, fc.integer({ min: 1, max: 8 }), (seconds, count) => {
+      const durations = Object.fromEntries(seconds.map((value, i) => [`file-${i}`, value]))
+      const files = Object.keys(durations)
+      const parts = shards(files, durations, count)
+      expect(parts.flat().sort()).toEqual(files.toSorted())
+      expect(shards(files.toReversed(), durations, count)).toEqual(parts)
+      const totals = parts.map(part => sum(part.map(file => durations[file]!)))
+      expect(Math.max(...totals) - Math.min(...totals)).toBeLessThanOrEqual(Math.max(...seconds))
+    })
+  )
+})
