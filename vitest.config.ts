@@ -1,7 +1,4 @@
-import { createHash } from 'node:crypto'
-import { readdirSync, readFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
-import { join } from 'node:path'
 import { defaultExclude, defineConfig, type TestProjectInlineConfiguration } from 'vitest/config'
 import { CountReporter } from './test/support/count-reporter.ts'
 import { hangTimeoutMs } from './test/support/hang-timeout.ts'
@@ -13,8 +10,6 @@ import { isLongRun } from './test/support/sample.ts'
 
 type Options = TestProjectInlineConfiguration['test']
 
-/** Sufficient for a busy machine. No test waits until this timeout. */
-const testTimeout = isLongRun ? 300_000 : 30_000
 /** The default of `expect.poll` is one second, which a busy machine can exceed. */
 const expect = { poll: { timeout: hangTimeoutMs(20_000) } }
 const setupFiles = ['test/support/runner/file-setup.ts']
@@ -30,17 +25,14 @@ const shared = {
     `--import=${new URL('test/support/runner/register.mjs', import.meta.url)}`,
     // The simulation allocates many short-lived objects.
     '--max-semi-space-size=64'
-  ]
-}
-/** These tests look for sentences in the output of commands, which must not be wrapped. */
-const ofProcesses = {
-  isolate: false,
-  globalSetup: '.tools/proxy/install.ts',
-  setupFiles: ['test/support/registered-features.ts'],
+  ],
+  // Sufficient for a busy machine. No test waits until these timeouts.
   testTimeout: hangTimeoutMs(180_000),
   hookTimeout: hangTimeoutMs(120_000),
-  env: { COLUMNS: '1000' }
+  expect
 }
+/** These projects install the development tools before their first test. */
+const withTools = { globalSetup: '.tools/proxy/setup.mjs' }
 
 /** The number of files that run real clusters at the same time. A benchmark runs alone. */
 const processWorkers = process.env.RINGSET_RUN === 'bench' ? 1 : 2
@@ -73,23 +65,9 @@ const pureOptions: Record<string, Options> = {
   only: { include: pureFiles, maxWorkers: 2, testTimeout: 1_200_000, hookTimeout: 1_200_000 }
 }
 
-/**
- * The projects that Vite compiles share their modules. These contain resolved import paths, so the
- * cache is valid only for the same package manifests, which Vitest does not check.
- */
-function moduleCachePath(): string {
-  const root = import.meta.dirname
-  const packages = readdirSync(join(root, 'src')).filter(name => !name.startsWith('.'))
-  const hash = createHash('sha256')
-  for (const folder of ['cmd', 'test', ...packages.map(name => `src/${name}`)]) {
-    hash.update(readFileSync(join(root, folder, 'package.json')))
-  }
-  return join(root, 'node_modules/.cache/vitest', hash.digest('hex'))
-}
-
 function project(name: string, options: Options): TestProjectInlineConfiguration {
   const include = [`test/${name}/**/*.test.ts`]
-  return { test: { name, include, exclude, testTimeout, expect, ...options } }
+  return { test: { ...shared, name, include, exclude, ...options } }
 }
 
 /**
@@ -98,14 +76,12 @@ function project(name: string, options: Options): TestProjectInlineConfiguration
  */
 function nodeOnlyProject(): TestProjectInlineConfiguration {
   return project('node', {
-    ...shared,
     include: [
       '{src,cmd}/**/*.test.ts',
       'test/{cluster,compare,contract,mutants,scenario,script,support,tidy}/**/*.test.ts'
     ],
     setupFiles: [...setupFiles, 'test/support/cheap-scrypt.ts'],
-    testTimeout: isLongRun ? 1_200_000 : ofProcesses.testTimeout,
-    hookTimeout: ofProcesses.hookTimeout,
+    ...(isLongRun ? { testTimeout: 1_200_000 } : {}),
     ...pureOptions[process.env.RINGSET_PURE ?? '']
   })
 }
@@ -114,8 +90,8 @@ function longProjects(): TestProjectInlineConfiguration[] {
   // Browsers encode sound and video in real time, which a longer timeout cannot slow down.
   const media = 'test/long/media.test.ts'
   return [
-    project('long', { ...ofProcesses, exclude: [...exclude, media] }),
-    project('long-alone', { ...ofProcesses, include: [media], sequence: { groupOrder: 3 } })
+    project('long', { ...withTools, exclude: [...exclude, media] }),
+    project('long-alone', { ...withTools, include: [media], sequence: { groupOrder: 3 } })
   ]
 }
 
@@ -133,28 +109,25 @@ export default defineConfig({
     ],
     sequence: { sequencer: DurationSequencer },
     globalSetup: 'test/support/run-folder.ts',
-    experimental: {
-      fsModuleCache: !isAsRoot,
-      fsModuleCachePath: moduleCachePath()
-    },
     // Many tests wait for timers or other processes.
     maxWorkers: isLongRun ? processWorkers : Math.min(availableParallelism() + 1, 8),
     projects: [
       nodeOnlyProject(),
       project('integration', {
-        ...ofProcesses,
+        ...withTools,
         maxWorkers: processWorkers,
         include: ['test/integration/**/*.test.ts', featureIntegration],
         exclude: [...soloDrills, ...(isLongRun ? [] : slowIntegration)],
-        sequence: { groupOrder: 1 }
+        // In a long run, all projects have the same number of workers, and so can share them.
+        sequence: { groupOrder: isLongRun ? 0 : 1 }
       }),
       project('integration-alone', {
-        ...ofProcesses,
+        ...withTools,
         include: soloDrills,
         sequence: { groupOrder: 2 }
       }),
       // test/long/media.test.ts runs it in a network namespace.
-      ...(process.env.RINGSET_MEDIA ? [project('media', ofProcesses)] : []),
+      ...(process.env.RINGSET_MEDIA ? [project('media', withTools)] : []),
       ...(isLongRun ? longProjects() : [])
     ]
   }

@@ -39,6 +39,3 @@ export async function installTools(folder = toolsFolder): Promise<void> {
   }
   writeFileSync(stamp, wanted)
 }
-
-/** For Vitest's `globalSetup`. */
-export const setup = (): Promise<void> => installTools()

@@ -7,16 +7,15 @@
 import { realpathSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { tsImport } from 'tsx/esm/api'
+import { setup } from './setup.mjs'
 
-const { installTools, toolModules } = await tsImport('./install.ts', import.meta.url)
-await installTools().catch(error => {
+await setup().catch(error => {
   console.error(error.message)
   process.exit(1)
 })
 const command = basename(process.argv[1])
 if (command !== 'run.mjs') {
   // All these commands are scripts for Node. In this process, they get its signals and streams.
-  process.argv[1] = realpathSync(join(toolModules, '.bin', command))
+  process.argv[1] = realpathSync(join(import.meta.dirname, '../node_modules/.bin', command))
   await import(pathToFileURL(process.argv[1]).href)
 }

@@ -10,7 +10,7 @@ import { eventually } from '../support/eventually.ts'
 import { position } from '../support/heartbeats.ts'
 import { frameOf, RawPeer } from '../support/raw-peer.ts'
 import { ReplicaClient } from '../support/replica-client.ts'
-import { TestCluster } from '../support/test-cluster.ts'
+import { smallNodes, TestCluster, withEntryPoint } from '../support/test-cluster.ts'
 
 const kib = 1024
 const limits = {
@@ -36,7 +36,10 @@ describe('bad input', () => {
 
   /** Two normal users, one in each set, who chat throughout the tests. */
   beforeAll(async () => {
-    cluster = await TestCluster.startSmall({ limits })
+    cluster = await TestCluster.start({
+      nodes: smallNodes(await withEntryPoint(['s1', 's2'])),
+      limits
+    })
     pids = cluster.pids()
     const [ann] = await cluster.usersOf('s1', 1, 'normal')
     const [bob] = await cluster.usersOf('s2', 1, 'normal')

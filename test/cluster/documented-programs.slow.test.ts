@@ -87,7 +87,7 @@ beforeAll(async () => {
   for (const [i, { before = '', after = '' }] of programs.entries()) {
     const text = `${before}\n${found[i]?.text}\n${after}\nexport {}\n`
       .replaceAll('http://127.0.0.1:7080', entry)
-      .replaceAll('127.0.0.1:7101', test.peerAddress('s1-a'))
+      .replaceAll('127.0.0.1:7101', test.peerAddress('m1'))
     files.push(join(folder, `${i}.ts`))
     writeFileSync(files.at(-1)!, text)
   }
@@ -113,7 +113,7 @@ it('they have correct types', async () => {
 it("the README's program prints its results and ends", async () => {
   const program = blocks(readText('README.md'), 'ts')[0]!
     .replace('http://127.0.0.1:7080', entry)
-    .replace('127.0.0.1:7101', test.peerAddress('s1-a'))
+    .replace('127.0.0.1:7101', test.peerAddress('m1'))
     .replace('.ringset', test.directory)
     .replaceAll(/'(ann|bob)'/g, "'$1-2'")
   const words = ['--input-type=module', '-e', program]

@@ -5,7 +5,7 @@ import { fillTeam, teamDirectory } from '../support/lived-in-team.ts'
 import { type Person, visit } from '../support/page-person.ts'
 import { isLongRun } from '../support/sample.ts'
 import { startTeamCluster, teamPassword } from '../support/team.ts'
-import { smallNodes, type TestCluster } from '../support/test-cluster.ts'
+import { oneNode, type TestCluster } from '../support/test-cluster.ts'
 
 let cluster: TestCluster
 let url: string
@@ -45,7 +45,7 @@ async function accept(link: string, isPhone: boolean): Promise<Person> {
 }
 
 beforeAll(async () => {
-  const starting = startTeamCluster(smallNodes, { directory: teamDirectory })
+  const starting = startTeamCluster(oneNode, { directory: teamDirectory })
   ;[browser, { test: cluster, url }] = await Promise.all([launchBrowser(), starting])
   const { code } = await api().inviteAccount({ uid: 'ann', name: 'Ann Lee', role: 'administrator' })
   await fillTeam(cluster)

@@ -30,7 +30,7 @@ describe('the chat page', () => {
 
   beforeAll(async () => {
     browser = await launchBrowser()
-    cluster = await TestCluster.start()
+    cluster = await TestCluster.startOnThree()
     url = (await cluster.status()).entries[0]!.url
     ;[ann] = (await cluster.usersOf('s1', 1, 'ann')) as [string]
     ;[bob] = (await cluster.usersOf('s2', 1, 'bob')) as [string]
@@ -192,7 +192,7 @@ describe('the chat page', () => {
     const gateway = transfers.find(({ connections }) => connections > 0)!
     for (let i = 0; i < 24; i++) {
       if (i === 6) await cluster.cluster.killNode(gateway.node)
-      if (i === 12) await cluster.killLeader('s2')
+      if (i === 12) await cluster.startAll().then(() => cluster.killLeader('s2'))
       const text = `message ${i}`
       written.push(text)
       await write(i % 2 === 0 ? annPage : bobPage, text)

@@ -120,7 +120,7 @@ it('the package of the SDK needs no other package', async () => {
   writeFileSync(join(folder, 'program.js'), program)
   const { credentialFile } = dataFolder(cluster.directory)
   const [gateway = ''] = cluster.gateways()
-  const words = [gateway, cluster.token('bob'), cluster.peerAddress('s1-a'), credentialFile]
+  const words = [gateway, cluster.token('bob'), cluster.peerAddress('m1'), credentialFile]
   const [web = ''] = cluster.gateways(undefined, true)
   const done = spawnSync(process.execPath, ['program.js', ...words, web], {
     cwd: folder,
@@ -154,7 +154,7 @@ it.for(backEndJobs.slice(0, isLongRun ? undefined : 3))(
     expect(readFileSync(join(folder, output), 'utf8')).not.toMatch(/["']ringset-sdk(\/client)?["']/)
     const { credentialFile } = dataFolder(cluster.directory)
     const given = { token: cluster.token('ann'), ways: waysOf('node'), credentialFile }
-    const words = [output, JSON.stringify({ ...given, addresses: [cluster.peerAddress('s1-a')] })]
+    const words = [output, JSON.stringify({ ...given, addresses: [cluster.peerAddress('m1')] })]
     const done = await promisify(execFile)(process.execPath, words, {
       cwd: folder,
       timeout: 60_000
@@ -268,7 +268,7 @@ describe('the examples of docs/build/logic-client.md', () => {
       const name = /^\/\/ (\S+)/.exec(example)![1]!
       const code = example
         .replaceAll(/(from |require\()'ringset/g, '$&-sdk')
-        .replace('127.0.0.1:7101', cluster.peerAddress('s1-a'))
+        .replace('127.0.0.1:7101', cluster.peerAddress('m1'))
         .replace('.ringset', cluster.directory)
       writeFileSync(join(folder, name), code)
       return name

@@ -1,11 +1,14 @@
 import { expect, it, onTestFinished } from 'vitest'
 import { CommandLine } from '../support/command-line.ts'
-import { TestCluster } from '../support/test-cluster.ts'
+import { smallNodes, TestCluster, withEntryPoint } from '../support/test-cluster.ts'
 
 const patience = { timeout: 90_000, interval: 500 }
 
 it('a deactivation reaches a set that was down and a new one, and ends with an erasure', async () => {
-  const test = await TestCluster.startSmall({ cluster: { name: 'team', slotCount: 64 } })
+  const test = await TestCluster.start({
+    nodes: smallNodes(await withEntryPoint(['s1', 's2'])),
+    cluster: { name: 'team', slotCount: 64 }
+  })
   onTestFinished(() => test.close())
   const { api } = test.cluster.control
   const cli = new CommandLine(test.directory, test.directory, patience.timeout)

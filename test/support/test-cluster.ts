@@ -50,8 +50,16 @@ export async function withEntryPoint(setIds: readonly string[]): Promise<Cluster
 }
 
 /**
- * For tests in which no node fails: the first replica of each group, such as `s1-a` and `a1`. They
- * need a third of the CPU time.
+ * For tests in which no node fails: `m1` has the only replica of each group. Each further process
+ * would cost a second of CPU time to start, and 3 % of a core while it runs.
+ */
+export function oneNode(config: ClusterConfigInput): ClusterConfigInput['nodes'] {
+  return threeNodes(config).slice(0, 1)
+}
+
+/**
+ * For tests of the links between sets, or of a set's outage: each group has one replica in its own
+ * process, such as `s1-a` and `a1`.
  */
 export function smallNodes({ nodes }: ClusterConfigInput): ClusterConfigInput['nodes'] {
   return nodes.filter(({ roles }) => roles.some(role => 'replica' in role && role.replica === 1))
@@ -112,9 +120,9 @@ export class TestCluster {
     }
   }
 
-  /** Like `start`, with `smallNodes`. */
+  /** Like `start`, with `oneNode`. */
   static async startSmall(settings: Partial<ClusterConfigInput> = {}): Promise<TestCluster> {
-    const nodes = smallNodes(await withEntryPoint(['s1', 's2']))
+    const nodes = oneNode(await withEntryPoint(['s1', 's2']))
     return await TestCluster.start({ nodes, ...settings })
   }
 

@@ -9,7 +9,7 @@ import type { ApiCalls } from '@ringset/net/rpc/api-calls.ts'
 import { restoreBackup } from '@ringset/operations/backup/restore-backup.ts'
 import { CommandLine } from '@ringset/test/support/command-line.ts'
 import { WebhookReceiver, withoutDuplicates } from '@ringset/test/support/receivers.ts'
-import { smallNodes, TestCluster, withEntryPoint } from '@ringset/test/support/test-cluster.ts'
+import { oneNode, TestCluster, withEntryPoint } from '@ringset/test/support/test-cluster.ts'
 import { writeZip } from '@ringset/test/support/zip.ts'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import type { SlackImportOptions } from './tools/slack-import.ts'
@@ -428,7 +428,7 @@ it('a restored cluster continues an import, and takes new conversations', async 
   const cli = new CommandLine(cluster.directory, cluster.directory, patient.timeout)
   await cli.json('backup', 'create', backupDirectory)
   const layout = await withEntryPoint(['s1', 's2'])
-  const config = { ...layout, nodes: smallNodes(layout), entry: { signIn: 'accounts' } }
+  const config = { ...layout, nodes: oneNode(layout), entry: { signIn: 'accounts' } }
   const configFile = join(cluster.directory, 'restored.yaml')
   writeFileSync(configFile, JSON.stringify(config))
   const dataDirectory = mkdtempSync(join(tmpdir(), 'ringset-restored-'))

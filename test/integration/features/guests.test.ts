@@ -14,7 +14,7 @@ import { singleConsoleConfig } from '../../support/console.ts'
 import { get, post } from '../../support/entry-harness.ts'
 import { startProviderCluster } from '../../support/provider-cluster.ts'
 import { teamPassword as password, startTeamCluster } from '../../support/team.ts'
-import { smallNodes, type TestCluster } from '../../support/test-cluster.ts'
+import { oneNode, type TestCluster } from '../../support/test-cluster.ts'
 
 let test: TestCluster
 let url: string
@@ -63,7 +63,7 @@ async function newGuest(uid: string) {
 }
 
 beforeAll(async () => {
-  ;({ test, url } = await startTeamCluster(smallNodes, {
+  ;({ test, url } = await startTeamCluster(oneNode, {
     directory: { defaultGroups: ['all'], presence: 'team' }
   }))
   api = test.cluster.control.api

@@ -9,7 +9,7 @@ import { TestCluster } from '../../support/test-cluster.ts'
 let test: TestCluster
 let entry: string
 beforeAll(async () => {
-  test = await TestCluster.startOnThree()
+  test = await TestCluster.startSmall()
   entry = (await test.status()).entries[0]!.url
 })
 afterAll(() => test?.close())

@@ -6,7 +6,7 @@ import { operationsOf } from '../../fuzz/openapi-requests.ts'
 import { CommandLine } from '../../support/command-line.ts'
 import { get, post } from '../../support/entry-harness.ts'
 import { teamPassword as password, startTeamCluster } from '../../support/team.ts'
-import { smallNodes, type TestCluster } from '../../support/test-cluster.ts'
+import { oneNode, type TestCluster } from '../../support/test-cluster.ts'
 
 let test: TestCluster
 let url: string
@@ -35,7 +35,7 @@ async function signIn(code: string): Promise<string> {
 }
 
 beforeAll(async () => {
-  ;({ test, url } = await startTeamCluster(smallNodes, {
+  ;({ test, url } = await startTeamCluster(oneNode, {
     cluster: { name: 'team', slotCount: 64, tenants: [{ id: 'acme', prefix: 'acme-', slots: 4 }] },
     directory: { defaultGroups: ['all', 'acme-all', 'missing'] }
   }))
