@@ -6,6 +6,7 @@ import { inBrowser, inDart, inNode, inPython, type StartDriver } from '../fuzz/c
 import { Faults, type Mode } from '../fuzz/clients/faults.ts'
 import { type Scheme, startHostileServer } from '../fuzz/clients/hostile-server.ts'
 import type { ClientCase, Report } from '../fuzz/clients/scenario.ts'
+import { Timeline } from '../fuzz/clients/timeline.ts'
 import { isLongRun } from '../support/sample.ts'
 import { testSeed } from '../support/seed.ts'
 
@@ -83,16 +84,19 @@ async function fuzz({
     const faults = new Faults(seed, mode, limitMs / clockFactor)
     const { entry, address, close } = await startHostileServer(faults, scheme)
     let last = 'the start'
+    const states = new Timeline()
+    const hang = () => `a hang after ${last}\n  client: ${states}\n  server: ${faults.steps}`
     let timer: NodeJS.Timeout | undefined
     let finding = await new Promise<string | undefined>(resolve => {
       const end = () => resolve(undefined)
       const report: Report = (call, outcome) => {
+        if (call === 'state') return states.add(outcome)
         last = `${call}: ${outcome}`
         if (!isAllowed(outcome, mustRecover)) resolve(last)
         else if (call === 'close') end()
         else if (outcome === 'ok') timer?.refresh()
       }
-      timer = setTimeout(() => resolve(`a hang after ${last}`), hangMs)
+      timer = setTimeout(() => resolve(hang()), hangMs)
       running.set(seed, { report, end })
       if (hasCrashed) end()
       else driver.start({ seed, entry, address, polling, mustRecover })

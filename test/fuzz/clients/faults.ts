@@ -1,5 +1,6 @@
 import { Prng } from '@ringset/core/base/prng.ts'
 import { Mutator } from '../mutator.ts'
+import { Timeline } from './timeline.ts'
 
 /**
  * How the server misbehaves.
@@ -28,6 +29,8 @@ export class Faults {
   readonly random: Mutator
   /** The faults so far, for the report of a failure. */
   readonly trace: string[] = []
+  /** The latest steps, with or without a fault. */
+  readonly steps = new Timeline()
   readonly #mutator: Mutator
   readonly #probability: number
   readonly #limitMs: number
@@ -55,6 +58,7 @@ export class Faults {
   send(step: string, wire: Wire, encode: Encode, refusal?: Encode): void {
     const { random } = this
     const fault = this.#next(refusal !== undefined)
+    this.steps.add(step)
     if (fault !== undefined) this.trace.push(`${step}: ${fault}`)
     if (fault === undefined) wire.write(encode(random))
     else if (fault === 'values') wire.write(encode(this.#mutator))

@@ -11,7 +11,10 @@ export interface ClientCase {
   readonly mustRecover: boolean
 }
 
-/** Reports an attempt of a call: `ok`, an error code, or the text of an error without a code. */
+/**
+ * Reports an attempt of a call: `ok`, an error code, or the text of an error without a code. With
+ * `state` in place of a call, it reports the connection state, which helps to explain a hang.
+ */
 export type Report = (call: string, outcome: string) => void
 
 const retryDelayMs = 500
@@ -96,6 +99,7 @@ export async function runClient(
   const options = { timeoutMs: 5_000 }
   for (const event of ['message', 'notify', 'update', 'conversation', 'threads'] as const)
     client.on(event, ignore)
+  client.on('state', ({ state, error }) => report('state', error ? `${state} (${error})` : state))
   client.watchPresence(['bob'])
   await runCalls(sdk, clientCase, report, {
     connect: () => client.connect({ timeoutMs: mustRecover ? 3_600_000 : 15_000 }),
