@@ -284,7 +284,7 @@ export interface StoredState {
   readonly lost?: LostHistory | undefined
 }
 
-/** A connect token, or a function that fetches a new one. */
+/** A connect token, or a function that fetches a new one. Each call times out after 30 s. */
 export type TokenSource = string | (() => string | Promise<string>)
 
 /**

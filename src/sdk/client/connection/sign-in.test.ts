@@ -6,7 +6,7 @@ import { silentLog } from '@ringset/core/base/ports.ts'
 import { Prng } from '@ringset/core/base/prng.ts'
 import { EntryHarness } from '@ringset/test/support/entry-harness.ts'
 import { SignJWT } from 'jose'
-import { afterAll, beforeAll, expect, it } from 'vitest'
+import { afterAll, beforeAll, expect, it, vi } from 'vitest'
 import type { TokenSource } from '../api.ts'
 import { SavedState } from '../store/saved-state.ts'
 import { MemoryStore } from '../store/store.ts'
@@ -154,4 +154,27 @@ it('tabs share their renewal secret, and a copy of their store is detected', asy
   expect(revocations()).toEqual([])
   await open(copy)
   expect(revocations()).toHaveLength(1)
+})
+
+/** Expects that a sign-in that is stuck fails with `code`, and that the next one succeeds. */
+async function expectRecovery(signIn: SignIn, code: string): Promise<void> {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
+  const onError = vi.fn()
+  signIn.token(true).catch(onError)
+  await vi.advanceTimersByTimeAsync(30_000).finally(vi.useRealTimers)
+  expect(onError).toHaveBeenCalledWith(expect.objectContaining({ code }))
+  await signIn.token(true)
+}
+
+it('calls the credential function again if its promise never settles', async () => {
+  const credential = vi.fn(() => jwt(600_000)).mockReturnValueOnce(new Promise(() => {}))
+  await expectRecovery(signInWith(credential), 'UNREACHABLE')
+})
+
+it('reads the shared store again if a read never settles', async () => {
+  const store = new MemoryStore()
+  const signIn = signInWith(() => jwt(600_000), store)
+  await signIn.token(true)
+  vi.spyOn(store, 'load').mockReturnValueOnce(new Promise(() => {}))
+  await expectRecovery(signIn, 'STORE_FAILED')
 })

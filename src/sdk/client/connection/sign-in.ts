@@ -3,7 +3,8 @@ import { parseJson } from '@ringset/core/base/parse-json.ts'
 import type { Clock, Log } from '@ringset/core/base/ports.ts'
 import { claimedUid } from '@ringset/core/protocol/token-claim.ts'
 import type { HttpMethod, RequestOptions, TokenSource } from '../api.ts'
-import type { SavedState } from '../store/saved-state.ts'
+import { withTimeout } from '../promises.ts'
+import { callWithTimeout, type SavedState } from '../store/saved-state.ts'
 import type { StoredValues } from '../store/store.ts'
 import type { AddressBook } from './address-book.ts'
 import type { EntryApi, SignedIn } from './entry-api.ts'
@@ -38,6 +39,8 @@ interface Session extends SignedIn {
 export const signInKey = 'signIn'
 /** A token that expires within this time is replaced before it is used. */
 const usableMs = 10_000
+/** The timeout for the application's token or credential function. */
+const tokenTimeoutMs = 30_000
 
 /**
  * Provides connect tokens and the addresses of gateways: from the entry point, from the last run,
@@ -157,7 +160,8 @@ export class SignIn {
   async #newestRenewal(own: Session): Promise<string> {
     const { database } = this.#options
     if (database) await this.#saved?.save()
-    const stored = database && !this.#saved?.error ? storedSession(await database.peek()) : own
+    if (!database || this.#saved?.error) return own.renewal
+    const stored = storedSession(await callWithTimeout(() => database.peek()))
     return (stored?.uid === own.uid ? stored : own).renewal
   }
 
@@ -187,7 +191,7 @@ export class SignIn {
   async #fetchToken(token: TokenSource): Promise<string> {
     if (typeof token === 'string') return token
     try {
-      return await freshToken(token)
+      return await withTimeout(freshToken(token), tokenTimeoutMs)
     } catch (cause) {
       this.#options.log.warn('client_token_failed', { uid: this.uid, error: `${cause}` })
       throw new RingsetError('UNREACHABLE', `the token could not be fetched: ${cause}`, {}, cause)
@@ -226,7 +230,8 @@ export class SignIn {
 
   /**
    * Renews the token. Concurrent callers share one request, because each sign-in would count as
-   * another device.
+   * another device. Every step therefore needs a timeout: one that never ends would block all later
+   * connection attempts.
    */
   #renew(): Promise<string> {
     this.#renewal ??= this.#renewSession().finally(() => {

@@ -276,7 +276,8 @@ export class SavedState {
   }
 }
 
-function callWithTimeout(call: () => Promise<void>): Promise<void> {
+/** Calls a store. Rejects with STORE_FAILED if the store does not respond in time. */
+export function callWithTimeout<T>(call: () => Promise<T>): Promise<T> {
   return withTimeout(callStore(call), storeTimeoutMs, storeTimeoutError)
 }
 
