@@ -28,6 +28,7 @@ const running = new Set<{ readonly sinceMs: number }>()
  * returns to its real speed.
  */
 export function speedUpClock(factorMax: number): void {
+  if (factorMax === 1) return
   const factor = () => {
     const [oldest] = running
     return Math.max(1, factorMax - (oldest ? Date.now() - oldest.sinceMs : 0) / slowdownMs)
@@ -38,7 +39,7 @@ export function speedUpClock(factorMax: number): void {
   const faster =
     (schedule: (...values: never[]) => unknown) =>
     (run: unknown, delayMs = 0, ...values: unknown[]) =>
-      schedule(...([run, delayMs / factor(), ...values] as never[]))
+      withoutRefresh(schedule(...([run, delayMs / factor(), ...values] as never[])))
   Object.assign(globalThis, { setTimeout: faster(setTimeout), setInterval: faster(setInterval) })
   let last = { realMs: 0, shownMs: 0 }
   performance.now = () => {
@@ -47,6 +48,15 @@ export function speedUpClock(factorMax: number): void {
     return last.shownMs
   }
   AbortSignal.timeout = delayMs => timeout(Math.ceil(delayMs / factor()))
+}
+
+/**
+ * A refreshed Node timer reuses its first delay, so it would stay fast when the clock slows down.
+ * Node's `fetch` drives all its timeouts with one such timer, including the TLS handshake timeout.
+ * If `refresh` is missing, it sets a new timer instead.
+ */
+function withoutRefresh(timer: unknown): unknown {
+  return typeof timer === 'object' ? Object.assign(timer!, { refresh: undefined }) : timer
 }
 
 /** Makes the calls in their order. */
