@@ -27,6 +27,8 @@ export class ClientHarness {
   readonly states: [ClientState, ErrorCode | undefined][] = []
   readonly got: number[] = []
   token: string | RingsetError = 'token'
+  /** How long it takes to get a token. */
+  tokenDelayMs = 0
   readonly inbox: Inbox
   readonly outbox: Outbox
   readonly core: ClientCore
@@ -49,7 +51,10 @@ export class ClientHarness {
       dial: (address: string, events: DialEvents) => {
         this.dialed.push({ address, events, sent: [], closed: false, full: false })
       },
-      token: (done: (token: string | RingsetError) => void) => done(this.token),
+      token: (done: (token: string | RingsetError) => void) => {
+        this.now += this.tokenDelayMs
+        done(this.token)
+      },
       onState: (state: ClientState, error: RingsetError | undefined) => {
         this.states.push([state, error?.code])
       }

@@ -53,6 +53,18 @@ describe('staying connected', () => {
     expect(harness.dialed).toHaveLength(12)
   })
 
+  it('gives a gateway its whole timeout after a slow entry point', () => {
+    const harness = new ClientHarness()
+    harness.tokenDelayMs = 2_000
+    harness.last.events.onClose(new RingsetError('UNREACHABLE'))
+    while (harness.dialed.length < 2) harness.pass(100)
+    const slow = harness.open()
+    harness.pass(7_500)
+    expect(slow.closed).toBe(false)
+    harness.pass(1_000)
+    expect(slow.closed).toBe(true)
+  })
+
   it('times out an attempt, and ignores its later events', () => {
     const harness = new ClientHarness()
     const stuck = harness.open()

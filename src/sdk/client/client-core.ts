@@ -267,6 +267,8 @@ export class ClientCore {
 
   #dial(attempt: number, token: string): void {
     const current = (): boolean => attempt === this.#attempt
+    // The entry point may have used up part of the timeout, in every attempt over a slow link.
+    this.#dueAtMs = this.#env.nowMs() + connectTimeoutMs
     this.#address = this.#book.next()
     this.#env.dial(this.#address, {
       onOpen: link => {
