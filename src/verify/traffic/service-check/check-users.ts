@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { RingsetError } from '@ringset/core/base/errors.ts'
 import { silentLog } from '@ringset/core/base/ports.ts'
-import { waitUntil } from '@ringset/core/base/wait.ts'
+import { Patience, waitUntil, within } from '@ringset/core/base/wait.ts'
 import { eraMessages } from '@ringset/core/protocol/eras.ts'
 import { p2pSession } from '@ringset/core/protocol/session.ts'
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
@@ -17,7 +17,7 @@ import type {
 import { MeteredClient } from '@ringset/sdk/client/node/metered-client.ts'
 import { createWebClient } from '@ringset/sdk/client/node/web-client.ts'
 import { MemoryStore } from '@ringset/sdk/client/store/store.ts'
-import { closeAll, longLivedToken } from '../driver.ts'
+import { closeAll, longLivedToken, runMs } from '../driver.ts'
 import { SentMessages } from './sent-messages.ts'
 
 /** A device of a user in the check. */
@@ -54,7 +54,10 @@ interface CheckUsersOptions {
  * interval, so that a lost response or push is detected.
  */
 export const promptMs = 6_000
+/** After this time without any result, the cluster is considered hung rather than slow. */
+export const stalledMs = 40_000
 const pollMs = 20
+const stallPollMs = 500
 
 /** The devices of a check, and what its steps have found. */
 export class CheckUsers {
@@ -70,6 +73,7 @@ export class CheckUsers {
   readonly #metered: MeteredClient[] = []
   readonly #folders: string[] = []
   readonly #sent = new SentMessages()
+  readonly #patience = new Patience(stalledMs)
 
   constructor(options: CheckUsersOptions) {
     this.#options = options
@@ -170,7 +174,7 @@ export class CheckUsers {
       this.#options.signal.throwIfAborted()
       return false
     }
-    if (await waitUntil(look, { timeoutMs: promptMs, intervalMs: pollMs })) return
+    if (await waitUntil(look, { timeoutMs: promptMs, intervalMs: pollMs })) return this.advanced()
     const other = instead()
     if (other === undefined) this.late.push(`did not happen within ${promptMs / 1_000} s: ${what}`)
     else this.wrong.push(other)
@@ -180,7 +184,10 @@ export class CheckUsers {
   async result<T>(what: string, work: Promise<T>): Promise<T | undefined> {
     const results: T[] = []
     work.then(
-      result => results.push(result),
+      result => {
+        results.push(result)
+        this.advanced()
+      },
       () => {}
     )
     await this.soon(what, () => results.length > 0)
@@ -191,6 +198,39 @@ export class CheckUsers {
   async connect(client: BasicClient): Promise<void> {
     const connected = client.connect().then(() => true)
     await this.result(`a device of ${client.uid} is connected`, connected)
+  }
+
+  /** Records that a result has arrived, in time or not. */
+  advanced(): void {
+    this.#patience.renew()
+  }
+
+  /**
+   * Waits for `work` as long as results arrive. Resolves with false if no step of the check has had
+   * one for `stalledMs`, and rejects if `work` does or the drill is stopped.
+   */
+  async untilStalled(work: Promise<unknown>): Promise<boolean> {
+    const ended = work.then(() => true)
+    this.#patience.renew()
+    while (!(await within(stallPollMs, ended))) {
+      this.#options.signal.throwIfAborted()
+      if (this.#patience.isOver) return false
+    }
+    return true
+  }
+
+  /** Whether each of these users can connect and store a message, however slowly. */
+  async areServed(uids: readonly string[]): Promise<boolean> {
+    const clients = uids.map(uid => this.lasting(uid))
+    const probes = clients.map(async client => {
+      await client.connect({ timeoutMs: runMs })
+      this.advanced()
+      await client.send({ to: client.uid }, 'probe')
+      this.advanced()
+    })
+    const areServed = await this.untilStalled(Promise.all(probes)).catch(() => false)
+    await closeAll(clients)
+    return areServed
   }
 
   /** Creates a temporary folder, which `close` deletes. */

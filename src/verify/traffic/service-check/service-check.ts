@@ -1,8 +1,6 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
-import { within } from '@ringset/core/base/wait.ts'
 import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
 import { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
-import { withTimeout } from '@ringset/sdk/client/promises.ts'
 import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import {
   demoEntryPoint,
@@ -13,7 +11,7 @@ import {
 import { isConnected } from '../driver.ts'
 import { ban, kick, renewTokens, tryInvalidTokens, tryOtherConversation } from './access-steps.ts'
 import { restartApplication } from './application-restart.ts'
-import { CheckUsers, type Pair, promptMs } from './check-users.ts'
+import { CheckUsers, type Pair, promptMs, stalledMs } from './check-users.ts'
 import { Contacts } from './contacts.ts'
 import { measureData } from './data-steps.ts'
 import {
@@ -65,20 +63,24 @@ export interface ServiceCheckOptions {
 }
 
 const namesMax = 50
-/** After this number of problems, including earlier ones, the check skips its remaining steps. */
+/** From this number of problems, including earlier ones, the check suspects a hung cluster. */
 const problemsMax = 5
+/** The timeout for connecting a back end, and for each of its requests before the faults. */
 const prepareMs = 60_000
-/** The step timeout, which is several times as long as a step in which everything times out. */
-const stepMs = 40_000
+const stalledText = `no progress for ${stalledMs / 1_000} s`
 
 /**
  * Two users and an operator test the messaging features on a cluster without faults. Additional
  * users are idle, or banned, from before the faults.
+ *
+ * Each result that takes longer than `promptMs` is reported, but a delay alone never ends the check
+ * or one of its steps: a slow cluster must still be tested for wrong results. Only a cluster that
+ * stops responding does.
  */
 export class ServiceCheck {
   /** The features that were tested. */
   readonly tried: string[] = []
-  /** Whether the remaining features were skipped because of earlier problems. */
+  /** Whether the remaining features were skipped because the cluster did not serve its users. */
   isCut = false
   readonly #options: ServiceCheckOptions
   readonly #users: CheckUsers
@@ -144,15 +146,15 @@ export class ServiceCheck {
 
   /** Sets up the users and data that must survive the faults. Call it before they begin. */
   async prepare(): Promise<void> {
-    if (this.#cutShort()) return
+    if (await this.#cutShort()) return
     this.#idle.connect()
     this.#vanished.connect()
     await this.#withBackend(prepareMs, async backend => {
       const stored = [this.#kept, this.#states, this.#returning].map(one => one.store(backend))
       const all = Promise.all([...stored, this.#contacts.meet(backend), this.#silent.connect()])
-      await withTimeout(all, prepareMs, () => {
-        return new RingsetError('TIMEOUT', `data was not stored within ${prepareMs / 1_000} s`)
-      })
+      if (!(await this.#users.untilStalled(all))) {
+        throw new RingsetError('TIMEOUT', `data was not stored: ${stalledText}`)
+      }
       this.#isPrepared = true
     })
   }
@@ -164,7 +166,7 @@ export class ServiceCheck {
    */
   async run(config: ClusterConfig, electedMs: number): Promise<void> {
     this.#config = config
-    if (!this.#cutShort()) {
+    if (!(await this.#cutShort())) {
       await this.#withBackend(promptMs, backend => this.#steps(backend, electedMs))
     }
     await this.close()
@@ -184,9 +186,11 @@ export class ServiceCheck {
     const addresses = routerAddresses(this.#config)
     const backend = new LogicClient({ addresses, credential, name, deadlineMs })
     const append = backend.append.bind(backend)
-    backend.append = message => {
+    backend.append = async message => {
       this.#options.onUser(message.uid)
-      return append(message)
+      const sent = await append(message)
+      this.#users.advanced()
+      return sent
     }
     this.#backend = backend
     let stop = (): void => {}
@@ -196,7 +200,11 @@ export class ServiceCheck {
     })
     signal.addEventListener('abort', stop, { once: true })
     try {
-      await backend.ready()
+      const startMs = performance.now()
+      await backend.ready({ timeoutMs: prepareMs })
+      if (performance.now() - startMs > deadlineMs) {
+        this.#users.late.push(`a back end was not connected within ${deadlineMs / 1_000} s`)
+      }
       await Promise.race([work(backend), stopped])
     } catch (error) {
       this.#failed('the check ended early', error)
@@ -220,11 +228,12 @@ export class ServiceCheck {
     const { phone, friend } = pair
     await users.soon('devices are connected', () => users.all.every(isConnected))
     await this.#idle.judge()
-    await countDevices(users, backend, ann, ['mobile mobile', 'desktop desktop'])
-    this.tried.push('connect')
-    await send(users, pair, () => beginOthers(users, pair, backend, `${prefix}check-`))
-    this.tried.push('send', 'keys')
-    if (this.#cutShort()) return
+    const devices = ['mobile mobile', 'desktop desktop']
+    await this.#try('connect', countDevices(users, backend, ann, devices))
+    const keys = () => this.#try('keys', beginOthers(users, pair, backend, `${prefix}check-`))
+    await send(users, pair, keys)
+    this.tried.push('send')
+    if (await this.#cutShort()) return
     await Promise.all([
       this.#try('look-ups', findEveryone(users, backend, this.#options.connected())),
       this.#try('history', readHistory(users, pair, backend)),
@@ -237,7 +246,7 @@ export class ServiceCheck {
       ...this.#ofFurtherUsers(backend),
       ...(this.#isPrepared ? this.#fromTheStart(backend) : [])
     ])
-    if (this.#cutShort()) return
+    if (await this.#cutShort()) return
     // Short tokens leave only a second or two to respond, so they must not compete with the many
     // concurrent steps above.
     await Promise.all([
@@ -270,10 +279,9 @@ export class ServiceCheck {
     judgeNotifications(users, pair)
     this.tried.push('notifications', 'idle users')
     const newPhones = await replacePhone(users, pair, config.devices.mobile)
-    this.tried.push('new phone')
     await laptop.client.close()
     const connected = newPhones.map(({ client }) => `mobile ${client.deviceId}`)
-    await countDevices(users, backend, laptop.client.uid, connected)
+    await this.#try('new phone', countDevices(users, backend, laptop.client.uid, connected))
     await this.#try('kick', kick(users, backend, newPhones[0]!, friend))
     await this.#try('ban', ban(users, backend, friend))
     // Users of a failed gateway stay online until its lease expires.
@@ -319,21 +327,23 @@ export class ServiceCheck {
     ]
   }
 
-  /** Whether to skip the remaining steps. They would probably time out. */
-  #cutShort(): boolean {
+  /**
+   * Whether to skip the remaining steps, because they would only time out. The number of problems
+   * cannot decide that: many steps run at once, so a single stall makes all of them late.
+   */
+  async #cutShort(): Promise<boolean> {
+    const { prefix, earlier } = this.#options
     const { wrong, late } = this.#users
-    this.isCut ||= wrong.length + late.length + this.#options.earlier.length >= problemsMax
+    if (this.isCut || wrong.length + late.length + earlier.length < problemsMax) return this.isCut
+    this.isCut = !(await this.#users.areServed(this.#ofAllSets(`${prefix}check-probe`)))
+    if (this.isCut) late.unshift('users of at least one set cannot connect and send a message')
     return this.isCut
   }
 
   /** Runs one step, so that the other steps continue even if it fails or hangs. */
   async #try(name: string, step: Promise<void>): Promise<void> {
     try {
-      const hasEnded = await within(
-        stepMs,
-        step.then(() => true)
-      )
-      if (!hasEnded) this.#users.late.push(`${name}: not finished after ${stepMs / 1_000} s`)
+      if (!(await this.#users.untilStalled(step))) this.#users.late.push(`${name}: ${stalledText}`)
     } catch (error) {
       this.#options.signal.throwIfAborted()
       this.#failed(name, error)
