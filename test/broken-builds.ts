@@ -6,21 +6,23 @@ import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import type { ChaosReport } from '@ringset/verify/chaos/report/report.ts'
 import { findScenario } from '@ringset/verify/chaos/scenario-files.ts'
-import { buildProgram } from '../cmd/packaging/build-program.ts'
-import { type BrokenBuild, brokenBuilds } from './broken-build/builds.ts'
+import { buildBreakableProgram, mustHaveRun } from './broken-build/broken-build.ts'
+import { type BrokenBuild, breaksSafety, brokenBuilds } from './broken-build/builds.ts'
 
 /**
  * Runs drills against real processes from builds that each break one rule. An expected check must
  * fail for one of the seeds, and the same drill must pass with healthy nodes. Usage: `npm run
  * test:broken-builds [-- NAME …]`, where NAME is a build or a drill. With `--healthy RUNS`, only
  * healthy nodes run, and each run must have the verdict `pass`. With `--jobs N`, N broken builds
- * are tested at a time. RINGSET_BROKEN_SEEDS is the number of seeds to try, RINGSET_BROKEN_SECONDS
- * the length of the built-in drills. See docs/internals/testing.md.
+ * are tested at a time. `--safety` selects the builds whose detection does not depend on the speed
+ * of the machine. RINGSET_BROKEN_SEEDS is the number of seeds to try, RINGSET_BROKEN_SECONDS the
+ * length of the built-in drills. See docs/internals/testing.md.
  */
 const { values, positionals: names } = parseArgs({
   options: {
     healthy: { type: 'string', default: '0' },
-    jobs: { type: 'string', default: '1' }
+    jobs: { type: 'string', default: '1' },
+    safety: { type: 'boolean', default: false }
   },
   allowPositionals: true
 })
@@ -35,22 +37,6 @@ const built = join(root, '.ringset-broken')
 const folder = join(root, 'test/broken-build')
 /** Aborted by Ctrl-C. The drill then cleans up its processes, and this script deletes its build. */
 const stop = new AbortController()
-
-/** The end of an import specifier → the file in `folder` that replaces the module. */
-const replacements = Object.entries({
-  '@ringset/core/raft': 'replica.ts',
-  '@ringset/core/roles/transfer': 'transfer.ts',
-  '/create-table-keeper.ts': 'create-table-keeper.ts'
-})
-
-/** Only `src/server/node` gets the replacements, because they import the originals. */
-const replaceModules = {
-  name: 'broken-modules',
-  resolveId(specifier: string, importer?: string) {
-    const file = replacements.find(([end]) => specifier.endsWith(end))?.[1]
-    return file && importer?.includes('/src/server/node/') ? join(folder, file) : null
-  }
-}
 
 function wholeNumber(option: 'healthy' | 'jobs', least: number): number {
   const value = Number(values[option])
@@ -98,7 +84,7 @@ async function drill(scenario: string, seed: number, name: string): Promise<Dril
     const report = existsSync(file)
       ? (JSON.parse(readFileSync(file, 'utf8')) as ChaosReport)
       : undefined
-    if (report !== undefined) mustHaveRun(join(directory, 'logs'), name)
+    if (report !== undefined) mustHaveRun(logsIn(join(directory, 'logs')), name)
     kept = healthyRuns > 0 && report?.verdict !== 'pass'
     return { report, said, seconds: (performance.now() - startedMs) / 1_000, directory }
   } finally {
@@ -114,15 +100,8 @@ function scenarioWords(scenario: string): string[] {
   return [scenario, '--duration', `${Math.max(seconds, leastSeconds)}`]
 }
 
-/** A run proves nothing unless the defect was active. */
-function mustHaveRun(logs: string, name: string): void {
-  const texts = readdirSync(logs).map(file => readFileSync(join(logs, file), 'utf8'))
-  for (const hook of ['keeper', 'replica', 'transfer']) {
-    const mark = JSON.stringify({ level: 'warn', event: 'broken_build', name, hook })
-    const count = texts.filter(text => text.includes(mark)).length
-    // Every node has a table, but only some have a replica or a gateway.
-    if (count < (hook === 'keeper' ? texts.length : 1)) throw new Error(`a log lacks ${mark}`)
-  }
+function logsIn(logs: string): string[] {
+  return readdirSync(logs).map(file => readFileSync(join(logs, file), 'utf8'))
 }
 
 /**
@@ -240,12 +219,13 @@ const isNamed = ({ name, scenario }: BrokenBuild, by: string): boolean =>
   by === name || by === scenario
 const unknown = names.filter(by => !brokenBuilds.some(build => isNamed(build, by)))
 if (unknown.length > 0) throw new Error(`no such broken build: ${unknown.join(', ')}`)
-const chosen = brokenBuilds.filter(
-  build => names.length === 0 || names.some(by => isNamed(build, by))
-)
+const chosen = brokenBuilds
+  .filter(build => names.length === 0 || names.some(by => isNamed(build, by)))
+  .filter(build => !values.safety || breaksSafety(build))
+if (chosen.length === 0) throw new Error('--safety excludes all of these broken builds')
 
 try {
-  await buildProgram(built, [replaceModules])
+  await buildBreakableProgram(built)
   row(['broken rule', 'drill', 'seed', 'seconds', 'checks that failed'])
   const scenarios = [...new Set(chosen.map(build => build.scenario))]
   const bad = healthyRuns > 0 ? await runHealthy(scenarios) : await runBroken(scenarios, chosen)

@@ -28,7 +28,7 @@ jobs:
           init-shell: none
       - run: .ci/run bench
 
-  # Some of these defects show only as a missed deadline.
+  # Some of these defects show only as a missed deadline. The gate runs the others too.
   broken-builds:
     name: Broken builds
     runs-on: ubuntu-latest

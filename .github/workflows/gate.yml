@@ -1,4 +1,5 @@
-# Fixed seeds and no wall-clock thresholds. A release depends on it, and it also runs each night.
+# Fixed seeds, and only time bounds that hold on a busy machine. A release depends on it, and it
+# also runs each night.
 name: Gate
 
 on:
@@ -68,3 +69,19 @@ jobs:
       - run: npm ci
       - run: npm run test:mutants
       - run: npm run test:checkers
+
+  # The defects that show as a wrong result, which a drill finds on a machine of any speed.
+  broken-builds:
+    name: Broken builds
+    runs-on: ubuntu-latest
+    timeout-minutes: 180
+    # A power loss needs root and a loop device.
+    container:
+      image: node:24-bookworm
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
+        with:
+          persist-credentials: false
+      - run: npm ci
+      - run: npm run test:broken-builds -- --safety

@@ -1,3 +1,4 @@
+import { judgeNames } from '../../src/verify/check/check.ts'
 import type { Tampering } from '../../src/verify/sim/tampering.ts'
 import type { World } from '../../src/verify/sim/world.ts'
 import { withMethods } from '../mutants/mutant.ts'
@@ -18,7 +19,8 @@ import {
   offlineWhileNodeDead,
   slowElections,
   slowWhileGatewayDown,
-  slowWhileNodeDead
+  slowWhileNodeDead,
+  tenSecondElections
 } from './outage-defects.ts'
 
 /** Nodes with an intentional defect, and a drill on real processes that detects it. */
@@ -102,8 +104,22 @@ export const brokenBuilds: readonly BrokenBuild[] = [
   build('everyday.yaml', 'log-flood', ['logs'], logsPackets)
 ]
 
-export function buildNamed(name: string): BrokenBuild {
-  return brokenBuilds.find(build => build.name === name)!
+/** The defect that test/long/failover-time.test.ts must detect. It needs no drill. */
+export const slowFailover = { name: 'slow-failover', tamper: tenSecondElections }
+
+export function buildNamed(name: string): Pick<BrokenBuild, 'tamper'> {
+  return [...brokenBuilds, slowFailover].find(build => build.name === name)!
+}
+
+/**
+ * Whether a drill detects the build by a wrong result, which it reports on a machine of any speed.
+ * A missed deadline, in contrast, is inconclusive on a busy machine, where healthy nodes miss it
+ * too. `settled` has no deadline: it waits as long as there is progress.
+ */
+export function breaksSafety({ noticedBy, alsoFails = [] }: BrokenBuild): boolean {
+  const safetyChecks: readonly string[] = [...judgeNames, 'sending-order']
+  const checks = [...noticedBy, ...alsoFails].filter(check => check !== 'settled')
+  return checks.length > 0 && checks.every(check => safetyChecks.includes(check))
 }
 
 /** A gateway confirms the end of a drain, but continues to send its clients away. */

@@ -51,6 +51,29 @@ export function slowElections(): Tampering {
   return reachingCore(neverCampaigns(() => performance.now() - lostAtMs < 900))
 }
 
+/** Routers start an election only when their leader has been silent for ten seconds. */
+export function tenSecondElections(): Tampering {
+  const { createReplica } = reachingCore({
+    core: state => {
+      let heardAtMs = Number.NEGATIVE_INFINITY
+      let { elapsed } = state
+      // Each message from the leader resets `elapsed`.
+      Object.defineProperty(state, 'elapsed', {
+        get: () => elapsed,
+        set: (ticks: number) => {
+          elapsed = ticks
+          if (ticks <= 0 && state.leader !== 0) heardAtMs = performance.now()
+        }
+      })
+      neverCampaigns(() => performance.now() - heardAtMs < 10_000).core!(state)
+    }
+  })
+  return {
+    createReplica: (create, site) =>
+      site.group === 'arbiter' ? create() : createReplica!(create, site)
+  }
+}
+
 export const offlineWhileNodeDead = (): Tampering => reportsOffline(whileNodeDead())
 
 export const slowWhileNodeDead = (): Tampering => delaysAcknowledgements(whileNodeDead())
