@@ -1,65 +1,203 @@
+/*
+ * Bounds the time for which users cannot send after a node fails, on real processes and sockets.
+ *
+ * Each of three nodes has a router, an arbiter, a gateway and a logic, with the default timeouts.
+ * The failing node always leads the arbiters and has users on its gateway, so every failover that
+ * these roles need is part of the measured time.
+ */
+
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { freePorts } from '@ringset/operations/launch/free-ports.ts'
+import { arbiterGroup, ReplicaOperator } from '@ringset/operations/operators/replica-operator.ts'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
+import type { NodeInput } from '@ringset/server/config/schema/schema.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import type { SpawnOptions } from '../../src/operations/launch/running-cluster.ts'
 import { judgementText, onlyMessages } from '../../src/verify/traffic/history-recorder.ts'
-import { benchmark } from '../support/benchmark.ts'
-import { ChatWorkload, conversations } from '../support/chat-workload.ts'
+import { buildBreakableProgram, mustHaveRun } from '../broken-build/broken-build.ts'
+import { slowFailover } from '../broken-build/builds.ts'
+import { benchmark, isBenchmarkRun } from '../support/benchmark.ts'
+import { ChatWorkload } from '../support/chat-workload.ts'
+import { eventually } from '../support/eventually.ts'
+import { hangTimeoutMs } from '../support/hang-timeout.ts'
 import { TestCluster } from '../support/test-cluster.ts'
+import { root } from '../tidy/files.ts'
 
+/**
+ * The bound for the median failover. It is about five times the 1.5 s after which a silent link or
+ * gateway is abandoned, which leaves room for a busy machine. It is a literal, because a bound that
+ * is computed from the program's settings or from a measurement would grow with a defect.
+ */
+const boundMs = 8_000
+/** The target for the first acknowledgement on an idle machine. */
+const targetMs = 3_000
 /** For a precise measurement: `RINGSET_KILLS=20 npm run test:bench -- failover-time`. */
-const kills = Number(process.env.RINGSET_KILLS ?? 3)
-const boundMs = 3_000
+const trials = Number(process.env.RINGSET_KILLS ?? 3)
+const timeout = hangTimeoutMs(trials * 60_000)
+const nodeIds = ['m1', 'm2', 'm3']
 
-describe('the time from the kill of a leader', () => {
-  let cluster: TestCluster
+/** A killed node closes its sockets. A frozen node is detected only by timeouts. */
+const faults = ['killed', 'frozen'] as const
+type Fault = (typeof faults)[number]
+/** The role of the failing node's router. If it is a follower, the set needs no election. */
+type Victim = 'leader' | 'follower'
+
+/** The times from a fault until the first and the last user had a new message acknowledged. */
+interface Failover {
+  readonly firstMs: number
+  readonly lastMs: number
+}
+
+describe('the failover of a healthy build', { timeout }, () => {
+  let site: Site
 
   beforeAll(async () => {
-    cluster = await TestCluster.start()
+    site = await Site.start()
   })
-  afterAll(() => cluster?.close())
+  afterAll(() => site?.cluster.close())
 
-  it(
-    'to the next acknowledgement is short',
-    async () => {
-      const users = {
-        s1: await cluster.usersOf('s1', 12, 'time'),
-        s2: await cluster.usersOf('s2', 12, 'time')
-      }
-      const chat = new ChatWorkload(cluster)
-      await chat.connect([...users.s1, ...users.s2])
-      const firstMs: number[] = []
-      const allMs: number[] = []
-      for (let kill = 0; kill < kills; kill++) {
-        const set = kill % 2 === 0 ? 's1' : 's2'
-        const pairs = conversations(users[set])
-        await chat.runCount(pairs, 200, 72)
-        const leader = await cluster.leader(set)
-        const startMs = performance.now()
-        const killed = cluster.cluster.killNode(leader)
-        chat.history.fault(`kill ${leader}`)
-        const took = await Promise.all(
-          pairs.map(async ([from, to], lane) => {
-            await chat.send(from, to, lane)
-            return performance.now() - startMs
-          })
-        )
-        await killed
-        firstMs.push(Math.min(...took))
-        allMs.push(Math.max(...took))
-        await cluster.startAll()
-      }
-      await chat.settled()
-      const judgement = chat.history.judge(onlyMessages)
-      expect(judgement.verdict, judgementText(judgement)).toBe('pass')
-      console.log(
-        `${kills} kills, ms to the next ack: ${spread(firstMs)}; until every user has one: ${spread(allMs)}`
-      )
-      benchmark('ms until the next acknowledgement', Math.max(...firstMs), boundMs)
-    },
-    60_000 + kills * 30_000
-  )
+  it.each(faults)('is within the bound if the leader is %s', async fault => {
+    const failovers = await site.measure('leader', fault)
+    expect(isWithinBound(failovers), summary(failovers)).toBe(true)
+    const longestMs = Math.max(...failovers.map(({ firstMs }) => firstMs))
+    benchmark(`ms until the next acknowledgement, leader ${fault}`, longestMs, targetMs)
+  })
+
+  it.each(faults)('is within the bound if a gateway is %s', async fault => {
+    const failovers = await site.measure('follower', fault)
+    expect(isWithinBound(failovers), summary(failovers)).toBe(true)
+  })
 })
 
-function spread(values: readonly number[]): string {
-  const sorted = [...values].sort((a, b) => a - b)
-  const at = (share: number): string => sorted[Math.ceil(share * sorted.length) - 1]!.toFixed()
-  return `p50 ${at(0.5)}, p99 ${at(0.99)}, max ${at(1)}`
+describe.skipIf(isBenchmarkRun)('a failover of ten seconds', { timeout }, () => {
+  let built: string
+  let site: Site
+
+  beforeAll(async () => {
+    built = mkdtempSync(join(root, '.ringset-broken-'))
+    const program = [await buildBreakableProgram(built)]
+    site = await Site.start({ program, variables: { RINGSET_BROKEN_BUILD: slowFailover.name } })
+    mustHaveRun(site.logs(), slowFailover.name)
+  })
+  afterAll(async () => {
+    await site?.cluster.close()
+    rmSync(built, { recursive: true, force: true })
+  })
+
+  it.each(faults)('exceeds the bound if the leader is %s', async fault => {
+    const failovers = await site.measure('leader', fault)
+    expect(isWithinBound(failovers), summary(failovers)).toBe(false)
+  })
+})
+
+/** Uses the median, because a busy machine can stall any single failover. */
+function isWithinBound(failovers: readonly Failover[]): boolean {
+  return failovers.filter(({ lastMs }) => lastMs < boundMs).length > failovers.length / 2
+}
+
+/** Whether the remaining trials cannot move the median across the bound. */
+function isDecided(failovers: readonly Failover[]): boolean {
+  const within = failovers.filter(({ lastMs }) => lastMs < boundMs).length
+  return Math.max(within, failovers.length - within) > trials / 2
+}
+
+function summary(failovers: readonly Failover[]): string {
+  const list = (key: keyof Failover): string => failovers.map(one => one[key].toFixed()).join(', ')
+  return `ms to the next ack: ${list('firstMs')}; until every user has one: ${list('lastMs')}`
+}
+
+/**
+ * Each user sends one message. Returns the times of the acknowledgements. A larger load would
+ * measure the CPU rather than the failover.
+ */
+function sendRound(chat: ChatWorkload): Promise<number[]> {
+  const { users } = chat
+  const sends = users.map(async (from, i) => {
+    await chat.send(from, users[(i + 1) % users.length]!)
+    return performance.now()
+  })
+  return Promise.all(sends)
+}
+
+/** A cluster of three equal nodes, and its users. */
+class Site {
+  readonly cluster: TestCluster
+  #userCount = 0
+
+  private constructor(cluster: TestCluster) {
+    this.cluster = cluster
+  }
+
+  static async start(spawning: SpawnOptions = {}): Promise<Site> {
+    const ports = await freePorts(3 * nodeIds.length)
+    const nodes = nodeIds.map(
+      (id, i): NodeInput => ({
+        id,
+        peerPort: ports.pop()!,
+        controlPort: ports.pop()!,
+        roles: [
+          { role: 'router', set: 's1', replica: i + 1 },
+          { role: 'arbiter', replica: i + 1 },
+          { role: 'transfer', id: `${id}-t`, set: 's1', tcpPort: ports.pop()! },
+          { role: 'logic', id: `${id}-l`, set: 's1' }
+        ]
+      })
+    )
+    return new Site(await TestCluster.start({ sets: [{ id: 's1' }], nodes }, spawning))
+  }
+
+  logs(): string[] {
+    const folder = dataFolder(this.cluster.directory)
+    return nodeIds.map(id => readFileSync(folder.nodeLogFile(id), 'utf8'))
+  }
+
+  async measure(victim: Victim, fault: Fault): Promise<Failover[]> {
+    const failovers: Failover[] = []
+    while (failovers.length < trials && (isBenchmarkRun || !isDecided(failovers))) {
+      failovers.push(await this.#failOver(victim, fault))
+    }
+    console.log(`${victim} ${fault}, ${summary(failovers)}`)
+    return failovers
+  }
+
+  /** Fails a node, measures, repairs the node, and checks that no message was lost. */
+  async #failOver(victim: Victim, fault: Fault): Promise<Failover> {
+    const { cluster } = this.cluster
+    const what = `a ${victim} has users and leads the arbiters`
+    const { node, chat } = await eventually(what, 30_000, () => this.#prepare(victim))
+    const startMs = performance.now()
+    const failed = fault === 'killed' ? cluster.killNode(node) : cluster.pauseNode(node)
+    chat.history.fault(`${node} is ${fault}`)
+    const tookMs = (await sendRound(chat)).map(atMs => atMs - startMs)
+    await failed
+    if (fault === 'frozen') cluster.resumeNode(node)
+    await this.cluster.startAll()
+    await chat.settled()
+    const judgement = chat.history.judge(onlyMessages)
+    expect(judgement.verdict, judgementText(judgement)).toBe('pass')
+    return { firstMs: Math.min(...tookMs), lastMs: Math.max(...tookMs) }
+  }
+
+  /**
+   * Connects a new user to each gateway, and chooses the node that will fail. Returns undefined if
+   * its user or its leadership has moved in the meantime, as it may on a busy machine.
+   */
+  async #prepare(victim: Victim): Promise<{ node: string; chat: ChatWorkload } | undefined> {
+    const { cluster } = this
+    const gateways = cluster.gateways()
+    const uids = gateways.map(() => `user-${++this.#userCount}`)
+    const addresses = (uid: string): string[] => [gateways[uids.indexOf(uid)]!]
+    const chat = new ChatWorkload(cluster, { addresses })
+    await chat.connect(uids)
+    await sendRound(chat)
+    const leader = await cluster.leader('s1')
+    const index = nodeIds.findIndex(id => (id === leader) === (victim === 'leader'))
+    const node = nodeIds[index]!
+    await new ReplicaOperator(cluster.cluster.control).handOver(arbiterGroup, index + 1)
+    const { arbiter, sets } = await cluster.status()
+    const hasUsers = uids.some(uid => chat.gatewayOf(uid) === gateways[index])
+    const isReady = hasUsers && arbiter.leader === node && sets[0]!.router.leader === leader
+    return isReady ? { node, chat } : undefined
+  }
 }

@@ -13,6 +13,8 @@ export interface WorkloadOptions {
   readonly sendTimeoutMs?: number
   /** Where a device stores its cursors; default: nowhere. */
   store?(uid: string, deviceId: string): ClientStore | undefined
+  /** The gateways to which a user connects first; default: all. */
+  addresses?(uid: string): readonly string[]
 }
 
 /** One device of a user, with the messages that its application received. */
@@ -253,6 +255,11 @@ export class ChatWorkload {
     return this.#latest.get(session) ?? 0
   }
 
+  /** The address of the gateway to which the device is connected. */
+  gatewayOf(uid: string, deviceId = 'd1'): string | undefined {
+    return this.#device(uid, deviceId).client.gateway
+  }
+
   /** How often the application of the device received a message. */
   deliveries(uid: string, deviceId = 'd1'): number {
     return this.#device(uid, deviceId).deliveries
@@ -274,7 +281,8 @@ export class ChatWorkload {
   }
 
   #clientOptions(uid: string, deviceId: string): ClientSettings {
-    return { deviceId, store: this.#options.store?.(uid, deviceId) }
+    const addresses = this.#options.addresses?.(uid) ?? this.#cluster.gateways()
+    return { deviceId, addresses, store: this.#options.store?.(uid, deviceId) }
   }
 
   #listen(device: Device): void {

@@ -32,7 +32,7 @@ export const slowIntegration = [
 /**
  * These files only measure. The work counts depend on batch sizes, and so on the machine's load.
  */
-const measurements = ['failover-time', 'level-snapshot-stall', 'work-counts'].map(
+const measurements = ['level-snapshot-stall', 'work-counts'].map(
   name => `test/long/${name}.test.ts`
 )
 

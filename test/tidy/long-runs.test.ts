@@ -10,7 +10,8 @@ it.each([
   ['test/long/crash.test.ts', ['gate']],
   ['test/long/soak.test.ts', ['checkers']],
   ['test/long/outages.test.ts', ['gate', 'bench']],
-  ['test/long/failover-time.test.ts', ['bench']],
+  ['test/long/failover-time.test.ts', ['gate', 'bench']],
+  ['test/long/work-counts.test.ts', ['bench']],
   ['test/integration/lost-server.test.ts', ['gate']],
   // A helper reads the seed.
   ['test/integration/conformance/conformance.test.ts', ['gate', 'explore']],
