@@ -97,7 +97,8 @@ export const pushMutants: readonly Mutant[] = [
     tamper: () =>
       toClients(sent =>
         withMessages(sent, (message, session) => {
-          const { members } = parseSession(session) as { members: readonly string[] }
+          // A group has no members in its session id, so its messages stay unchanged.
+          const { members = [] } = parseSession(session) as { members?: readonly string[] }
           return { ...message, from: members.find(uid => uid !== message.from) ?? message.from }
         })
       )
