@@ -46,7 +46,7 @@ const isAsRoot = Boolean(process.env.RINGSET_MEDIA)
 /** A feature keeps its integration tests in its folder. */
 const featureIntegration = 'src/features/**/*.integration.test.ts'
 
-/** `npm test` and `npm run test:unit` leave out the slow files, and print only a summary. */
+/** `npm test`, `test:unit` and `test:integration` leave out slow files, and print a summary. */
 const isQuick = Boolean(process.env.RINGSET_QUICK)
 const slowFiles = ['**/*.slow.test.ts']
 const exclude = [...defaultExclude, featureIntegration, ...(isQuick ? slowFiles : [])]
@@ -117,7 +117,7 @@ export default defineConfig({
         ...withTools,
         maxWorkers: processWorkers,
         include: ['test/integration/**/*.test.ts', featureIntegration],
-        exclude: [...soloDrills, ...(isLongRun ? [] : slowIntegration)],
+        exclude: [...soloDrills, ...(isQuick ? slowIntegration : [])],
         // In a long run, all projects have the same number of workers, and so can share them.
         sequence: { groupOrder: isLongRun ? 0 : 1 }
       }),

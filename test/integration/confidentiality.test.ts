@@ -110,13 +110,17 @@ const isLeave = ({ name }: Operation, { change }: { change?: unknown }, scene: S
   scene.caller.joined.has(scene.place) &&
   (name === 'LeaveGroup' || (change as { action: string } | undefined)?.action === 'leave')
 
-/** A short run tries the former guests only in their groups, and in a few other places. */
+/**
+ * In a short run, all outsiders try a few places. Each other place is tried by a quarter of them,
+ * and by none of the former guests.
+ */
 function placesOf(caller: Caller): Place[] {
   const { people, places, fewPlaces, guestPlaces } = world
-  const isBrief =
-    !isLongRun &&
-    [people.removedGuest, people.expiredGuest, people.demoted, people.namesake].includes(caller)
-  return isBrief ? [...new Set([...fewPlaces, ...guestPlaces])] : places
+  const position = Object.values(people).indexOf(caller)
+  if (isLongRun || position < 0) return places
+  const formerGuests = [people.removedGuest, people.expiredGuest, people.demoted, people.namesake]
+  const share = formerGuests.includes(caller) ? [] : places.filter((_, i) => i % 4 === position % 4)
+  return [...new Set([...fewPlaces, ...guestPlaces, ...share])]
 }
 
 /** The ports of one family are used in rotation. A long run uses all of them for each request. */

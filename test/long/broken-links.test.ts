@@ -80,7 +80,7 @@ it(
         continue
       }
       const longestMs = Math.max(maxMs, listenerMs, streamMs)
-      // test/scenario/broken-links.test.ts bounds the wait in virtual time.
+      // test/scenario/broken-links.slow.test.ts bounds the wait in virtual time.
       benchmark(`${name}: longest wait in ms`, longestMs, 5_000)
       expect.soft(longestMs, `${name}: listeners and streams get all messages`).not.toBe(Infinity)
       const slow = failed.filter(({ text }) => text.endsWith(curlTimeout))

@@ -1,12 +1,15 @@
 import { freePorts } from '@ringset/operations/launch/free-ports.ts'
 import type { ClusterConfigInput } from '@ringset/server/config/schema/schema.ts'
-import { TestCluster, threeNodes, withEntryPoint } from './test-cluster.ts'
+import { TestCluster, type threeNodes, withEntryPoint } from './test-cluster.ts'
 
-/** Two sets on three nodes. The entry point and the API server are in the node `front`. */
-export async function startWithFront(settings: Partial<ClusterConfigInput> = {}) {
+/** Two sets on the nodes of `layout`. The entry point and the API server are in `front`. */
+export async function startWithFront(
+  layout: typeof threeNodes,
+  settings: Partial<ClusterConfigInput> = {}
+) {
   const [config, ports] = await Promise.all([withEntryPoint(['s1', 's2']), freePorts(4)])
   const [peerPort, controlPort, apiPort, entryPort] = ports as [number, number, number, number]
-  const nodes = threeNodes(config).map(node => ({
+  const nodes = layout(config).map(node => ({
     ...node,
     roles: node.roles.filter(({ role }) => role !== 'entry')
   }))

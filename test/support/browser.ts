@@ -21,9 +21,13 @@ const disabledFeatures = [
   'PreconnectToSearch'
 ]
 
-/** Only for `test/integration/`: `npm test` must not need a browser. */
+/**
+ * Only for `test/integration/`: `npm test` must not need a browser. `npm run test:integration` uses
+ * the headless shell, which has the same engine and needs a third less CPU time.
+ */
 export function launchBrowser(...args: string[]): Promise<Browser> {
-  return launchProgram(programPath('Chromium'), args)
+  const name = process.env.RINGSET_QUICK ? "Chromium's headless shell" : 'Chromium'
+  return launchProgram(programPath(name), args)
 }
 
 /** @param executablePath Chromium, or a script that starts it. */

@@ -5,29 +5,51 @@ import { dirname, join } from 'node:path'
 import { readText, root, writtenFiles } from '../tidy/files.ts'
 
 /**
- * Each takes long, and combines mechanisms that have faster tests of their own. They run only in
- * the long runs, which keeps `.ci/run` below 20 minutes.
+ * Each takes long, and combines mechanisms that have faster tests of their own. The gate runs them
+ * instead of `npm run test:integration`, which keeps `.ci/run` short.
  */
 export const slowIntegration = [
-  'archive',
-  'chat-page-app',
-  'chat-page-environments',
-  'chat-page-installed',
-  'chat-page-lived-in',
-  'chat-page-team',
-  'cluster/copied-folders',
-  'cluster/examples',
-  'cluster/key-rotation',
-  'cluster/machines',
-  'cluster/pins',
-  'console',
-  'data-life',
-  'files',
-  'load-balancers',
-  'lost-server',
-  'retention',
-  'three-machines'
-].map(name => `test/integration/${name}.test.ts`)
+  ...[
+    'archive',
+    'blocked-web-socket',
+    'chat-page-app',
+    'chat-page-catching-up',
+    'chat-page-environments',
+    'chat-page-groups',
+    'chat-page-guests',
+    'chat-page-installed',
+    'chat-page-later',
+    'chat-page-lived-in',
+    'chat-page-offline',
+    'chat-page-people',
+    'chat-page-restore',
+    'chat-page-sign-in',
+    'chat-page-team',
+    'chat-page-threads',
+    'client-fuzz',
+    'cluster/copied-folders',
+    'cluster/examples',
+    'cluster/key-rotation',
+    'cluster/machines',
+    'cluster/pins',
+    'cluster/reused-set-name',
+    'cluster/revocations',
+    'cluster/stale-machine',
+    'console',
+    'dart',
+    'data-life',
+    'files',
+    'load-balancers',
+    'lost-server',
+    'models',
+    'program-archive',
+    'proxies',
+    'retention',
+    'three-machines'
+  ].map(name => `test/integration/${name}.test.ts`),
+  'src/features/bots/bots.integration.test.ts',
+  'src/features/mqtt/other-clients.integration.test.ts'
+]
 
 /**
  * These files only measure. The work counts depend on batch sizes, and so on the machine's load.
@@ -41,7 +63,9 @@ const checkerTests = ['confidentiality-mutants', 'soak'].map(name => `test/long/
 
 /** The modules that a file imports, directly or through the helpers in test/. */
 export function importsOf(file: string, found = new Set<string>()): Set<string> {
-  for (const [, name = ''] of readText(file).matchAll(/^(?:import (?!type ).*|\}) from '(.+)'$/gm)) {
+  for (const [, name = ''] of readText(file).matchAll(
+    /^(?:import (?!type ).*|\}) from '(.+)'$/gm
+  )) {
     const path = name.startsWith('.') ? join(dirname(file), name) : name.replace('@ringset/', '')
     if (found.has(path)) continue
     found.add(path)

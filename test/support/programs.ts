@@ -3,6 +3,13 @@ import { delimiter, join } from 'node:path'
 import { root } from '../tidy/files.ts'
 
 const condaFolder = 'node_modules/.cache/programs'
+const chromiumNames = [
+  'chromium',
+  'chromium-browser',
+  'google-chrome',
+  'google-chrome-stable',
+  'chrome'
+]
 
 interface Program {
   /** Names of the executable, in the order of preference. */
@@ -355,15 +362,17 @@ const programs = {
     macInstall: 'brew install seaweedfs'
   },
   Chromium: {
-    executables: [
-      'chromium',
-      'chromium-browser',
-      'google-chrome',
-      'google-chrome-stable',
-      'chrome'
-    ],
+    executables: chromiumNames,
     variable: 'RINGSET_BROWSER',
     aptPackage: 'chromium',
+    isForLongTests: true,
+    macInstall: 'brew install --cask chromium'
+  },
+  // The whole browser can take its place.
+  "Chromium's headless shell": {
+    executables: ['chromium-headless-shell', ...chromiumNames],
+    variable: 'RINGSET_BROWSER',
+    aptPackage: 'chromium-headless-shell',
     macInstall: 'brew install --cask chromium'
   }
 } satisfies Record<string, Program>

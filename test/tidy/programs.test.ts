@@ -7,7 +7,7 @@ describe('programs other than Node', () => {
   it('are named with their installation if they are missing', () => {
     expect(() => programPath('Chromium', { PATH: '' })).toThrow('apt-get install chromium')
     expect(() => programPath('Chromium', { RINGSET_BROWSER: '/none' })).toThrow('is /none, which')
-    expect(missingPackages('aptPackage', { PATH: '' })).toContain('chromium')
+    expect(missingPackages('aptPackage', { PATH: '' })).toContain('chromium-headless-shell')
     expect(missingPackages('aptPackage', { PATH: '' })).not.toContain('ffmpeg')
     expect(missingPackages('aptPackage', { PATH: '', RINGSET_RUN: 'gate' })).toContain('ffmpeg')
     expect(programPath('Chromium', { RINGSET_BROWSER: process.execPath })).toBe(process.execPath)

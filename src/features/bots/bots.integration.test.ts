@@ -22,6 +22,7 @@ import { eventually } from '@ringset/test/support/eventually.ts'
 import { visit } from '@ringset/test/support/page-person.ts'
 import { programPath } from '@ringset/test/support/programs.ts'
 import { withoutDuplicates } from '@ringset/test/support/receivers.ts'
+import { threeNodes } from '@ringset/test/support/test-cluster.ts'
 import type { Browser } from '@ringset/tools/playwright.ts'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 
@@ -35,7 +36,7 @@ const patient = { timeout: 30_000 }
 
 beforeAll(async () => {
   ;[site, browser] = await Promise.all([
-    startWithFront({
+    startWithFront(threeNodes, {
       linkPreviews: { allowedNetworks: ['127.0.0.1'] },
       retention: { maxCount: 20, graceMs: 0 }
     }),

@@ -103,7 +103,7 @@ describe.for([...new Set(running.map(({ layout }) => layout))])('on %s', layout 
     }
   })
 
-  if (layout === 'one server') {
+  if (layout === 'one server' && isLongRun) {
     it('a store equals the server after any changes', () =>
       checkStore(stage, [dartStore, nodeStore, nativeStore]))
   }

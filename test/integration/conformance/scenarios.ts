@@ -222,6 +222,7 @@ export const scenarios: readonly Scenario[] = [
   {
     name: 'all servers start from a snapshot of their disks',
     layout: 'one server',
+    isForLongRuns: true,
     async run(play) {
       const { stage } = play
       await begin(play)
@@ -262,6 +263,7 @@ export const scenarios: readonly Scenario[] = [
   {
     name: 'the same backup is restored a second time',
     layout: 'one server',
+    isForLongRuns: true,
     async run(play) {
       const { stage } = play
       await begin(play)

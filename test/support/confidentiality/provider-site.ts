@@ -5,7 +5,7 @@ import type { ClusterConfigInput } from '@ringset/server/config/schema/schema.ts
 import { singleConsoleConfig } from '../console.ts'
 import { post } from '../entry-harness.ts'
 import { type ProviderCluster, startProviderCluster } from '../provider-cluster.ts'
-import { spawning } from './world.ts'
+import { spawning } from './spawning.ts'
 
 type Settings = NonNullable<NonNullable<ClusterConfigInput['entry']>['oidc']>
 type Claims = Record<string, unknown>

@@ -1,4 +1,3 @@
-import { fileURLToPath } from 'node:url'
 import { timeUnits } from '@ringset/core/base/units/units.ts'
 import { groupSession, p2pSession } from '@ringset/core/protocol/session.ts'
 import { apiScopes } from '@ringset/core/protocol/table/api-keys.ts'
@@ -12,6 +11,7 @@ import { TestCluster } from '../test-cluster.ts'
 import { ClusterClock } from './cluster-clock.ts'
 import { Markers } from './markers.ts'
 import { decidesAccess, type Place, type Viewer } from './rules.ts'
+import { spawning } from './spawning.ts'
 
 /** The owner of all data, and the other member of all groups. */
 export const victim = 'acme-vera'
@@ -21,9 +21,6 @@ export const victimBot = 'acme-helper:bot'
 export const erasedMember = 'acme-erin'
 export const clusterName = 'confidential'
 export const setIds = ['s1', 's2']
-const mutantNode = fileURLToPath(new URL('mutant-node.ts', import.meta.url))
-/** Starts the nodes with the planted leak, if there is one. */
-export const spawning = process.env.RINGSET_LEAK ? { program: ['--import', 'tsx', mutantNode] } : {}
 
 /** A viewer with its token or key. An anonymous one has none. */
 export interface Caller extends Viewer {

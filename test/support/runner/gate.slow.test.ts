@@ -50,7 +50,7 @@ it.each([
   'src/untracked.ts',
   'test/support/helper.ts',
   'test/media/run-by-another.test.ts',
-  'docs/executed-guide.md',
+  'docs/architecture.md',
   'package-lock.json',
   'dist/build.json',
   a

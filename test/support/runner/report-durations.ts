@@ -2,7 +2,7 @@
 
 import { Command } from 'commander'
 import { writtenFiles } from '../../tidy/files.ts'
-import { filesOfRun } from '../long-runs.ts'
+import { filesOfRun, slowIntegration } from '../long-runs.ts'
 import {
   committedPath,
   type Durations,
@@ -24,6 +24,7 @@ const { top, save } = command.opts<{ top: string; save?: boolean }>()
 if (!/^\d+$/.test(top)) command.error(`error: --top needs a whole number, not "${top}"`)
 
 const [committed, measured] = [readTable(committedPath), readTable(measuredPath)]
+const ciFiles = writtenFiles().filter(file => !slowIntegration.includes(file))
 const gateFiles = filesOfRun('gate')
 
 /** Omits the files that no longer exist. */
@@ -44,7 +45,7 @@ function list(title: string, durations: Durations): void {
   }
 }
 
-const table = { ci: merged('ci', writtenFiles()), gate: merged('gate', gateFiles) }
+const table = { ci: merged('ci', ciFiles), gate: merged('gate', gateFiles) }
 list('.ci/run', table.ci)
 list('\nThe gate', table.gate)
 const unknown = gateFiles.filter(file => isChosen(file) && !(file in table.gate))

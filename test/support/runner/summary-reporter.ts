@@ -10,6 +10,7 @@ const subjects: Record<string, string> = {
   'test/cluster': 'real processes and failover',
   'test/compare': 'the comparison with other systems',
   'test/contract': 'real sockets, disks and stored formats',
+  'test/integration': 'browsers and other servers',
   'test/mutants': 'the checkers',
   'test/scenario': 'the simulation',
   'test/script': 'Raft, message by message',

@@ -4,6 +4,7 @@ import { Bots } from '@ringset/sdk/client/bots/bots.ts'
 import { packagePath } from '@ringset/server/config/package-path.ts'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { startWithFront } from '../support/bot-cluster.ts'
+import { oneNode } from '../support/test-cluster.ts'
 
 const quotaBytes = 1024 * 1024
 const large = 'a '.repeat(19_000)
@@ -11,7 +12,7 @@ let site: Awaited<ReturnType<typeof startWithFront>>
 let api: ApiCalls
 
 beforeAll(async () => {
-  site = await startWithFront({
+  site = await startWithFront(oneNode, {
     limits: { storedBytesPerUser: quotaBytes },
     hook: {
       module: packagePath('docs', 'examples', 'word-filter.mjs'),

@@ -8,7 +8,7 @@ import { TestCluster } from '../support/test-cluster.ts'
 let test: TestCluster
 let entry: string
 beforeAll(async () => {
-  test = await TestCluster.startSmall()
+  test = await TestCluster.startOnThree()
   entry = (await test.status()).entries[0]!.url
 })
 afterAll(() => test?.close())
