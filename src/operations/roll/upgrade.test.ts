@@ -25,7 +25,7 @@ it('a rollback cannot go below the cluster version', () => {
   expect(to('3.0.0', 9)).toThrow('finalized at version 4.0')
   expect(to('3.0.0', highestLevel + 1)).toThrow('finalized')
   expect(to('3.0.0', 0)).toThrow(expect.objectContaining({ code: 'NO_TABLE' }))
-  for (const other of ['4.0.0', '10.0.0']) expect(to(other, 8)).toThrow('needs a version before')
+  for (const other of [version, '10.0.0']) expect(to(other, 8)).toThrow('needs a version before')
 })
 
 it('there is nothing to finalize before the upgrade', () => {
