@@ -1,6 +1,7 @@
+import { relative } from 'node:path'
 import { DefaultReporter, type TestModule, type TestSpecification } from 'vitest/node'
 import { secondsOf } from './duration-reporter.ts'
-import { durationText, sum } from './durations.ts'
+import { committedPath, durationText, estimator, readTable, sum } from './durations.ts'
 
 const progressEveryMs = 10_000
 
@@ -41,12 +42,17 @@ export class SummaryReporter extends DefaultReporter {
     super.onTestRunStart(files)
     if (this.isTTY) return
     const startMs = performance.now()
+    const expectedSeconds = estimator(readTable(committedPath).ci)
+    const paths = files.map(({ moduleId }) => relative(this.ctx.config.root, moduleId))
+    const totalSeconds = sum(paths.map(expectedSeconds)) || 1
     this.log(`Running ${files.length} test files, the slowest first`)
     this.#timer = setInterval(() => {
       const elapsed = durationText((performance.now() - startMs) / 1_000).padStart(6)
       const [passed, failed] = [countOf(this.#ended, 'passed'), countOf(this.#ended, 'failed')]
       const tests = `${passed} tests passed${failed > 0 ? `, ${failed} failed` : ''}`
-      this.log(`${elapsed}  ${this.#ended.length} of ${files.length} files, ${tests}`)
+      const doneSeconds = sum(this.#ended.map(module => expectedSeconds(module.relativeModuleId)))
+      const percent = `${Math.floor((100 * doneSeconds) / totalSeconds)} %`.padStart(5)
+      this.log(`${elapsed} ${percent}  ${this.#ended.length} of ${files.length} files, ${tests}`)
     }, progressEveryMs).unref()
   }
 
