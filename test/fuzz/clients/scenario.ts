@@ -39,7 +39,10 @@ export function speedUpClock(factorMax: number): void {
   const faster =
     (schedule: (...values: never[]) => unknown) =>
     (run: unknown, delayMs = 0, ...values: unknown[]) =>
-      withoutRefresh(schedule(...([run, delayMs / factor(), ...values] as never[])))
+      refreshingWith(
+        () => delayMs / factor(),
+        schedule(...([run, delayMs / factor(), ...values] as never[]))
+      )
   Object.assign(globalThis, { setTimeout: faster(setTimeout), setInterval: faster(setInterval) })
   let last = { realMs: 0, shownMs: 0 }
   performance.now = () => {
@@ -53,10 +56,18 @@ export function speedUpClock(factorMax: number): void {
 /**
  * A refreshed Node timer reuses its first delay, so it would stay fast when the clock slows down.
  * Node's `fetch` drives all its timeouts with one such timer, including the TLS handshake timeout.
- * If `refresh` is missing, it sets a new timer instead.
+ * Node has no public way to change the delay, and browsers have no such timers.
  */
-function withoutRefresh(timer: unknown): unknown {
-  return typeof timer === 'object' ? Object.assign(timer!, { refresh: undefined }) : timer
+function refreshingWith(delayMs: () => number, timer: unknown): unknown {
+  if (typeof timer !== 'object') return timer
+  const timeout = timer as { refresh(): unknown; _idleTimeout: number }
+  const refresh = timeout.refresh.bind(timeout)
+  timeout.refresh = () => {
+    const isCleared = timeout._idleTimeout < 0
+    if (!isCleared) timeout._idleTimeout = Math.max(1, delayMs())
+    return refresh()
+  }
+  return timeout
 }
 
 /** Makes the calls in their order. */
