@@ -65,6 +65,9 @@ const pureOptions: Record<string, Options> = {
   only: { include: pureFiles, maxWorkers: 2, testTimeout: 1_200_000, hookTimeout: 1_200_000 }
 }
 
+/** test/long/run.ts records the gate's durations. Those in idle CPU time would mean nothing. */
+const recordsDurations = !isLongRun && !isAsRoot && process.env.RINGSET_PURE !== 'only'
+
 function project(name: string, options: Options): TestProjectInlineConfiguration {
   const include = [`test/${name}/**/*.test.ts`]
   return { test: { ...shared, name, include, exclude, ...options } }
@@ -103,8 +106,7 @@ export default defineConfig({
   test: {
     reporters: [
       isQuick ? new SummaryReporter() : 'default',
-      // test/long/run.ts records the durations of the gate.
-      ...(isLongRun || isAsRoot ? [] : [new DurationReporter('ci')]),
+      ...(recordsDurations ? [new DurationReporter('ci')] : []),
       new CountReporter()
     ],
     sequence: { sequencer: DurationSequencer },
