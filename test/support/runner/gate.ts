@@ -7,7 +7,6 @@ import { missingPackages } from '../programs.ts'
 import {
   committedPath,
   durationText,
-  estimator,
   longestFirst,
   readTable,
   stateFolder,
@@ -52,9 +51,8 @@ export class Gate implements Reporter {
 
   /** The totals, and a line for each file that has not passed. */
   report(): string {
-    const secondsOf = estimator(this.#durations)
     const labels: Partial<Record<Status, (file: string) => string>> = {
-      pending: file => `to run   ${file} (about ${durationText(secondsOf(file))})`,
+      pending: file => `to run   ${file} (${this.#expectedTime([file])})`,
       skipped: file => `skipped  ${file}`,
       failed: file => `FAILED   ${file}`,
       flaky: file => `FLAKY    ${file} passed after a failure of the same code`
@@ -115,16 +113,24 @@ export class Gate implements Reporter {
     return this.#files.filter(file => this.#log.status(file) === status)
   }
 
+  /** The sum of the recorded durations. Two files run at a time. */
+  #expectedTime(files: readonly string[]): string {
+    const known = files.flatMap(file => this.#durations[file] ?? [])
+    if (known.length === 0) return 'not measured'
+    const unknown = files.length - known.length
+    const others = unknown > 0 ? `, and ${unknown} not measured` : ''
+    return `about ${durationText(sum(known))}${others}`
+  }
+
   #totals(): string {
     const pending = this.#having('pending')
-    const work = durationText(sum(pending.map(estimator(this.#durations))))
     const others = (['failed', 'flaky', 'skipped'] as const)
       .map(status => `${this.#having(status).length} ${status}`)
       .filter(text => !text.startsWith('0 '))
     return [
       `Gate: ${this.#having('passed').length} of ${this.#files.length} files passed`,
       ...others,
-      ...(pending.length > 0 ? [`${pending.length} to run (about ${work} in total)`] : [])
+      ...(pending.length > 0 ? [`${pending.length} to run (${this.#expectedTime(pending)})`] : [])
     ].join(', ')
   }
 }
