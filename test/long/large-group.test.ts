@@ -8,6 +8,7 @@ import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { CommandLine } from '../support/command-line.ts'
 import { eventually } from '../support/eventually.ts'
+import { hangTimeoutMs } from '../support/hang-timeout.ts'
 import { smallNodes, TestCluster, withEntryPoint } from '../support/test-cluster.ts'
 
 const group = 'everyone'
@@ -17,7 +18,9 @@ const owner = uids[0]!
 const retention = { maxCount: 40, graceMs: 0 }
 const settings = { cluster: { name: 'large', slotCount: 16 }, retention }
 const folder = mkdtempSync(join(tmpdir(), 'ringset-large-group-'))
-const timeoutMs = 300_000
+const timeoutMs = hangTimeoutMs(300_000)
+/** On a busy machine, creating the group takes longer than a call's default timeout. */
+const patient = { deadlineMs: 120_000 }
 
 let cluster: TestCluster
 let cli: CommandLine
@@ -44,7 +47,7 @@ async function deviceOf(uid: string) {
 beforeAll(async () => {
   cluster = await TestCluster.startSmall(settings)
   cli = new CommandLine(folder, cluster.directory)
-  backend = cluster.logicClient()
+  backend = cluster.logicClient(patient)
   await backend.group(group).create({ members: uids })
 }, timeoutMs)
 
@@ -65,7 +68,7 @@ it('moves to a new set after its events have expired', { timeout: timeoutMs }, a
 
   await cli.json('set', 'add')
   cluster.cluster.refresh()
-  backend = cluster.logicClient()
+  backend = cluster.logicClient(patient)
   ;[reader, removed, erased] = (await cluster.usersOf('s3', 4)).filter(uid => uid !== owner) as [
     string,
     string,
@@ -112,7 +115,7 @@ it('is restored from a backup', { timeout: timeoutMs }, async () => {
   await cluster.close()
   cluster = await TestCluster.startIn(data, configFile)
   await cluster.open()
-  backend = cluster.logicClient()
+  backend = cluster.logicClient(patient)
 
   const [staying, former] = await Promise.all([deviceOf(reader), deviceOf(removed)])
   await say('restored')
