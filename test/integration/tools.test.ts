@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process'
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
@@ -21,28 +21,34 @@ it('tools are installed once for each lock file, and a failure is repaired', asy
   const write = (name: string, value: object) =>
     writeFileSync(join(folder, name), JSON.stringify(value))
   const dependOn = (name: string): void => {
-    const dependencies = { [name]: `file:${name}` }
+    const dependencies = { [name]: `file:../${name}` }
     mkdirSync(join(folder, name))
     write(`${name}/package.json`, { name })
     write('package.json', { dependencies })
-    const link = { [`node_modules/${name}`]: { resolved: name, link: true } }
+    const link = { [`node_modules/${name}`]: { resolved: `../${name}`, link: true } }
     write('package-lock.json', {
       lockfileVersion: 3,
-      packages: { '': { dependencies }, [name]: {}, ...link }
+      packages: { '': { dependencies }, [`../${name}`]: {}, ...link }
     })
   }
 
+  const installed = () => readdirSync(join(folder, 'node_modules'))
+
+  writeFileSync(join(folder, '.npmrc'), 'audit=false')
   dependOn('first')
   await Promise.all([installTools(folder), installTools(folder)])
   await installTools(folder)
-  expect(notices).toHaveBeenCalledTimes(1)
-  expect(existsSync(join(folder, 'node_modules/first'))).toBe(true)
+  expect(notices.mock.calls.join().match(/Installing/g)).toHaveLength(1)
+  expect(installed()).toContain('first')
 
   writeFileSync(join(folder, 'package-lock.json'), 'damaged')
   await expect(installTools(folder)).rejects.toThrow('could not be installed')
+  // A failed npm must not have touched the installation.
+  expect(installed()).toContain('first')
   dependOn('second')
   await installTools(folder)
-  expect(existsSync(join(folder, 'node_modules/second'))).toBe(true)
+  expect(installed()).toContain('second')
+  expect(readdirSync(folder).filter(name => name.includes('staging'))).toEqual([])
 })
 
 it("the editor's setting names a formatter that uses our configuration", async () => {
