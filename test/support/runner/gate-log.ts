@@ -14,7 +14,7 @@ export type Outcome = 'passed' | 'failed' | 'skipped'
 export type Status = Outcome | 'flaky' | 'pending'
 
 export interface GateLogOptions {
-  /** A clone with its dependencies and its build. */
+  /** A clone with its dependencies. */
   readonly root: string
   /** The log, with one JSON object on each line. */
   readonly path: string
@@ -37,14 +37,14 @@ interface Entry {
 
 /** New files count in these folders only, so that the gate's output can be saved in the clone. */
 const sourceFolders = ['src', 'cmd', 'test', 'docs', 'proto', 'cluster-configs']
-/** They identify what was actually built and installed. */
-const manifests = ['dist/build.json', 'node_modules/.package-lock.json']
+/** It identifies what is actually installed. */
+const installedPackages = 'node_modules/.package-lock.json'
 
 /** test/long/media.test.ts runs the files in test/media. */
 const affectsOtherTests = (file: string): boolean =>
   file.startsWith('test/media/') || !(file.endsWith('.test.ts') || file === 'test/durations.json')
 
-/** The results for the code as it was when the constructor ran. */
+/** The results for the code as it was when the constructor ran. Build the program after that. */
 export class GateLog {
   readonly #options: GateLogOptions
   readonly #timestamps: string
@@ -105,7 +105,7 @@ export class GateLog {
     const list = (...words: string[]): string[] =>
       execFileSync('git', [...git, ...words], { cwd: root, encoding: 'utf8' }).split('\0')
     const files = [...list(), ...list('--others', '--exclude-standard', ...sourceFolders)]
-    return [...files, ...manifests]
+    return [...files, installedPackages]
       .filter(file => file !== '' && affectsOtherTests(file) && existsSync(join(root, file)))
       .sort()
   }

@@ -52,7 +52,7 @@ it.each([
   'test/media/run-by-another.test.ts',
   'docs/architecture.md',
   'package-lock.json',
-  'dist/build.json',
+  'node_modules/.package-lock.json',
   a
 ])('a pass does not count after a change of %s', file => {
   open().record(a, 'passed')

@@ -32,6 +32,7 @@ export class Gate implements Reporter {
   readonly #durations = readTable(committedPath).gate
   #vitest!: Vitest
   #isStopping = false
+  #hasChanged = false
 
   constructor(log: GateLog, files: readonly string[]) {
     this.#log = log
@@ -46,7 +47,7 @@ export class Gate implements Reporter {
 
   /** A flaky file is a bug, and a skipped one proves nothing, so both block a release. */
   hasPassed(): boolean {
-    return this.#having('passed').length === this.#files.length
+    return !this.#hasChanged && this.#having('passed').length === this.#files.length
   }
 
   /** The totals, and a line for each file that has not passed. */
@@ -64,6 +65,7 @@ export class Gate implements Reporter {
     if (outdated > 0) {
       lines.push(`Earlier results of ${outdated} files are for other code, Node or variables.`)
     }
+    if (this.#hasChanged) lines.push('The code changed during this run, so results were discarded.')
     return [...lines, this.#totals()].join('\n')
   }
 
@@ -105,6 +107,7 @@ export class Gate implements Reporter {
   #record({ relativeModuleId: file }: TestModule, outcome: Outcome): void {
     if (this.#isStopping) return
     const isRecorded = this.#log.record(file, outcome)
+    this.#hasChanged ||= !isRecorded
     const changed = `The result of ${file} does not count: the code changed during this run.`
     console.log(isRecorded ? this.#totals() : changed)
   }
