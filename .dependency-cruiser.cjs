@@ -7,14 +7,7 @@ const foldersIn = parent =>
 const foundation = foldersIn('server/services/foundation')
 /** The services for users that every program has. Of the services, they import the foundation. */
 const userServices = ['files', 'team'].map(name => `server/services/${name}`)
-const forUserServices = [
-  'core/base',
-  'core/protocol/table',
-  'core/protocol',
-  'net',
-  'server/config',
-  ...foundation
-]
+const forUserServices = ['base', 'routing-table', 'protocol', 'net', 'server/config', ...foundation]
 
 /** What a part of the foundation needs in order to have routes at the entry point. */
 const forRoutes = [
@@ -30,28 +23,29 @@ const forRoutes = [
  * test/tidy checks that the packages form the layers of docs/architecture.md.
  */
 const layers = {
-  'core/base': [],
-  'core/protocol/table': ['core/base'],
-  'core/protocol': ['core/base', 'core/protocol/table'],
-  'core/limits': ['core/base', 'core/protocol/table'],
-  'core/raft': ['core/base'],
-  'server/storage': ['core/base', 'core/raft'],
-  net: ['core/base', 'core/protocol/table', 'core/protocol'],
-  'server/config': ['core/base', 'core/protocol/table'],
-  'core/roles/route': ['core/base', 'core/protocol/table', 'core/protocol'],
-  'core/roles/transfer': ['core/base', 'core/protocol/table', 'core/protocol', 'core/roles/route'],
-  'core/roles/logic': ['core/base', 'core/protocol/table', 'core/protocol', 'core/roles/route'],
-  'core/roles/router': ['core/base', 'core/protocol/table', 'core/protocol', 'core/raft'],
-  'core/roles/arbiter': ['core/base', 'core/protocol/table', 'core/protocol', 'core/raft'],
+  base: [],
+  'routing-table': ['base'],
+  protocol: ['base', 'routing-table'],
+  limits: ['base', 'routing-table'],
+  raft: ['base'],
+  'raft/storage': ['base', 'raft'],
+  'raft/testing': ['base', 'raft', 'raft/storage'],
+  net: ['base', 'routing-table', 'protocol'],
+  'server/config': ['base', 'routing-table'],
+  'route-client': ['base', 'routing-table', 'protocol'],
+  transfer: ['base', 'routing-table', 'protocol', 'route-client'],
+  logic: ['base', 'routing-table', 'protocol', 'route-client'],
+  router: ['base', 'routing-table', 'protocol', 'raft'],
+  arbiter: ['base', 'routing-table', 'protocol', 'raft'],
   ...Object.fromEntries(userServices.map(folder => [folder, forUserServices])),
   'server/services/foundation/context': [
-    'core/base',
-    'core/protocol/table',
-    'core/protocol',
+    'base',
+    'routing-table',
+    'protocol',
     'server/config',
     'server/services/foundation/callers',
-    'core/roles/route',
-    'core/roles/transfer',
+    'route-client',
+    'transfer',
     'sdk/client',
     'sdk/backend',
     'server/services/foundation/accounts',
@@ -62,50 +56,50 @@ const layers = {
   'server/services/foundation/users': [
     'server/services/foundation/accounts',
     'server/services/foundation/audit',
-    'core/base',
-    'core/protocol/table',
-    'core/protocol',
+    'base',
+    'routing-table',
+    'protocol',
     'server/services/foundation/context',
     'server/services/foundation/records'
   ],
   'server/services/foundation/devices': [
-    'core/base',
-    'core/protocol/table',
-    'core/protocol',
+    'base',
+    'routing-table',
+    'protocol',
     'net',
-    'core/roles/transfer',
+    'transfer',
     'sdk/client',
     'server/services/foundation/budgets',
     'server/services/foundation/records'
   ],
-  'server/services/foundation/budgets': ['core/base', 'core/protocol'],
-  'server/services/foundation/records': ['core/base', 'core/protocol', 'net'],
+  'server/services/foundation/budgets': ['base', 'protocol'],
+  'server/services/foundation/records': ['base', 'protocol', 'net'],
   'server/services/foundation/audit': [
-    'core/base',
-    'core/protocol',
+    'base',
+    'protocol',
     'server/services/foundation/budgets',
     'server/services/foundation/records'
   ],
   'server/services/foundation/callers': [
-    'core/protocol/table',
-    'core/base',
-    'core/protocol',
+    'routing-table',
+    'base',
+    'protocol',
     'net',
     'server/config',
     'server/services/foundation/budgets'
   ],
   'server/services/foundation/sign-in': [
-    'core/base',
-    'core/protocol/table',
-    'core/protocol',
+    'base',
+    'routing-table',
+    'protocol',
     'net',
     'server/config',
     'server/services/foundation/callers',
     'server/services/foundation/records'
   ],
   'server/services/foundation/routes': [
-    'core/base',
-    'core/protocol',
+    'base',
+    'protocol',
     'net',
     'server/config',
     'server/services/foundation/budgets',
@@ -113,35 +107,35 @@ const layers = {
     'server/services/foundation/records',
     'server/services/foundation/sign-in'
   ],
-  'server/services/foundation/events': ['core/base', 'core/protocol', 'server/config'],
+  'server/services/foundation/events': ['base', 'protocol', 'server/config'],
   'server/services/entry': [
-    'core/base',
-    'core/protocol/table',
-    'core/protocol',
+    'base',
+    'routing-table',
+    'protocol',
     'net',
     'server/config',
     ...forRoutes
   ],
   'server/services/foundation/directory': [
-    'core/base',
-    'core/protocol/table',
-    'core/protocol',
+    'base',
+    'routing-table',
+    'protocol',
     'net',
     'server/config',
     ...forRoutes
   ],
   'server/services/foundation/accounts': [
-    'core/protocol/table',
-    'core/base',
-    'core/protocol',
+    'routing-table',
+    'base',
+    'protocol',
     'net',
     'server/config',
     ...forRoutes
   ],
   'server/services/api': [
-    'core/base',
-    'core/protocol/table',
-    'core/protocol',
+    'base',
+    'routing-table',
+    'protocol',
     'net',
     'server/config',
     'sdk/client',
@@ -150,39 +144,33 @@ const layers = {
     ...userServices
   ],
   'server/services/adapters/archive': [
-    'core/base',
-    'core/protocol/table',
-    'core/protocol',
+    'base',
+    'routing-table',
+    'protocol',
     'server/config',
-    'core/roles/router'
+    'router'
   ],
-  'server/services/foundation/parsing': ['core/base', 'net', 'server/config'],
+  'server/services/foundation/parsing': ['base', 'net', 'server/config'],
   'server/services/adapters/events': [
-    'core/roles/router',
-    'core/base',
-    'core/protocol/table',
-    'core/protocol',
+    'router',
+    'base',
+    'routing-table',
+    'protocol',
     'net',
     'server/config',
     'server/services/adapters/archive',
     'server/services/foundation/events'
   ],
-  'server/services/adapters/hooks': ['core/base', 'core/protocol', 'net', 'server/config'],
-  'server/services/adapters/handlers': [
-    'core/base',
-    'core/protocol',
-    'net',
-    'server/config',
-    'sdk/backend'
-  ],
-  'server/services/relay': ['core/base', 'core/protocol', 'net', 'server/config'],
-  'server/node/observe': ['core/base'],
+  'server/services/adapters/hooks': ['base', 'protocol', 'net', 'server/config'],
+  'server/services/adapters/handlers': ['base', 'protocol', 'net', 'server/config', 'sdk/backend'],
+  'server/services/relay': ['base', 'protocol', 'net', 'server/config'],
+  'server/node/observe': ['base'],
   'server/host': [
     'server/services/health',
-    'core/base',
-    'core/protocol/table',
-    'core/protocol',
-    'core/roles/router',
+    'base',
+    'routing-table',
+    'protocol',
+    'router',
     'net',
     'server/config',
     'server/services/api',
@@ -192,16 +180,16 @@ const layers = {
   'server/node': [
     'server/services/health',
     'server/host',
-    'core/base',
-    'core/protocol/table',
-    'core/protocol',
-    'core/raft',
-    'core/roles/route',
-    'core/roles/router',
-    'core/roles/arbiter',
-    'core/roles/logic',
-    'core/roles/transfer',
-    'server/storage',
+    'base',
+    'routing-table',
+    'protocol',
+    'raft',
+    'route-client',
+    'router',
+    'arbiter',
+    'logic',
+    'transfer',
+    'raft/storage',
     'net',
     'server/node/observe',
     'server/config',
@@ -217,67 +205,55 @@ const layers = {
     ...foundation,
     ...userServices
   ],
-  'server/services/control': [
-    'core/base',
-    'core/protocol/table',
-    'core/raft',
-    'net',
-    'server/config'
-  ],
+  'server/services/control': ['base', 'routing-table', 'raft', 'net', 'server/config'],
   'server/services/health': [
-    'core/base',
-    'core/protocol/table',
-    'core/protocol',
+    'base',
+    'routing-table',
+    'protocol',
     'server/config',
     'server/services/control'
   ],
-  'server/services/pki': ['core/base', 'server/config', 'net', 'server/services/control'],
+  'server/services/pki': ['base', 'server/config', 'net', 'server/services/control'],
   'operations/operators': [
-    'core/base',
-    'core/protocol/table',
-    'core/protocol',
-    'core/raft',
-    'core/roles/arbiter',
+    'base',
+    'routing-table',
+    'protocol',
+    'raft',
+    'arbiter',
     'net',
     'server/services/control'
   ],
   'operations/recovery': [
-    'core/base',
-    'core/protocol/table',
-    'core/protocol',
-    'core/raft',
-    'core/roles/arbiter',
-    'core/roles/router',
+    'base',
+    'routing-table',
+    'protocol',
+    'raft',
+    'arbiter',
+    'router',
     'operations/backup',
     'operations/operators',
     'server/services/control',
-    'server/storage'
+    'raft/storage'
   ],
   'operations/zones': [
     'server/services/health',
-    'core/base',
-    'core/protocol/table',
+    'base',
+    'routing-table',
     'server/services/control',
     'operations/operators'
   ],
-  'operations/deploy': [
-    'core/protocol',
-    'core/base',
-    'server/config',
-    'net',
-    'server/services/pki'
-  ],
+  'operations/deploy': ['protocol', 'base', 'server/config', 'net', 'server/services/pki'],
   'operations/launch': [
-    'core/base',
+    'base',
     'server/config',
     'server/services/control',
     'operations/operators',
     'server/services/pki'
   ],
   'operations/roll': [
-    'core/base',
-    'core/protocol/table',
-    'core/protocol',
+    'base',
+    'routing-table',
+    'protocol',
     'server/config',
     'server/services/control',
     'operations/operators',
@@ -286,9 +262,9 @@ const layers = {
   'operations/autoscale': [
     'operations/roll',
     'server/services/health',
-    'core/base',
+    'base',
     'server/config',
-    'core/protocol/table',
+    'routing-table',
     'server/services/control',
     'operations/operators',
     'operations/launch'
@@ -298,14 +274,14 @@ const layers = {
     'server/services/health',
     'operations/deploy',
     'operations/operators',
-    'core/base',
+    'base',
     'net',
-    'core/protocol/table',
-    'core/protocol',
-    'core/raft',
-    'core/roles/router',
-    'core/roles/arbiter',
-    'server/storage',
+    'routing-table',
+    'protocol',
+    'raft',
+    'router',
+    'arbiter',
+    'raft/storage',
     'server/config',
     'server/node',
     'server/services/control',
@@ -313,9 +289,9 @@ const layers = {
   ],
   'operations/doctor': [
     'server/services/health',
-    'core/base',
-    'core/protocol/table',
-    'core/protocol',
+    'base',
+    'routing-table',
+    'protocol',
     'server/config',
     'net',
     'server/services/foundation/sign-in',
@@ -326,9 +302,9 @@ const layers = {
     'sdk/client'
   ],
   'operations/machines': [
-    'core/base',
-    'core/protocol/table',
-    'core/protocol',
+    'base',
+    'routing-table',
+    'protocol',
     'server/config',
     'net',
     'server/services/control',
@@ -341,8 +317,8 @@ const layers = {
     'operations/doctor'
   ],
   'operations/restore': [
-    'core/base',
-    'core/protocol/table',
+    'base',
+    'routing-table',
     'server/config',
     'server/node',
     'server/services/control',
@@ -353,9 +329,9 @@ const layers = {
   ],
   'operations/cli': [
     'operations/roll',
-    'core/base',
-    'core/protocol/table',
-    'core/protocol',
+    'base',
+    'routing-table',
+    'protocol',
     'net',
     'sdk/client',
     'server/config',
@@ -368,8 +344,8 @@ const layers = {
   // test/tidy/features.test.ts checks the imports between features.
   features: [
     ...forUserServices,
-    'core/limits',
-    'core/roles/router',
+    'limits',
+    'router',
     'sdk/client',
     'server/host',
     'server/services/api',
@@ -382,8 +358,8 @@ const layers = {
   ],
   'operations/console/api': [
     'server/services/health',
-    'core/protocol/table',
-    'core/protocol',
+    'routing-table',
+    'protocol',
     'net',
     'server/services/control'
   ],
@@ -391,9 +367,9 @@ const layers = {
     'server/services/health',
     'server/services/api',
     'server/services/foundation/accounts',
-    'core/base',
-    'core/protocol/table',
-    'core/protocol',
+    'base',
+    'routing-table',
+    'protocol',
     'net',
     'server/config',
     'server/services/foundation/records',
@@ -412,22 +388,22 @@ const layers = {
     'operations/doctor',
     'operations/console/api'
   ],
-  'sdk/client': ['core/base', 'core/protocol', 'core/roles/route', 'net'],
+  'sdk/client': ['base', 'protocol', 'route-client', 'net'],
   'sdk/backend': [
-    'core/base',
-    'core/limits',
-    'core/protocol/table',
-    'core/protocol',
-    'core/roles/route',
+    'base',
+    'limits',
+    'routing-table',
+    'protocol',
+    'route-client',
     'net',
     'sdk/client'
   ],
-  'sdk/testing': ['core/base', 'core/protocol'],
-  'sdk/calls': ['core/base', 'core/protocol', 'sdk/client'],
+  'sdk/testing': ['base', 'protocol'],
+  'sdk/calls': ['base', 'protocol', 'sdk/client'],
   'web/chat': ['sdk/client', 'sdk/calls'],
   'web/console': ['operations/console/api', 'web/chat'],
   'verify/lab': [
-    'core/base',
+    'base',
     'server/config',
     'server/services/control',
     'operations/launch',
@@ -437,21 +413,21 @@ const layers = {
     'verify/traffic',
     'verify/chaos'
   ],
-  'verify/check': ['core/base'],
-  'verify/follow': ['core/base', 'core/protocol', 'verify/check'],
+  'verify/check': ['base'],
+  'verify/follow': ['base', 'protocol', 'verify/check'],
   'verify/traffic': [
     'operations/roll',
-    'core/base',
-    'core/protocol/table',
-    'core/protocol',
+    'base',
+    'routing-table',
+    'protocol',
     'server/config',
     'sdk/client',
     'sdk/backend',
     'verify/check'
   ],
   'verify/bench': [
-    'core/base',
-    'core/protocol',
+    'base',
+    'protocol',
     'sdk/client',
     'sdk/backend',
     'net',
@@ -463,16 +439,16 @@ const layers = {
   ],
   'verify/sim': [
     'server/services/health',
-    'core/base',
-    'core/protocol/table',
-    'core/protocol',
-    'core/raft',
-    'core/roles/route',
-    'core/roles/router',
-    'core/roles/arbiter',
-    'core/roles/logic',
-    'core/roles/transfer',
-    'server/storage',
+    'base',
+    'routing-table',
+    'protocol',
+    'raft',
+    'route-client',
+    'router',
+    'arbiter',
+    'logic',
+    'transfer',
+    'raft/storage',
     'server/node',
     'server/services/control',
     'operations/backup',
@@ -482,8 +458,8 @@ const layers = {
     'sdk/client'
   ],
   'verify/soak': [
-    'core/base',
-    'core/protocol',
+    'base',
+    'protocol',
     'server/config',
     'sdk/client',
     'sdk/backend',
@@ -494,9 +470,9 @@ const layers = {
   'verify/chaos': [
     'operations/cli',
     'server/services/health',
-    'core/base',
-    'core/protocol/table',
-    'core/protocol',
+    'base',
+    'routing-table',
+    'protocol',
     'server/config',
     'server/services/control',
     'operations/doctor',
@@ -512,15 +488,15 @@ const layers = {
 }
 
 /** These folders apply rate limits, or choose gateways. */
-const limited = /^(net|core\/roles\/(route|router|transfer)|server\/(node|services)|verify\/sim)\b/
+const limited = /^(net|route-client|router|transfer|server\/(node|services)|verify\/sim)\b/
 for (const [folder, allowed] of Object.entries(layers)) {
-  if (limited.test(folder)) layers[folder] = [...allowed, 'core/limits']
+  if (limited.test(folder)) layers[folder] = [...allowed, 'limits']
 }
 
 /** The folders that may import an npm package. */
 const homes = {
-  level: ['server/storage'],
-  msgpackr: ['server/storage', 'core/protocol'],
+  level: ['raft/storage'],
+  msgpackr: ['raft/storage', 'protocol'],
   '@grpc/grpc-js': ['server/services/api', 'server/services/control'],
   '@bufbuild/protobuf': ['server/services/api', 'server/services/control', 'net'],
   'mqtt-packet': ['features/mqtt', 'verify/soak'],
@@ -541,7 +517,7 @@ const homes = {
     'operations/deploy',
     'operations/machines',
     'operations/restore',
-    'core/protocol',
+    'protocol',
     'operations/console',
     'server/services/foundation/audit',
     'server/config',
@@ -576,7 +552,7 @@ const homes = {
   unhomoglyph: ['server/services/foundation/directory'],
   'image-size': ['server/services/foundation/directory'],
   pino: ['server/node/observe'],
-  hashring: ['core/protocol/table'],
+  hashring: ['routing-table'],
   'chrono-node': ['web/chat'],
   'linkify-it': ['web/chat'],
   'emoji-picker-element-data': ['web/chat', 'features/slack-format'],
@@ -587,17 +563,17 @@ const homes = {
 }
 
 const pure = [
-  'core/base',
-  'core/limits',
-  'core/protocol/table',
-  'core/protocol',
-  'core/raft',
+  'base',
+  'limits',
+  'routing-table',
+  'protocol',
+  'raft',
   'verify/check',
-  'core/roles/route',
-  'core/roles/router',
-  'core/roles/arbiter',
-  'core/roles/logic',
-  'core/roles/transfer',
+  'route-client',
+  'router',
+  'arbiter',
+  'logic',
+  'transfer',
   'verify/follow',
   'verify/sim'
 ]
@@ -628,6 +604,13 @@ module.exports = {
       from: { path: filesOf([folder]), pathNot: tests },
       to: { path: '^(src|cmd|test)/', pathNot: filesOf([folder, ...allowed]) }
     })),
+    {
+      // Every replica runs the code in `state`, and only the leader that in `leader`.
+      name: 'state-imports-no-leader',
+      severity: 'error',
+      from: { path: '^src/router/(state|messaging/[^/]+/state)/', pathNot: tests },
+      to: { path: '^src/router/(leader|messaging/[^/]+/leader)/' }
+    },
     // These three rules hold whatever the table of layers allows.
     {
       name: 'only-the-program-imports-features',
@@ -667,7 +650,7 @@ module.exports = {
       name: 'pure-folders-do-not-wait',
       severity: 'error',
       from: { path: filesOf(pure), pathNot: tests },
-      to: { path: '^src/core/base/wait|^node_modules/p-(retry|map)/' }
+      to: { path: '^src/base/wait|^node_modules/p-(retry|map)/' }
     },
     {
       name: 'clients-run-in-browsers',

@@ -57,8 +57,9 @@ const exclude = [...defaultExclude, featureIntegration, ...(isQuick ? slowFiles 
  * one.
  */
 const pureFiles = [
-  'src/core/{protocol,raft,roles}/**/*.test.ts',
-  'test/{script,scenario}/**/*.test.ts'
+  'src/{arbiter,logic,protocol,route-client,router,routing-table,transfer}/**/*.test.ts',
+  'src/raft/{,lineage/,replica/,testing/}*.test.ts',
+  'test/scenario/**/*.test.ts'
 ]
 const pureOptions: Record<string, Options> = {
   none: { exclude: [...exclude, ...pureFiles] },
@@ -81,7 +82,7 @@ function nodeOnlyProject(): TestProjectInlineConfiguration {
   return project('node', {
     include: [
       '{src,cmd}/**/*.test.ts',
-      'test/{cluster,compare,contract,mutants,scenario,script,support,tidy}/**/*.test.ts'
+      'test/{cluster,compare,contract,mutants,scenario,support,tidy}/**/*.test.ts'
     ],
     setupFiles: [...setupFiles, 'test/support/cheap-scrypt.ts'],
     ...(isLongRun ? { testTimeout: 1_200_000 } : {}),

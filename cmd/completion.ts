@@ -103,7 +103,7 @@ async function candidatesOf(
 async function valuesOf(command: Command, argument: Argument): Promise<readonly string[]> {
   if (argument.argChoices !== undefined) return argument.argChoices
   if (command.name() === 'explain' && argument.name() === 'code') {
-    return Object.keys((await import('@ringset/core/base/error-codes/error-codes.ts')).errorCodes)
+    return Object.keys((await import('@ringset/base/error-codes/error-codes.ts')).errorCodes)
   }
   if (command.parent?.name() !== 'config' || argument.name() !== 'field') return []
   if (command.name() !== 'explain')

@@ -1,6 +1,6 @@
 /* Version 3.0 commands and options that have been renamed or removed. */
 
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 
 /**
  * Former command names. They still work, so that the units, timers and scripts written for 3.0

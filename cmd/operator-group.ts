@@ -1,7 +1,7 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
-import { groupSession } from '@ringset/core/protocol/session.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { type ApiCalls, pagesOf } from '@ringset/net/rpc/api-calls.ts'
+import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
+import { groupSession } from '@ringset/protocol/session.ts'
 import type { Group, GroupInfo, GroupMember } from '@ringset/sdk/client/groups/group-api.ts'
 import { sortedMembers } from '@ringset/sdk/client/groups/group-state.ts'
 

@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { version } from '@ringset/core/base/version.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { version } from '@ringset/base/version.ts'
 import { program as programName, registerCommandNames } from '@ringset/operations/cli/invocation.ts'
 import { note, print, tableLines } from '@ringset/operations/cli/terminal.ts'
 import { columnsOf } from '@ringset/operations/cli/wrap.ts'

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { destructive } from '@ringset/operations/cli/confirm.ts'
 import { inMaintenance } from '@ringset/operations/cli/maintenance.ts'
 import { type ClusterOptions, wholeNumber, withCluster } from '@ringset/operations/cli/options.ts'

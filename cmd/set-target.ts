@@ -1,4 +1,4 @@
-import { hostPort } from '@ringset/core/base/host-port.ts'
+import { hostPort } from '@ringset/base/host-port.ts'
 import type { DataOptions } from '@ringset/operations/cli/options.ts'
 import { openCluster } from '@ringset/operations/launch/launch.ts'
 import { withFolderLock } from '@ringset/operations/launch/launch-lock.ts'

@@ -1,4 +1,4 @@
-import { counted, grouped } from '@ringset/core/base/counted.ts'
+import { counted, grouped } from '@ringset/base/counted.ts'
 import { cutLine } from '@ringset/operations/cli/live-view.ts'
 import {
   type Cells,

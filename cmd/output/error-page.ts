@@ -1,4 +1,4 @@
-import { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { type ErrorCode, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
 
 /** The page docs/reference/errors.md. */
 export function errorPage(): string {

@@ -1,4 +1,4 @@
-import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import { getOrInsert } from '@ringset/base/collections/lookup.ts'
 import { bytesText, clean, tableLines } from '@ringset/operations/cli/terminal.ts'
 import { bytesOf, type PlannedMove, usualMs } from '@ringset/operations/operators/move-sizes.ts'
 import { slotsText } from '@ringset/operations/operators/slot-list.ts'

@@ -1,4 +1,4 @@
-import { counted, grouped } from '@ringset/core/base/counted.ts'
+import { counted, grouped } from '@ringset/base/counted.ts'
 import { LiveView } from '@ringset/operations/cli/live-view.ts'
 import { canRedraw, clean, durationText, note, paint } from '@ringset/operations/cli/terminal.ts'
 import type { RolledNode, RollProgress } from '@ringset/operations/roll/roll.ts'

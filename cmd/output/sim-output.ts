@@ -1,4 +1,4 @@
-import { grouped } from '@ringset/core/base/counted.ts'
+import { grouped } from '@ringset/base/counted.ts'
 import { canRedraw, clean, paint, print } from '@ringset/operations/cli/terminal.ts'
 import type { CoveragePoint } from '@ringset/verify/sim/coverage-points.ts'
 import { type SimOptions, type SimVerdict, simulate } from '@ringset/verify/sim/simulate.ts'

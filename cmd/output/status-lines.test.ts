@@ -1,4 +1,4 @@
-import { clusterVersionOf } from '@ringset/core/protocol/table/feature-level.ts'
+import { clusterVersionOf } from '@ringset/routing-table/feature-level.ts'
 import type { ClusterStatus, SetView } from '@ringset/server/services/control/cluster-status.ts'
 import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { describe, expect, it } from 'vitest'

@@ -1,4 +1,4 @@
-import { grouped } from '@ringset/core/base/counted.ts'
+import { grouped } from '@ringset/base/counted.ts'
 import { withProgram } from '@ringset/operations/cli/invocation.ts'
 import {
   bytesText,

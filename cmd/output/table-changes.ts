@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util'
-import { grouped } from '@ringset/core/base/counted.ts'
-import { clusterVersionOf } from '@ringset/core/protocol/table/feature-level.ts'
-import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { grouped } from '@ringset/base/counted.ts'
 import type { TableArrival } from '@ringset/net/peers/hop-trace.ts'
+import { clusterVersionOf } from '@ringset/routing-table/feature-level.ts'
+import type { RoutingTable } from '@ringset/routing-table/table.ts'
 
 /** The differences between two routing tables, one sentence each. */
 export function tableChanges(former: RoutingTable, latter: RoutingTable): string[] {

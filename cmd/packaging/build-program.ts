@@ -22,7 +22,7 @@ const searching = [
   'src/operations/launch/entry.ts',
   'src/server/services/foundation/parsing/parser-thread.ts',
   // This module reads the version of the installed LevelDB binding.
-  'src/server/storage/level.ts',
+  'src/raft/storage/level.ts',
   // This module loads the SDK of another version, for a comparison.
   'src/verify/bench/counts/chatting-users.ts',
   // These modules search for files only for features that ringset does not use: log transports,

@@ -1,7 +1,7 @@
 /** Derives the types and the calls of the Dart SDK from the OpenAPI description. */
 
-import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
-import { toolErrors } from '@ringset/core/base/error-codes/tool-errors.ts'
+import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
+import { toolErrors } from '@ringset/base/error-codes/tool-errors.ts'
 
 interface Schema {
   readonly type?: string

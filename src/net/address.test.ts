@@ -1,6 +1,6 @@
 import { createServer } from 'node:net'
-import { hostPort } from '@ringset/core/base/host-port.ts'
-import { silentLog } from '@ringset/core/base/ports.ts'
+import { hostPort } from '@ringset/base/host-port.ts'
+import { silentLog } from '@ringset/base/ports.ts'
 import { describe, expect, it } from 'vitest'
 import { listenFailure, listenOn, parseAddress } from './address.ts'
 

@@ -1,7 +1,7 @@
 import type { Server } from 'node:net'
-import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
-import { assert, lacksDescriptors, RingsetError } from '@ringset/core/base/errors.ts'
-import type { Log } from '@ringset/core/base/ports.ts'
+import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
+import { assert, lacksDescriptors, RingsetError } from '@ringset/base/errors.ts'
+import type { Log } from '@ringset/base/ports.ts'
 
 export interface HostPort {
   readonly host: string

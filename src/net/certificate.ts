@@ -1,8 +1,8 @@
 import { X509Certificate } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { createSecureContext, type SecureContext, TLSSocket } from 'node:tls'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { type Log, type Metrics, noMetrics } from '@ringset/core/base/ports.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { type Log, type Metrics, noMetrics } from '@ringset/base/ports.ts'
 import { keyExchangeGroups } from './key-exchange.ts'
 import { Reloaded } from './reloaded.ts'
 

@@ -1,5 +1,5 @@
-import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import type { PeerLink } from './peers/peer-link.ts'
 
 export interface DialFailure {

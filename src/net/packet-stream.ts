@@ -9,17 +9,17 @@
  * - The stream does not bound its backlog. Its owner must watch `backlogBytes`.
  */
 
-import { ByteWriter } from '@ringset/core/base/bytes.ts'
-import { Queue } from '@ringset/core/base/collections/queue.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { ByteWriter } from '@ringset/base/bytes.ts'
+import { Queue } from '@ringset/base/collections/queue.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import {
   decodeFrame,
   encodeFrame,
   type Frame,
   FrameReader
-} from '@ringset/core/protocol/packets/frame.ts'
-import { isUrgent, mayWait, type Packet } from '@ringset/core/protocol/packets/packet.ts'
-import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+} from '@ringset/protocol/packets/frame.ts'
+import { isUrgent, mayWait, type Packet } from '@ringset/protocol/packets/packet.ts'
+import type { TableView } from '@ringset/routing-table/table-view.ts'
 import { type FrameQueue, HeldFrames, pieceBytes, type WriterPool } from './frame-queue.ts'
 import type { Transport, TransportOwner } from './transports/transport.ts'
 

@@ -1,4 +1,4 @@
-import { stallMs } from '@ringset/core/protocol/tick-plan.ts'
+import { stallMs } from '@ringset/protocol/tick-plan.ts'
 
 /** How often a timer verifies that the host is still calling `tick`. */
 const hostedMs = 1_000

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { type Log, type Metrics, noMetrics } from '@ringset/core/base/ports.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { type Log, type Metrics, noMetrics } from '@ringset/base/ports.ts'
 
 /** A value that may be replaced while the process runs. */
 export interface Current<T> {

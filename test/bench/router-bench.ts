@@ -1,4 +1,4 @@
-import { p2pSession } from '@ringset/core/protocol/session.ts'
+import { p2pSession } from '@ringset/protocol/session.ts'
 import {
   type BenchOptions,
   type BenchReport,

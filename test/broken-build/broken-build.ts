@@ -5,8 +5,8 @@ const folder = import.meta.dirname
 
 /** The end of an import specifier → the file in `folder` that replaces the module. */
 const replacements = Object.entries({
-  '@ringset/core/raft': 'replica.ts',
-  '@ringset/core/roles/transfer': 'transfer.ts',
+  '@ringset/raft': 'replica.ts',
+  '@ringset/transfer': 'transfer.ts',
   '/create-table-keeper.ts': 'create-table-keeper.ts'
 })
 

@@ -1,6 +1,6 @@
-import { createTableKeeper as createWhole } from '@ringset/core/protocol/table/create-table-keeper.ts'
-import type { TableKeeper } from '@ringset/core/protocol/table/table-keeper.ts'
-import type { TableKeeperOptions } from '../../src/core/protocol/table/create-table-keeper.ts'
+import { createTableKeeper as createWhole } from '@ringset/routing-table/create-table-keeper.ts'
+import type { TableKeeper } from '@ringset/routing-table/table-keeper.ts'
+import type { TableKeeperOptions } from '../../src/routing-table/create-table-keeper.ts'
 import { logHook, siteOf, tampering } from './tampering.ts'
 
 /** Replaces the function of the same name in nodes. */

@@ -1,10 +1,10 @@
-import { createReplica as createWhole, type ReplicaApi } from '@ringset/core/raft'
-import type { ReplicaOptions } from '../../src/core/raft/replica/replica-api.ts'
-import { ArbiterMachine } from '../../src/core/roles/arbiter/arbiter-machine.ts'
+import { createReplica as createWhole, type ReplicaApi } from '@ringset/raft'
+import { ArbiterMachine } from '../../src/arbiter/arbiter-machine.ts'
+import type { ReplicaOptions } from '../../src/raft/replica/replica-api.ts'
 import { arbiterGroup } from '../../src/verify/sim/topology.ts'
 import { logHook, siteOf, tampering } from './tampering.ts'
 
-export * from '@ringset/core/raft'
+export * from '@ringset/raft'
 
 /** Replaces the function of the same name in nodes. */
 export function createReplica(options: ReplicaOptions): ReplicaApi {

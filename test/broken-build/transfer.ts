@@ -1,7 +1,7 @@
-import { Transfer as Whole } from '@ringset/core/roles/transfer'
+import { Transfer as Whole } from '@ringset/transfer'
 import { logHook, siteOf, tampering } from './tampering.ts'
 
-export * from '@ringset/core/roles/transfer'
+export * from '@ringset/transfer'
 
 /** Replaces the class of the same name in nodes. */
 export class Transfer extends Whole {

@@ -1,5 +1,5 @@
-import { groupSession } from '@ringset/core/protocol/session.ts'
 import type { ApiCalls } from '@ringset/net/rpc/api-calls.ts'
+import { groupSession } from '@ringset/protocol/session.ts'
 import { Bots } from '@ringset/sdk/client/bots/bots.ts'
 import { packagePath } from '@ringset/server/config/package-path.ts'
 import { afterAll, beforeAll, expect, it } from 'vitest'

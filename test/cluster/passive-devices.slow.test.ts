@@ -1,5 +1,5 @@
-import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
-import { groupSession } from '@ringset/core/protocol/session.ts'
+import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
+import { groupSession } from '@ringset/protocol/session.ts'
 import type { Conversation } from '@ringset/sdk/client/api.ts'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { TestCluster } from '../support/test-cluster.ts'

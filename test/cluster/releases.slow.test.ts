@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs'
-import { decodeFrame } from '@ringset/core/protocol/packets/frame.ts'
-import { highestLevel } from '@ringset/core/protocol/table/feature-level.ts'
-import { decodeTable } from '@ringset/core/protocol/table/table-codec.ts'
 import { finalizeUpgrade } from '@ringset/operations/roll/upgrade.ts'
+import { decodeFrame } from '@ringset/protocol/packets/frame.ts'
+import { highestLevel } from '@ringset/routing-table/feature-level.ts'
+import { decodeTable } from '@ringset/routing-table/table-codec.ts'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import {
   fileOf,

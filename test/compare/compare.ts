@@ -7,7 +7,7 @@
  */
 import { statfsSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { grouped } from '@ringset/core/base/counted.ts'
+import { grouped } from '@ringset/base/counted.ts'
 import { wholeNumber } from '@ringset/operations/cli/options.ts'
 import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
 import { Command, Option } from 'commander'

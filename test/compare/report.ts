@@ -1,4 +1,4 @@
-import { counted, grouped } from '@ringset/core/base/counted.ts'
+import { counted, grouped } from '@ringset/base/counted.ts'
 import { describeEnvironment } from '@ringset/verify/bench/bench.ts'
 import { medianOf } from '../support/builds/median.ts'
 import type { Contender } from './contender.ts'

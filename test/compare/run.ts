@@ -1,4 +1,4 @@
-import { within } from '@ringset/core/base/wait.ts'
+import { within } from '@ringset/base/wait.ts'
 import { LatencyRecorder, type LatencySummary } from '@ringset/verify/bench/latency.ts'
 import { closedLoop, type Operation, openLoop } from '@ringset/verify/bench/load.ts'
 import { signInAll } from '@ringset/verify/traffic/driver.ts'

@@ -1,6 +1,6 @@
-import type { RingsetError } from '@ringset/core/base/errors.ts'
+import type { RingsetError } from '@ringset/base/errors.ts'
 import { afterAll, describe, expect, it } from 'vitest'
-import { DiskFaults } from '../../src/server/storage/disk-faults.ts'
+import { DiskFaults } from '../../src/raft/storage/disk-faults.ts'
 import { until } from '../support/until.ts'
 import { LevelHarness, openAt, TestFolder } from './level-harness.ts'
 import { entries, writeAll } from './store-contract.ts'

@@ -8,9 +8,9 @@ import {
   writeSync
 } from 'node:fs'
 import { join } from 'node:path'
-import type { Database } from '@ringset/server/storage'
+import type { Database } from '@ringset/raft/storage'
 import { expect } from 'vitest'
-import { createLevel } from '../../src/server/storage/level.ts'
+import { createLevel } from '../../src/raft/storage/level.ts'
 import { openAt } from './level-harness.ts'
 import {
   liesOf,

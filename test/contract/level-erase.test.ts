@@ -1,4 +1,4 @@
-import { entryKinds } from '@ringset/core/raft'
+import { entryKinds } from '@ringset/raft'
 import { afterAll, expect, it } from 'vitest'
 import { openAt, TestFolder } from './level-harness.ts'
 

@@ -1,4 +1,4 @@
-import { MemoryDisk } from '@ringset/server/storage'
+import { MemoryDisk } from '@ringset/raft/storage'
 import { describe, expect, it } from 'vitest'
 import { entries, rows, type StoreHarness } from './store-contract.ts'
 import { describeContracts } from './store-contracts.ts'

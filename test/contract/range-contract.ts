@@ -1,4 +1,4 @@
-import type { RowPage, RowRange } from '@ringset/core/raft'
+import type { RowPage, RowRange } from '@ringset/raft'
 import fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { entries, rows, type StoreHarness, writeAll } from './store-contract.ts'

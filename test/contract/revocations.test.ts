@@ -1,5 +1,5 @@
-import { collections } from '@ringset/core/protocol/records/collections.ts'
-import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { collections } from '@ringset/protocol/records/collections.ts'
+import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import { expect, it } from 'vitest'
 import { rowKinds } from '../releases/stored-kinds.ts'
 import { excusedByFeatures } from '../support/feature-coverage.ts'

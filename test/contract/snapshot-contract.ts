@@ -4,7 +4,7 @@ import type {
   ReplicaWrite,
   SnapshotMeta,
   SnapshotSource
-} from '@ringset/core/raft'
+} from '@ringset/raft'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { drainSnapshot, entries, rows, type StoreHarness, writeAll } from './store-contract.ts'
 import { members } from './store-workload.ts'

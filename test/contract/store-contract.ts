@@ -1,10 +1,4 @@
-import type {
-  HardState,
-  LogEntry,
-  ReplicaStore,
-  ReplicaWrite,
-  SnapshotSource
-} from '@ringset/core/raft'
+import type { HardState, LogEntry, ReplicaStore, ReplicaWrite, SnapshotSource } from '@ringset/raft'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { members } from './store-workload.ts'
 

@@ -1,4 +1,4 @@
-import type { HardState, LogEntry, ReplicaStore, ReplicaWrite } from '@ringset/core/raft'
+import type { HardState, LogEntry, ReplicaStore, ReplicaWrite } from '@ringset/raft'
 import { expect } from 'vitest'
 
 export type ModelOperation =

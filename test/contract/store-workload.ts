@@ -1,5 +1,5 @@
-import type { HardState, LogEntry, Membership, ReplicaStore } from '@ringset/core/raft'
-import type { Database } from '@ringset/server/storage'
+import type { HardState, LogEntry, Membership, ReplicaStore } from '@ringset/raft'
+import type { Database } from '@ringset/raft/storage'
 
 export function runAsync<T>(start: (done: (value: T) => void) => void): Promise<T> {
   return new Promise(resolve => start(resolve))

@@ -1,38 +1,33 @@
 import { readdirSync, readFileSync } from 'node:fs'
-import { ByteWriter } from '@ringset/core/base/bytes.ts'
-import { decodeMessage, encodeMessage } from '@ringset/core/protocol/content/stored-message.ts'
-import { blankChange, type GroupChange } from '@ringset/core/protocol/packets/group-layouts.ts'
+import { ByteWriter } from '@ringset/base/bytes.ts'
+import { decodeMessage, encodeMessage } from '@ringset/protocol/content/stored-message.ts'
+import { blankChange, type GroupChange } from '@ringset/protocol/packets/group-layouts.ts'
 import {
   type MessageHeader,
   messageKinds,
   plainHeader
-} from '@ringset/core/protocol/packets/message-header.ts'
-import { encodeTable } from '@ringset/core/protocol/table/table-codec.ts'
-import type { StateMachine } from '@ringset/core/raft'
-import { encodeEra, eraKey } from '@ringset/core/roles/router/state/eras.ts'
-import { RouterMachine } from '@ringset/core/roles/router/state/router-machine.ts'
+} from '@ringset/protocol/packets/message-header.ts'
+import type { StateMachine } from '@ringset/raft'
+import { encodeTable } from '@ringset/routing-table/table-codec.ts'
 import { describe, expect, it } from 'vitest'
-import { added, list, struct, uint, variant } from '../../src/core/base/fields.ts'
-import { tableLevels } from '../../src/core/protocol/table/feature-level.ts'
 import {
   type ArbiterCommand,
   commandTypes,
   encodeCommands
-} from '../../src/core/roles/arbiter/arbiter-commands.ts'
-import { ArbiterMachine } from '../../src/core/roles/arbiter/arbiter-machine.ts'
-import { writeAppend } from '../../src/core/roles/router/state/commands/append.ts'
-import { writeImport } from '../../src/core/roles/router/state/commands/channel-commands.ts'
-import { command } from '../../src/core/roles/router/state/commands/command.ts'
-import {
-  beginEntry,
-  commands,
-  finishEntry,
-  writeCommand
-} from '../../src/core/roles/router/state/commands.ts'
-import { divergedKey } from '../../src/core/roles/router/state/fence/resumption-state.ts'
-import { blockItems } from '../../src/core/roles/router/state/journal/journal-rows.ts'
-import type { SlotStep } from '../../src/core/roles/router/state/ownership.ts'
-import { emptyState } from '../../src/core/roles/router/state/sessions/session-state.ts'
+} from '../../src/arbiter/arbiter-commands.ts'
+import { ArbiterMachine } from '../../src/arbiter/arbiter-machine.ts'
+import { added, list, struct, uint, variant } from '../../src/base/fields.ts'
+import { blockItems } from '../../src/router/messaging/journal/state/journal-rows.ts'
+import { writeAppend } from '../../src/router/state/commands/append.ts'
+import { writeImport } from '../../src/router/state/commands/channel-commands.ts'
+import { command } from '../../src/router/state/commands/command.ts'
+import { beginEntry, commands, finishEntry, writeCommand } from '../../src/router/state/commands.ts'
+import { encodeEra, eraKey } from '../../src/router/state/eras.ts'
+import { divergedKey } from '../../src/router/state/fence/resumption-state.ts'
+import type { SlotStep } from '../../src/router/state/ownership.ts'
+import { RouterMachine } from '../../src/router/state/router-machine.ts'
+import { emptyState } from '../../src/router/state/sessions/session-state.ts'
+import { tableLevels } from '../../src/routing-table/feature-level.ts'
 import { MapRows } from '../support/map-rows.ts'
 import { type CommandWriter, entryWallMs, message, route } from '../support/router-entries.ts'
 import { twoSetTable } from '../support/router-table.ts'
@@ -952,7 +947,7 @@ describe('the bytes of all commands and rows are fixed', () => {
     const keys = expectBytes('arbiter.txt', new ArbiterMachine(), entries)
     expect(new Set(entries.map(([name]) => name))).toEqual(new Set(commandTypes))
     // Arbiters have no catalog of rows, so the declarations of `RowFormat` are counted.
-    const folder = new URL('../../src/core/roles/arbiter/', import.meta.url)
+    const folder = new URL('../../src/arbiter/', import.meta.url)
     const formats = readdirSync(folder, { recursive: true, encoding: 'utf8' })
       .filter(name => /(?<!\.test)\.ts$/.test(name))
       .flatMap(name => readFileSync(new URL(name, folder), 'utf8').match(/\bversion: \d/g) ?? [])

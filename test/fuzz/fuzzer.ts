@@ -1,5 +1,5 @@
-import { Prng } from '@ringset/core/base/prng.ts'
-import { waitUntil, within } from '@ringset/core/base/wait.ts'
+import { Prng } from '@ringset/base/prng.ts'
+import { waitUntil, within } from '@ringset/base/wait.ts'
 import { defaultPeerLimits } from '@ringset/net/peers/peer-limits.ts'
 import type { BasicClient } from '@ringset/sdk/client/api.ts'
 import type { HostileClient } from '../contract/hostile-client.ts'

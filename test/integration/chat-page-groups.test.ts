@@ -1,4 +1,4 @@
-import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
+import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
 import type { Browser } from '@ringset/tools/playwright.ts'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import { launchBrowser } from '../support/browser.ts'

@@ -4,12 +4,12 @@
  */
 
 import { isDeepStrictEqual } from 'node:util'
-import { timeUnits } from '@ringset/core/base/units/units.ts'
-import { p2pSession } from '@ringset/core/protocol/session.ts'
+import { timeUnits } from '@ringset/base/units/units.ts'
 import { TenantOperator } from '@ringset/operations/operators/tenant-operator.ts'
+import { p2pSession } from '@ringset/protocol/session.ts'
 import { hasEffects } from '@ringset/server/services/api/dispatcher.ts'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { groupChoices } from '../../src/core/protocol/group-settings.ts'
+import { groupChoices } from '../../src/protocol/group-settings.ts'
 import { unansweredKinds } from '../support/access-probes.ts'
 import { Device, portsOf } from '../support/confidentiality/device.ts'
 import { Filler } from '../support/confidentiality/fill.ts'

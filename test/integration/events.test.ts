@@ -1,6 +1,6 @@
-import { decodeMessage } from '@ringset/core/protocol/content/stored-message.ts'
 import { NatsSink } from '@ringset/features/nats-sink/nats-sink.ts'
 import { WebhookSink } from '@ringset/features/webhook-sink/webhook-sink.ts'
+import { decodeMessage } from '@ringset/protocol/content/stored-message.ts'
 import { sinkTypes } from '@ringset/server/config/feature-settings.ts'
 import { eventsSection } from '@ringset/server/config/schema/events-schema.ts'
 import type { PublicEvent } from '@ringset/server/services/foundation/events/event-format.ts'

@@ -57,7 +57,7 @@ beforeAll(async () => {
   writeFileSync(join(home, 'tsconfig.program.json'), JSON.stringify(project))
 }, timeout)
 beforeEach(() => {
-  for (const folder of ['src/core', 'src/features', 'cluster-configs']) {
+  for (const folder of ['src/base', 'src/protocol', 'src/features', 'cluster-configs']) {
     rmSync(join(home, folder), { recursive: true })
     cpSync(join(root, folder), join(home, folder), { recursive: true })
   }

@@ -1,6 +1,6 @@
 import { readdirSync, rmSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
-import { Prng } from '@ringset/core/base/prng.ts'
+import { Prng } from '@ringset/base/prng.ts'
 import { shippedScenarios } from '@ringset/verify/chaos/scenario-files.ts'
 import { afterEach, describe, expect, it } from 'vitest'
 import { Drill, taken } from '../support/drill.ts'

@@ -1,6 +1,6 @@
-import { compileTable } from '@ringset/core/protocol/table/compile-table.ts'
 import { wholeClusterConfig } from '@ringset/operations/launch/whole-cluster.ts'
 import type { TenantReport } from '@ringset/operations/operators/tenant-operator.ts'
+import { compileTable } from '@ringset/routing-table/compile-table.ts'
 import type { BasicClient } from '@ringset/sdk/client/api.ts'
 import { Files } from '@ringset/sdk/client/files/files.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'

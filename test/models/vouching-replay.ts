@@ -1,8 +1,8 @@
-import { silentLog } from '@ringset/core/base/ports.ts'
-import { Prng } from '@ringset/core/base/prng.ts'
-import type { RaftMessage, ReplicaStore, StandingRecord } from '@ringset/core/raft'
+import { silentLog } from '@ringset/base/ports.ts'
+import { Prng } from '@ringset/base/prng.ts'
+import type { RaftMessage, ReplicaStore, StandingRecord } from '@ringset/raft'
 import { expect } from 'vitest'
-import { Vouching } from '../../src/core/raft/replica/vouching.ts'
+import { Vouching } from '../../src/raft/replica/vouching.ts'
 
 interface Disk {
   readonly position: number

@@ -1,5 +1,5 @@
 /*
- * Vouching in a group of three replicas (ADR 7, src/core/raft/replica/vouching.ts).
+ * Vouching in a group of three replicas (ADR 7, src/raft/replica/vouching.ts).
  *
  * Replicas restart, lose their disks, and get an older copy of their data. Raft is reduced to what
  * it needs from vouching: any two members can elect the one with the longer log, and commit an

@@ -1,4 +1,4 @@
-import { RaftState } from '../../src/core/raft/state.ts'
+import { RaftState } from '../../src/raft/state.ts'
 import type { Tampering } from '../../src/verify/sim/tampering.ts'
 import type { Defects } from './mutant.ts'
 

@@ -1,6 +1,6 @@
-import { decodeMembership, entryKinds, type Membership } from '@ringset/core/raft'
-import { encodeMembership } from '../../src/core/raft/membership-codec.ts'
-import { RaftState } from '../../src/core/raft/state.ts'
+import { decodeMembership, entryKinds, type Membership } from '@ringset/raft'
+import { encodeMembership } from '../../src/raft/membership-codec.ts'
+import { RaftState } from '../../src/raft/state.ts'
 import type { Mutant } from './mutant.ts'
 
 /** The members of a large group change continuously, while some replicas are down. */

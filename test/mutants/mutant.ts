@@ -1,4 +1,4 @@
-import type { RaftState } from '../../src/core/raft/state.ts'
+import type { RaftState } from '../../src/raft/state.ts'
 import type { Tampering, Variant } from '../../src/verify/sim/tampering.ts'
 
 /** An intentional defect, in a world where it is likely to have an effect. */

@@ -1,6 +1,6 @@
-import { RouterMachine } from '@ringset/core/roles/router/state/router-machine.ts'
-import { Transfer } from '@ringset/core/roles/transfer'
-import type { Presence } from '../../src/core/roles/router/state/users/presence.ts'
+import { Transfer } from '@ringset/transfer'
+import { RouterMachine } from '../../src/router/state/router-machine.ts'
+import type { Presence } from '../../src/router/state/users/presence.ts'
 import type { Tampering } from '../../src/verify/sim/tampering.ts'
 import type { Mutant } from './mutant.ts'
 

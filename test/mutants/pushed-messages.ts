@@ -1,6 +1,6 @@
-import type { Message, Page } from '@ringset/core/protocol/packets/layouts.ts'
-import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
-import { parseSession } from '@ringset/core/protocol/session.ts'
+import type { Message, Page } from '@ringset/protocol/packets/layouts.ts'
+import type { Packet } from '@ringset/protocol/packets/packet.ts'
+import { parseSession } from '@ringset/protocol/session.ts'
 import type { Tampering } from '../../src/verify/sim/tampering.ts'
 import { type Mutant, withMethods } from './mutant.ts'
 

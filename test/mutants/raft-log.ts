@@ -1,4 +1,4 @@
-import type { RaftState } from '../../src/core/raft/state.ts'
+import type { RaftState } from '../../src/raft/state.ts'
 import { type Mutant, withMethods } from './mutant.ts'
 
 /** Leaders fail often, and the network is partially partitioned. */

@@ -1,4 +1,4 @@
-import type { RaftState } from '../../src/core/raft/state.ts'
+import type { RaftState } from '../../src/raft/state.ts'
 import { type Defects, type Mutant, withMethods } from './mutant.ts'
 
 /** The replicas of a set repeatedly crash and restart at once. */

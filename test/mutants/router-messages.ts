@@ -1,6 +1,6 @@
-import { Prng } from '@ringset/core/base/prng.ts'
-import type { Rows, StateMachine } from '@ringset/core/raft'
-import { RouterMachine } from '@ringset/core/roles/router/state/router-machine.ts'
+import { Prng } from '@ringset/base/prng.ts'
+import type { Rows, StateMachine } from '@ringset/raft'
+import { RouterMachine } from '../../src/router/state/router-machine.ts'
 import type { Tampering } from '../../src/verify/sim/tampering.ts'
 import { type Mutant, withMethods } from './mutant.ts'
 

@@ -1,5 +1,5 @@
-import type { SnapshotSource } from '@ringset/core/raft'
-import { ChunkWriter, readChunk } from '@ringset/server/storage'
+import type { SnapshotSource } from '@ringset/raft'
+import { ChunkWriter, readChunk } from '@ringset/raft/storage'
 import { type Mutant, withMethods } from './mutant.ts'
 
 const powerLosses = {

@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { groupSession, p2pSession } from '@ringset/core/protocol/session.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { groupSession, p2pSession } from '@ringset/protocol/session.ts'
 import type { MessageItem } from '@ringset/sdk/client/sdk.ts'
 import type {
   BasicClient,
@@ -12,13 +12,13 @@ import type {
 import { FakeConversation } from './fake-conversation.ts'
 import { addSamples } from './samples.ts'
 
-export { notifyLevels } from '@ringset/core/protocol/push/notify-level.ts'
+export { notifyLevels } from '@ringset/protocol/push/notify-level.ts'
 export { Account, Onboarding } from '@ringset/sdk/client/accounts/accounts.ts'
 export { Team } from '@ringset/sdk/client/directory/team.ts'
 export { Files } from '@ringset/sdk/client/files/files.ts'
 export { Push } from '@ringset/sdk/client/push/push.ts'
 export { MemoryStore } from '@ringset/sdk/client/store/store.ts'
-export { notifiedCount, notifiedReplies } from '../../src/core/protocol/push/notify-level.ts'
+export { notifiedCount, notifiedReplies } from '../../src/protocol/push/notify-level.ts'
 export { Directory } from '../../src/sdk/client/directory/directory.ts'
 export { groupSession, p2pSession, RingsetError }
 

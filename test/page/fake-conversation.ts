@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import type { MessageItem } from '@ringset/sdk/client/sdk.ts'
 import type {
   BasicClient,

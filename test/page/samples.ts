@@ -1,5 +1,5 @@
-import { defaultGroupSettings } from '@ringset/core/protocol/group-settings.ts'
-import { groupSession, p2pSession } from '@ringset/core/protocol/session.ts'
+import { defaultGroupSettings } from '@ringset/protocol/group-settings.ts'
+import { groupSession, p2pSession } from '@ringset/protocol/session.ts'
 import type { ConversationSettings, GroupInfo } from '../../src/sdk/client/sdk.ts'
 import type { FakeConversation } from './fake-conversation.ts'
 

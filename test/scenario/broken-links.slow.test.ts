@@ -1,4 +1,4 @@
-import { Prng } from '@ringset/core/base/prng.ts'
+import { Prng } from '@ringset/base/prng.ts'
 import type { Swarm } from '@ringset/verify/sim/swarm.ts'
 import { expect, it } from 'vitest'
 import { checkLiveness } from '../../src/verify/sim/invariants/liveness-check.ts'

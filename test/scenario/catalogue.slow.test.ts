@@ -6,7 +6,7 @@ import { isLongRun, sample } from '../support/sample.ts'
 
 /**
  * A known bug from other Raft implementations that takes a whole cluster to reproduce. The numbers
- * continue those of the scripts in `test/script/raft/`. In these worlds the situation occurs, and
+ * continue those of the scripts in `src/raft/testing/scripts/`. In these worlds the situation occurs, and
  * all checks pass.
  */
 interface Scenario {

@@ -1,4 +1,4 @@
-import type { ReplicaWrite } from '@ringset/core/raft'
+import type { ReplicaWrite } from '@ringset/raft'
 import { expect, it } from 'vitest'
 import type { Variant } from '../../src/verify/sim/tampering.ts'
 import { Trace } from '../../src/verify/sim/trace.ts'

@@ -1,5 +1,5 @@
-import { Prng } from '@ringset/core/base/prng.ts'
-import { eraMessages } from '@ringset/core/protocol/eras.ts'
+import { Prng } from '@ringset/base/prng.ts'
+import { eraMessages } from '@ringset/protocol/eras.ts'
 import { judgeNames } from '@ringset/verify/check/check.ts'
 import type { Swarm } from '@ringset/verify/sim/swarm.ts'
 import { describe, expect, it } from 'vitest'

@@ -1,5 +1,5 @@
-import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
-import { Prng } from '@ringset/core/base/prng.ts'
+import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
+import { Prng } from '@ringset/base/prng.ts'
 import type { CoveragePoint } from '@ringset/verify/sim/coverage-points.ts'
 import type { SimVerdict } from '@ringset/verify/sim/simulate.ts'
 import { describe, expect, it } from 'vitest'

@@ -1,4 +1,4 @@
-import { Prng } from '@ringset/core/base/prng.ts'
+import { Prng } from '@ringset/base/prng.ts'
 import { judgeNames } from '@ringset/verify/check/check.ts'
 import type { Swarm } from '@ringset/verify/sim/swarm.ts'
 import { describe, expect, it } from 'vitest'

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { decodeRaftMessage } from '../../src/core/raft/codec.ts'
+import { decodeRaftMessage } from '../../src/raft/codec.ts'
 import {
   askArbiters,
   nodesIn,

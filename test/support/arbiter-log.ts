@@ -1,12 +1,9 @@
-import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
-import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
-import { encodeTable } from '@ringset/core/protocol/table/table-codec.ts'
-import { slotEpochsOf } from '../../src/core/protocol/table/runs.ts'
-import {
-  type ArbiterCommand,
-  encodeCommands
-} from '../../src/core/roles/arbiter/arbiter-commands.ts'
-import { ArbiterMachine, type ArbiterResult } from '../../src/core/roles/arbiter/arbiter-machine.ts'
+import { ownersOf } from '@ringset/routing-table/runs.ts'
+import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import { encodeTable } from '@ringset/routing-table/table-codec.ts'
+import { type ArbiterCommand, encodeCommands } from '../../src/arbiter/arbiter-commands.ts'
+import { ArbiterMachine, type ArbiterResult } from '../../src/arbiter/arbiter-machine.ts'
+import { slotEpochsOf } from '../../src/routing-table/runs.ts'
 import { MapRows } from './map-rows.ts'
 
 /** The state machine of the arbiter with its own log, which begins with a table. */

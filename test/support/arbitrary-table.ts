@@ -1,6 +1,6 @@
-import { ownersOf, runsOf } from '@ringset/core/protocol/table/runs.ts'
-import { reserveSlots } from '@ringset/core/protocol/table/slot-of.ts'
-import type { Pin, RoutingTable, SetEntry, Tenant } from '@ringset/core/protocol/table/table.ts'
+import { ownersOf, runsOf } from '@ringset/routing-table/runs.ts'
+import { reserveSlots } from '@ringset/routing-table/slot-of.ts'
+import type { Pin, RoutingTable, SetEntry, Tenant } from '@ringset/routing-table/table.ts'
 import fc from 'fast-check'
 
 const bootId = fc.integer({ min: 0, max: 2 ** 48 - 1 })

@@ -1,6 +1,6 @@
-import { type ErrorCode, errorCodeOf } from '@ringset/core/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+import { type ErrorCode, errorCodeOf } from '@ringset/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import type { Packet } from '@ringset/protocol/packets/packet.ts'
 
 /** The code of a response. */
 export function codeOf(answer: Packet): ErrorCode | 'OK' {

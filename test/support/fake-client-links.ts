@@ -1,7 +1,7 @@
-import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
-import type { ClientLinks } from '@ringset/core/protocol/client-links.ts'
-import type { KindName } from '@ringset/core/protocol/packets/kinds.ts'
-import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
+import type { ClientLinks } from '@ringset/protocol/client-links.ts'
+import type { KindName } from '@ringset/protocol/packets/kinds.ts'
+import type { Packet } from '@ringset/protocol/packets/packet.ts'
 
 /** Client connections that only record their calls. */
 export class FakeClientLinks implements ClientLinks {

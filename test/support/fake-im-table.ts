@@ -1,6 +1,6 @@
-import { compileTable } from '@ringset/core/protocol/table/compile-table.ts'
-import type { ProcessEntry, SetEntry } from '@ringset/core/protocol/table/table.ts'
-import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import { compileTable } from '@ringset/routing-table/compile-table.ts'
+import type { ProcessEntry, SetEntry } from '@ringset/routing-table/table.ts'
+import type { TableView } from '@ringset/routing-table/table-view.ts'
 
 const slotCount = 64
 

@@ -1,6 +1,6 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { silentLog } from '@ringset/core/base/ports.ts'
+import { silentLog } from '@ringset/base/ports.ts'
 import { constant } from '@ringset/net/reloaded.ts'
 import { loadConfig } from '@ringset/server/config/config.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'

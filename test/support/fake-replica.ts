@@ -7,11 +7,11 @@ import type {
   RowRange,
   Rows,
   StateMachine
-} from '@ringset/core/raft'
-import { ReadAhead, type Readiness, ready } from '../../src/core/raft/replica/read-ahead.ts'
-import type { ProposeOutcome } from '../../src/core/raft/replica/replica-api.ts'
-import type { ReadPlan } from '../../src/core/raft/replica/state-machine.ts'
-import { pageOf } from '../../src/server/storage/memory/memory-store.ts'
+} from '@ringset/raft'
+import { ReadAhead, type Readiness, ready } from '../../src/raft/replica/read-ahead.ts'
+import type { ProposeOutcome } from '../../src/raft/replica/replica-api.ts'
+import type { ReadPlan } from '../../src/raft/replica/state-machine.ts'
+import { pageOf } from '../../src/raft/storage/memory/memory-store.ts'
 
 interface LoggedEntry {
   readonly term: number

@@ -1,10 +1,10 @@
-import type { Log, LogFacts, Metrics } from '@ringset/core/base/ports.ts'
-import { Prng } from '@ringset/core/base/prng.ts'
-import type { EndpointId } from '@ringset/core/protocol/endpoint.ts'
-import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
-import type { RoleEnv } from '@ringset/core/protocol/role.ts'
-import { emptyTableView } from '@ringset/core/protocol/table/compile-table.ts'
-import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import type { Log, LogFacts, Metrics } from '@ringset/base/ports.ts'
+import { Prng } from '@ringset/base/prng.ts'
+import type { EndpointId } from '@ringset/protocol/endpoint.ts'
+import type { Packet } from '@ringset/protocol/packets/packet.ts'
+import type { RoleEnv } from '@ringset/protocol/role.ts'
+import { emptyTableView } from '@ringset/routing-table/compile-table.ts'
+import type { TableView } from '@ringset/routing-table/table-view.ts'
 
 export interface SentPacket {
   readonly to: EndpointId

@@ -1,6 +1,6 @@
-import type { TableKeeper } from '@ringset/core/protocol/table/table-keeper.ts'
-import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
-import type { Adoption } from '../../src/core/protocol/table/table-keeper.ts'
+import type { TableKeeper } from '@ringset/routing-table/table-keeper.ts'
+import type { TableView } from '@ringset/routing-table/table-view.ts'
+import type { Adoption } from '../../src/routing-table/table-keeper.ts'
 
 /** Encodes a table for `FakeTableKeeper`: tag, epoch, and any content. */
 export function fakeTable(epoch: number, content = '', clusterTag = 7): Buffer {

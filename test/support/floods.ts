@@ -1,8 +1,8 @@
 import { connect, type Socket } from 'node:net'
-import { FrameReader } from '@ringset/core/protocol/packets/frame.ts'
-import { kinds } from '@ringset/core/protocol/packets/kinds.ts'
-import { packet } from '@ringset/core/protocol/packets/packet.ts'
-import { p2pSession } from '@ringset/core/protocol/session.ts'
+import { FrameReader } from '@ringset/protocol/packets/frame.ts'
+import { kinds } from '@ringset/protocol/packets/kinds.ts'
+import { packet } from '@ringset/protocol/packets/packet.ts'
+import { p2pSession } from '@ringset/protocol/session.ts'
 import { frameOf } from './raw-peer.ts'
 
 /** The behaviour of one connection of a heavy or hostile user. */

@@ -1,4 +1,4 @@
-import { Prng } from '@ringset/core/base/prng.ts'
+import { Prng } from '@ringset/base/prng.ts'
 import type { HistoryLine } from '@ringset/verify/check/history.ts'
 import type { LineType } from '../../src/verify/check/history.ts'
 import { contentOf } from '../../src/verify/check/message-content.ts'

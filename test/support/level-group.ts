@@ -1,20 +1,20 @@
 import { cpSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import type { RingsetError } from '@ringset/core/base/errors.ts'
-import { noMetrics, silentLog } from '@ringset/core/base/ports.ts'
-import { Prng } from '@ringset/core/base/prng.ts'
+import type { RingsetError } from '@ringset/base/errors.ts'
+import { noMetrics, silentLog } from '@ringset/base/ports.ts'
+import { Prng } from '@ringset/base/prng.ts'
 import {
   createReplica,
   type RaftMessage,
   type ReplicaApi,
   type ReplicaStore,
   type StateMachine
-} from '@ringset/core/raft'
-import { type Database, openDatabase } from '@ringset/server/storage'
-import { decodeRaftMessage, encodeRaftMessage } from '../../src/core/raft/codec.ts'
-import type { ProposeOutcome } from '../../src/core/raft/replica/replica-api.ts'
-import type { TrimLimits } from '../../src/core/raft/replica/trim.ts'
-import { groupRaftConfig, JournalMachine } from './replica-group.ts'
+} from '@ringset/raft'
+import { type Database, openDatabase } from '@ringset/raft/storage'
+import { decodeRaftMessage, encodeRaftMessage } from '../../src/raft/codec.ts'
+import type { ProposeOutcome } from '../../src/raft/replica/replica-api.ts'
+import type { TrimLimits } from '../../src/raft/replica/trim.ts'
+import { groupRaftConfig, JournalMachine } from '../../src/raft/testing/replica-group.ts'
 
 export interface LevelNode {
   readonly id: number

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
-import { type ClientScheme, frameSchemes } from '@ringset/core/base/host-port.ts'
-import { packet } from '@ringset/core/protocol/packets/packet.ts'
+import { type ClientScheme, frameSchemes } from '@ringset/base/host-port.ts'
+import { packet } from '@ringset/protocol/packets/packet.ts'
 import { afterEach, beforeAll, describe } from 'vitest'
 import {
   type ListenerTestOptions,

@@ -1,5 +1,5 @@
-import type { Rows } from '@ringset/core/raft'
-import type { LiveRow } from '../../src/core/raft/replica/state-machine.ts'
+import type { Rows } from '@ringset/raft'
+import type { LiveRow } from '../../src/raft/replica/state-machine.ts'
 
 /** Rows of a state machine in memory. */
 export class MapRows implements Rows {

@@ -26,7 +26,8 @@ const linesIn = (folder: string): number =>
   sources
     .filter(path => path.startsWith(`${folder}/`))
     .reduce((sum, path) => sum + readText(path).split('\n').length - 1, 0)
-const core = ['src/core', 'src/net', 'src/server', 'src/operations', 'cmd']
+const packages = new Set(sources.map(path => /^(src\/)?[^/]+/.exec(path)![0]))
+const core = [...packages].filter(folder => !/\/(features|sdk|verify|web)$/.test(folder))
 const coreCode = sources
   .filter(path => core.some(folder => path.startsWith(folder)))
   .map(path => readText(path).replaceAll(/^\s*(\/?\*|\/\/).*/gm, ''))

@@ -6,7 +6,7 @@
  * twice the CPU time. It needs Linux.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { waitUntil } from '@ringset/core/base/wait.ts'
+import { waitUntil } from '@ringset/base/wait.ts'
 import type { PollingMode } from '../../src/sdk/client/api.ts'
 import { cpuMsOf } from './cpu-time.ts'
 import { Office, type OfficeProxy } from './office.ts'

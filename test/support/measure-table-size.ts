@@ -3,8 +3,8 @@
  * test/support/measure-table-size.ts`.
  */
 
-import { encodeTable } from '@ringset/core/protocol/table/table-codec.ts'
-import { compileEncoded } from '../../src/core/protocol/table/create-table-keeper.ts'
+import { encodeTable } from '@ringset/routing-table/table-codec.ts'
+import { compileEncoded } from '../../src/routing-table/create-table-keeper.ts'
 import { sampleTable } from './sample-table.ts'
 
 const clusters = [

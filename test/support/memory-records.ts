@@ -1,8 +1,8 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
-import { erasureTask, type StoredRecord } from '@ringset/core/protocol/packets/record-kinds.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import { erasureTask, type StoredRecord } from '@ringset/protocol/packets/record-kinds.ts'
 import { Records } from '@ringset/server/services/foundation/records/records.ts'
-import { recordKey } from '../../src/core/protocol/packets/record-kinds.ts'
+import { recordKey } from '../../src/protocol/packets/record-kinds.ts'
 import type { RecordPort } from '../../src/server/services/foundation/records/collection.ts'
 import type { Sets } from '../../src/server/services/foundation/records/sets.ts'
 

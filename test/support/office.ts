@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { silentLog } from '@ringset/core/base/ports.ts'
+import { silentLog } from '@ringset/base/ports.ts'
 import { freePorts } from '@ringset/operations/launch/free-ports.ts'
 import type { createClient } from '@ringset/sdk/client'
 import type { BasicClient } from '@ringset/sdk/client/api.ts'

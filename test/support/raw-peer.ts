@@ -1,16 +1,16 @@
 import { connect, type Socket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
 import { inflateSync } from 'node:zlib'
-import { ByteWriter } from '@ringset/core/base/bytes.ts'
-import type { ClientScheme } from '@ringset/core/base/host-port.ts'
+import { ByteWriter } from '@ringset/base/bytes.ts'
+import type { ClientScheme } from '@ringset/base/host-port.ts'
 import {
   decodeFrame,
   encodeFrame,
   type Frame,
   FrameReader
-} from '@ringset/core/protocol/packets/frame.ts'
-import type { KindName } from '@ringset/core/protocol/packets/kinds.ts'
-import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+} from '@ringset/protocol/packets/frame.ts'
+import type { KindName } from '@ringset/protocol/packets/kinds.ts'
+import type { Packet } from '@ringset/protocol/packets/packet.ts'
 import { type ClientOptions, WebSocket } from 'ws'
 import { testAuthorities } from './certificates.ts'
 import { until } from './until.ts'

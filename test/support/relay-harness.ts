@@ -1,6 +1,6 @@
 import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { noMetrics, silentLog } from '@ringset/core/base/ports.ts'
+import { noMetrics, silentLog } from '@ringset/base/ports.ts'
 import type { ClientLimits } from '@ringset/net/clients/client-limits.ts'
 import { encodeDirectory } from '@ringset/net/relay/link-protocol.ts'
 import { RelayPort } from '@ringset/net/relay/relay-port.ts'

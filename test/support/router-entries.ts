@@ -1,19 +1,15 @@
-import { ByteWriter } from '@ringset/core/base/bytes.ts'
-import { encodeMessage } from '@ringset/core/protocol/content/stored-message.ts'
-import type { Message, Route } from '@ringset/core/protocol/packets/layouts.ts'
-import type { MessageHeader } from '@ringset/core/protocol/packets/message-header.ts'
-import { p2pSession, parseSession } from '@ringset/core/protocol/session.ts'
-import type { SlotRange } from '@ringset/core/protocol/table/table.ts'
-import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
-import { defaultRouterLimits } from '@ringset/core/roles/router'
-import type { AppendOrder } from '../../src/core/protocol/message-order.ts'
-import { writeAppend } from '../../src/core/roles/router/state/commands/append.ts'
-import { writeImport } from '../../src/core/roles/router/state/commands/channel-commands.ts'
-import {
-  beginEntry,
-  finishEntry,
-  writeCommand
-} from '../../src/core/roles/router/state/commands.ts'
+import { ByteWriter } from '@ringset/base/bytes.ts'
+import { encodeMessage } from '@ringset/protocol/content/stored-message.ts'
+import type { Message, Route } from '@ringset/protocol/packets/layouts.ts'
+import type { MessageHeader } from '@ringset/protocol/packets/message-header.ts'
+import { p2pSession, parseSession } from '@ringset/protocol/session.ts'
+import { defaultRouterLimits } from '@ringset/router'
+import type { SlotRange } from '@ringset/routing-table/table.ts'
+import type { TableView } from '@ringset/routing-table/table-view.ts'
+import type { AppendOrder } from '../../src/protocol/message-order.ts'
+import { writeAppend } from '../../src/router/state/commands/append.ts'
+import { writeImport } from '../../src/router/state/commands/channel-commands.ts'
+import { beginEntry, finishEntry, writeCommand } from '../../src/router/state/commands.ts'
 
 export type CommandWriter = (writer: ByteWriter) => void
 

@@ -1,7 +1,7 @@
-import { compileTable } from '@ringset/core/protocol/table/compile-table.ts'
-import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
-import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
-import type { SlotRun } from '../../src/core/protocol/table/table.ts'
+import { compileTable } from '@ringset/routing-table/compile-table.ts'
+import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import type { TableView } from '@ringset/routing-table/table-view.ts'
+import type { SlotRun } from '../../src/routing-table/table.ts'
 
 const slotCount = 64
 

@@ -1,6 +1,6 @@
-import { targetOwners } from '@ringset/core/protocol/table/ring/ring.ts'
-import { runsOf } from '@ringset/core/protocol/table/runs.ts'
-import type { RoutingTable, SetEntry } from '@ringset/core/protocol/table/table.ts'
+import { targetOwners } from '@ringset/routing-table/ring/ring.ts'
+import { runsOf } from '@ringset/routing-table/runs.ts'
+import type { RoutingTable, SetEntry } from '@ringset/routing-table/table.ts'
 
 /**
  * A table with three gateways, three logics and three routers per set. The ring distributes the

@@ -1,5 +1,5 @@
-import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
-import { parseSession } from '@ringset/core/protocol/session.ts'
+import type { Packet } from '@ringset/protocol/packets/packet.ts'
+import { parseSession } from '@ringset/protocol/session.ts'
 import { type SimOptions, type SimVerdict, simulate } from '@ringset/verify/sim/simulate.ts'
 import type { Swarm } from '@ringset/verify/sim/swarm.ts'
 import type { SimProcess } from '../../src/verify/sim/cluster/sim-process.ts'

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { monitorEventLoopDelay } from 'node:perf_hooks'
-import type { Rows, StateMachine } from '@ringset/core/raft'
+import type { Rows, StateMachine } from '@ringset/raft'
 import { LevelGroup } from './level-group.ts'
 
 /** Rows per entry while the state is filled, and during the snapshot. */

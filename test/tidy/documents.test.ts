@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
-import { version } from '@ringset/core/base/version.ts'
+import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
+import { version } from '@ringset/base/version.ts'
 import { withProgram } from '@ringset/operations/cli/invocation.ts'
 import { checkConfigText, loadConfig } from '@ringset/server/config/config.ts'
 import { configurationPage } from '@ringset/server/config/explain.ts'
@@ -10,7 +10,7 @@ import type { Command } from 'commander'
 import { describe, expect, it } from 'vitest'
 import { errorPage } from '../../cmd/output/error-page.ts'
 import { createProgram, leavesOf } from '../../cmd/program.ts'
-import { groupChoices } from '../../src/core/protocol/group-settings.ts'
+import { groupChoices } from '../../src/protocol/group-settings.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 const read = (...path: string[]) => readFileSync(join(root, ...path), 'utf8')

@@ -8,8 +8,14 @@ const sources = writtenFiles().filter(path =>
 )
 
 describe('the layout', () => {
-  it('has at most 8 packages in src', () => {
-    expect(readdirSync(join(root, 'src')).length).toBeLessThanOrEqual(8)
+  it('has a map that lists each package after those that it depends on', () => {
+    const listed = [...readText('src/README.md').matchAll(/^\| \[`([\w-]+)`\]/gm)].map(m => m[1]!)
+    expect([...listed, 'README.md'].sort()).toEqual(readdirSync(join(root, 'src')).sort())
+    for (const [position, name] of listed.entries()) {
+      const { dependencies = {} } = JSON.parse(readText(`src/${name}/package.json`))
+      const later = listed.slice(position).filter(other => `@ringset/${other}` in dependencies)
+      expect(later, name).toEqual([])
+    }
   })
 
   it('has at most 20 source files in a folder', () => {

@@ -15,7 +15,7 @@ it.each([
   ['test/integration/lost-server.test.ts', ['gate']],
   // A helper reads the seed.
   ['test/integration/conformance/conformance.test.ts', ['gate', 'explore']],
-  ['src/core/base/bytes.test.ts', ['explore']],
+  ['src/base/bytes.test.ts', ['explore']],
   ['src/server/services/control/watch-streams.test.ts', ['bench']],
   ['test/tidy/workflows.test.ts', []]
 ])('%s belongs to the long runs %j', (file, kinds) => {

@@ -1,5 +1,5 @@
-import { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
-import { kinds } from '@ringset/core/protocol/packets/kinds.ts'
+import { type ErrorCode, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
+import { kinds } from '@ringset/protocol/packets/kinds.ts'
 import { fieldDocs } from '@ringset/server/config/explain.ts'
 import { describe, expect, it } from 'vitest'
 import { prose, readText, writtenFiles } from './files.ts'

@@ -74,9 +74,9 @@ describe('the workspace packages', () => {
   })
 
   it('have entry points that only re-export, by name', () => {
-    const entries = files.filter(path => /^src\/.*\/index\.ts$/.test(path))
+    const entries = files.filter(path => /^src\/(.*\/index|router\/rows)\.ts$/.test(path))
     const allowed = /\/\*\*[\s\S]*?\*\/|export (type )?\{[\w\s,]*\} from '\.\S+'|\s+/g
-    expect(entries).toHaveLength(8)
+    expect(entries).toHaveLength(9)
     expect(entries.filter(path => readText(path).replace(allowed, '') !== '')).toEqual([])
   })
 

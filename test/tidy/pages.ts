@@ -1,15 +1,15 @@
 import { createRequire } from 'node:module'
-import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
-import { toolErrors } from '@ringset/core/base/error-codes/tool-errors.ts'
-import { type KindName, kinds } from '@ringset/core/protocol/packets/kinds.ts'
-import { summary } from '../../src/core/protocol/content/summary.ts'
+import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
+import { toolErrors } from '@ringset/base/error-codes/tool-errors.ts'
+import { type KindName, kinds } from '@ringset/protocol/packets/kinds.ts'
+import { summary } from '../../src/protocol/content/summary.ts'
 import {
   conversationPatch,
   conversationSettings,
   messageStatus,
   privacy,
   userLevel
-} from '../../src/core/protocol/packets/conversation-layouts.ts'
+} from '../../src/protocol/packets/conversation-layouts.ts'
 import {
   groupChange,
   groupEvent,
@@ -20,7 +20,7 @@ import {
   memberFilter,
   msgidRange,
   settingsPatch
-} from '../../src/core/protocol/packets/group-layouts.ts'
+} from '../../src/protocol/packets/group-layouts.ts'
 import {
   conversation,
   cursor,
@@ -36,8 +36,8 @@ import {
   route,
   sessionState,
   visibility
-} from '../../src/core/protocol/packets/layouts.ts'
-import { roomMessage, roomSettings } from '../../src/core/protocol/packets/room-kinds.ts'
+} from '../../src/protocol/packets/layouts.ts'
+import { roomMessage, roomSettings } from '../../src/protocol/packets/room-kinds.ts'
 
 /** The named layouts that packets refer to. */
 export const layouts = {
@@ -145,7 +145,7 @@ export function withLayers(architecturePage: string): string {
   const rules = layers()
   const reachable = new Map<string, string[]>()
   const arrows: string[] = []
-  for (const [, folder = ''] of architecturePage.matchAll(/^\| `(\w+)\/` \|/gm)) {
+  for (const [, folder = ''] of architecturePage.matchAll(/^\| `([\w-]+)\/` \|/gm)) {
     const imported = [...(rules.get(folder) ?? [])].sort()
     const indirect = imported.flatMap(other => {
       if (!reachable.has(other)) throw new Error(`${folder} may import the higher layer ${other}`)

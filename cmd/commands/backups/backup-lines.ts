@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { counted } from '@ringset/core/base/counted.ts'
+import { counted } from '@ringset/base/counted.ts'
 import type { Manifest } from '@ringset/operations/backup/backup-folder.ts'
 import { exclusionsOf } from '@ringset/operations/backup/verify-backup.ts'
 import type { TargetOptions } from '@ringset/operations/cli/options.ts'

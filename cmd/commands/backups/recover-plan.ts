@@ -1,4 +1,4 @@
-import { counted } from '@ringset/core/base/counted.ts'
+import { counted } from '@ringset/base/counted.ts'
 import { tableLines } from '@ringset/operations/cli/terminal.ts'
 import { slotsText } from '@ringset/operations/operators/slot-list.ts'
 import type { ArbiterRecoveryPlan } from '@ringset/operations/recovery/arbiter-recovery.ts'

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { savedReplayIn } from '@ringset/operations/backup/revocations/revocations.ts'
 import { isConfirmed, withYes } from '@ringset/operations/cli/confirm.ts'
 import { withCluster, withPace } from '@ringset/operations/cli/options.ts'

@@ -1,12 +1,6 @@
 /* The part of a restore's or a recovery's plan that concerns revocations. */
 
-import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
-import { userRoles } from '@ringset/core/protocol/records/account-records.ts'
-import {
-  type AccessChange,
-  type RevocationKind,
-  standings
-} from '@ringset/core/protocol/revocations/revocations.ts'
+import { getOrInsert } from '@ringset/base/collections/lookup.ts'
 import { isDeletion } from '@ringset/operations/backup/revocations/missed-revocations.ts'
 import {
   holderOf,
@@ -14,6 +8,12 @@ import {
   ruleOf
 } from '@ringset/operations/backup/revocations/replay-plan.ts'
 import type { RevocationReplay } from '@ringset/operations/backup/revocations/revocations.ts'
+import { userRoles } from '@ringset/protocol/records/account-records.ts'
+import {
+  type AccessChange,
+  type RevocationKind,
+  standings
+} from '@ringset/protocol/revocations/revocations.ts'
 
 type Lists = Readonly<Record<string, readonly string[]>>
 

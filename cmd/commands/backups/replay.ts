@@ -1,6 +1,5 @@
 import { appendFileSync, chmodSync, existsSync, statSync } from 'node:fs'
-import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
-import { type AccessChange, permissionOf } from '@ringset/core/protocol/revocations/revocations.ts'
+import { ignoring, RingsetError } from '@ringset/base/errors.ts'
 import { isDeletion } from '@ringset/operations/backup/revocations/missed-revocations.ts'
 import type {
   ReplayChoices,
@@ -16,6 +15,7 @@ import { askYesOrNo, isInteractive } from '@ringset/operations/cli/confirm.ts'
 import type { ClusterOptions } from '@ringset/operations/cli/options.ts'
 import { openTarget } from '@ringset/operations/cli/target.ts'
 import { clean, note, noteJson, printText } from '@ringset/operations/cli/terminal.ts'
+import { type AccessChange, permissionOf } from '@ringset/protocol/revocations/revocations.ts'
 import { textOf } from '@ringset/server/config/text-of.ts'
 import { cachedTableIn } from '@ringset/server/node/table-cache.ts'
 import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'

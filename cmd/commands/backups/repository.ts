@@ -1,8 +1,8 @@
 import { existsSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { counted } from '@ringset/core/base/counted.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { pause } from '@ringset/core/base/wait.ts'
+import { counted } from '@ringset/base/counted.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { pause } from '@ringset/base/wait.ts'
 import {
   type CheckOptions,
   checkBackup

@@ -1,7 +1,5 @@
 import { existsSync, mkdirSync, readdirSync, rmdirSync } from 'node:fs'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { isClosed } from '@ringset/core/protocol/table/access/access-rules.ts'
-import { modeOf } from '@ringset/core/protocol/table/lineage.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { planTakeover } from '@ringset/operations/backup/takeover.ts'
 import { isConfirmed, withPlanOptions } from '@ringset/operations/cli/confirm.ts'
 import { matching, seconds, withCluster, withSecrets } from '@ringset/operations/cli/options.ts'
@@ -33,6 +31,8 @@ import {
   planMachineRestore,
   type SupervisedMachine
 } from '@ringset/operations/restore/supervised.ts'
+import { isClosed } from '@ringset/routing-table/access/access-rules.ts'
+import { modeOf } from '@ringset/routing-table/lineage.ts'
 import {
   dataFolder,
   defaultDeployDirectory,

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { withProgram } from '@ringset/operations/cli/invocation.ts'
 import {
   type JsonOptions,

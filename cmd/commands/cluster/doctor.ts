@@ -1,4 +1,4 @@
-import { counted } from '@ringset/core/base/counted.ts'
+import { counted } from '@ringset/base/counted.ts'
 import { nodeFeatures } from '@ringset/features/node-features.ts'
 import { toolFeatures } from '@ringset/features/tool-features.ts'
 import { exitCodes } from '@ringset/operations/cli/failure.ts'

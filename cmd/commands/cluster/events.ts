@@ -1,7 +1,7 @@
-import { counted } from '@ringset/core/base/counted.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { parseQuantity, timeUnits } from '@ringset/core/base/units/units.ts'
-import { pause } from '@ringset/core/base/wait.ts'
+import { counted } from '@ringset/base/counted.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { parseQuantity, timeUnits } from '@ringset/base/units/units.ts'
+import { pause } from '@ringset/base/wait.ts'
 import { destructive } from '@ringset/operations/cli/confirm.ts'
 import {
   type ClusterOptions,

@@ -1,5 +1,5 @@
-import { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { type ErrorCode, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { type JsonOptions, withExample, withJson } from '@ringset/operations/cli/options.ts'
 import { paint, print, printJson, printText, tableLines } from '@ringset/operations/cli/terminal.ts'
 import { nearest } from '@ringset/server/config/nearest.ts'

@@ -1,11 +1,4 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import {
-  type ApiKey,
-  apiScopes,
-  isScope,
-  rolesScope,
-  usualScopes
-} from '@ringset/core/protocol/table/api-keys.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { destructive } from '@ringset/operations/cli/confirm.ts'
 import {
   type ClusterOptions,
@@ -16,6 +9,13 @@ import {
 import { withControl } from '@ringset/operations/cli/target.ts'
 import { note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
 import { type KeyChange, KeyOperator } from '@ringset/operations/operators/key-operator.ts'
+import {
+  type ApiKey,
+  apiScopes,
+  isScope,
+  rolesScope,
+  usualScopes
+} from '@ringset/routing-table/api-keys.ts'
 import { type Command, InvalidArgumentError } from 'commander'
 
 interface CreateOptions extends ClusterOptions {

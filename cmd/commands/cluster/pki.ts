@@ -1,8 +1,8 @@
 import { X509Certificate } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { relative } from 'node:path'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { pause } from '@ringset/core/base/wait.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { pause } from '@ringset/base/wait.ts'
 import { authorityId, type CredentialRole, credentialRoles } from '@ringset/net/tls/credential.ts'
 import { withProgram } from '@ringset/operations/cli/invocation.ts'
 import {

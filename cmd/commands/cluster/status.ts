@@ -1,4 +1,4 @@
-import { pause } from '@ringset/core/base/wait.ts'
+import { pause } from '@ringset/base/wait.ts'
 import { nodeFeatures } from '@ringset/features/node-features.ts'
 import { toolFeatures } from '@ringset/features/tool-features.ts'
 import { exitCodes } from '@ringset/operations/cli/failure.ts'

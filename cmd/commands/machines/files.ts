@@ -1,5 +1,5 @@
-import { counted } from '@ringset/core/base/counted.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { counted } from '@ringset/base/counted.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { type ClusterOptions, withCluster, withExample } from '@ringset/operations/cli/options.ts'
 import { withControl } from '@ringset/operations/cli/target.ts'
 import { print, printJson } from '@ringset/operations/cli/terminal.ts'

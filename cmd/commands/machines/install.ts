@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { type JsonOptions, withExample, withJson } from '@ringset/operations/cli/options.ts'
 import { print, printJson, printText } from '@ringset/operations/cli/terminal.ts'
 import { renewCertificate } from '@ringset/operations/deploy/acme.ts'

@@ -1,6 +1,6 @@
 /* What `roll` and `upgrade` share: restarts under test traffic, with their plan and report. */
 
-import { counted } from '@ringset/core/base/counted.ts'
+import { counted } from '@ringset/base/counted.ts'
 import { isInteractive, mustConfirm, withYes } from '@ringset/operations/cli/confirm.ts'
 import { exitCodes } from '@ringset/operations/cli/failure.ts'
 import { withLeaseOverride } from '@ringset/operations/cli/maintenance.ts'

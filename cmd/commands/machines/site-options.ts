@@ -1,6 +1,6 @@
 import { existsSync, statSync } from 'node:fs'
 import { posix, resolve } from 'node:path'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { type JsonOptions, seconds, withJson } from '@ringset/operations/cli/options.ts'
 import { clean, note, noteJson, paint } from '@ringset/operations/cli/terminal.ts'
 import { readDeployment } from '@ringset/operations/deploy/deploy.ts'

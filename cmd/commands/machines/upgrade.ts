@@ -1,6 +1,5 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { version } from '@ringset/core/base/version.ts'
-import { clusterVersionOf } from '@ringset/core/protocol/table/feature-level.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { version } from '@ringset/base/version.ts'
 import { inMaintenance } from '@ringset/operations/cli/maintenance.ts'
 import { withCluster } from '@ringset/operations/cli/options.ts'
 import { sampleOf } from '@ringset/operations/cli/target.ts'
@@ -29,6 +28,7 @@ import {
   runsRelease,
   runsThisProgram
 } from '@ringset/operations/roll/upgrade.ts'
+import { clusterVersionOf } from '@ringset/routing-table/feature-level.ts'
 import { installed } from '@ringset/server/config/data-folder.ts'
 import {
   type ClusterStatus,

@@ -1,4 +1,4 @@
-import { counted } from '@ringset/core/base/counted.ts'
+import { counted } from '@ringset/base/counted.ts'
 import {
   changeLine,
   inOrder,

@@ -1,7 +1,7 @@
 import { existsSync, statSync } from 'node:fs'
 import { open } from 'node:fs/promises'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { pause } from '@ringset/core/base/wait.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { pause } from '@ringset/base/wait.ts'
 import {
   type DataOptions,
   wholeNumber,

@@ -1,6 +1,6 @@
 import { channel } from 'node:diagnostics_channel'
 import { resolve } from 'node:path'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { nodeFeatures } from '@ringset/features/node-features.ts'
 import { toolFeatures } from '@ringset/features/tool-features.ts'
 import { exitCodes, reportFailure } from '@ringset/operations/cli/failure.ts'

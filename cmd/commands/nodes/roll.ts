@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { version } from '@ringset/core/base/version.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { version } from '@ringset/base/version.ts'
 import { inMaintenance } from '@ringset/operations/cli/maintenance.ts'
 import { withCluster } from '@ringset/operations/cli/options.ts'
 import { sampleOf } from '@ringset/operations/cli/target.ts'

@@ -1,7 +1,4 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { serviceOfHandler } from '@ringset/core/protocol/table/handlers/rejected-versions.ts'
-import { tableLimits } from '@ringset/core/protocol/table/table-rules.ts'
-import { tenantNamed } from '@ringset/core/protocol/table/tenants.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { type ClusterOptions, withCluster, withExample } from '@ringset/operations/cli/options.ts'
 import { withControl } from '@ringset/operations/cli/target.ts'
 import { clean, note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
@@ -11,6 +8,9 @@ import {
   type CanaryReport,
   type RuleView
 } from '@ringset/operations/operators/canary-operator.ts'
+import { serviceOfHandler } from '@ringset/routing-table/handlers/rejected-versions.ts'
+import { tableLimits } from '@ringset/routing-table/table-rules.ts'
+import { tenantNamed } from '@ringset/routing-table/tenants.ts'
 import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import { handlerStatsViews, handlerViews } from '@ringset/server/services/control/handler-views.ts'
 import type {

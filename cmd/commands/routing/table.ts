@@ -1,10 +1,7 @@
-import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
-import { counted } from '@ringset/core/base/counted.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { signalWithTimeout } from '@ringset/core/base/wait.ts'
-import { slotTotal } from '@ringset/core/protocol/table/slot-of.ts'
-import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
-import { placementText } from '@ringset/core/protocol/table/tenants/placements.ts'
+import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import { counted } from '@ringset/base/counted.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { signalWithTimeout } from '@ringset/base/wait.ts'
 import {
   type ClusterOptions,
   wholeNumber,
@@ -26,6 +23,9 @@ import {
   formerTable,
   watchAdoptions
 } from '@ringset/operations/operators/table-history.ts'
+import { slotTotal } from '@ringset/routing-table/slot-of.ts'
+import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import { placementText } from '@ringset/routing-table/tenants/placements.ts'
 import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import { type Command, Option } from 'commander'
 import { arrivalText, tableChanges } from '../../output/table-changes.ts'

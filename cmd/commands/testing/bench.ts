@@ -1,4 +1,4 @@
-import { grouped } from '@ringset/core/base/counted.ts'
+import { grouped } from '@ringset/base/counted.ts'
 import { exitCodes } from '@ringset/operations/cli/failure.ts'
 import {
   type JsonOptions,

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { exitCodes } from '@ringset/operations/cli/failure.ts'
 import {
   type DataOptions,

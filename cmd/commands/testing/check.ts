@@ -1,6 +1,6 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
-import { grouped } from '@ringset/core/base/counted.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { grouped } from '@ringset/base/counted.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { exitCodes } from '@ringset/operations/cli/failure.ts'
 import { type JsonOptions, withExample, withJson } from '@ringset/operations/cli/options.ts'
 import {

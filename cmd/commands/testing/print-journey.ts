@@ -1,5 +1,5 @@
-import { counted } from '@ringset/core/base/counted.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { counted } from '@ringset/base/counted.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { type Colour, clean, paint, print, printJson } from '@ringset/operations/cli/terminal.ts'
 import { follow } from '@ringset/verify/follow/follow.ts'
 import type { Recording, Step } from '@ringset/verify/follow/journey.ts'

@@ -1,8 +1,8 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { setImmediate as breath } from 'node:timers/promises'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { parseJson } from '@ringset/core/base/parse-json.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { parseJson } from '@ringset/base/parse-json.ts'
 import { exitCodes } from '@ringset/operations/cli/failure.ts'
 import {
   type JsonOptions,

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { type DescField, type DescMessage, type DescMethod, ScalarType } from '@bufbuild/protobuf'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import type { MethodName } from '@ringset/net/rpc/api-calls.ts'
 import { ServerApi } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import { isStruct } from '@ringset/net/rpc/plain.ts'

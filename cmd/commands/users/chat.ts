@@ -1,5 +1,5 @@
 import { createInterface, type Interface } from 'node:readline'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { requireDecoded } from '@ringset/operations/cli/decoded-input.ts'
 import { asUser } from '@ringset/operations/cli/im-session.ts'
 import {

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { consoleSecret } from '@ringset/net/clients/token.ts'
 import { type ClusterOptions, withCluster } from '@ringset/operations/cli/options.ts'
 import { sampleOf, withControl } from '@ringset/operations/cli/target.ts'

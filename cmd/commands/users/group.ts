@@ -1,13 +1,4 @@
-import { counted } from '@ringset/core/base/counted.ts'
-import {
-  defaultGroupSettings,
-  groupChoiceFacts,
-  mapChoices,
-  readersOf
-} from '@ringset/core/protocol/group-settings.ts'
-import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
-import type { OpenGroup } from '@ringset/core/protocol/records/profile.ts'
-import { groupSession } from '@ringset/core/protocol/session.ts'
+import { counted } from '@ringset/base/counted.ts'
 import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
 import { destructive } from '@ringset/operations/cli/confirm.ts'
 import { withEntry } from '@ringset/operations/cli/im-session.ts'
@@ -29,6 +20,15 @@ import {
   withClient,
   withUser
 } from '@ringset/operations/cli/user-options.ts'
+import {
+  defaultGroupSettings,
+  groupChoiceFacts,
+  mapChoices,
+  readersOf
+} from '@ringset/protocol/group-settings.ts'
+import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
+import type { OpenGroup } from '@ringset/protocol/records/profile.ts'
+import { groupSession } from '@ringset/protocol/session.ts'
 import type { BasicClient, Conversation } from '@ringset/sdk/client/api.ts'
 import { Team } from '@ringset/sdk/client/directory/team.ts'
 import type {

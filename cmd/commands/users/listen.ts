@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { asUser } from '@ringset/operations/cli/im-session.ts'
 import {
   changeJson,

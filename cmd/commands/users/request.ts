@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { parseExactJson, parseJson } from '@ringset/core/base/parse-json.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { parseExactJson, parseJson } from '@ringset/base/parse-json.ts'
 import { type ClusterOptions, withCluster } from '@ringset/operations/cli/options.ts'
 import { withApi } from '@ringset/operations/cli/target.ts'
 import { clean, printJson } from '@ringset/operations/cli/terminal.ts'

@@ -1,6 +1,4 @@
-import { counted } from '@ringset/core/base/counted.ts'
-import { searchLimits } from '@ringset/core/protocol/packets/user-data-kinds.ts'
-import { parseSession, peerOf } from '@ringset/core/protocol/session.ts'
+import { counted } from '@ringset/base/counted.ts'
 import { bodyText, messageJson } from '@ringset/operations/cli/message-text.ts'
 import { dayStartMs, wholeNumber, withCluster } from '@ringset/operations/cli/options.ts'
 import { clean, note, paint, print, printJson } from '@ringset/operations/cli/terminal.ts'
@@ -10,6 +8,8 @@ import {
   withClient,
   withUser
 } from '@ringset/operations/cli/user-options.ts'
+import { searchLimits } from '@ringset/protocol/packets/user-data-kinds.ts'
+import { parseSession, peerOf } from '@ringset/protocol/session.ts'
 import type { Message } from '@ringset/sdk/client/api.ts'
 import { Team } from '@ringset/sdk/client/directory/team.ts'
 import { type Command, Option } from 'commander'

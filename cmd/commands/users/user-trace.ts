@@ -1,4 +1,4 @@
-import { pause } from '@ringset/core/base/wait.ts'
+import { pause } from '@ringset/base/wait.ts'
 import { type ClusterOptions, wholeTime, withCluster } from '@ringset/operations/cli/options.ts'
 import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
 import { sampleOf, withControl } from '@ringset/operations/cli/target.ts'

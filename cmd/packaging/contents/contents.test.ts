@@ -35,14 +35,14 @@ it('a file belongs to the innermost library, and the workspace has no libraries'
     '/r/node_modules/a/node_modules/@s/b/data.json?url',
     '/r/node_modules/a/index.js',
     '/r/node_modules/a/other.js',
-    '/r/node_modules/@ringset/core/base/bytes.ts',
-    '/r/src/core/base/bytes.ts'
+    '/r/node_modules/@ringset/base/bytes.ts',
+    '/r/src/base/bytes.ts'
   ]
   expect(librariesOf(paths)).toEqual(['/r/node_modules/a', '/r/node_modules/a/node_modules/@s/b'])
 })
 
 it('installed libraries are those that the dependencies of the package need', () => {
-  library('', { dependencies: { a: '*', '@ringset/core': '*' }, devDependencies: { tool: '*' } })
+  library('', { dependencies: { a: '*', '@ringset/base': '*' }, devDependencies: { tool: '*' } })
   library('node_modules/a', {
     dependencies: { b: '*' },
     optionalDependencies: { 'for-windows': '*' },
@@ -52,8 +52,8 @@ it('installed libraries are those that the dependencies of the package need', ()
   library('node_modules/a/node_modules/b', { dependencies: { a: '*' } })
   for (const name of ['b', 'peer', 'tool', 'bundled']) library(`node_modules/${name}`)
   mkdirSync(join(root, 'node_modules/@ringset'))
-  const own = library('src/core', { dependencies: { bundled: '*' } })
-  symlinkSync(own, join(root, 'node_modules/@ringset/core'))
+  const own = library('src/base', { dependencies: { bundled: '*' } })
+  symlinkSync(own, join(root, 'node_modules/@ringset/base'))
   const found = installedLibraries(root).map(path => relative(join(root, 'node_modules'), path))
   expect(found).toEqual(['a', 'a/node_modules/b', 'peer'])
 })

@@ -1,6 +1,6 @@
-import { refusal } from '@ringset/core/base/error-codes/error-code-entry.ts'
-import { accountRecords } from '@ringset/core/protocol/records/account-records.ts'
+import { refusal } from '@ringset/base/error-codes/error-code-entry.ts'
 import { nodeFeatures } from '@ringset/features/node-features.ts'
+import { accountRecords } from '@ringset/protocol/records/account-records.ts'
 import { expect, it } from 'vitest'
 import { requireGeneratedTables } from './generated-tables.ts'
 

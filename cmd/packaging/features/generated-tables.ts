@@ -4,11 +4,11 @@
  */
 
 import { readFileSync } from 'node:fs'
-import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
-import { featureErrors } from '@ringset/core/base/error-codes/feature-errors.gen.ts'
-import { featureToolErrors } from '@ringset/core/base/error-codes/feature-tool-errors.gen.ts'
-import { collections } from '@ringset/core/protocol/records/collections.ts'
-import { featureCollections } from '@ringset/core/protocol/records/feature-collections.gen.ts'
+import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
+import { featureErrors } from '@ringset/base/error-codes/feature-errors.gen.ts'
+import { featureToolErrors } from '@ringset/base/error-codes/feature-tool-errors.gen.ts'
+import { collections } from '@ringset/protocol/records/collections.ts'
+import { featureCollections } from '@ringset/protocol/records/feature-collections.gen.ts'
 import { packagePath } from '@ringset/server/config/package-path.ts'
 import type { FeatureError, NodeFeature } from '@ringset/server/host/node-feature.ts'
 
@@ -91,12 +91,9 @@ export function generatedTables(features: readonly NodeFeature[]): Record<string
   const shared = errors.filter(([, error]) => !error.isToolOnly)
   const toolOnly = errors.filter(([, error]) => error.isToolOnly)
   return {
-    'src/core/base/error-codes/feature-errors.gen.ts': errorTable(shared),
-    'src/core/base/error-codes/feature-tool-errors.gen.ts': errorEntries(
-      'featureToolErrors',
-      toolOnly
-    ),
-    'src/core/protocol/records/feature-collections.gen.ts': collectionTable(features)
+    'src/base/error-codes/feature-errors.gen.ts': errorTable(shared),
+    'src/base/error-codes/feature-tool-errors.gen.ts': errorEntries('featureToolErrors', toolOnly),
+    'src/protocol/records/feature-collections.gen.ts': collectionTable(features)
   }
 }
 

@@ -1,6 +1,6 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { limiterEnv } from '@ringset/core/limits'
-import { isBotUid } from '@ringset/core/protocol/session.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { limiterEnv } from '@ringset/limits'
+import { isBotUid } from '@ringset/protocol/session.ts'
 import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
 import {
   ParserThread,

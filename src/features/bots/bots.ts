@@ -1,16 +1,10 @@
 import { randomBytes } from 'node:crypto'
-import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
-import type { RecordChange } from '@ringset/core/protocol/packets/record-kinds.ts'
-import {
-  botSuffix,
-  isBotUid,
-  isUid,
-  p2pSession,
-  parseSession
-} from '@ringset/core/protocol/session.ts'
-import { requireOpen } from '@ringset/core/protocol/table/access/credentials.ts'
+import { ignoring, RingsetError } from '@ringset/base/errors.ts'
 import { hashOfApiKey } from '@ringset/net/clients/token.ts'
 import { PublicHttpClient } from '@ringset/net/http-client.ts'
+import type { RecordChange } from '@ringset/protocol/packets/record-kinds.ts'
+import { botSuffix, isBotUid, isUid, p2pSession, parseSession } from '@ringset/protocol/session.ts'
+import { requireOpen } from '@ringset/routing-table/access/credentials.ts'
 import type { UserKeys } from '@ringset/server/services/foundation/callers/user-keys.ts'
 import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
 import type { UserCalls } from '@ringset/server/services/foundation/context/user-calls.ts'

@@ -1,7 +1,7 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { Limiter, limiterEnv } from '@ringset/core/limits'
-import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
-import { botSuffix, isBotUid, isUid, parseSession } from '@ringset/core/protocol/session.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { Limiter, limiterEnv } from '@ringset/limits'
+import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
+import { botSuffix, isBotUid, isUid, parseSession } from '@ringset/protocol/session.ts'
 import {
   type ApiExtension,
   inRange,

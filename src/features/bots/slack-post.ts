@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { hasLoneSurrogate } from '@ringset/core/base/parse-json.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { hasLoneSurrogate } from '@ringset/base/parse-json.ts'
 import { textOfBody } from '@ringset/net/body-text.ts'
 import { slackEmoji } from '#slack-format/emoji.ts'
 import { parseSlackJson } from '#slack-format/slack-json.ts'

@@ -1,6 +1,6 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { callLimits } from '@ringset/core/protocol/calls/call-types.ts'
-import type { ValueOfCollection } from '@ringset/core/protocol/records/declaration.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { callLimits } from '@ringset/protocol/calls/call-types.ts'
+import type { ValueOfCollection } from '@ringset/protocol/records/declaration.ts'
 import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
 import type { Collection } from '@ringset/server/services/foundation/records/collection.ts'
 import {

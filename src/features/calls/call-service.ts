@@ -1,4 +1,4 @@
-import { isSuspended } from '@ringset/core/protocol/table/access/access-rules.ts'
+import { isSuspended } from '@ringset/routing-table/access/access-rules.ts'
 import type { Caller } from '@ringset/server/services/foundation/callers/callers.ts'
 import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
 import type { EntryService } from '@ringset/server/services/foundation/routes/service.ts'

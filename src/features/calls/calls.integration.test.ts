@@ -1,10 +1,6 @@
 import { randomBytes } from 'node:crypto'
-import {
-  type CallStatus,
-  type CallUpdate,
-  callLimits
-} from '@ringset/core/protocol/calls/call-types.ts'
-import { p2pSession } from '@ringset/core/protocol/session.ts'
+import { type CallStatus, type CallUpdate, callLimits } from '@ringset/protocol/calls/call-types.ts'
+import { p2pSession } from '@ringset/protocol/session.ts'
 import { Push } from '@ringset/sdk/client/push/push.ts'
 import { CommandLine } from '@ringset/test/support/command-line.ts'
 import { allowLoopback, PushEndpoint } from '@ringset/test/support/push-endpoint.ts'

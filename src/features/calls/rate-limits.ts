@@ -1,4 +1,4 @@
-import { featureLimit } from '@ringset/core/limits'
+import { featureLimit } from '@ringset/limits'
 
 export const rateLimits = {
   callStarts: featureLimit('callStarts', 'voice and video calls started per user'),

@@ -1,5 +1,5 @@
-import { callKinds, callLimits, endReasons } from '@ringset/core/protocol/calls/call-types.ts'
-import { collection } from '@ringset/core/protocol/records/declaration.ts'
+import { callKinds, callLimits, endReasons } from '@ringset/protocol/calls/call-types.ts'
+import { collection } from '@ringset/protocol/records/declaration.ts'
 import { z } from 'zod'
 
 export const mediaState = z.object({

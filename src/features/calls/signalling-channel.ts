@@ -1,4 +1,4 @@
-import { callLimits, type SignallingChunk } from '@ringset/core/protocol/calls/call-types.ts'
+import { callLimits, type SignallingChunk } from '@ringset/protocol/calls/call-types.ts'
 import type { Collection } from '@ringset/server/services/foundation/records/collection.ts'
 import type { Records } from '@ringset/server/services/foundation/records/records.ts'
 import { callTargetOf } from './call-access.ts'

@@ -1,11 +1,7 @@
 import { randomBytes } from 'node:crypto'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { Limiter, limiterEnv } from '@ringset/core/limits'
-import type {
-  CallStatus,
-  CallUpdate,
-  SignallingChunk
-} from '@ringset/core/protocol/calls/call-types.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { Limiter, limiterEnv } from '@ringset/limits'
+import type { CallStatus, CallUpdate, SignallingChunk } from '@ringset/protocol/calls/call-types.ts'
 import type { Caller } from '@ringset/server/services/foundation/callers/callers.ts'
 import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
 import { ActiveCalls } from './active-calls.ts'

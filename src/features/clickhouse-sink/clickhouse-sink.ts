@@ -1,6 +1,6 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { JournalEvent } from '@ringset/core/protocol/packets/event-kinds.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { HttpClient } from '@ringset/net/http-client.ts'
+import type { JournalEvent } from '@ringset/protocol/packets/event-kinds.ts'
 import type { SinkConfig } from '@ringset/server/config/schema/events-schema.ts'
 import { addressOf } from '@ringset/server/config/secrets.ts'
 import {

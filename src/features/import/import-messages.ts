@@ -1,19 +1,19 @@
 import { randomInt } from 'node:crypto'
-import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { fileIdsOf } from '@ringset/core/protocol/content/attachments.ts'
-import { type Encoded, encodeBody } from '@ringset/core/protocol/content/content.ts'
-import type { Body } from '@ringset/core/protocol/content/content-types.ts'
-import { conversationLimits } from '@ringset/core/protocol/packets/conversation-layouts.ts'
-import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import type { ApiRequest, ApiResponse } from '@ringset/net/rpc/api-calls.ts'
+import { fileIdsOf } from '@ringset/protocol/content/attachments.ts'
+import { type Encoded, encodeBody } from '@ringset/protocol/content/content.ts'
+import type { Body } from '@ringset/protocol/content/content-types.ts'
+import { conversationLimits } from '@ringset/protocol/packets/conversation-layouts.ts'
+import type { Message } from '@ringset/protocol/packets/layouts.ts'
 import {
   type MessageHeader,
   messageKinds,
   plainHeader
-} from '@ringset/core/protocol/packets/message-header.ts'
-import { recordLimits } from '@ringset/core/protocol/packets/record-kinds.ts'
-import { isGroup } from '@ringset/core/protocol/session.ts'
-import type { ApiRequest, ApiResponse } from '@ringset/net/rpc/api-calls.ts'
+} from '@ringset/protocol/packets/message-header.ts'
+import { recordLimits } from '@ringset/protocol/packets/record-kinds.ts'
+import { isGroup } from '@ringset/protocol/session.ts'
 import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
 import {
   compareAndSet,

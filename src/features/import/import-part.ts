@@ -1,10 +1,10 @@
-import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
-import { isBreak, isGap, isNext } from '@ringset/core/protocol/eras.ts'
-import { decodeGroupEvent, groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
-import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
-import { messageKinds, plainHeader } from '@ringset/core/protocol/packets/message-header.ts'
-import { recordLimits } from '@ringset/core/protocol/packets/record-kinds.ts'
-import { isGroup, parseSession } from '@ringset/core/protocol/session.ts'
+import { ignoring, RingsetError } from '@ringset/base/errors.ts'
+import { isBreak, isGap, isNext } from '@ringset/protocol/eras.ts'
+import { decodeGroupEvent, groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
+import type { Message } from '@ringset/protocol/packets/layouts.ts'
+import { messageKinds, plainHeader } from '@ringset/protocol/packets/message-header.ts'
+import { recordLimits } from '@ringset/protocol/packets/record-kinds.ts'
+import { isGroup, parseSession } from '@ringset/protocol/session.ts'
 import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
 import {
   compareAndSet,

@@ -1,4 +1,4 @@
-import { namesOfSession } from '@ringset/core/protocol/session.ts'
+import { namesOfSession } from '@ringset/protocol/session.ts'
 import { inRange, type Methods } from '@ringset/server/services/api/method.ts'
 import { importConversation } from './import-conversation.ts'
 import { importLimits, importMessages, uidsOf } from './import-messages.ts'

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
 
 /** Identifies a person or conversation in the source system. */

@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { noMetrics } from '@ringset/core/base/ports.ts'
+import { noMetrics } from '@ringset/base/ports.ts'
 import {
   ParserThread,
   parserProgram

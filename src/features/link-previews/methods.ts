@@ -1,5 +1,5 @@
-import { limiterEnv } from '@ringset/core/limits'
-import { parseSession } from '@ringset/core/protocol/session.ts'
+import { limiterEnv } from '@ringset/limits'
+import { parseSession } from '@ringset/protocol/session.ts'
 import { type ApiExtension, inRange, sessionAt } from '@ringset/server/services/api/method.ts'
 import { onBehalf } from '@ringset/server/services/api/methods/on-behalf.ts'
 import {

@@ -1,6 +1,6 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { LinkPreview } from '@ringset/core/protocol/content/content-types.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { PublicHttpClient } from '@ringset/net/http-client.ts'
+import type { LinkPreview } from '@ringset/protocol/content/content-types.ts'
 import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import type { PageParser } from './parsers.ts'
 

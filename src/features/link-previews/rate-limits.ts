@@ -1,4 +1,4 @@
-import { featureLimit } from '@ringset/core/limits'
+import { featureLimit } from '@ringset/limits'
 
 export const rateLimits = {
   linkPreviews: featureLimit('linkPreviews', 'link previews per user')

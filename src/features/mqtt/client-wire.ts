@@ -1,5 +1,5 @@
-import type { RingsetError } from '@ringset/core/base/errors.ts'
-import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+import type { RingsetError } from '@ringset/base/errors.ts'
+import type { Packet } from '@ringset/protocol/packets/packet.ts'
 import type { Packet as MqttPacket } from 'mqtt-packet'
 
 /** The connection interface used by a session's components. */

@@ -1,15 +1,15 @@
 import type { Duplex } from 'node:stream'
-import { ByteWriter } from '@ringset/core/base/bytes.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { ByteWriter } from '@ringset/base/bytes.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import type { Transport, TransportOwner } from '@ringset/net/transports/transport.ts'
 import {
   decodeFrame,
   encodeFrame,
   FrameReader,
   linkIndex
-} from '@ringset/core/protocol/packets/frame.ts'
-import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
-import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
-import type { Transport, TransportOwner } from '@ringset/net/transports/transport.ts'
+} from '@ringset/protocol/packets/frame.ts'
+import { hardLimits } from '@ringset/protocol/packets/layouts.ts'
+import type { Packet } from '@ringset/protocol/packets/packet.ts'
 import type { Forwarder } from '@ringset/server/services/foundation/devices/forwarder.ts'
 import { MqttCodec } from './mqtt-codec.ts'
 import { MqttConnection, type MqttEnv, type MqttLink } from './mqtt-connection.ts'

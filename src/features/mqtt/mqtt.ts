@@ -1,5 +1,5 @@
-import type { Instruments } from '@ringset/core/base/ports.ts'
-import { Prng } from '@ringset/core/base/prng.ts'
+import type { Instruments } from '@ringset/base/ports.ts'
+import { Prng } from '@ringset/base/prng.ts'
 import type { Translate } from '@ringset/net/clients/client-listener.ts'
 import { FailureLog } from '@ringset/net/failure-log.ts'
 import type { Translator } from '@ringset/server/host/node-feature.ts'

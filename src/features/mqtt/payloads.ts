@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer'
-import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
-import { parseExactJson } from '@ringset/core/base/parse-json.ts'
+import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
+import { parseExactJson } from '@ringset/base/parse-json.ts'
 import {
   type Decoded,
   decodeBody,
@@ -8,13 +8,13 @@ import {
   encodeBody,
   packLimits,
   workOfDecoding
-} from '@ringset/core/protocol/content/content.ts'
-import { messageTypes } from '@ringset/core/protocol/content/message-check.ts'
-import { isBreak, lastBefore } from '@ringset/core/protocol/eras.ts'
-import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
-import { isContent } from '@ringset/core/protocol/packets/message-header.ts'
-import type { RoomMessage } from '@ringset/core/protocol/packets/room-kinds.ts'
-import { admitJson } from '@ringset/core/protocol/work/json-shape.ts'
+} from '@ringset/protocol/content/content.ts'
+import { messageTypes } from '@ringset/protocol/content/message-check.ts'
+import { isBreak, lastBefore } from '@ringset/protocol/eras.ts'
+import type { Message } from '@ringset/protocol/packets/layouts.ts'
+import { isContent } from '@ringset/protocol/packets/message-header.ts'
+import type { RoomMessage } from '@ringset/protocol/packets/room-kinds.ts'
+import { admitJson } from '@ringset/protocol/work/json-shape.ts'
 import { amendmentKind, statusOf } from '@ringset/sdk/client/conversations/amendments.ts'
 import type { IPublishPacket } from 'mqtt-packet'
 import { escapeLevel, inboxTopic, roomTopic } from './topics.ts'

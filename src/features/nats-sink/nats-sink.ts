@@ -6,9 +6,9 @@ import {
   type StreamInfo
 } from '@nats-io/jetstream'
 import { connect, credsAuthenticator, type NatsConnection } from '@nats-io/transport-node'
-import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { JournalEvent } from '@ringset/core/protocol/packets/event-kinds.ts'
+import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import type { JournalEvent } from '@ringset/protocol/packets/event-kinds.ts'
 import {
   eventTypes,
   requestTypesOf,

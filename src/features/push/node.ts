@@ -1,4 +1,4 @@
-import { pushEndpoint } from '@ringset/core/protocol/endpoint.ts'
+import { pushEndpoint } from '@ringset/protocol/endpoint.ts'
 import type { NodeFeature } from '@ringset/server/host/node-feature.ts'
 import { perNode, topic } from '@ringset/server/services/health/check.ts'
 import { errors } from './errors.ts'

@@ -1,7 +1,7 @@
-import type { PushPayload } from '@ringset/core/protocol/push/payload.ts'
-import type { Subscription } from '@ringset/core/protocol/records/device-records.ts'
 import type { HttpAnswer } from '@ringset/net/http-client.ts'
 import { retryAfterMsOf } from '@ringset/net/retry-after.ts'
+import type { PushPayload } from '@ringset/protocol/push/payload.ts'
+import type { Subscription } from '@ringset/protocol/records/device-records.ts'
 import type { Outcome } from './send-queue.ts'
 
 export const requestLimits = { timeoutMs: 10_000, answerBytes: 16 * 1024 } as const

@@ -1,12 +1,9 @@
-import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
-import type { Instruments } from '@ringset/core/base/ports.ts'
-import type {
-  Notification,
-  NotificationRef
-} from '@ringset/core/protocol/push/notification-kinds.ts'
-import type { PushPayload } from '@ringset/core/protocol/push/payload.ts'
-import type { Subscription } from '@ringset/core/protocol/records/device-records.ts'
+import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
+import type { Instruments } from '@ringset/base/ports.ts'
 import { FailureLog } from '@ringset/net/failure-log.ts'
+import type { Notification, NotificationRef } from '@ringset/protocol/push/notification-kinds.ts'
+import type { PushPayload } from '@ringset/protocol/push/payload.ts'
+import type { Subscription } from '@ringset/protocol/records/device-records.ts'
 import { payloadOf } from '@ringset/server/services/foundation/events/push-payload.ts'
 import type { Delivery, PushClients } from './push-client.ts'
 import { type Outcome, SendQueue } from './send-queue.ts'

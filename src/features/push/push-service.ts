@@ -1,7 +1,7 @@
-import { isFrom, pushEndpoint } from '@ringset/core/protocol/endpoint.ts'
-import { answer } from '@ringset/core/protocol/packets/packet.ts'
-import { credentialRefusal } from '@ringset/core/protocol/table/access/credentials.ts'
-import { isProduction } from '@ringset/core/protocol/table/lineage.ts'
+import { isFrom, pushEndpoint } from '@ringset/protocol/endpoint.ts'
+import { answer } from '@ringset/protocol/packets/packet.ts'
+import { credentialRefusal } from '@ringset/routing-table/access/credentials.ts'
+import { isProduction } from '@ringset/routing-table/lineage.ts'
 import type { NodeContext } from '@ringset/server/host/node-context.ts'
 import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
 import {

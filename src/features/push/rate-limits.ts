@@ -1,4 +1,4 @@
-import { featureLimit } from '@ringset/core/limits'
+import { featureLimit } from '@ringset/limits'
 
 export const rateLimits = {
   pushTests: featureLimit('pushTests', 'test notifications per user')

@@ -1,4 +1,4 @@
-import type { Metrics } from '@ringset/core/base/ports.ts'
+import type { Metrics } from '@ringset/base/ports.ts'
 
 /** Limits on a node's sender: see docs/reference/limits.md. */
 export const queueLimits = {

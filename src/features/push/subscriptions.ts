@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
-import type { RecordChange } from '@ringset/core/protocol/packets/record-kinds.ts'
-import type { ValueOfCollection } from '@ringset/core/protocol/records/declaration.ts'
-import { pushRecords, type Subscription } from '@ringset/core/protocol/records/device-records.ts'
+import type { RecordChange } from '@ringset/protocol/packets/record-kinds.ts'
+import type { ValueOfCollection } from '@ringset/protocol/records/declaration.ts'
+import { pushRecords, type Subscription } from '@ringset/protocol/records/device-records.ts'
 import type { Collection } from '@ringset/server/services/foundation/records/collection.ts'
 import {
   compareAndSet,

@@ -1,6 +1,6 @@
 import { createHash, randomBytes } from 'node:crypto'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { checkUid, namesOfSession } from '@ringset/core/protocol/session.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { checkUid, namesOfSession } from '@ringset/protocol/session.ts'
 import {
   type Call,
   type Methods,

@@ -17,7 +17,7 @@ export const schedule: NodeFeature = {
   api: async () => ({ methods: (await import('./methods.ts')).scheduleMethods }),
   async apiTasks(context) {
     const { ScheduleTasks } = await import('./schedule-tasks.ts')
-    const { scheduleRecords } = await import('@ringset/core/protocol/records/schedule-records.ts')
+    const { scheduleRecords } = await import('@ringset/protocol/records/schedule-records.ts')
     new ScheduleTasks(context).handle()
     return { collections: [scheduleRecords.item, scheduleRecords.permit] }
   }

@@ -1,4 +1,4 @@
-import { scheduleLimits } from '@ringset/core/protocol/records/schedule-records.ts'
+import { scheduleLimits } from '@ringset/protocol/records/schedule-records.ts'
 import { scheduledItems } from '@ringset/sdk/client/schedule/schedule.ts'
 import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
 import {

@@ -1,18 +1,18 @@
 import { randomBytes, randomInt } from 'node:crypto'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { fileIdsOf } from '@ringset/core/protocol/content/attachments.ts'
-import { decodeBody, type Encoded, workOfDecoding } from '@ringset/core/protocol/content/content.ts'
-import type { Content } from '@ringset/core/protocol/content/content-types.ts'
-import type { RecordChange } from '@ringset/core/protocol/packets/record-kinds.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { fileIdsOf } from '@ringset/protocol/content/attachments.ts'
+import { decodeBody, type Encoded, workOfDecoding } from '@ringset/protocol/content/content.ts'
+import type { Content } from '@ringset/protocol/content/content-types.ts'
+import type { RecordChange } from '@ringset/protocol/packets/record-kinds.ts'
 import {
   joinParts,
   partsPrefix,
   type ScheduledRecord,
   scheduleLimits,
   scheduleRecords
-} from '@ringset/core/protocol/records/schedule-records.ts'
-import { parseSession } from '@ringset/core/protocol/session.ts'
-import { prices } from '@ringset/core/protocol/work/work.ts'
+} from '@ringset/protocol/records/schedule-records.ts'
+import { parseSession } from '@ringset/protocol/session.ts'
+import { prices } from '@ringset/protocol/work/work.ts'
 import { currentWork } from '@ringset/server/services/foundation/budgets/call-work.ts'
 import type { Item } from '@ringset/server/services/foundation/records/collection.ts'
 import { duePollMs, type Records } from '@ringset/server/services/foundation/records/records.ts'

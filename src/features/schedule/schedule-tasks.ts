@@ -1,24 +1,21 @@
-import { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
-import { isFinalRefusal } from '@ringset/core/base/errors.ts'
-import { encodeBody } from '@ringset/core/protocol/content/content.ts'
-import type { Content } from '@ringset/core/protocol/content/content-types.ts'
-import { scheduleNotices } from '@ringset/core/protocol/content/schedule-types.ts'
-import { firstKeyId } from '@ringset/core/protocol/message-key.ts'
-import { plainHeader } from '@ringset/core/protocol/packets/message-header.ts'
-import { fileRecords } from '@ringset/core/protocol/records/file-records.ts'
-import {
-  type ScheduledRecord,
-  scheduleLimits
-} from '@ringset/core/protocol/records/schedule-records.ts'
-import { p2pSession, parseSession } from '@ringset/core/protocol/session.ts'
-import { isSuspended } from '@ringset/core/protocol/table/access/access-rules.ts'
+import { type ErrorCode, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
+import { isFinalRefusal } from '@ringset/base/errors.ts'
+import { encodeBody } from '@ringset/protocol/content/content.ts'
+import type { Content } from '@ringset/protocol/content/content-types.ts'
+import { scheduleNotices } from '@ringset/protocol/content/schedule-types.ts'
+import { firstKeyId } from '@ringset/protocol/message-key.ts'
+import { plainHeader } from '@ringset/protocol/packets/message-header.ts'
+import { fileRecords } from '@ringset/protocol/records/file-records.ts'
+import { type ScheduledRecord, scheduleLimits } from '@ringset/protocol/records/schedule-records.ts'
+import { p2pSession, parseSession } from '@ringset/protocol/session.ts'
+import { isSuspended } from '@ringset/routing-table/access/access-rules.ts'
 import {
   credentialRefusal,
   refusalError,
   type UserAccess
-} from '@ringset/core/protocol/table/access/credentials.ts'
-import { isProduction } from '@ringset/core/protocol/table/lineage.ts'
-import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+} from '@ringset/routing-table/access/credentials.ts'
+import { isProduction } from '@ringset/routing-table/lineage.ts'
+import type { TableView } from '@ringset/routing-table/table-view.ts'
 import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
 import { taskRetryMs } from '@ringset/server/services/foundation/records/records.ts'
 import {

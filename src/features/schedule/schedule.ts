@@ -1,14 +1,11 @@
-import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
-import { fileIdsOf } from '@ringset/core/protocol/content/attachments.ts'
-import { decodeBody, type Encoded, encodeBody } from '@ringset/core/protocol/content/content.ts'
-import type { Content } from '@ringset/core/protocol/content/content-types.ts'
-import type { MessageRef, Scheduled } from '@ringset/core/protocol/content/schedule-types.ts'
-import { fileRecords } from '@ringset/core/protocol/records/file-records.ts'
-import {
-  type ScheduledRecord,
-  scheduleLimits
-} from '@ringset/core/protocol/records/schedule-records.ts'
-import { p2pSession, parseSession } from '@ringset/core/protocol/session.ts'
+import { ignoring, RingsetError } from '@ringset/base/errors.ts'
+import { fileIdsOf } from '@ringset/protocol/content/attachments.ts'
+import { decodeBody, type Encoded, encodeBody } from '@ringset/protocol/content/content.ts'
+import type { Content } from '@ringset/protocol/content/content-types.ts'
+import type { MessageRef, Scheduled } from '@ringset/protocol/content/schedule-types.ts'
+import { fileRecords } from '@ringset/protocol/records/file-records.ts'
+import { type ScheduledRecord, scheduleLimits } from '@ringset/protocol/records/schedule-records.ts'
+import { p2pSession, parseSession } from '@ringset/protocol/session.ts'
 import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
 import {
   compareAndSet,

@@ -1,5 +1,5 @@
-import { smsScope } from '@ringset/core/protocol/table/api-keys.ts'
-import { mustBeProduction } from '@ringset/core/protocol/table/lineage.ts'
+import { smsScope } from '@ringset/routing-table/api-keys.ts'
+import { mustBeProduction } from '@ringset/routing-table/lineage.ts'
 import { maskedNumber } from '@ringset/server/config/schema/phone-numbers.ts'
 import { type ApiExtension, type Call, requireScope } from '@ringset/server/services/api/method.ts'
 import { SmsGateway } from './sms-gateway.ts'

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { HttpClient } from '@ringset/net/http-client.ts'
 import { isNumberAllowed } from '@ringset/server/config/schema/phone-numbers.ts'
 import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'

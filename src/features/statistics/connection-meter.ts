@@ -1,6 +1,6 @@
-import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
-import { timeUnits } from '@ringset/core/base/units/units.ts'
-import { dayOf, type GatewayReport } from '@ringset/core/protocol/statistics/set-stats.ts'
+import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import { timeUnits } from '@ringset/base/units/units.ts'
+import { dayOf, type GatewayReport } from '@ringset/protocol/statistics/set-stats.ts'
 
 /**
  * The sampling interval. All sets sample their connections at the same boundaries, so the samples

@@ -1,9 +1,9 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
-import { keyIn } from '@ringset/core/protocol/records/declaration.ts'
-import { fileRecords } from '@ringset/core/protocol/records/file-records.ts'
-import { partitionOf } from '@ringset/core/protocol/statistics/set-stats.ts'
-import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import { keyIn } from '@ringset/protocol/records/declaration.ts'
+import { fileRecords } from '@ringset/protocol/records/file-records.ts'
+import { partitionOf } from '@ringset/protocol/statistics/set-stats.ts'
+import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import {
   compareAndSet,
   conflict

@@ -1,8 +1,8 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
-import { type CollectionFormat, keyIn } from '@ringset/core/protocol/records/declaration.ts'
-import { UserSketch } from '@ringset/core/protocol/statistics/user-sketch.ts'
+import { getOrInsert } from '@ringset/base/collections/lookup.ts'
 import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
+import { type CollectionFormat, keyIn } from '@ringset/protocol/records/declaration.ts'
+import { UserSketch } from '@ringset/protocol/statistics/user-sketch.ts'
 import type { Records } from '@ringset/server/services/foundation/records/records.ts'
 import { readAvailable } from '@ringset/server/services/foundation/records/sets.ts'
 import {

@@ -1,6 +1,6 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { operatorRecords, webhookOwner } from '@ringset/core/protocol/records/operator-records.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { PublicHttpClient } from '@ringset/net/http-client.ts'
+import { operatorRecords, webhookOwner } from '@ringset/protocol/records/operator-records.ts'
 import type { SinkConfig } from '@ringset/server/config/schema/events-schema.ts'
 import type { NodeContext } from '@ringset/server/host/node-context.ts'
 import { WebhookSink } from './webhook-sink.ts'

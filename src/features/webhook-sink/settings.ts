@@ -1,4 +1,4 @@
-import { isLoopback } from '@ringset/core/base/host-port.ts'
+import { isLoopback } from '@ringset/base/host-port.ts'
 import type { FeatureSettings } from '@ringset/server/config/feature-settings.ts'
 export const settings: FeatureSettings = {
   sinkType: {

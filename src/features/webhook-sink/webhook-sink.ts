@@ -1,8 +1,8 @@
 import { createHash, randomUUID } from 'node:crypto'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { JournalEvent } from '@ringset/core/protocol/packets/event-kinds.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { type HttpAnswer, HttpClient } from '@ringset/net/http-client.ts'
 import { retryAfterMsOf } from '@ringset/net/retry-after.ts'
+import type { JournalEvent } from '@ringset/protocol/packets/event-kinds.ts'
 import type { SinkConfig } from '@ringset/server/config/schema/events-schema.ts'
 import {
   addressOf,

@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { isLoopback } from '@ringset/core/base/host-port.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { isLoopback } from '@ringset/base/host-port.ts'
 import type { HostPort } from '../address.ts'
 
 const shownOriginMax = 120

@@ -1,4 +1,4 @@
-import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
+import { hardLimits } from '@ringset/protocol/packets/layouts.ts'
 
 /** Limits on a `ClientListener`. All have defaults. */
 export interface ClientLimits {

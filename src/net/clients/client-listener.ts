@@ -16,26 +16,22 @@
 import type { IncomingMessage } from 'node:http'
 import { createServer, type Server, type Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
-import { ByteWriter } from '@ringset/core/base/bytes.ts'
-import {
-  type ErrorCode,
-  errorCodeOf,
-  errorCodes
-} from '@ringset/core/base/error-codes/error-codes.ts'
-import { assert, type RingsetError } from '@ringset/core/base/errors.ts'
-import type { ClientScheme } from '@ringset/core/base/host-port.ts'
-import { withDefaults } from '@ringset/core/base/live-options.ts'
-import type { Instruments } from '@ringset/core/base/ports.ts'
-import type { TenantWork } from '@ringset/core/limits'
-import type { ClientEvents, ClientLinks } from '@ringset/core/protocol/client-links.ts'
-import { encodeFrame, linkIndex } from '@ringset/core/protocol/packets/frame.ts'
+import { ByteWriter } from '@ringset/base/bytes.ts'
+import { type ErrorCode, errorCodeOf, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
+import { assert, type RingsetError } from '@ringset/base/errors.ts'
+import type { ClientScheme } from '@ringset/base/host-port.ts'
+import { withDefaults } from '@ringset/base/live-options.ts'
+import type { Instruments } from '@ringset/base/ports.ts'
+import type { TenantWork } from '@ringset/limits'
+import type { ClientEvents, ClientLinks } from '@ringset/protocol/client-links.ts'
+import { encodeFrame, linkIndex } from '@ringset/protocol/packets/frame.ts'
 import {
   answer,
   errorPayload,
   type Packet,
   packet,
   priorities
-} from '@ringset/core/protocol/packets/packet.ts'
+} from '@ringset/protocol/packets/packet.ts'
 import { type HostPort, listenOn } from '../address.ts'
 import type { Certificate } from '../certificate.ts'
 import { FailureLog } from '../failure-log.ts'

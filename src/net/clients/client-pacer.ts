@@ -9,7 +9,7 @@
  * and resume in turn, so more connections do not raise the user's rate.
  */
 
-import type { Clock, Metrics } from '@ringset/core/base/ports.ts'
+import type { Clock, Metrics } from '@ringset/base/ports.ts'
 import {
   type Budget,
   limiterEnv,
@@ -17,9 +17,9 @@ import {
   SentBytes,
   type SentRates,
   type TenantWork
-} from '@ringset/core/limits'
-import { handlerLimits } from '@ringset/core/protocol/handlers/handler-kinds.ts'
-import type { KindName } from '@ringset/core/protocol/packets/kinds.ts'
+} from '@ringset/limits'
+import { handlerLimits } from '@ringset/protocol/handlers/handler-kinds.ts'
+import type { KindName } from '@ringset/protocol/packets/kinds.ts'
 import type { PacketStream, TurnEnd } from '../packet-stream.ts'
 
 /** The fixed cost of a frame, which is added to its size. */

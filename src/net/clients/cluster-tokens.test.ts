@@ -1,5 +1,5 @@
-import { highestLevel } from '@ringset/core/protocol/table/feature-level.ts'
-import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import { highestLevel } from '@ringset/routing-table/feature-level.ts'
+import type { TableView } from '@ringset/routing-table/table-view.ts'
 import { expect, it } from 'vitest'
 import { readToken } from './cluster-tokens.ts'
 import { apiOrigin, createToken } from './token.ts'

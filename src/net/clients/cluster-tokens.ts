@@ -1,8 +1,8 @@
-import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
-import type { Clock } from '@ringset/core/base/ports.ts'
-import { isGuestOrigin, noAccountId } from '@ringset/core/protocol/table/access/credentials.ts'
-import { familyOf } from '@ringset/core/protocol/table/lineage.ts'
-import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
+import type { Clock } from '@ringset/base/ports.ts'
+import { isGuestOrigin, noAccountId } from '@ringset/routing-table/access/credentials.ts'
+import { familyOf } from '@ringset/routing-table/lineage.ts'
+import type { TableView } from '@ringset/routing-table/table-view.ts'
 import { createToken, type VerifiedToken, verifyToken } from './token.ts'
 
 /** What a node needs to issue and verify the tokens of its cluster. */

@@ -1,8 +1,8 @@
 import type { RequestListener, ServerResponse } from 'node:http'
 import { createServer, type Server, type Socket } from 'node:net'
-import { networkOf } from '@ringset/core/base/network-of.ts'
-import { type Clock, noMetrics } from '@ringset/core/base/ports.ts'
-import { Limiter, limiterEnv } from '@ringset/core/limits'
+import { networkOf } from '@ringset/base/network-of.ts'
+import { type Clock, noMetrics } from '@ringset/base/ports.ts'
+import { Limiter, limiterEnv } from '@ringset/limits'
 import type { Certificate } from '../certificate.ts'
 import { type ClientOrigin, ClientOrigins, type OriginLimits } from './client-origins.ts'
 import {

@@ -1,8 +1,8 @@
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
-import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
-import { noMetrics } from '@ringset/core/base/ports.ts'
-import { type Budget, Limiter } from '@ringset/core/limits'
+import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import { noMetrics } from '@ringset/base/ports.ts'
+import { type Budget, Limiter } from '@ringset/limits'
 import type { ClientOrigin } from './client-origins.ts'
 
 /** The parsing limits per client address and port. See docs/reference/limits.md. */

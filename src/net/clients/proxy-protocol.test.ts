@@ -1,7 +1,7 @@
 import { connect } from 'node:net'
 import { Duplex } from 'node:stream'
 import { connect as connectTls } from 'node:tls'
-import { type ClientScheme, frameSchemes } from '@ringset/core/base/host-port.ts'
+import { type ClientScheme, frameSchemes } from '@ringset/base/host-port.ts'
 import { startListener } from '@ringset/test/support/client-listener-harness.ts'
 import { thrownBy } from '@ringset/test/support/codes.ts'
 import { connectPacket } from '@ringset/test/support/listener-suite.ts'

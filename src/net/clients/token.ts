@@ -1,7 +1,7 @@
 import { createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
-import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
-import { checkUid } from '@ringset/core/protocol/session.ts'
-import { readUid, tokenLayout } from '@ringset/core/protocol/token-claim.ts'
+import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
+import { checkUid } from '@ringset/protocol/session.ts'
+import { readUid, tokenLayout } from '@ringset/protocol/token-claim.ts'
 
 /** `rs2.<uid>.<issued>.<expiry>.<origin>.<mac>`. */
 const originLayout = 'rs2'

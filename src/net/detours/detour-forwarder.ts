@@ -1,6 +1,6 @@
 import { connect, type Socket } from 'node:net'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { Metrics } from '@ringset/core/base/ports.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import type { Metrics } from '@ringset/base/ports.ts'
 import { parseAddress } from '../address.ts'
 import { dial } from '../dial/dial.ts'
 import { clientPeer, type LinkFaults } from '../faults/link-faults.ts'

@@ -1,5 +1,5 @@
-import { stretchedMs } from '@ringset/core/base/retry/recurring-lag.ts'
-import { overdueMs } from '@ringset/core/protocol/paths/path-selector.ts'
+import { stretchedMs } from '@ringset/base/retry/recurring-lag.ts'
+import { overdueMs } from '@ringset/protocol/paths/path-selector.ts'
 
 /** The `sequence` of progress pings. `RoundTrips` and `LinkWindow` use lower numbers. */
 export const progressPing = 2 ** 31 + 1

@@ -1,20 +1,20 @@
 import { once } from 'node:events'
 import type { TLSSocket } from 'node:tls'
-import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import {
   allowsDetours,
   detourCandidates,
   hostOf,
   peerAddresses
-} from '@ringset/core/protocol/paths/machines.ts'
+} from '@ringset/protocol/paths/machines.ts'
 import {
   PathSelector,
   type PathState,
   type Trial,
   type TrialEvents
-} from '@ringset/core/protocol/paths/path-selector.ts'
-import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+} from '@ringset/protocol/paths/path-selector.ts'
+import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import type { DialedAddress } from '../address.ts'
 import type { PeerDial } from '../dial/dial-peer.ts'
 import type { Dialer, DialerBook } from '../peers/dialer.ts'

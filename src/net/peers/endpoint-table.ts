@@ -1,5 +1,5 @@
-import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
-import type { EndpointId } from '@ringset/core/protocol/endpoint.ts'
+import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import type { EndpointId } from '@ringset/protocol/endpoint.ts'
 import { Endpoint } from './dialer.ts'
 import type { PeerProcess } from './peer-process.ts'
 

@@ -1,4 +1,4 @@
-import { Prng } from '@ringset/core/base/prng.ts'
+import { Prng } from '@ringset/base/prng.ts'
 import { autoscale, watermarks } from '@ringset/server/config/schema/tuning-schema.ts'
 import { expect, it } from 'vitest'
 import { adviceFor, type SetLoad } from './advice.ts'

@@ -1,6 +1,6 @@
-import { pinnedSlots } from '@ringset/core/protocol/table/pins.ts'
-import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
-import { tenantOfSlot } from '@ringset/core/protocol/table/tenants/placements.ts'
+import { pinnedSlots } from '@ringset/routing-table/pins.ts'
+import { ownersOf } from '@ringset/routing-table/runs.ts'
+import { tenantOfSlot } from '@ringset/routing-table/tenants/placements.ts'
 import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import {
   type ClusterStatus,

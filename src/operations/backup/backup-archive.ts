@@ -1,10 +1,9 @@
-import { ByteReader } from '@ringset/core/base/bytes.ts'
-import { rowContent } from '@ringset/core/raft'
-import type { SessionRange } from '@ringset/core/roles/router'
-import { baseFields, baseRows } from '@ringset/core/roles/router/state/retention/retention.ts'
-import { slotRowName } from '@ringset/core/roles/router/state/rows/row-keys.ts'
+import { ByteReader } from '@ringset/base/bytes.ts'
+import { rowContent } from '@ringset/raft'
+import { ChunkWriter } from '@ringset/raft/storage'
+import type { SessionRange } from '@ringset/router'
+import { baseFields, baseRows, slotRowName } from '@ringset/router/rows'
 import type { ResponseOf } from '@ringset/server/services/control/control-source.ts'
-import { ChunkWriter } from '@ringset/server/storage'
 import type { BackupReader } from './backup-folder.ts'
 
 /*

@@ -4,10 +4,10 @@ import { statfs } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { constants, createGunzip, createGzip } from 'node:zlib'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { readChunk } from '@ringset/raft/storage'
 import { textUpTo } from '@ringset/server/config/text-of.ts'
 import { replaceFile } from '@ringset/server/config/whole-file.ts'
-import { readChunk } from '@ringset/server/storage'
 import { z } from 'zod'
 
 /*

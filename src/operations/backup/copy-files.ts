@@ -1,5 +1,5 @@
-import { counted } from '@ringset/core/base/counted.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { counted } from '@ringset/base/counted.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import type { ClusterStatus, NodeView } from '@ringset/server/services/control/cluster-status.ts'
 import type { ControlCalls } from '@ringset/server/services/control/control-source.ts'

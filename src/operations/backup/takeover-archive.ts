@@ -1,5 +1,5 @@
-import { counted } from '@ringset/core/base/counted.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { counted } from '@ringset/base/counted.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { ArchiveOperator, type ArchiveState, isInPast } from './archive-operator.ts'
 import { archivedMessages } from './backup-archive.ts'
 import type { PlanStore, TakeoverContext } from './takeover-store.ts'

@@ -1,4 +1,4 @@
-import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import type { ClusterStatus } from '@ringset/server/services/control/cluster-status.ts'
 import type { VerifiedBackup } from './verify-backup.ts'

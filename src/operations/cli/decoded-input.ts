@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 
 /**
  * Throws USAGE if the text contains U+FFFD, unless the user has allowed it. Node substitutes that

@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import { tryLock } from '#launch/launch-lock.ts'
 

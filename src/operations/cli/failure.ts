@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto'
 import { existsSync, rmdirSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
-import { lacksDescriptors, RingsetError } from '@ringset/core/base/errors.ts'
+import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
+import { lacksDescriptors, RingsetError } from '@ringset/base/errors.ts'
 import { CommanderError } from 'commander'
 import { clean, coloured, note, noteJson, paint } from './terminal.ts'
 

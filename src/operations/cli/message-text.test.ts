@@ -1,4 +1,4 @@
-import { breakMessage } from '@ringset/core/protocol/eras.ts'
+import { breakMessage } from '@ringset/protocol/eras.ts'
 import { ReceivedMessage } from '@ringset/sdk/client/receiving/received-message.ts'
 import { describe, expect, it } from 'vitest'
 import { messageJson, messageLine } from './message-text.ts'

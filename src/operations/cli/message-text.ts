@@ -1,5 +1,5 @@
-import { eraMessages } from '@ringset/core/protocol/eras.ts'
-import { isGroup, parseSession } from '@ringset/core/protocol/session.ts'
+import { eraMessages } from '@ringset/protocol/eras.ts'
+import { isGroup, parseSession } from '@ringset/protocol/session.ts'
 import type { ClientEvents, History, Message, MessageUpdate } from '@ringset/sdk/client/api.ts'
 import type { GroupEvent } from '@ringset/sdk/client/groups/group-api.ts'
 import type { RoomMessage } from '@ringset/sdk/client/rooms/room-api.ts'

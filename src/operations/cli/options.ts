@@ -1,6 +1,6 @@
 import { accessSync, constants } from 'node:fs'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { parseQuantity, timeUnits } from '@ringset/core/base/units/units.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { parseQuantity, timeUnits } from '@ringset/base/units/units.ts'
 import {
   dataFolder,
   defaultDataDirectory,

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import type { ApiCalls } from '@ringset/net/rpc/api-calls.ts'
 import { readCredential } from '@ringset/server/config/secrets.ts'
 import {

@@ -1,6 +1,6 @@
 /** Terminal output: colours, tables, and JSON for programs. */
 
-import { hidden, visibleJson } from '@ringset/core/base/visible-json.ts'
+import { hidden, visibleJson } from '@ringset/base/visible-json.ts'
 import { withProgram } from './invocation.ts'
 import { requestStop } from './stop-signals.ts'
 import { columnsOf, longestWord, widthOf, wrap, wrapLines } from './wrap.ts'

@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { groupSession, p2pSession } from '@ringset/core/protocol/session.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { groupSession, p2pSession } from '@ringset/protocol/session.ts'
 import type { BasicClient, Content } from '@ringset/sdk/client/api.ts'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { asUser } from './im-session.ts'

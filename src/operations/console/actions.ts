@@ -1,7 +1,7 @@
 import { join } from 'node:path'
-import { counted } from '@ringset/core/base/counted.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { checkUid } from '@ringset/core/protocol/session.ts'
+import { counted } from '@ringset/base/counted.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { checkUid } from '@ringset/protocol/session.ts'
 import { withFolderLock } from '../launch/launch-lock.ts'
 import { RunningCluster } from '../launch/running-cluster.ts'
 import {

@@ -1,4 +1,4 @@
-import { type Alert, operatorRecords } from '@ringset/core/protocol/records/operator-records.ts'
+import { type Alert, operatorRecords } from '@ringset/protocol/records/operator-records.ts'
 import { auditKeepMs, operatorsOwner } from '@ringset/server/services/foundation/audit/audit-log.ts'
 import {
   type Collection,

@@ -1,4 +1,4 @@
-import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import type {
   ClusterControl,
   ClusterSample

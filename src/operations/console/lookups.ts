@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
-import { within } from '@ringset/core/base/wait.ts'
-import { checkUid, groupSession, parseSession, peerOf } from '@ringset/core/protocol/session.ts'
+import { within } from '@ringset/base/wait.ts'
+import { checkUid, groupSession, parseSession, peerOf } from '@ringset/protocol/session.ts'
 import { descriptionOf, writtenValue } from '@ringset/server/config/settings.ts'
 import type { Directory } from '@ringset/server/services/foundation/directory/directory.ts'
 import { SettingsOperator } from '../operators/settings-operator.ts'

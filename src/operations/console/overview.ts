@@ -1,6 +1,6 @@
-import { counted } from '@ringset/core/base/counted.ts'
-import { slotTotal } from '@ringset/core/protocol/table/slot-of.ts'
-import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { counted } from '@ringset/base/counted.ts'
+import { slotTotal } from '@ringset/routing-table/slot-of.ts'
+import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import {
   type ClusterStatus,

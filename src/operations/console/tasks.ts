@@ -1,9 +1,6 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { within } from '@ringset/core/base/wait.ts'
-import {
-  type AuditEntry,
-  operatorRecords
-} from '@ringset/core/protocol/records/operator-records.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { within } from '@ringset/base/wait.ts'
+import { type AuditEntry, operatorRecords } from '@ringset/protocol/records/operator-records.ts'
 import {
   AuditLog,
   failureText,

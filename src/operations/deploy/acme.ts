@@ -6,7 +6,7 @@ import {
 } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
+import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
 import { outboundFetch } from '@ringset/net/http-client.ts'
 import { proxyFor, TunnelAgent } from '@ringset/net/http-proxy.ts'
 import { installed } from '@ringset/server/config/data-folder.ts'

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
-import { hostPort } from '@ringset/core/base/host-port.ts'
+import { hostPort } from '@ringset/base/host-port.ts'
 import { installed } from '@ringset/server/config/data-folder.ts'
 import { readKeyFile } from '@ringset/server/config/secrets.ts'
 import { textOf } from '@ringset/server/config/text-of.ts'

@@ -1,5 +1,5 @@
 import { isIP } from 'node:net'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { checkConfigText } from '@ringset/server/config/config.ts'
 import type { ClusterConfigInput } from '@ringset/server/config/schema/schema.ts'
 import { type Document, isMap, isSeq, parseDocument, type YAMLMap, type YAMLSeq } from 'yaml'

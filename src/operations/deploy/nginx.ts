@@ -1,6 +1,6 @@
 import { isIP } from 'node:net'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { hostPort } from '@ringset/core/base/host-port.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { hostPort } from '@ringset/base/host-port.ts'
 import { nodeServerName } from '@ringset/net/tls/credential.ts'
 import { installed } from '@ringset/server/config/data-folder.ts'
 import { hasSites } from '@ringset/server/config/rules/zone-rules.ts'

@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto'
 import { isIP } from 'node:net'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import { readCredential } from '@ringset/server/config/secrets.ts'
 import { textOf } from '@ringset/server/config/text-of.ts'

@@ -9,8 +9,8 @@
 
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { parseJson } from '@ringset/core/base/parse-json.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { parseJson } from '@ringset/base/parse-json.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import { textOf } from '@ringset/server/config/text-of.ts'
 import type { Decrypter } from 'age-encryption'

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { parseJson } from '@ringset/core/base/parse-json.ts'
+import { parseJson } from '@ringset/base/parse-json.ts'
 import { textOf } from '@ringset/server/config/text-of.ts'
 import { z } from 'zod'
 import { pathsOf, write } from './deploy-folder.ts'

@@ -1,6 +1,6 @@
 import { isIP } from 'node:net'
 import { basename, join } from 'node:path'
-import { hostPort } from '@ringset/core/base/host-port.ts'
+import { hostPort } from '@ringset/base/host-port.ts'
 import { installed } from '@ringset/server/config/data-folder.ts'
 import { machinesOf, storeDataCentres } from '@ringset/server/config/guarantees/losses.ts'
 import type { StoreAccess } from '@ringset/server/config/guarantees/store-access.ts'

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { installed } from '@ringset/server/config/data-folder.ts'
 import { readKeyFile } from '@ringset/server/config/secrets.ts'
 import { changeSetup, pathsOf, write } from './deploy-folder.ts'

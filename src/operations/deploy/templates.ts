@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { isIP } from 'node:net'
-import { assert } from '@ringset/core/base/errors.ts'
+import { assert } from '@ringset/base/errors.ts'
 import { packagePath } from '@ringset/server/config/package-path.ts'
 import { type ProcessLayout, replicasMax, setsMax } from './processes.ts'
 import { homeOf, spreadOverSites } from './sites.ts'

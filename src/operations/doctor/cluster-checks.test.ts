@@ -1,4 +1,4 @@
-import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import type { NodeStatus } from '@ringset/server/services/control/control-source.ts'
 import type { Finding } from '@ringset/server/services/health/finding.ts'

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { silentLog } from '@ringset/core/base/ports.ts'
+import { silentLog } from '@ringset/base/ports.ts'
 import { toolFeatures } from '@ringset/features/tool-features.ts'
 import { constant } from '@ringset/net/reloaded.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
-import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
-import { p2pSession } from '@ringset/core/protocol/session.ts'
+import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
+import { p2pSession } from '@ringset/protocol/session.ts'
 import { createClient } from '@ringset/sdk/client'
 import type { Attachment } from '@ringset/sdk/client/api.ts'
 import { Files } from '@ringset/sdk/client/files/files.ts'

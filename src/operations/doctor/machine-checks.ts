@@ -1,6 +1,6 @@
 import { existsSync, readdirSync, statfsSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { describeProblem, readYaml } from '@ringset/server/config/checked-yaml.ts'
 import { checkConfigText } from '@ringset/server/config/config.ts'
 import type { DataFolder } from '@ringset/server/config/data-folder.ts'

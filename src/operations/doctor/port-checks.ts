@@ -1,6 +1,6 @@
 import { createConnection } from 'node:net'
 import { networkInterfaces } from 'node:os'
-import { hostPort } from '@ringset/core/base/host-port.ts'
+import { hostPort } from '@ringset/base/host-port.ts'
 import { type NodePort, portsOf } from '@ringset/server/config/node-ports.ts'
 import type { NodeConfig } from '@ringset/server/config/schema/schema.ts'
 import type { Finding } from '@ringset/server/services/health/finding.ts'

@@ -1,5 +1,5 @@
 import { existsSync, statSync } from 'node:fs'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import type { DataFolder } from '@ringset/server/config/data-folder.ts'
 import { readSecret } from '@ringset/server/config/secrets.ts'
 import type { Finding } from '@ringset/server/services/health/finding.ts'

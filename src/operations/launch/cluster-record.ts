@@ -1,5 +1,5 @@
 import { readFileSync, rmSync } from 'node:fs'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import type { DataFolder } from '@ringset/server/config/data-folder.ts'
 import { replaceFile } from '@ringset/server/config/whole-file.ts'
 import type { NodeProcess } from './node-process.ts'

@@ -11,7 +11,7 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import { parseConfig } from '@ringset/server/config/config.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'

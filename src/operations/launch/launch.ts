@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync } from 'node:fs'
 import { isDeepStrictEqual } from 'node:util'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { readYaml } from '@ringset/server/config/checked-yaml.ts'
 import { checkConfigText, loadConfig, parseConfig } from '@ringset/server/config/config.ts'
 import {

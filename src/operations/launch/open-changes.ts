@@ -1,6 +1,6 @@
 import { mkdirSync, rmSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import type { DataFolder } from '@ringset/server/config/data-folder.ts'
 import { textOf } from '@ringset/server/config/text-of.ts'
 import { replaceFile } from '@ringset/server/config/whole-file.ts'

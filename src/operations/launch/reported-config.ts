@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { isWebSocket, sdkAddresses } from '@ringset/core/base/host-port.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { isWebSocket, sdkAddresses } from '@ringset/base/host-port.ts'
 import { configSchema } from '@ringset/server/config/feature-settings.ts'
 import type { ClusterConfig, NodeInput, RoleInput } from '@ringset/server/config/schema/schema.ts'
 import type { ClusterSample, NodeSample } from '@ringset/server/services/control/cluster-control.ts'

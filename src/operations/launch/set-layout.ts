@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import type { DataFolder } from '@ringset/server/config/data-folder.ts'
 import { portsOf } from '@ringset/server/config/node-ports.ts'
 import { zonesIn } from '@ringset/server/config/rules/zone-rules.ts'

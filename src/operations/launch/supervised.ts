@@ -1,6 +1,6 @@
 import { existsSync, readdirSync, rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { hostPort } from '@ringset/core/base/host-port.ts'
+import { hostPort } from '@ringset/base/host-port.ts'
 import { type DataFolder, dataFolder } from '@ringset/server/config/data-folder.ts'
 import type { NodeConfig } from '@ringset/server/config/schema/schema.ts'
 import { textOf } from '@ringset/server/config/text-of.ts'

@@ -1,5 +1,5 @@
 import { createServer } from 'node:net'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { portsOf } from '@ringset/server/config/node-ports.ts'
 import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import { readDeployment } from '../deploy/deploy.ts'
 import { chosenSetId } from '../launch/set-change.ts'

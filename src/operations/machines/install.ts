@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { installed } from '@ringset/server/config/data-folder.ts'
 import { withoutRolesOf } from '@ringset/server/config/schema/schema.ts'
 import { addressesOf, type Deployment, readDeployment, updateDeployment } from '../deploy/deploy.ts'

@@ -1,5 +1,5 @@
 import { rmSync } from 'node:fs'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { readYaml } from '@ringset/server/config/checked-yaml.ts'
 import { installed } from '@ringset/server/config/data-folder.ts'
 import { textOf } from '@ringset/server/config/text-of.ts'

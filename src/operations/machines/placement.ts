@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { type Machine, machinesOf } from '@ringset/server/config/guarantees/losses.ts'
 import { portsOf } from '@ringset/server/config/node-ports.ts'
 import { hasSites, homeZoneOf, zonesIn } from '@ringset/server/config/rules/zone-rules.ts'

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import type { CertificateFiles } from '@ringset/net/certificate.ts'
 import { checkConfigText } from '@ringset/server/config/config.ts'
 import { installed } from '@ringset/server/config/data-folder.ts'

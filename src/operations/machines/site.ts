@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { hostPort } from '@ringset/core/base/host-port.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { hostPort } from '@ringset/base/host-port.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import { readCredential } from '@ringset/server/config/secrets.ts'

@@ -1,6 +1,6 @@
 import { dirname } from 'node:path'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { compareVersions, version } from '@ringset/core/base/version.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { compareVersions, version } from '@ringset/base/version.ts'
 import { readDeployment } from '../deploy/deploy.ts'
 import { hostsOf } from '../deploy/deploy-folder.ts'
 import { installAll, mustBeSafe, prepareInstall } from './install.ts'

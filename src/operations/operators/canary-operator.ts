@@ -1,5 +1,5 @@
-import { stableChangesMax } from '@ringset/core/protocol/table/handlers/stable-changes.ts'
-import type { CanaryRule, RoutingTable, StableVersion } from '@ringset/core/protocol/table/table.ts'
+import { stableChangesMax } from '@ringset/routing-table/handlers/stable-changes.ts'
+import type { CanaryRule, RoutingTable, StableVersion } from '@ringset/routing-table/table.ts'
 import {
   ArbiterCalls,
   operatorTimeoutMs,

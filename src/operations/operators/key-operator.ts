@@ -1,6 +1,6 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { ApiKey } from '@ringset/core/protocol/table/api-keys.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { createApiKey, hashOfApiKey } from '@ringset/net/clients/token.ts'
+import type { ApiKey } from '@ringset/routing-table/api-keys.ts'
 import { ArbiterCalls, operatorTimeoutMs } from '@ringset/server/services/control/arbiter-calls.ts'
 import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import type { ControlClient } from '@ringset/server/services/control/control-client.ts'

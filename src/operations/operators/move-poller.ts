@@ -1,5 +1,5 @@
-import { pause } from '@ringset/core/base/wait.ts'
-import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { pause } from '@ringset/base/wait.ts'
+import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import { type ArbiterCalls, pollMs } from '@ringset/server/services/control/arbiter-calls.ts'
 import { divisionWaits, moveWaits } from './move-waits.ts'
 

@@ -1,5 +1,5 @@
-import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
-import { batchShare } from '@ringset/core/protocol/work/batch-sizes.ts'
+import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import { batchShare } from '@ringset/protocol/work/batch-sizes.ts'
 import type { ClusterStatus } from '@ringset/server/services/control/cluster-status.ts'
 import type { Callable } from '@ringset/server/services/control/control-source.ts'
 

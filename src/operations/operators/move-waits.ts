@@ -1,5 +1,5 @@
-import { counted } from '@ringset/core/base/counted.ts'
-import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { counted } from '@ringset/base/counted.ts'
+import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import type {
   ClusterStatus,
   OutboxView,

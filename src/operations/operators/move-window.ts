@@ -1,6 +1,6 @@
-import { TokenBucket } from '@ringset/core/base/token-bucket.ts'
-import { tableLimits } from '@ringset/core/protocol/table/table-rules.ts'
-import { batchShare } from '@ringset/core/protocol/work/batch-sizes.ts'
+import { TokenBucket } from '@ringset/base/token-bucket.ts'
+import { batchShare } from '@ringset/protocol/work/batch-sizes.ts'
+import { tableLimits } from '@ringset/routing-table/table-rules.ts'
 import { batchesOf, type PlannedMove } from './move-sizes.ts'
 
 /** See `CarryOptions`. */

@@ -1,7 +1,7 @@
-import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
-import { slotOfKey, slotsOfRange, slotTotal } from '@ringset/core/protocol/table/slot-of.ts'
-import type { RoutingTable, SlotRange } from '@ringset/core/protocol/table/table.ts'
-import { tenantNamed, tenantOfPrefix } from '@ringset/core/protocol/table/tenants.ts'
+import { ownersOf } from '@ringset/routing-table/runs.ts'
+import { slotOfKey, slotsOfRange, slotTotal } from '@ringset/routing-table/slot-of.ts'
+import type { RoutingTable, SlotRange } from '@ringset/routing-table/table.ts'
+import { tenantNamed, tenantOfPrefix } from '@ringset/routing-table/tenants.ts'
 import {
   ArbiterCalls,
   operatorTimeoutMs,

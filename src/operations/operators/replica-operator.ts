@@ -1,6 +1,6 @@
-import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { decisiveZone } from '@ringset/core/protocol/table/zones.ts'
+import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { decisiveZone } from '@ringset/routing-table/zones.ts'
 import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import {
   clusterStatus,

@@ -1,9 +1,9 @@
-import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
-import { waitUntil } from '@ringset/core/base/wait.ts'
-import { pinName } from '@ringset/core/protocol/table/pins.ts'
-import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
-import type { RoutingTable, SetEntry } from '@ringset/core/protocol/table/table.ts'
-import { placementText, sharedSets } from '@ringset/core/protocol/table/tenants/placements.ts'
+import { ignoring, RingsetError } from '@ringset/base/errors.ts'
+import { waitUntil } from '@ringset/base/wait.ts'
+import { pinName } from '@ringset/routing-table/pins.ts'
+import { ownersOf } from '@ringset/routing-table/runs.ts'
+import type { RoutingTable, SetEntry } from '@ringset/routing-table/table.ts'
+import { placementText, sharedSets } from '@ringset/routing-table/tenants/placements.ts'
 import {
   ArbiterCalls,
   operatorTimeoutMs,

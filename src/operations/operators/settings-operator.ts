@@ -1,7 +1,7 @@
-import { counted } from '@ringset/core/base/counted.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { exactDuration } from '@ringset/core/base/units/units.ts'
-import { waitUntil } from '@ringset/core/base/wait.ts'
+import { counted } from '@ringset/base/counted.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { exactDuration } from '@ringset/base/units/units.ts'
+import { waitUntil } from '@ringset/base/wait.ts'
 import { ArbiterCalls, operatorTimeoutMs } from '@ringset/server/services/control/arbiter-calls.ts'
 import type {
   ClusterControl,

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { slotsAtOnce } from './slot-operator.ts'
 
 const slotMax = 65_535

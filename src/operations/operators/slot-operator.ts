@@ -1,15 +1,15 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { pinNames, pinnedSlots } from '@ringset/core/protocol/table/pins.ts'
-import { targetOwners } from '@ringset/core/protocol/table/ring/ring.ts'
-import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
-import { slotsOfRange, slotTotal } from '@ringset/core/protocol/table/slot-of.ts'
-import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { pinNames, pinnedSlots } from '@ringset/routing-table/pins.ts'
+import { targetOwners } from '@ringset/routing-table/ring/ring.ts'
+import { ownersOf } from '@ringset/routing-table/runs.ts'
+import { slotsOfRange, slotTotal } from '@ringset/routing-table/slot-of.ts'
+import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import {
   placementAgainst,
   placementText,
   sharedSets
-} from '@ringset/core/protocol/table/tenants/placements.ts'
-import { tenantNamed } from '@ringset/core/protocol/table/tenants.ts'
+} from '@ringset/routing-table/tenants/placements.ts'
+import { tenantNamed } from '@ringset/routing-table/tenants.ts'
 import {
   ArbiterCalls,
   operatorTimeoutMs,

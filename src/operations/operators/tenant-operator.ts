@@ -1,20 +1,20 @@
-import { counted } from '@ringset/core/base/counted.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { exactDuration } from '@ringset/core/base/units/units.ts'
-import { type Policies, policyFor, stricterPolicy } from '@ringset/core/protocol/stricter-limits.ts'
-import { isSuspended } from '@ringset/core/protocol/table/access/access-rules.ts'
-import { pinnedSlots } from '@ringset/core/protocol/table/pins.ts'
-import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
-import { slotsOfRange } from '@ringset/core/protocol/table/slot-of.ts'
-import type { RoutingTable, SlotRange, TenantSplit } from '@ringset/core/protocol/table/table.ts'
-import { placementAgainst } from '@ringset/core/protocol/table/tenants/placements.ts'
+import { codeOfRefusal, type TenantCommand, withRoutingCommand } from '@ringset/arbiter'
+import { counted } from '@ringset/base/counted.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { exactDuration } from '@ringset/base/units/units.ts'
+import { type Policies, policyFor, stricterPolicy } from '@ringset/protocol/stricter-limits.ts'
+import { isSuspended } from '@ringset/routing-table/access/access-rules.ts'
+import { pinnedSlots } from '@ringset/routing-table/pins.ts'
+import { ownersOf } from '@ringset/routing-table/runs.ts'
+import { slotsOfRange } from '@ringset/routing-table/slot-of.ts'
+import type { RoutingTable, SlotRange, TenantSplit } from '@ringset/routing-table/table.ts'
+import { placementAgainst } from '@ringset/routing-table/tenants/placements.ts'
 import {
   noTenant,
   tenantNamed,
   tenantRules,
   tenantUnknown
-} from '@ringset/core/protocol/table/tenants.ts'
-import { codeOfRefusal, type TenantCommand, withRoutingCommand } from '@ringset/core/roles/arbiter'
+} from '@ringset/routing-table/tenants.ts'
 import {
   ArbiterCalls,
   operatorTimeoutMs,

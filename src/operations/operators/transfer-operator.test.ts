@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import type { NodeStatus } from '@ringset/server/services/control/control-source.ts'
 import { statusWith } from '@ringset/test/support/control-messages.ts'

@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { pause } from '@ringset/core/base/wait.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { pause } from '@ringset/base/wait.ts'
 import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
 import type { ControlClient } from '@ringset/server/services/control/control-client.ts'

@@ -1,6 +1,6 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { waitUntil } from '@ringset/core/base/wait.ts'
-import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { waitUntil } from '@ringset/base/wait.ts'
+import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import type {
   ClusterControl,
   ClusterSample

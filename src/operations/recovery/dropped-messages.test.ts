@@ -1,12 +1,12 @@
-import { encodeMessage } from '@ringset/core/protocol/content/stored-message.ts'
-import { breakMessage } from '@ringset/core/protocol/eras.ts'
-import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import { encodeMessage } from '@ringset/protocol/content/stored-message.ts'
+import { breakMessage } from '@ringset/protocol/eras.ts'
+import type { Message } from '@ringset/protocol/packets/layouts.ts'
 import {
   type MessageHeader,
   messageKinds,
   plainHeader
-} from '@ringset/core/protocol/packets/message-header.ts'
-import { timelineKey, timelineRow } from '@ringset/core/roles/router/state/sessions/timelines.ts'
+} from '@ringset/protocol/packets/message-header.ts'
+import { timelineKey, timelineRow } from '@ringset/router/rows'
 import { expect, it } from 'vitest'
 import { compare, hasText, type Source } from './dropped-messages.ts'
 

@@ -11,9 +11,9 @@
  * - All progress is stored in the cluster, so after an interruption a new plan continues the work.
  */
 
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { waitUntil } from '@ringset/core/base/wait.ts'
-import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { waitUntil } from '@ringset/base/wait.ts'
+import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
 import { ArbiterCalls } from '@ringset/server/services/control/arbiter-calls.ts'
 import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import { clusterStatus, listedSets } from '@ringset/server/services/control/cluster-status.ts'

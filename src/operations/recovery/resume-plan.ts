@@ -1,9 +1,9 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { resumptionOf } from '@ringset/core/protocol/table/lineage.ts'
-import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
-import type { ReplicaEntry, RoutingTable } from '@ringset/core/protocol/table/table.ts'
-import { refoundingIndex } from '@ringset/core/raft'
-import type { ResumeCommand } from '@ringset/core/roles/arbiter'
+import type { ResumeCommand } from '@ringset/arbiter'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { refoundingIndex } from '@ringset/raft'
+import { resumptionOf } from '@ringset/routing-table/lineage.ts'
+import { ownersOf } from '@ringset/routing-table/runs.ts'
+import type { ReplicaEntry, RoutingTable } from '@ringset/routing-table/table.ts'
 import {
   type Copy,
   contains,

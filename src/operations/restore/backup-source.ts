@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
+import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
 import { BackupReader } from '#backup/backup-folder.ts'
 import {
   fetchBackup,

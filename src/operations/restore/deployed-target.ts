@@ -1,7 +1,7 @@
 import { existsSync, mkdtempSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { dataFolder, installed } from '@ringset/server/config/data-folder.ts'
 import { readDeployment } from '#deploy/deploy.ts'
 import { hostsOf, pathsOf, readSetup } from '#deploy/deploy-folder.ts'

@@ -6,7 +6,7 @@
 
 import { existsSync, readFileSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { readYaml } from '@ringset/server/config/checked-yaml.ts'
 import { loadConfig } from '@ringset/server/config/config.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'

@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, readdirSync, renameSync } from 'node:fs'
 import { join } from 'node:path'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { loadConfig } from '@ringset/server/config/config.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'

@@ -7,8 +7,8 @@
 
 import { createHash } from 'node:crypto'
 import { join } from 'node:path'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { modeOf } from '@ringset/core/protocol/table/lineage.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { modeOf } from '@ringset/routing-table/lineage.ts'
 import { loadConfig } from '@ringset/server/config/config.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import { textOf } from '@ringset/server/config/text-of.ts'

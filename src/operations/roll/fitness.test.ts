@@ -1,4 +1,4 @@
-import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import { parseConfig } from '@ringset/server/config/config.ts'
 import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import { statusWith } from '@ringset/test/support/control-messages.ts'

@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { onOtherMachines } from '@ringset/core/protocol/paths/machines.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { onOtherMachines } from '@ringset/protocol/paths/machines.ts'
 import {
   type ClusterConfig,
   type NodeConfig,

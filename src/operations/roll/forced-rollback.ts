@@ -6,8 +6,8 @@
  * that wait, and needs no leader.
  */
 
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { waitUntil } from '@ringset/core/base/wait.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { waitUntil } from '@ringset/base/wait.ts'
 import type {
   ClusterControl,
   ClusterSample

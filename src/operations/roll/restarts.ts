@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { waitUntil } from '@ringset/core/base/wait.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { waitUntil } from '@ringset/base/wait.ts'
 import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import type { NodeStatus } from '@ringset/server/services/control/control-source.ts'
 import type { RunningCluster } from '../launch/running-cluster.ts'

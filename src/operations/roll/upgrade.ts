@@ -1,13 +1,9 @@
 /* Checks which versions a cluster can move to, and finalizes upgrades. */
 
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { compareVersions, version } from '@ringset/core/base/version.ts'
-import { waitUntil } from '@ringset/core/base/wait.ts'
-import {
-  clusterVersionOf,
-  highestLevel,
-  levelFault
-} from '@ringset/core/protocol/table/feature-level.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { compareVersions, version } from '@ringset/base/version.ts'
+import { waitUntil } from '@ringset/base/wait.ts'
+import { clusterVersionOf, highestLevel, levelFault } from '@ringset/routing-table/feature-level.ts'
 import { ArbiterCalls, operatorTimeoutMs } from '@ringset/server/services/control/arbiter-calls.ts'
 import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import {

@@ -1,7 +1,7 @@
-import { counted } from '@ringset/core/base/counted.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { schemeOf } from '@ringset/core/base/host-port.ts'
-import { isDrained } from '@ringset/core/protocol/table/zones.ts'
+import { counted } from '@ringset/base/counted.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { schemeOf } from '@ringset/base/host-port.ts'
+import { isDrained } from '@ringset/routing-table/zones.ts'
 import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import {
   behindEntriesMax,

@@ -1,4 +1,4 @@
-import { firstKeyId } from '@ringset/core/protocol/message-key.ts'
+import { firstKeyId } from '@ringset/protocol/message-key.ts'
 import { describe, expect, it, vi } from 'vitest'
 import { AppendIdentity, type AppendOptions } from './append.ts'
 

@@ -1,6 +1,6 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { addresses, type Rule } from '@ringset/core/protocol/arguments.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { parseDialed } from '@ringset/net/address.ts'
+import { addresses, type Rule } from '@ringset/protocol/arguments.ts'
 
 const secretBytes = 32
 

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import type { DialFailure } from '@ringset/net/dial-failure.ts'
 
 /** Lets calls wait for the first routing table, and reports why it does not arrive. */

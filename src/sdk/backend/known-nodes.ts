@@ -1,13 +1,9 @@
-import {
-  arbiterEndpoint,
-  type EndpointId,
-  routerEndpoint
-} from '@ringset/core/protocol/endpoint.ts'
-import type { ReplicaEntry, RoutingTable } from '@ringset/core/protocol/table/table.ts'
-import type { RouteClient } from '@ringset/core/roles/route'
 import { isDialable } from '@ringset/net/address.ts'
 import type { TableArrival } from '@ringset/net/peers/hop-trace.ts'
 import type { PeerNetwork } from '@ringset/net/peers/peer-network.ts'
+import { arbiterEndpoint, type EndpointId, routerEndpoint } from '@ringset/protocol/endpoint.ts'
+import type { RouteClient } from '@ringset/route-client'
+import type { ReplicaEntry, RoutingTable } from '@ringset/routing-table/table.ts'
 
 /** The events of `LogicClient.on`. */
 export interface LogicClientEvents {

@@ -1,23 +1,23 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import * as rules from '@ringset/core/protocol/arguments.ts'
-import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import * as rules from '@ringset/protocol/arguments.ts'
+import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import {
   type AnyUserChange,
   type Cursor,
   hardLimits,
   type Route
-} from '@ringset/core/protocol/packets/layouts.ts'
-import { isBotUid, parseSession } from '@ringset/core/protocol/session.ts'
-import { slotTotal } from '@ringset/core/protocol/table/slot-of.ts'
-import type { Tenant } from '@ringset/core/protocol/table/table.ts'
-import { afterEffect } from '@ringset/core/protocol/work/effects.ts'
+} from '@ringset/protocol/packets/layouts.ts'
+import { isBotUid, parseSession } from '@ringset/protocol/session.ts'
+import { afterEffect } from '@ringset/protocol/work/effects.ts'
 import {
   type BackendMessage,
   HistoryReads,
   OrderedAppends,
   type RouteCounters,
   UserChanges
-} from '@ringset/core/roles/route'
+} from '@ringset/route-client'
+import { slotTotal } from '@ringset/routing-table/slot-of.ts'
+import type { Tenant } from '@ringset/routing-table/table.ts'
 import type { ConversationId, History, Sent } from '../client/api.ts'
 import { callOptions, sessionOf } from '../client/client-arguments.ts'
 import type { ReadPage } from '../client/conversations/page-before.ts'

@@ -1,25 +1,25 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import * as rules from '@ringset/core/protocol/arguments.ts'
-import { decodeBody, type Encoded } from '@ringset/core/protocol/content/content.ts'
-import { messageTypes } from '@ringset/core/protocol/content/message-check.ts'
-import { isBreak, lastBefore } from '@ringset/core/protocol/eras.ts'
-import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/core/protocol/packets/kinds.ts'
-import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
-import { isContent, messageKinds } from '@ringset/core/protocol/packets/message-header.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import * as rules from '@ringset/protocol/arguments.ts'
+import { decodeBody, type Encoded } from '@ringset/protocol/content/content.ts'
+import { messageTypes } from '@ringset/protocol/content/message-check.ts'
+import { isBreak, lastBefore } from '@ringset/protocol/eras.ts'
+import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/protocol/packets/kinds.ts'
+import type { Message } from '@ringset/protocol/packets/layouts.ts'
+import { isContent, messageKinds } from '@ringset/protocol/packets/message-header.ts'
 import {
   parseRecordKey,
   recordLimits,
   type StoredRecord
-} from '@ringset/core/protocol/packets/record-kinds.ts'
-import { userDataPage } from '@ringset/core/protocol/packets/user-data-kinds.ts'
-import { collections } from '@ringset/core/protocol/records/collections.ts'
+} from '@ringset/protocol/packets/record-kinds.ts'
+import { userDataPage } from '@ringset/protocol/packets/user-data-kinds.ts'
+import { collections } from '@ringset/protocol/records/collections.ts'
 import {
   type Declaration,
   type ExportedRecords,
   keyIn
-} from '@ringset/core/protocol/records/declaration.ts'
-import { parseSession, peerOf } from '@ringset/core/protocol/session.ts'
-import { EmptySlots } from '@ringset/core/protocol/work/empty-slots.ts'
+} from '@ringset/protocol/records/declaration.ts'
+import { parseSession, peerOf } from '@ringset/protocol/session.ts'
+import { EmptySlots } from '@ringset/protocol/work/empty-slots.ts'
 import pRetry from 'p-retry'
 import { statusOf } from '../client/conversations/amendments.ts'
 import { groupEventOf } from '../client/groups/group-state.ts'

@@ -1,10 +1,10 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
-import type { RingsetError } from '@ringset/core/base/errors.ts'
-import type { Log } from '@ringset/core/base/ports.ts'
-import type { Body } from '@ringset/core/protocol/content/content-types.ts'
-import type { DeviceClass } from '@ringset/core/protocol/device-class.ts'
-import type { NotifyLevel } from '@ringset/core/protocol/push/notify-level.ts'
+import type { RingsetError } from '@ringset/base/errors.ts'
+import type { Log } from '@ringset/base/ports.ts'
+import type { Body } from '@ringset/protocol/content/content-types.ts'
+import type { DeviceClass } from '@ringset/protocol/device-class.ts'
+import type { NotifyLevel } from '@ringset/protocol/push/notify-level.ts'
 import type { GroupEvent, GroupSummary } from './groups/group-api.ts'
 import type { ConversationCalls } from './live/live-api.ts'
 import type {
@@ -36,7 +36,7 @@ export type {
   MediaDetails,
   MessageType,
   Thumbnail
-} from '@ringset/core/protocol/content/content-types.ts'
+} from '@ringset/protocol/content/content-types.ts'
 export type * from './message-api.ts'
 
 /**

@@ -1,7 +1,7 @@
-import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { KindName, PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
-import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import type { KindName, PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import type { Packet } from '@ringset/protocol/packets/packet.ts'
 import type { CallOptions } from './api.ts'
 
 /** Requests whose response has the suffix `_OK`. */

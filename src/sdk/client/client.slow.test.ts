@@ -1,7 +1,7 @@
-import { silentLog } from '@ringset/core/base/ports.ts'
-import { breakMessage } from '@ringset/core/protocol/eras.ts'
-import { p2pSession } from '@ringset/core/protocol/session.ts'
+import { silentLog } from '@ringset/base/ports.ts'
 import { createToken } from '@ringset/net/clients/token.ts'
+import { breakMessage } from '@ringset/protocol/eras.ts'
+import { p2pSession } from '@ringset/protocol/session.ts'
 import {
   type GatewayClientOptions,
   GatewayHarness,

@@ -1,8 +1,8 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { Clock } from '@ringset/core/base/ports.ts'
-import { Prng } from '@ringset/core/base/prng.ts'
-import { flag, integer } from '@ringset/core/protocol/arguments.ts'
-import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import type { Clock } from '@ringset/base/ports.ts'
+import { Prng } from '@ringset/base/prng.ts'
+import { flag, integer } from '@ringset/protocol/arguments.ts'
+import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import type * as api from './api.ts'
 import type { CallAnswer, CallKind } from './calls.ts'
 import {

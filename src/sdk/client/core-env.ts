@@ -1,7 +1,7 @@
-import type { RingsetError } from '@ringset/core/base/errors.ts'
-import type { Clock, Random } from '@ringset/core/base/ports.ts'
-import type { DeviceClass } from '@ringset/core/protocol/device-class.ts'
-import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+import type { RingsetError } from '@ringset/base/errors.ts'
+import type { Clock, Random } from '@ringset/base/ports.ts'
+import type { DeviceClass } from '@ringset/protocol/device-class.ts'
+import type { Packet } from '@ringset/protocol/packets/packet.ts'
 
 /**
  * `waiting` means waiting for the next attempt. `kicked`, `failed` and `closed` are final. `failed`

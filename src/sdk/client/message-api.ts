@@ -1,6 +1,6 @@
-import type { RingsetError } from '@ringset/core/base/errors.ts'
-import type { Content, MessageType } from '@ringset/core/protocol/content/content-types.ts'
-import type { NotifyLevel } from '@ringset/core/protocol/push/notify-level.ts'
+import type { RingsetError } from '@ringset/base/errors.ts'
+import type { Content, MessageType } from '@ringset/protocol/content/content-types.ts'
+import type { NotifyLevel } from '@ringset/protocol/push/notify-level.ts'
 
 /** The users who have reacted to a message with one emoji. */
 export interface Reaction {

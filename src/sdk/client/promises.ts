@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { aborted } from './client-ended.ts'
 
 /** Rejects with `late()` when the promise does not settle within `ms`. */

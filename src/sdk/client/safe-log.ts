@@ -1,6 +1,6 @@
-import type { Log, LogFacts } from '@ringset/core/base/ports.ts'
-import { visibleJson } from '@ringset/core/base/visible-json.ts'
-import { instance, type Rule } from '@ringset/core/protocol/arguments.ts'
+import type { Log, LogFacts } from '@ringset/base/ports.ts'
+import { visibleJson } from '@ringset/base/visible-json.ts'
+import { instance, type Rule } from '@ringset/protocol/arguments.ts'
 import { isThenable } from './promises.ts'
 
 const everyMs = 1_000

@@ -1,37 +1,37 @@
 /** The part of `ringset/client` that is the same in Node and browsers. */
-export { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
-export { RingsetError } from '@ringset/core/base/errors.ts'
-export { withAsciiDomain } from '@ringset/core/base/host-port.ts'
-export { streamAnnouncement } from '@ringset/core/protocol/calls/call-types.ts'
+export { type ErrorCode, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
+export { RingsetError } from '@ringset/base/errors.ts'
+export { withAsciiDomain } from '@ringset/base/host-port.ts'
+export { streamAnnouncement } from '@ringset/protocol/calls/call-types.ts'
 export {
   type MessageRef,
   type Scheduled,
   type ScheduleTime,
   scheduleNotices
-} from '@ringset/core/protocol/content/schedule-types.ts'
-export { slowModeSeconds } from '@ringset/core/protocol/group-settings.ts'
+} from '@ringset/protocol/content/schedule-types.ts'
+export { slowModeSeconds } from '@ringset/protocol/group-settings.ts'
 export {
   levelInForce,
   type NotifyLevel,
   notifiedCount,
   notifiedReplies,
   notifyLevels
-} from '@ringset/core/protocol/push/notify-level.ts'
-export type { PushPayload } from '@ringset/core/protocol/push/payload.ts'
+} from '@ringset/protocol/push/notify-level.ts'
+export type { PushPayload } from '@ringset/protocol/push/payload.ts'
 export {
   isQuiet,
   type QuietHours,
   type Weekday,
   weekdays
-} from '@ringset/core/protocol/push/quiet-hours.ts'
+} from '@ringset/protocol/push/quiet-hours.ts'
 export type {
   Feature,
   OpenGroup,
   OwnProfile,
   Profile,
   ProfileChange
-} from '@ringset/core/protocol/records/profile.ts'
-export { groupSession, p2pSession, userNameOf } from '@ringset/core/protocol/session.ts'
+} from '@ringset/protocol/records/profile.ts'
+export { groupSession, p2pSession, userNameOf } from '@ringset/protocol/session.ts'
 export * from './accounts/accounts.ts'
 export * from './accounts/second-factor.ts'
 export type * from './api.ts'

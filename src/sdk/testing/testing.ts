@@ -9,9 +9,9 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { waitUntil } from '@ringset/core/base/wait.ts'
-import * as rules from '@ringset/core/protocol/arguments.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { waitUntil } from '@ringset/base/wait.ts'
+import * as rules from '@ringset/protocol/arguments.ts'
 
 /** The options of `startTestCluster`. */
 export interface TestClusterOptions {

@@ -1,5 +1,5 @@
-import { hostPort } from '@ringset/core/base/host-port.ts'
-import { sizeUnits, timeUnits } from '@ringset/core/base/units/units.ts'
+import { hostPort } from '@ringset/base/host-port.ts'
+import { sizeUnits, timeUnits } from '@ringset/base/units/units.ts'
 import { stringify } from 'yaml'
 import { z } from 'zod'
 import { accepted, checkYaml, readYaml } from './checked-yaml.ts'

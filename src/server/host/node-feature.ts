@@ -7,12 +7,12 @@
  * docs/internals/extending.md builds a small feature from start to end.
  */
 
-import type { ErrorCodeEntry } from '@ringset/core/base/error-codes/error-code-entry.ts'
-import type { ClientScheme } from '@ringset/core/base/host-port.ts'
-import type { CollectionFormat, Declaration } from '@ringset/core/protocol/records/declaration.ts'
-import type { Feature } from '@ringset/core/protocol/records/profile.ts'
-import type { NotificationOptions } from '@ringset/core/roles/router'
+import type { ErrorCodeEntry } from '@ringset/base/error-codes/error-code-entry.ts'
+import type { ClientScheme } from '@ringset/base/host-port.ts'
 import type { Translate } from '@ringset/net/clients/client-listener.ts'
+import type { CollectionFormat, Declaration } from '@ringset/protocol/records/declaration.ts'
+import type { Feature } from '@ringset/protocol/records/profile.ts'
+import type { NotificationOptions } from '@ringset/router'
 import type { FeatureSettings } from '#config/feature-settings.ts'
 import type { SinkConfig } from '#config/schema/events-schema.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'

@@ -1,5 +1,5 @@
-import { createTableKeeper } from '@ringset/core/protocol/table/create-table-keeper.ts'
-import { encodeTable } from '@ringset/core/protocol/table/table-codec.ts'
+import { createTableKeeper } from '@ringset/routing-table/create-table-keeper.ts'
+import { encodeTable } from '@ringset/routing-table/table-codec.ts'
 import { sampleTable } from '@ringset/test/support/sample-table.ts'
 import { expect, it } from 'vitest'
 import type { ClusterConfig } from '#config/schema/schema.ts'

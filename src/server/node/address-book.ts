@@ -1,4 +1,5 @@
-import { hostPort } from '@ringset/core/base/host-port.ts'
+import { hostPort } from '@ringset/base/host-port.ts'
+import type { PeerNetwork } from '@ringset/net/peers/peer-network.ts'
 import {
   arbiterEndpoint,
   type EndpointId,
@@ -8,11 +9,10 @@ import {
   pushEndpoint,
   routerEndpoint,
   transferEndpoint
-} from '@ringset/core/protocol/endpoint.ts'
-import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
-import type { TableKeeper } from '@ringset/core/protocol/table/table-keeper.ts'
-import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
-import type { PeerNetwork } from '@ringset/net/peers/peer-network.ts'
+} from '@ringset/protocol/endpoint.ts'
+import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import type { TableKeeper } from '@ringset/routing-table/table-keeper.ts'
+import type { TableView } from '@ringset/routing-table/table-view.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import type { Placement } from './placement.ts'
 

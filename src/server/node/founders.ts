@@ -1,6 +1,6 @@
-import { hostPort } from '@ringset/core/base/host-port.ts'
-import type { Membership } from '@ringset/core/raft'
-import type { BootstrapPlan } from '@ringset/core/roles/arbiter'
+import type { BootstrapPlan } from '@ringset/arbiter'
+import { hostPort } from '@ringset/base/host-port.ts'
+import type { Membership } from '@ringset/raft'
 import { setOfRole } from '#config/schema/schema.ts'
 import type { NodeParts } from './node-parts.ts'
 

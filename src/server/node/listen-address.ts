@@ -1,7 +1,7 @@
 import { lookup } from 'node:dns/promises'
 import { isIP } from 'node:net'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { isLoopback } from '@ringset/core/base/host-port.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { isLoopback } from '@ringset/base/host-port.ts'
 import type { NodeConfig } from '#config/schema/schema.ts'
 
 /**

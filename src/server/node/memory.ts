@@ -1,5 +1,5 @@
 import { getHeapStatistics } from 'node:v8'
-import { isLoopback } from '@ringset/core/base/host-port.ts'
+import { isLoopback } from '@ringset/base/host-port.ts'
 import type { ClusterConfig, NodeConfig } from '#config/schema/schema.ts'
 import { readHost } from './observe/host-meter.ts'
 

@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { Log, Metrics } from '@ringset/core/base/ports.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import type { Log, Metrics } from '@ringset/base/ports.ts'
 import { Reloaded } from '@ringset/net/reloaded.ts'
 import {
   authorityId,

@@ -1,8 +1,8 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { Log } from '@ringset/core/base/ports.ts'
-import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import type { Log } from '@ringset/base/ports.ts'
 import type { DialFailure } from '@ringset/net/dial-failure.ts'
 import type { PeerNetwork } from '@ringset/net/peers/peer-network.ts'
+import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import {
   configuredPlacement,
   type PlacementRecord,

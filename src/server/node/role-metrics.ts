@@ -1,4 +1,4 @@
-import type { LimitAction, LimitLabel, Metrics } from '@ringset/core/base/ports.ts'
+import type { LimitAction, LimitLabel, Metrics } from '@ringset/base/ports.ts'
 import type { MetricValues } from './observe/metrics.ts'
 
 /**

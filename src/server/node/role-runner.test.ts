@@ -1,8 +1,8 @@
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer } from 'node:net'
-import { noMetrics, silentLog } from '@ringset/core/base/ports.ts'
-import { packet } from '@ringset/core/protocol/packets/packet.ts'
-import type { Role } from '@ringset/core/protocol/role.ts'
+import { noMetrics, silentLog } from '@ringset/base/ports.ts'
+import { packet } from '@ringset/protocol/packets/packet.ts'
+import type { Role } from '@ringset/protocol/role.ts'
 import { expect, it, vi } from 'vitest'
 import { RoleRunner } from './role-runner.ts'
 

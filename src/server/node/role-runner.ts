@@ -13,14 +13,14 @@
  * - An exception from a role stops all roles, because its state may be inconsistent.
  */
 
-import { Queue } from '@ringset/core/base/collections/queue.ts'
-import type { Log, Metrics } from '@ringset/core/base/ports.ts'
-import { pause } from '@ringset/core/base/wait.ts'
-import type { EndpointId } from '@ringset/core/protocol/endpoint.ts'
-import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
-import type { Role } from '@ringset/core/protocol/role.ts'
-import { TickPlan } from '@ringset/core/protocol/tick-plan.ts'
+import { Queue } from '@ringset/base/collections/queue.ts'
+import type { Log, Metrics } from '@ringset/base/ports.ts'
+import { pause } from '@ringset/base/wait.ts'
 import type { TurnEnd } from '@ringset/net/packet-stream.ts'
+import type { EndpointId } from '@ringset/protocol/endpoint.ts'
+import type { Packet } from '@ringset/protocol/packets/packet.ts'
+import type { Role } from '@ringset/protocol/role.ts'
+import { TickPlan } from '@ringset/protocol/tick-plan.ts'
 
 /** Transports the roles' packets. Links use `RoleRunner.turnEnd` for their writes. */
 export interface TurnLinks {

@@ -1,5 +1,5 @@
 /*
- * Builds the roles of a node from its configuration. The roles in src/core do no I/O. This file
+ * Builds the roles of a node from its configuration. The roles themselves do no I/O. This file
  * gives each a `RoleEnv` with the real network, clock and routing table, gives routers and arbiters
  * their Raft replica and store, and gives gateways their `ClientListener`. The code of these roles
  * is imported on demand, so a node loads only what it runs.
@@ -10,16 +10,18 @@
 
 import { availableParallelism } from 'node:os'
 import type { Duplex } from 'node:stream'
-import {
-  type ClientScheme,
-  hostPort,
-  isTranslated,
-  schemeOf
-} from '@ringset/core/base/host-port.ts'
-import { logWith, type Metrics } from '@ringset/core/base/ports.ts'
-import { Prng } from '@ringset/core/base/prng.ts'
-import { version } from '@ringset/core/base/version.ts'
-import type { ClientEvents } from '@ringset/core/protocol/client-links.ts'
+import type { Arbiter } from '@ringset/arbiter'
+import { type ClientScheme, hostPort, isTranslated, schemeOf } from '@ringset/base/host-port.ts'
+import { logWith, type Metrics } from '@ringset/base/ports.ts'
+import { Prng } from '@ringset/base/prng.ts'
+import { version } from '@ringset/base/version.ts'
+import { defaultLogicLimits, type Logic } from '@ringset/logic'
+import type { ClientListener, ClientPort } from '@ringset/net/clients/client-listener.ts'
+import { readToken } from '@ringset/net/clients/cluster-tokens.ts'
+import { hashOfApiKey } from '@ringset/net/clients/token.ts'
+import type { RelayPort } from '@ringset/net/relay/relay-port.ts'
+import { StreamTransport } from '@ringset/net/transports/socket-transport.ts'
+import type { ClientEvents } from '@ringset/protocol/client-links.ts'
 import {
   arbiterEndpoint,
   balancerEndpoint,
@@ -29,12 +31,11 @@ import {
   observerEndpoint,
   routerEndpoint,
   transferEndpoint
-} from '@ringset/core/protocol/endpoint.ts'
-import type { Hook } from '@ringset/core/protocol/hook.ts'
-import { Observer } from '@ringset/core/protocol/observer.ts'
-import type { LeaderHint } from '@ringset/core/protocol/packets/layouts.ts'
-import type { Role, RoleEnv } from '@ringset/core/protocol/role.ts'
-import { isDrainedReplica } from '@ringset/core/protocol/table/zones.ts'
+} from '@ringset/protocol/endpoint.ts'
+import type { Hook } from '@ringset/protocol/hook.ts'
+import { Observer } from '@ringset/protocol/observer.ts'
+import type { LeaderHint } from '@ringset/protocol/packets/layouts.ts'
+import type { Role, RoleEnv } from '@ringset/protocol/role.ts'
 import {
   createReplica,
   fittest,
@@ -43,21 +44,16 @@ import {
   type ReplicaStore,
   type StateMachine,
   type Successor
-} from '@ringset/core/raft'
-import type { Arbiter } from '@ringset/core/roles/arbiter'
-import { defaultLogicLimits, type Logic } from '@ringset/core/roles/logic'
-import type { Router } from '@ringset/core/roles/router'
+} from '@ringset/raft'
+import type { Database, MeasuredStore } from '@ringset/raft/storage'
+import type { Router } from '@ringset/router'
+import { isDrainedReplica } from '@ringset/routing-table/zones.ts'
 import {
   defaultTransferLimits,
   defaultTransferTimes,
   signInsPerCore,
   type Transfer
-} from '@ringset/core/roles/transfer'
-import type { ClientListener, ClientPort } from '@ringset/net/clients/client-listener.ts'
-import { readToken } from '@ringset/net/clients/cluster-tokens.ts'
-import { hashOfApiKey } from '@ringset/net/clients/token.ts'
-import type { RelayPort } from '@ringset/net/relay/relay-port.ts'
-import { StreamTransport } from '@ringset/net/transports/socket-transport.ts'
+} from '@ringset/transfer'
 import { shareDescriptors } from '#config/descriptors.ts'
 import {
   announcedAddresses,
@@ -76,8 +72,6 @@ import type { Translator } from '#host/node-feature.ts'
 import type { HookService } from '#services/adapters/hooks/hooks.ts'
 import { GatewayLoads } from '#services/entry/gateway-loads.ts'
 import { type ForwardedProtocol, Forwarder } from '#services/foundation/devices/forwarder.ts'
-import type { Database } from '#storage/database.ts'
-import type { MeasuredStore } from '#storage/replica-store.ts'
 import { OutputGate } from './backup/output-gate.ts'
 import { reportTakeover } from './backup/report-takeover.ts'
 import { NodeDirectory } from './control/node-directory.ts'
@@ -291,7 +285,7 @@ class RoleBuilder implements NodeRoles {
   }
 
   async router({ set, replica: replicaId }: RoleConfigOf<'router'>): Promise<void> {
-    const { Router } = await import('@ringset/core/roles/router')
+    const { Router } = await import('@ringset/router')
     const { config, disk, features, settings } = this.#parts
     const { notifications } = features.find(feature => feature.notifications) ?? {}
     const endpoint = routerEndpoint(set, replicaId)
@@ -355,7 +349,7 @@ class RoleBuilder implements NodeRoles {
   }
 
   async arbiter({ replica: replicaId }: RoleConfigOf<'arbiter'>): Promise<void> {
-    const { Arbiter } = await import('@ringset/core/roles/arbiter')
+    const { Arbiter } = await import('@ringset/arbiter')
     const { config, keeper } = this.#parts
     const endpoint = arbiterEndpoint(replicaId)
     const store = await this.#database.group(arbiterGroup)
@@ -388,7 +382,7 @@ class RoleBuilder implements NodeRoles {
   }
 
   async transfer(config: RoleConfigOf<'transfer'>): Promise<void> {
-    const { Transfer } = await import('@ringset/core/roles/transfer')
+    const { Transfer } = await import('@ringset/transfer')
     const { ClientListener } = await import('@ringset/net/clients/client-listener.ts')
     const { node, secrets, clock, keeper, log, metrics, runner, faults, settings } = this.#parts
     const { cluster, limits, presence, arbiter, nodes } = this.#parts.config
@@ -464,7 +458,7 @@ class RoleBuilder implements NodeRoles {
   }
 
   async logic(config: RoleConfigOf<'logic'>): Promise<void> {
-    const { Logic } = await import('@ringset/core/roles/logic')
+    const { Logic } = await import('@ringset/logic')
     const { arbiter, limits } = this.#parts.config
     const endpoint = logicEndpoint(config.id)
     const counts = new RoleMetrics(this.#parts.metrics)

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { dataFolder } from '#config/data-folder.ts'
 import { prepareSecrets } from '#services/pki/prepare-secrets.ts'
 import { stayDown } from './faults/process-faults.ts'

@@ -1,8 +1,8 @@
 import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { refuseGoneDirectory } from '@ringset/raft/storage'
 import type { DataFolder } from '#config/data-folder.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
-import { refuseGoneDirectory } from '#storage/recovery/directory-guard.ts'
 import { tableFileName } from './table-cache.ts'
 
 /** Names of the groups in the database. */

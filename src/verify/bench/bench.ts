@@ -1,5 +1,5 @@
 import { arch, cpus, platform, release, totalmem } from 'node:os'
-import { version } from '@ringset/core/base/version.ts'
+import { version } from '@ringset/base/version.ts'
 import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import type { LatencySummary } from './latency.ts'
 import type { LoadPlan, LoadResult } from './load.ts'

@@ -1,6 +1,6 @@
-import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { pause, waitUntil } from '@ringset/core/base/wait.ts'
+import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { pause, waitUntil } from '@ringset/base/wait.ts'
 import { Driver } from '../traffic/driver.ts'
 import { LatencyRecorder, type LatencySummary } from './latency.ts'
 

@@ -1,6 +1,6 @@
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { accepted, checkYaml, readYaml } from '@ringset/server/config/checked-yaml.ts'
 import { packagePath } from '@ringset/server/config/package-path.ts'
 import { type Scenario, scenarioSchema } from './scenario.ts'

@@ -1,5 +1,5 @@
-import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
-import { counted } from '@ringset/core/base/counted.ts'
+import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import { counted } from '@ringset/base/counted.ts'
 import { Findings, quote } from './findings.ts'
 
 interface Share {

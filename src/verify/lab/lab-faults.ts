@@ -1,5 +1,5 @@
-import { reasonOf } from '@ringset/core/base/errors.ts'
-import { within } from '@ringset/core/base/wait.ts'
+import { reasonOf } from '@ringset/base/errors.ts'
+import { within } from '@ringset/base/wait.ts'
 import type { Fault } from '@ringset/operations/console/api/actions.ts'
 import type { Incident } from '@ringset/operations/console/api/console-api.ts'
 import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'

@@ -1,4 +1,4 @@
-import { reasonOf } from '@ringset/core/base/errors.ts'
+import { reasonOf } from '@ringset/base/errors.ts'
 import type { Checked, LabState } from '@ringset/operations/console/api/console-api.ts'
 import type { RolledCluster } from '@ringset/operations/roll/roll.ts'
 import type { MessageSample } from '../traffic/message-sample.ts'

@@ -1,4 +1,4 @@
-import { pause } from '@ringset/core/base/wait.ts'
+import { pause } from '@ringset/base/wait.ts'
 import type { LabCommand } from '@ringset/operations/console/api/actions.ts'
 import type { Incident, LabState } from '@ringset/operations/console/api/console-api.ts'
 import { LabFiles } from '@ringset/operations/console/lab/lab-files.ts'

@@ -1,4 +1,4 @@
-import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import type { Message } from '@ringset/protocol/packets/layouts.ts'
 import type { Coverage } from './coverage-points.ts'
 import type { SimHistory } from './history.ts'
 import type { Invariants } from './invariants/invariants.ts'

@@ -1,5 +1,5 @@
-import type { Random } from '@ringset/core/base/ports.ts'
-import { Prng } from '@ringset/core/base/prng.ts'
+import type { Random } from '@ringset/base/ports.ts'
+import { Prng } from '@ringset/base/prng.ts'
 import type { StepKill } from './faults/move-steps.ts'
 import type { ClusterShape } from './topology.ts'
 

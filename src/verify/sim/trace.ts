@@ -1,7 +1,7 @@
-import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
-import { crc32OfString } from '@ringset/core/base/crc32.ts'
-import { type MessageHop, messageHops } from '@ringset/core/protocol/content/message-hop.ts'
-import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import { crc32OfString } from '@ringset/base/crc32.ts'
+import { type MessageHop, messageHops } from '@ringset/protocol/content/message-hop.ts'
+import type { Packet } from '@ringset/protocol/packets/packet.ts'
 import type { Note } from '../follow/journey.ts'
 
 /** Collects what is needed to follow a message. */

@@ -6,8 +6,8 @@
 
 import { copyFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { pause } from '@ringset/core/base/wait.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { pause } from '@ringset/base/wait.ts'
 import { removeAtExit } from '@ringset/operations/launch/at-exit.ts'
 import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
 import { drillFolder, sweepFolders } from '#chaos/cluster/dead-drills.ts'

@@ -1,4 +1,4 @@
-import { hostPort, isWebSocket } from '@ringset/core/base/host-port.ts'
+import { hostPort, isWebSocket } from '@ringset/base/host-port.ts'
 import { clientAddresses, isEncrypted } from '@ringset/server/config/node-ports.ts'
 import { hasSites } from '@ringset/server/config/rules/zone-rules.ts'
 import type { ClusterConfig, ClusterConfigInput } from '@ringset/server/config/schema/schema.ts'

@@ -1,4 +1,4 @@
-import { typeNumbers } from '@ringset/core/protocol/content/message-types.ts'
+import { typeNumbers } from '@ringset/protocol/content/message-types.ts'
 import type { History, Message } from '@ringset/sdk/client/api.ts'
 import * as content from '../check/message-content.ts'
 import * as page from '../check/page-value.ts'

@@ -1,5 +1,5 @@
-import type { Random } from '@ringset/core/base/ports.ts'
-import { p2pSession } from '@ringset/core/protocol/session.ts'
+import type { Random } from '@ringset/base/ports.ts'
+import { p2pSession } from '@ringset/protocol/session.ts'
 import { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import { contentOf } from './api-values.ts'
 import type { Devices } from './devices.ts'

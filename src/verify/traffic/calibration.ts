@@ -1,5 +1,5 @@
 import { cpus } from 'node:os'
-import { pause, waitUntil } from '@ringset/core/base/wait.ts'
+import { pause, waitUntil } from '@ringset/base/wait.ts'
 import type { Workload } from './workload.ts'
 
 /** The load measured at one rate. */

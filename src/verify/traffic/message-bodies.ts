@@ -1,4 +1,4 @@
-import type { Random } from '@ringset/core/base/ports.ts'
+import type { Random } from '@ringset/base/ports.ts'
 import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 
 /** Type and body of a message. */

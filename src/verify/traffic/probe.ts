@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto'
-import { isWebSocket, sdkAddresses } from '@ringset/core/base/host-port.ts'
-import { probePrefix } from '@ringset/core/protocol/records/directory-records.ts'
-import { compileTable } from '@ringset/core/protocol/table/compile-table.ts'
+import { isWebSocket, sdkAddresses } from '@ringset/base/host-port.ts'
 import type { RolledCluster } from '@ringset/operations/roll/roll.ts'
+import { probePrefix } from '@ringset/protocol/records/directory-records.ts'
+import { compileTable } from '@ringset/routing-table/compile-table.ts'
 import { violationsOf } from '../check/check.ts'
 import { calibrate } from './calibration.ts'
 import {

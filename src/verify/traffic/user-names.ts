@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import type { TableView } from '@ringset/routing-table/table-view.ts'
 import type { TrafficPlan } from './workload-options.ts'
 
 /** Bounds the search, because no name maps to a set that owns only a tenant's slots. */

@@ -1,4 +1,4 @@
-import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import type { TableView } from '@ringset/routing-table/table-view.ts'
 import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import type { HistoryRecorder } from './history-recorder.ts'
 

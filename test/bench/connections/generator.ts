@@ -1,6 +1,6 @@
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import type { ClusterConfigInput } from '@ringset/server/config/schema/schema.ts'
 import {
   ConversationGraph,

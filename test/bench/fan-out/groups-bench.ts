@@ -1,6 +1,6 @@
-import { grouped } from '@ringset/core/base/counted.ts'
-import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
-import { groupSession } from '@ringset/core/protocol/session.ts'
+import { grouped } from '@ringset/base/counted.ts'
+import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
+import { groupSession } from '@ringset/protocol/session.ts'
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import {
   type BenchReport,

@@ -1,17 +1,17 @@
 import { connect } from 'node:net'
-import { ByteWriter } from '@ringset/core/base/bytes.ts'
-import { errorCodeOf } from '@ringset/core/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { isWebSocket } from '@ringset/core/base/host-port.ts'
+import { ByteWriter } from '@ringset/base/bytes.ts'
+import { errorCodeOf } from '@ringset/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { isWebSocket } from '@ringset/base/host-port.ts'
 import {
   decodeFrame,
   encodeFrame,
   FrameReader,
   linkIndex
-} from '@ringset/core/protocol/packets/frame.ts'
-import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
-import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
-import { wholeShare } from '@ringset/core/protocol/share.ts'
+} from '@ringset/protocol/packets/frame.ts'
+import { hardLimits } from '@ringset/protocol/packets/layouts.ts'
+import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
+import { wholeShare } from '@ringset/protocol/share.ts'
 import type { BenchCluster } from '@ringset/verify/bench/bench-cluster.ts'
 import type { BenchTransport } from '@ringset/verify/bench/population/online-users.ts'
 import { gatewayAddresses } from '@ringset/verify/traffic/addresses.ts'

@@ -1,4 +1,4 @@
-import { Prng } from '@ringset/core/base/prng.ts'
+import { Prng } from '@ringset/base/prng.ts'
 import { Mutator } from '../mutator.ts'
 import { Timeline } from './timeline.ts'
 

@@ -3,7 +3,7 @@
 import { readFile } from 'node:fs/promises'
 import { Agent } from 'node:http'
 import { createInterface } from 'node:readline'
-import { silentLog } from '@ringset/core/base/ports.ts'
+import { silentLog } from '@ringset/base/ports.ts'
 import { allAnswered } from '@ringset/sdk/backend/calls/batches.ts'
 import { LogicClient } from '../../../src/sdk/backend/backend.ts'
 import * as nodeSdk from '../../../src/sdk/client/node/node.ts'

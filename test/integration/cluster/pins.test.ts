@@ -1,5 +1,4 @@
-import type { RingsetError } from '@ringset/core/base/errors.ts'
-import { p2pSession, parseSession } from '@ringset/core/protocol/session.ts'
+import type { RingsetError } from '@ringset/base/errors.ts'
 import type { Hop, TableArrival } from '@ringset/net/peers/hop-trace.ts'
 import { wholeClusterConfig } from '@ringset/operations/launch/whole-cluster.ts'
 import { CanaryOperator, type CanaryReport } from '@ringset/operations/operators/canary-operator.ts'
@@ -9,6 +8,7 @@ import {
   type PinView
 } from '@ringset/operations/operators/pin-operator.ts'
 import { SlotOperator } from '@ringset/operations/operators/slot-operator.ts'
+import { p2pSession, parseSession } from '@ringset/protocol/session.ts'
 import type { BasicClient } from '@ringset/sdk/client/api.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { CommandLine } from '../../support/command-line.ts'

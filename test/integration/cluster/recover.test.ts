@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process'
 import { cpSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { p2pSession } from '@ringset/core/protocol/session.ts'
+import { p2pSession } from '@ringset/protocol/session.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import { expect, it, onTestFinished } from 'vitest'
 import { isLongRun } from '../../support/sample.ts'

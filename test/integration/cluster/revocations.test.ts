@@ -1,4 +1,4 @@
-import { Prng } from '@ringset/core/base/prng.ts'
+import { Prng } from '@ringset/base/prng.ts'
 import type { Source } from '@ringset/operations/backup/revocations/revocations.ts'
 import { describe, expect, it } from 'vitest'
 import { planReplay, type ReplayOptions } from '../../../cmd/commands/backups/replay.ts'

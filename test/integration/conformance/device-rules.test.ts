@@ -1,7 +1,7 @@
 /* The rules of "What a device keeps" in docs/build/guarantees.md, for each kind of store. */
 import { cpSync, mkdtempSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { p2pSession } from '@ringset/core/protocol/session.ts'
+import { p2pSession } from '@ringset/protocol/session.ts'
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { type DartDriver, startDartDriver } from '../../support/dart.ts'

@@ -1,7 +1,7 @@
 import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { silentLog } from '@ringset/core/base/ports.ts'
+import { silentLog } from '@ringset/base/ports.ts'
 import { type ClientStore, createClient } from '@ringset/sdk/client'
 import { onTestFinished, vi } from 'vitest'
 import { FileStore } from '../../../src/sdk/client/node/file-store.ts'

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
-import { p2pSession } from '@ringset/core/protocol/session.ts'
 import type { ApiCalls, ApiResponse } from '@ringset/net/rpc/api-calls.ts'
 import { freePorts } from '@ringset/operations/launch/free-ports.ts'
+import { p2pSession } from '@ringset/protocol/session.ts'
 import { packagePath } from '@ringset/server/config/package-path.ts'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import type { SyncEvent } from '../../../src/server/services/api/sync/events.ts'

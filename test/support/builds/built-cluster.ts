@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { waitUntil } from '@ringset/core/base/wait.ts'
+import { waitUntil } from '@ringset/base/wait.ts'
 import { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import { parse, stringify } from 'yaml'
 

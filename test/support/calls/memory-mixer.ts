@@ -1,10 +1,10 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { EndReason } from '@ringset/core/protocol/calls/call-types.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import type {
   MediaLink,
   MediaServer,
   PhoneProgress
 } from '@ringset/features/calls/media/media-server.ts'
+import type { EndReason } from '@ringset/protocol/calls/call-types.ts'
 
 type Mixing = 'check' | 'checkMixer' | 'dialIntoMixer' | 'progress' | 'mix' | 'areMixed'
 

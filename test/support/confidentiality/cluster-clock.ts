@@ -3,9 +3,9 @@
  * is a task record with a due time. This file reads those records, so it also runs new kinds.
  */
 
-import { routerEndpoint } from '@ringset/core/protocol/endpoint.ts'
-import { packet } from '@ringset/core/protocol/packets/packet.ts'
-import { parseRecordKey, type StoredRecord } from '@ringset/core/protocol/packets/record-kinds.ts'
+import { routerEndpoint } from '@ringset/protocol/endpoint.ts'
+import { packet } from '@ringset/protocol/packets/packet.ts'
+import { parseRecordKey, type StoredRecord } from '@ringset/protocol/packets/record-kinds.ts'
 import { expect, vi } from 'vitest'
 import { taskRetryMs } from '../../../src/server/services/foundation/records/records.ts'
 import { loadCredential, Pki } from '../../../src/server/services/pki/pki.ts'

@@ -5,10 +5,10 @@ import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import { setTimeout as pause } from 'node:timers/promises'
 import { type DescMethod, fromJson, type JsonValue, toBinary } from '@bufbuild/protobuf'
-import { errorCodeOf } from '@ringset/core/base/error-codes/error-codes.ts'
-import type { KindName } from '@ringset/core/protocol/packets/kinds.ts'
-import { packet } from '@ringset/core/protocol/packets/packet.ts'
+import { errorCodeOf } from '@ringset/base/error-codes/error-codes.ts'
 import { grpcPathOf } from '@ringset/net/rpc/plain.ts'
+import type { KindName } from '@ringset/protocol/packets/kinds.ts'
+import { packet } from '@ringset/protocol/packets/packet.ts'
 import { pathOf } from '@ringset/server/services/api/dispatcher.ts'
 import {
   encodePollingRequest,

@@ -1,8 +1,8 @@
 /* Writes each kind of data, with a marker in each item. */
 
-import { ignoring } from '@ringset/core/base/errors.ts'
-import { timeUnits } from '@ringset/core/base/units/units.ts'
-import type { CallUpdate } from '@ringset/core/protocol/calls/call-types.ts'
+import { ignoring } from '@ringset/base/errors.ts'
+import { timeUnits } from '@ringset/base/units/units.ts'
+import type { CallUpdate } from '@ringset/protocol/calls/call-types.ts'
 import {
   type BasicClient,
   Bots,
@@ -15,7 +15,7 @@ import {
   Schedule
 } from '@ringset/sdk/client'
 import { expect, vi } from 'vitest'
-import type { GroupSettings } from '../../../src/core/protocol/group-settings.ts'
+import type { GroupSettings } from '../../../src/protocol/group-settings.ts'
 import { post } from '../entry-harness.ts'
 import { RawMqtt } from '../mqtt.ts'
 import { pngOf } from '../pictures.ts'

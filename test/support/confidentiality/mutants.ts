@@ -3,17 +3,17 @@
  * runs from the sources. test/long/confidentiality-mutants.test.ts runs them.
  */
 
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { decodeBody, encodeBody } from '@ringset/core/protocol/content/content.ts'
-import type { MessageRef } from '@ringset/core/protocol/content/schedule-types.ts'
-import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
-import { parseSession } from '@ringset/core/protocol/session.ts'
-import { RouteClient } from '@ringset/core/roles/route'
-import { Erasures } from '@ringset/core/roles/router/state/erasure/erasures.ts'
-import { AccessChecks } from '../../../src/core/roles/transfer/connections/access-checks.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { decodeBody, encodeBody } from '@ringset/protocol/content/content.ts'
+import type { MessageRef } from '@ringset/protocol/content/schedule-types.ts'
+import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import { parseSession } from '@ringset/protocol/session.ts'
+import { RouteClient } from '@ringset/route-client'
+import { Erasures } from '../../../src/router/messaging/erasure/state/erasures.ts'
 import { GuestScopes } from '../../../src/server/services/foundation/callers/guest-scopes.ts'
 import { UserGateway } from '../../../src/server/services/foundation/context/user-gateway.ts'
 import { Guests } from '../../../src/server/services/foundation/users/guests.ts'
+import { AccessChecks } from '../../../src/transfer/connections/access-checks.ts'
 
 interface LeakMutant {
   /** Selects the tests that cause the leak and find it, by their titles. */

@@ -3,9 +3,9 @@
  * each field takes. A field that is in none of the tables fails the test.
  */
 
-import { p2pSession } from '@ringset/core/protocol/session.ts'
-import { wholeShare } from '@ringset/core/protocol/share.ts'
-import { groupActions } from '../../../src/core/protocol/packets/group-layouts.ts'
+import { p2pSession } from '@ringset/protocol/session.ts'
+import { wholeShare } from '@ringset/protocol/share.ts'
+import { groupActions } from '../../../src/protocol/packets/group-layouts.ts'
 import type { Shape } from '../costs/shapes.ts'
 import { featureCoverage } from '../feature-coverage.ts'
 import { commonEmoji, commonWord, spareGuest, victimDevice, victimLeg } from './fill.ts'

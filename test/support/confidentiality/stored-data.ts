@@ -1,4 +1,4 @@
-import { collections } from '@ringset/core/protocol/records/collections.ts'
+import { collections } from '@ringset/protocol/records/collections.ts'
 import { replayRows, rowKinds } from '../../releases/stored-kinds.ts'
 import { excusedByFeatures } from '../feature-coverage.ts'
 import type { Markers } from './markers.ts'

@@ -1,4 +1,4 @@
-import { groupSession, p2pSession } from '@ringset/core/protocol/session.ts'
+import { groupSession, p2pSession } from '@ringset/protocol/session.ts'
 import {
   attacker,
   memberOf,

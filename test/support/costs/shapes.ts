@@ -1,8 +1,8 @@
 import { type DescField, type DescMessage, ScalarType } from '@bufbuild/protobuf'
-import { ByteReader, ByteWriter } from '@ringset/core/base/bytes.ts'
-import { type KindName, kinds } from '@ringset/core/protocol/packets/kinds.ts'
+import { ByteReader, ByteWriter } from '@ringset/base/bytes.ts'
 import { isStruct } from '@ringset/net/rpc/plain.ts'
-import type { Field } from '../../../src/core/base/fields.ts'
+import { type KindName, kinds } from '@ringset/protocol/packets/kinds.ts'
+import type { Field } from '../../../src/base/fields.ts'
 import { rulesOf } from '../../../src/server/services/api/admission.ts'
 
 /** The declared shape of one value in an operation's request. */

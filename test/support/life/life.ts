@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { Prng } from '@ringset/core/base/prng.ts'
+import { Prng } from '@ringset/base/prng.ts'
 import { Schedule } from '@ringset/sdk/client'
 import { Files } from '@ringset/sdk/client/files/files.ts'
 import type { ClusterConfigInput } from '@ringset/server/config/schema/schema.ts'

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { ignoring } from '@ringset/core/base/errors.ts'
+import { ignoring } from '@ringset/base/errors.ts'
 import { KeyOperator } from '@ringset/operations/operators/key-operator.ts'
 import { SettingsOperator } from '@ringset/operations/operators/settings-operator.ts'
 import { TenantOperator } from '@ringset/operations/operators/tenant-operator.ts'

@@ -14,7 +14,6 @@ const subjects: Record<string, string> = {
   'test/integration': 'browsers and other servers',
   'test/mutants': 'the checkers',
   'test/scenario': 'the simulation',
-  'test/script': 'Raft, message by message',
   'test/support': 'the test runner',
   'test/tidy': 'docs agree with the code'
 }

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
 import { destructive } from '@ringset/operations/cli/confirm.ts'
 import { requireDecoded } from '@ringset/operations/cli/decoded-input.ts'

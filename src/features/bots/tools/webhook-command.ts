@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { destructive } from '@ringset/operations/cli/confirm.ts'
 import { withCluster, withExample } from '@ringset/operations/cli/options.ts'
 import { clean, note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'

@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { Limiter, limiterEnv } from '@ringset/core/limits'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { Limiter, limiterEnv } from '@ringset/limits'
 import type { Caller } from '@ringset/server/services/foundation/callers/callers.ts'
 import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
 import { callTargetOf } from '../call-access.ts'

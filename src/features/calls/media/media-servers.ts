@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
-import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
-import type { Log } from '@ringset/core/base/ports.ts'
+import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
+import type { Log } from '@ringset/base/ports.ts'
 import { FailureLog } from '@ringset/net/failure-log.ts'
 import { HttpClient } from '@ringset/net/http-client.ts'
 import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'

@@ -1,5 +1,5 @@
 import { createHmac } from 'node:crypto'
-import type { IceServer } from '@ringset/core/protocol/calls/call-types.ts'
+import type { IceServer } from '@ringset/protocol/calls/call-types.ts'
 import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import { readKeyFile } from '@ringset/server/config/secrets.ts'
 

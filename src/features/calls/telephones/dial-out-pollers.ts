@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { reasonOf } from '@ringset/core/base/errors.ts'
+import { reasonOf } from '@ringset/base/errors.ts'
 import { FailureLog } from '@ringset/net/failure-log.ts'
 import { uncharged } from '@ringset/server/services/foundation/budgets/call-work.ts'
 import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'

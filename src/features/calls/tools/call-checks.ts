@@ -1,4 +1,4 @@
-import { reasonOf } from '@ringset/core/base/errors.ts'
+import { reasonOf } from '@ringset/base/errors.ts'
 import { fail, ok, warn } from '@ringset/operations/doctor/finding.ts'
 import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import type { Finding } from '@ringset/server/services/health/finding.ts'

@@ -1,18 +1,18 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { hostPort } from '@ringset/core/base/host-port.ts'
-import { pause } from '@ringset/core/base/wait.ts'
-import {
-  type CallUpdate,
-  type Ingest,
-  roomPlacePrefix
-} from '@ringset/core/protocol/calls/call-types.ts'
+import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { hostPort } from '@ringset/base/host-port.ts'
+import { pause } from '@ringset/base/wait.ts'
 import { withEntry } from '@ringset/operations/cli/im-session.ts'
 import { type TargetOptions, withExample, withTarget } from '@ringset/operations/cli/options.ts'
 import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
 import { clean, note } from '@ringset/operations/cli/terminal.ts'
+import {
+  type CallUpdate,
+  type Ingest,
+  roomPlacePrefix
+} from '@ringset/protocol/calls/call-types.ts'
 import type { Command } from 'commander'
 
 type Post = <T>(name: string, fields: object) => Promise<T>

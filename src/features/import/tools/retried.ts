@@ -1,5 +1,5 @@
-import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import pRetry from 'p-retry'
 
 const backoff = { retries: 20, minTimeout: 50, maxTimeout: 5_000 } as const

@@ -4,8 +4,8 @@ import { stat } from 'node:fs/promises'
 import type { Readable } from 'node:stream'
 import { promisify } from 'node:util'
 import { crc32 } from 'node:zlib'
-import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
-import { parseWithLongNumbers } from '@ringset/core/base/parse-json.ts'
+import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
+import { parseWithLongNumbers } from '@ringset/base/parse-json.ts'
 import { type Entry, open, type ZipFile } from 'yauzl'
 
 /** See docs/reference/limits.md. */

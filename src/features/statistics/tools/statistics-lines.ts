@@ -1,4 +1,4 @@
-import { grouped } from '@ringset/core/base/counted.ts'
+import { grouped } from '@ringset/base/counted.ts'
 import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
 import { bytesText, tableLines } from '@ringset/operations/cli/terminal.ts'
 

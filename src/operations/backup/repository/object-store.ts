@@ -1,7 +1,7 @@
 import { mkdirSync, readdirSync, readFileSync, rmdirSync, rmSync, statSync } from 'node:fs'
 import { lchown } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { S3Client, type S3Failure } from '@ringset/net/s3-client.ts'
 import type { BackupSettings } from '@ringset/server/config/schema/backup-schema.ts'
 import { readKeyFile } from '@ringset/server/config/secrets.ts'

@@ -7,8 +7,8 @@ import {
   writeFileSync
 } from 'node:fs'
 import { join } from 'node:path'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { ancestorsOf } from '@ringset/core/protocol/table/lineage.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { ancestorsOf } from '@ringset/routing-table/lineage.ts'
 import type { BackupSettings } from '@ringset/server/config/schema/backup-schema.ts'
 import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'

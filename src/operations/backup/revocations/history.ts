@@ -1,19 +1,15 @@
-import { parseRecordKey } from '@ringset/core/protocol/packets/record-kinds.ts'
-import { decodeValue, recordFields } from '@ringset/core/protocol/records/declaration.ts'
-import type {
-  RecordFields,
-  RecordPlace
-} from '@ringset/core/protocol/revocations/record-permissions.ts'
+import { revocationsInRow, tableRow } from '@ringset/arbiter'
+import { parseRecordKey } from '@ringset/protocol/packets/record-kinds.ts'
+import { decodeValue, recordFields } from '@ringset/protocol/records/declaration.ts'
+import type { RecordFields, RecordPlace } from '@ringset/protocol/revocations/record-permissions.ts'
 import {
   type RevocationRecord,
   revocationRecords
-} from '@ringset/core/protocol/revocations/revocations.ts'
-import { isGroup, parseSession } from '@ringset/core/protocol/session.ts'
-import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
-import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
-import { revocationsInRow, tableRow } from '@ringset/core/roles/arbiter'
-import { decodeRecord } from '@ringset/core/roles/router/state/records/records.ts'
-import { slotRowName } from '@ringset/core/roles/router/state/rows/row-keys.ts'
+} from '@ringset/protocol/revocations/revocations.ts'
+import { isGroup, parseSession } from '@ringset/protocol/session.ts'
+import { decodeRecord, slotRowName } from '@ringset/router/rows'
+import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
+import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import { detachedMachine } from '@ringset/server/node/backup/whole-log.ts'
 import type { ResponseOf } from '@ringset/server/services/control/control-source.ts'
 

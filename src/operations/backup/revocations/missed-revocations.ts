@@ -6,14 +6,14 @@
  * - no history that contains it has reversed it before the cut-off.
  */
 
-import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import { getOrInsert } from '@ringset/base/collections/lookup.ts'
 import {
   permissionOf,
   type RevocationKind,
   type RevocationRecord,
   recordIdOf,
   revocationKinds
-} from '@ringset/core/protocol/revocations/revocations.ts'
+} from '@ringset/protocol/revocations/revocations.ts'
 
 type Log = readonly RevocationRecord[]
 

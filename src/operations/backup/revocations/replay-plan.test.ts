@@ -1,5 +1,5 @@
-import { revocationKeepMs } from '@ringset/core/protocol/revocations/revocations.ts'
-import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { revocationKeepMs } from '@ringset/protocol/revocations/revocations.ts'
+import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import { expect, it } from 'vitest'
 import type { History } from './history.ts'
 import { gapAfter } from './replay-plan.ts'

@@ -6,19 +6,16 @@
  * single-use links, and lists the remaining credentials for the operator.
  */
 
-import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
-import { noOwner } from '@ringset/core/protocol/packets/group-layouts.ts'
+import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import { noOwner } from '@ringset/protocol/packets/group-layouts.ts'
 import {
   type Account,
   accountRecords,
   userRoles,
   voidLink
-} from '@ringset/core/protocol/records/account-records.ts'
-import { collections } from '@ringset/core/protocol/records/collections.ts'
-import {
-  type Permission,
-  permissionsIn
-} from '@ringset/core/protocol/revocations/record-permissions.ts'
+} from '@ringset/protocol/records/account-records.ts'
+import { collections } from '@ringset/protocol/records/collections.ts'
+import { type Permission, permissionsIn } from '@ringset/protocol/revocations/record-permissions.ts'
 import {
   type AccessChange,
   accessLists,
@@ -28,9 +25,9 @@ import {
   revocationKeepMs,
   revoked,
   subjectOfItem
-} from '@ringset/core/protocol/revocations/revocations.ts'
-import { ancestorsOf, familyOf, modeOf } from '@ringset/core/protocol/table/lineage.ts'
-import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+} from '@ringset/protocol/revocations/revocations.ts'
+import { ancestorsOf, familyOf, modeOf } from '@ringset/routing-table/lineage.ts'
+import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import { type ChosenData, type History, isUnexpired } from './history.ts'
 import { isDeletion, type MissedRevocations, missedRevocations } from './missed-revocations.ts'
 

@@ -1,7 +1,7 @@
 /** The changes that the page can request. The page imports only the types. */
 
-import { userRoles } from '@ringset/core/protocol/records/account-records.ts'
-import { isScope } from '@ringset/core/protocol/table/api-keys.ts'
+import { userRoles } from '@ringset/protocol/records/account-records.ts'
+import { isScope } from '@ringset/routing-table/api-keys.ts'
 import { z } from 'zod'
 
 const id = z.string().regex(/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/)

@@ -3,9 +3,9 @@
  * release, so this is not a stable interface. Times that end in `AtMs` are in ms since 1970.
  */
 
-import type { Alert, AuditEntry } from '@ringset/core/protocol/records/operator-records.ts'
-import type { ApiKey } from '@ringset/core/protocol/table/api-keys.ts'
 import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
+import type { Alert, AuditEntry } from '@ringset/protocol/records/operator-records.ts'
+import type { ApiKey } from '@ringset/routing-table/api-keys.ts'
 import type { TraceEvent } from '@ringset/server/services/control/control-source.ts'
 import type {
   HandlerView,

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import type { LabCommand } from '../api/actions.ts'
 import type { Plan } from '../api/console-api.ts'
 import type { ConsoleHost } from '../console-host.ts'

@@ -1,5 +1,5 @@
-import { operatorRecords, webhookOwner } from '@ringset/core/protocol/records/operator-records.ts'
-import { apiScopes } from '@ringset/core/protocol/table/api-keys.ts'
+import { operatorRecords, webhookOwner } from '@ringset/protocol/records/operator-records.ts'
+import { apiScopes } from '@ringset/routing-table/api-keys.ts'
 import type {
   Choices,
   ListedCall,

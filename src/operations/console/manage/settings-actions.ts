@@ -1,5 +1,5 @@
-import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
-import { operatorRecords, webhookOwner } from '@ringset/core/protocol/records/operator-records.ts'
+import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
+import { operatorRecords, webhookOwner } from '@ringset/protocol/records/operator-records.ts'
 import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import {
   checkSettable,

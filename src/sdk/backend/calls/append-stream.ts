@@ -1,5 +1,5 @@
-import type { RingsetError } from '@ringset/core/base/errors.ts'
-import * as rules from '@ringset/core/protocol/arguments.ts'
+import type { RingsetError } from '@ringset/base/errors.ts'
+import * as rules from '@ringset/protocol/arguments.ts'
 import type { Sent } from '../../client/api.ts'
 import { callOptions } from '../../client/client-arguments.ts'
 import type { CallOptions } from '../../client/message-api.ts'

@@ -10,11 +10,11 @@
  * - An unavailable set fills only its own lane.
  */
 
-import { FairQueue } from '@ringset/core/base/collections/fair-queue.ts'
-import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { AdaptiveWindow } from '@ringset/core/limits'
-import type { RouteEnv } from '@ringset/core/roles/route'
+import { FairQueue } from '@ringset/base/collections/fair-queue.ts'
+import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { AdaptiveWindow } from '@ringset/limits'
+import type { RouteEnv } from '@ringset/route-client'
 
 /** What a request is routed by: a name, such as a uid, or a slot number. */
 export type RoutingKey = string | number

@@ -1,6 +1,6 @@
-import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { slotRefusals } from '@ringset/core/roles/route'
+import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { slotRefusals } from '@ringset/route-client'
 import type { Call } from './call.ts'
 
 /** One item of a batch: its response, or only its name (the field `Name`) and an `error`. */

@@ -10,12 +10,12 @@
  */
 
 import type { TracingChannel } from 'node:diagnostics_channel'
-import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/core/protocol/packets/kinds.ts'
-import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
-import type { WorkMeter } from '@ringset/core/protocol/work/work.ts'
-import type { RequestOptions, RouteClient, RouteEnv } from '@ringset/core/roles/route'
+import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/protocol/packets/kinds.ts'
+import type { WorkMeter } from '@ringset/protocol/work/work.ts'
+import type { RequestOptions, RouteClient, RouteEnv } from '@ringset/route-client'
+import type { TableView } from '@ringset/routing-table/table-view.ts'
 import { callOptions } from '../../client/client-arguments.ts'
 import { aborted, refuseIfAborted } from '../../client/client-ended.ts'
 import type { CallOptions } from '../../client/message-api.ts'

@@ -1,15 +1,15 @@
 import { createHash } from 'node:crypto'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { Log } from '@ringset/core/base/ports.ts'
-import { handlerLimits } from '@ringset/core/protocol/handlers/handler-kinds.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import type { Log } from '@ringset/base/ports.ts'
+import { handlerLimits } from '@ringset/protocol/handlers/handler-kinds.ts'
 import {
   type Handle,
   HandlerRuns,
   plainResult,
   type RunResult
-} from '@ringset/core/protocol/handlers/handler-runs.ts'
-import { exactJson, resultShape } from '@ringset/core/protocol/handlers/handler-values.ts'
-import { admitJson } from '@ringset/core/protocol/work/json-shape.ts'
+} from '@ringset/protocol/handlers/handler-runs.ts'
+import { exactJson, resultShape } from '@ringset/protocol/handlers/handler-values.ts'
+import { admitJson } from '@ringset/protocol/work/json-shape.ts'
 import { type Handler, HandlerError, TryAgain } from './handler-api.ts'
 
 /**

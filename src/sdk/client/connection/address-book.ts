@@ -1,5 +1,5 @@
-import { preferringTcp } from '@ringset/core/base/host-port.ts'
-import type { Random } from '@ringset/core/base/ports.ts'
+import { preferringTcp } from '@ringset/base/host-port.ts'
+import type { Random } from '@ringset/base/ports.ts'
 
 const maxPreferred = 64
 

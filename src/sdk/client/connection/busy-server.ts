@@ -1,7 +1,7 @@
 /* A proxy or a node may refuse any HTTP request with 429 or 503, including a WebSocket upgrade. */
 
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { backoffMs, withJitter } from '@ringset/core/base/retry/backoff.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { backoffMs, withJitter } from '@ringset/base/retry/backoff.ts'
 import { retryAfterMsOf } from '@ringset/net/retry-after.ts'
 
 const retriesMax = 4

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import type { ClientEvents, ConnectionState } from '../api.ts'
 import type { ClientCore } from '../client-core.ts'
 import type { ClientState } from '../core-env.ts'

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import type { ClientTransports } from '@ringset/net/clients/client-connection.ts'
 import { gatewaySockets } from '@ringset/net/clients/gateway-sockets.ts'
 import { FakeGateway } from '@ringset/test/support/fake-gateway.ts'

@@ -1,6 +1,6 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { packet } from '@ringset/core/protocol/packets/packet.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { ClientConnection, type ClientTransports } from '@ringset/net/clients/client-connection.ts'
+import { packet } from '@ringset/protocol/packets/packet.ts'
 import { asRingsetError } from '../client-ended.ts'
 import type { ClientLink, DialEvents, Route } from '../core-env.ts'
 import { StallWatch } from './stall-watch.ts'

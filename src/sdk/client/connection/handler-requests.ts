@@ -1,16 +1,16 @@
-import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { platformBytes } from '@ringset/core/base/platform-bytes.ts'
-import * as rules from '@ringset/core/protocol/arguments.ts'
-import { handlerLimits, isHandlerName } from '@ringset/core/protocol/handlers/handler-kinds.ts'
+import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { platformBytes } from '@ringset/base/platform-bytes.ts'
+import * as rules from '@ringset/protocol/arguments.ts'
+import { handlerLimits, isHandlerName } from '@ringset/protocol/handlers/handler-kinds.ts'
 import {
   dataShape,
   exactJson,
   exactValue,
   resultShape
-} from '@ringset/core/protocol/handlers/handler-values.ts'
-import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
-import { admitJson } from '@ringset/core/protocol/work/json-shape.ts'
+} from '@ringset/protocol/handlers/handler-values.ts'
+import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import { admitJson } from '@ringset/protocol/work/json-shape.ts'
 import type { HandlerRequestOptions, HttpMethod } from '../api.ts'
 import { aborted } from '../client-ended.ts'
 

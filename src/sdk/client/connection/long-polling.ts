@@ -1,6 +1,6 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { platformBytes } from '@ringset/core/base/platform-bytes.ts'
-import { backoffMs, withJitter } from '@ringset/core/base/retry/backoff.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { platformBytes } from '@ringset/base/platform-bytes.ts'
+import { backoffMs, withJitter } from '@ringset/base/retry/backoff.ts'
 import type { WriteTurn } from '@ringset/net/packet-stream.ts'
 import { isBusyStatus, retryAfterMsOf } from '@ringset/net/retry-after.ts'
 import {

@@ -1,4 +1,4 @@
-import type { Clock } from '@ringset/core/base/ports.ts'
+import type { Clock } from '@ringset/base/ports.ts'
 import type { EntryApi } from './entry-api.ts'
 
 /** After this many failed attempts, the client pings the entry point before each attempt. */

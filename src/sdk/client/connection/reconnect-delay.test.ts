@@ -1,6 +1,6 @@
-import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { Prng } from '@ringset/core/base/prng.ts'
+import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { Prng } from '@ringset/base/prng.ts'
 import { describe, expect, it } from 'vitest'
 import { ReconnectDelay } from './reconnect-delay.ts'
 

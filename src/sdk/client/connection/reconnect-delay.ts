@@ -1,7 +1,7 @@
-import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
-import type { RingsetError } from '@ringset/core/base/errors.ts'
-import type { Random } from '@ringset/core/base/ports.ts'
-import { backoffMs, withJitter } from '@ringset/core/base/retry/backoff.ts'
+import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
+import type { RingsetError } from '@ringset/base/errors.ts'
+import type { Random } from '@ringset/base/ports.ts'
+import { backoffMs, withJitter } from '@ringset/base/retry/backoff.ts'
 
 const spreadMs = 200
 const firstMs = 100

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { WriteTurn } from '@ringset/net/packet-stream.ts'
 import type { PollingMode } from '../api.ts'
 import type { Network, Platform } from '../platform.ts'

@@ -1,5 +1,5 @@
 import { deflateSync } from 'node:zlib'
-import type { RingsetError } from '@ringset/core/base/errors.ts'
+import type { RingsetError } from '@ringset/base/errors.ts'
 import type { TransportOwner } from '@ringset/net/transports/transport.ts'
 import { until } from '@ringset/test/support/until.ts'
 import { expect, it } from 'vitest'

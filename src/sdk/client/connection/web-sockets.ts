@@ -1,7 +1,7 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { platformBytes } from '@ringset/core/base/platform-bytes.ts'
-import { headerBytes } from '@ringset/core/protocol/packets/frame.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { platformBytes } from '@ringset/base/platform-bytes.ts'
 import type { Transport, TransportOwner } from '@ringset/net/transports/transport.ts'
+import { headerBytes } from '@ringset/protocol/packets/frame.ts'
 
 /**
  * The subset of the standard `WebSocket` that the SDK uses, as provided by browsers and some Node

@@ -1,25 +1,25 @@
-import { platformBytes } from '@ringset/core/base/platform-bytes.ts'
-import * as rules from '@ringset/core/protocol/arguments.ts'
+import { platformBytes } from '@ringset/base/platform-bytes.ts'
+import * as rules from '@ringset/protocol/arguments.ts'
 import {
   contentHeader,
   decodeBody,
   type Encoded,
   encodeBody
-} from '@ringset/core/protocol/content/content.ts'
-import { messageTypes } from '@ringset/core/protocol/content/message-check.ts'
-import { textOf } from '@ringset/core/protocol/content/message-types.ts'
+} from '@ringset/protocol/content/content.ts'
+import { messageTypes } from '@ringset/protocol/content/message-check.ts'
+import { textOf } from '@ringset/protocol/content/message-types.ts'
 import {
   conversationLimits,
   type MessageStatus
-} from '@ringset/core/protocol/packets/conversation-layouts.ts'
-import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+} from '@ringset/protocol/packets/conversation-layouts.ts'
+import type { Message } from '@ringset/protocol/packets/layouts.ts'
 import {
   editTimeOf,
   isContent,
   type MessageHeader,
   messageKinds,
   plainHeader
-} from '@ringset/core/protocol/packets/message-header.ts'
+} from '@ringset/protocol/packets/message-header.ts'
 import type { MessageUpdate } from '../message-api.ts'
 
 export type AmendmentKind = MessageUpdate['kind']

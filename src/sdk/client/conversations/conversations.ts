@@ -1,19 +1,12 @@
-import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
-import type { Clock } from '@ringset/core/base/ports.ts'
-import { summaryIn } from '@ringset/core/protocol/content/summary.ts'
-import { chosenLevel } from '@ringset/core/protocol/packets/conversation-layouts.ts'
-import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
-import type {
-  Message as ProtocolMessage,
-  ReadState
-} from '@ringset/core/protocol/packets/layouts.ts'
-import {
-  isContent,
-  isThreadOnly,
-  messageKinds
-} from '@ringset/core/protocol/packets/message-header.ts'
-import { isCrowded, levelInForce } from '@ringset/core/protocol/push/notify-level.ts'
-import { isGroup, parseSession, peerOf } from '@ringset/core/protocol/session.ts'
+import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import type { Clock } from '@ringset/base/ports.ts'
+import { summaryIn } from '@ringset/protocol/content/summary.ts'
+import { chosenLevel } from '@ringset/protocol/packets/conversation-layouts.ts'
+import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import type { Message as ProtocolMessage, ReadState } from '@ringset/protocol/packets/layouts.ts'
+import { isContent, isThreadOnly, messageKinds } from '@ringset/protocol/packets/message-header.ts'
+import { isCrowded, levelInForce } from '@ringset/protocol/push/notify-level.ts'
+import { isGroup, parseSession, peerOf } from '@ringset/protocol/session.ts'
 import type {
   CallOptions,
   ClientEvents,

@@ -1,6 +1,6 @@
-import { ByteWriter } from '@ringset/core/base/bytes.ts'
-import { messageKinds, plainHeader } from '@ringset/core/protocol/packets/message-header.ts'
-import { expiry } from '@ringset/core/protocol/packets/retention-kinds.ts'
+import { ByteWriter } from '@ringset/base/bytes.ts'
+import { messageKinds, plainHeader } from '@ringset/protocol/packets/message-header.ts'
+import { expiry } from '@ringset/protocol/packets/retention-kinds.ts'
 import { expect, it } from 'vitest'
 import { KnownConversation } from './known-conversation.ts'
 

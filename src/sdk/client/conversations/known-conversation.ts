@@ -1,18 +1,18 @@
-import type { Summary } from '@ringset/core/protocol/content/summary.ts'
+import type { Summary } from '@ringset/protocol/content/summary.ts'
 import {
   chosenLevel,
   defaultConversationSettings
-} from '@ringset/core/protocol/packets/conversation-layouts.ts'
-import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
-import type { Message, ReadState } from '@ringset/core/protocol/packets/layouts.ts'
+} from '@ringset/protocol/packets/conversation-layouts.ts'
+import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
+import type { Message, ReadState } from '@ringset/protocol/packets/layouts.ts'
 import {
   isContent,
   isErasure,
   isThreadOnly,
   messageKinds
-} from '@ringset/core/protocol/packets/message-header.ts'
-import { isCrowded, levelInForce } from '@ringset/core/protocol/push/notify-level.ts'
-import { isGroup, parseSession, peerOf } from '@ringset/core/protocol/session.ts'
+} from '@ringset/protocol/packets/message-header.ts'
+import { isCrowded, levelInForce } from '@ringset/protocol/push/notify-level.ts'
+import { isGroup, parseSession, peerOf } from '@ringset/protocol/session.ts'
 import type { Conversation } from '../api.ts'
 import type { GroupSummary } from '../groups/group-api.ts'
 import { changesMembership, groupEventOf, summaryAfter, withFacts } from '../groups/group-state.ts'

@@ -1,12 +1,8 @@
-import { ByteWriter } from '@ringset/core/base/bytes.ts'
-import { breakMessage, eraMessages } from '@ringset/core/protocol/eras.ts'
-import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
-import {
-  isContent,
-  messageKinds,
-  plainHeader
-} from '@ringset/core/protocol/packets/message-header.ts'
-import { disappearance } from '@ringset/core/protocol/packets/retention-kinds.ts'
+import { ByteWriter } from '@ringset/base/bytes.ts'
+import { breakMessage, eraMessages } from '@ringset/protocol/eras.ts'
+import type { Message } from '@ringset/protocol/packets/layouts.ts'
+import { isContent, messageKinds, plainHeader } from '@ringset/protocol/packets/message-header.ts'
+import { disappearance } from '@ringset/protocol/packets/retention-kinds.ts'
 import { describe, expect, it, vi } from 'vitest'
 import { msgidAt, pageBefore, pageFrom, type Range, type ReadPage } from './page-before.ts'
 

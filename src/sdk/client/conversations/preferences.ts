@@ -1,12 +1,12 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { fields, flag, integer, oneOf, optional } from '@ringset/core/protocol/arguments.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { fields, flag, integer, oneOf, optional } from '@ringset/protocol/arguments.ts'
 import type {
   ConversationPatch,
   UserLevel
-} from '@ringset/core/protocol/packets/conversation-layouts.ts'
-import type { ReadState } from '@ringset/core/protocol/packets/layouts.ts'
-import { type NotifyLevel, notifyLevels } from '@ringset/core/protocol/push/notify-level.ts'
-import { isGroup, parseSession, peerOf } from '@ringset/core/protocol/session.ts'
+} from '@ringset/protocol/packets/conversation-layouts.ts'
+import type { ReadState } from '@ringset/protocol/packets/layouts.ts'
+import { type NotifyLevel, notifyLevels } from '@ringset/protocol/push/notify-level.ts'
+import { isGroup, parseSession, peerOf } from '@ringset/protocol/session.ts'
 import type { Call, CallAnswer } from '../calls.ts'
 import type { CallOptions, Privacy } from '../message-api.ts'
 

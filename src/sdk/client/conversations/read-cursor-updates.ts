@@ -1,8 +1,8 @@
-import type { RingsetError } from '@ringset/core/base/errors.ts'
-import type { Clock } from '@ringset/core/base/ports.ts'
-import { backoffMs, withJitter } from '@ringset/core/base/retry/backoff.ts'
-import type { HistoryPage, ReadState } from '@ringset/core/protocol/packets/layouts.ts'
-import { isGroup } from '@ringset/core/protocol/session.ts'
+import type { RingsetError } from '@ringset/base/errors.ts'
+import type { Clock } from '@ringset/base/ports.ts'
+import { backoffMs, withJitter } from '@ringset/base/retry/backoff.ts'
+import type { HistoryPage, ReadState } from '@ringset/protocol/packets/layouts.ts'
+import { isGroup } from '@ringset/protocol/session.ts'
 import type { SavedState } from '../store/saved-state.ts'
 import type { StoredValues } from '../store/store.ts'
 

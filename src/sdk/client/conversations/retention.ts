@@ -1,13 +1,13 @@
-import { platformBytes } from '@ringset/core/base/platform-bytes.ts'
-import { fields, integer, invalid, optional } from '@ringset/core/protocol/arguments.ts'
-import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
-import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
-import { messageKinds, plainHeader } from '@ringset/core/protocol/packets/message-header.ts'
+import { platformBytes } from '@ringset/base/platform-bytes.ts'
+import { fields, integer, invalid, optional } from '@ringset/protocol/arguments.ts'
+import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import type { Message } from '@ringset/protocol/packets/layouts.ts'
+import { messageKinds, plainHeader } from '@ringset/protocol/packets/message-header.ts'
 import {
   disappearanceIn,
   expiryIn,
   retentionLimits
-} from '@ringset/core/protocol/packets/retention-kinds.ts'
+} from '@ringset/protocol/packets/retention-kinds.ts'
 import type { Patch, Retention, RetentionPolicy } from '../message-api.ts'
 
 type Ask = (

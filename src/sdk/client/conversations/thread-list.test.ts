@@ -1,5 +1,5 @@
-import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
-import { plainHeader } from '@ringset/core/protocol/packets/message-header.ts'
+import type { Message } from '@ringset/protocol/packets/layouts.ts'
+import { plainHeader } from '@ringset/protocol/packets/message-header.ts'
 import { expect, it, vi } from 'vitest'
 import type { ClientEvents } from '../api.ts'
 import type { Call } from '../calls.ts'

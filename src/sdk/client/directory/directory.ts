@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { OwnProfile, Profile, ProfileChange } from '@ringset/core/protocol/records/profile.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import type { OwnProfile, Profile, ProfileChange } from '@ringset/protocol/records/profile.ts'
 import type { EntryClient } from '../api.ts'
 import type { CallOptions } from '../message-api.ts'
 

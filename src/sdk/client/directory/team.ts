@@ -1,4 +1,4 @@
-import type { OpenGroup } from '@ringset/core/protocol/records/profile.ts'
+import type { OpenGroup } from '@ringset/protocol/records/profile.ts'
 import type { CallOptions, EntryClient } from '../api.ts'
 
 /** A link with which up to `limit` people create their own accounts. */

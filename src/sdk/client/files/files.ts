@@ -1,17 +1,17 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { platformBytes } from '@ringset/core/base/platform-bytes.ts'
-import { pause, signalWithTimeout } from '@ringset/core/base/wait.ts'
-import * as rules from '@ringset/core/protocol/arguments.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { platformBytes } from '@ringset/base/platform-bytes.ts'
+import { pause, signalWithTimeout } from '@ringset/base/wait.ts'
+import { retryAfterMsOf } from '@ringset/net/retry-after.ts'
+import * as rules from '@ringset/protocol/arguments.ts'
 import {
   attachment,
   fileId,
   fileIdsOf,
   mediaDetails,
   pictureSize
-} from '@ringset/core/protocol/content/attachments.ts'
-import type { Attachment } from '@ringset/core/protocol/content/content-types.ts'
-import { fileLimits, isFileId } from '@ringset/core/protocol/files.ts'
-import { retryAfterMsOf } from '@ringset/net/retry-after.ts'
+} from '@ringset/protocol/content/attachments.ts'
+import type { Attachment } from '@ringset/protocol/content/content-types.ts'
+import { fileLimits, isFileId } from '@ringset/protocol/files.ts'
 import pRetry, { AbortError } from 'p-retry'
 import type { BasicClient, Fetch, HttpSender } from '../api.ts'
 import { callOptions, sessionOf } from '../client-arguments.ts'

@@ -1,4 +1,4 @@
-import type { GroupSettings } from '@ringset/core/protocol/group-settings.ts'
+import type { GroupSettings } from '@ringset/protocol/group-settings.ts'
 import type { CallOptions, Patch } from '../message-api.ts'
 
 /** A group has exactly one owner. */

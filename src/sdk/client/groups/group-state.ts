@@ -1,13 +1,13 @@
-import type { Summary } from '@ringset/core/protocol/content/summary.ts'
+import type { Summary } from '@ringset/protocol/content/summary.ts'
 import {
   decodeGroupEvent,
   groupRoles,
   memberCountChange,
   type GroupInfo as StoredInfo
-} from '@ringset/core/protocol/packets/group-layouts.ts'
-import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
-import { messageKinds } from '@ringset/core/protocol/packets/message-header.ts'
-import { parseSession } from '@ringset/core/protocol/session.ts'
+} from '@ringset/protocol/packets/group-layouts.ts'
+import type { Message } from '@ringset/protocol/packets/layouts.ts'
+import { messageKinds } from '@ringset/protocol/packets/message-header.ts'
+import { parseSession } from '@ringset/protocol/session.ts'
 import type {
   GroupEvent,
   GroupInfo,

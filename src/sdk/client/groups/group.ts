@@ -1,20 +1,20 @@
-import * as rules from '@ringset/core/protocol/arguments.ts'
+import * as rules from '@ringset/protocol/arguments.ts'
 import {
   type GroupChoice,
   type GroupSettings,
   mapChoices
-} from '@ringset/core/protocol/group-settings.ts'
-import { matcherOf } from '@ringset/core/protocol/packets/group-kinds.ts'
+} from '@ringset/protocol/group-settings.ts'
+import { matcherOf } from '@ringset/protocol/packets/group-kinds.ts'
 import {
   blankChange,
   type GroupChange,
   groupLimits,
   memberClasses
-} from '@ringset/core/protocol/packets/group-layouts.ts'
-import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
-import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
-import { groupSession } from '@ringset/core/protocol/session.ts'
-import { afterEffect } from '@ringset/core/protocol/work/effects.ts'
+} from '@ringset/protocol/packets/group-layouts.ts'
+import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import { hardLimits } from '@ringset/protocol/packets/layouts.ts'
+import { groupSession } from '@ringset/protocol/session.ts'
+import { afterEffect } from '@ringset/protocol/work/effects.ts'
 import type { CallAnswer } from '../calls.ts'
 import type { CallOptions } from '../message-api.ts'
 import { freshStream } from '../sending/message-key.ts'

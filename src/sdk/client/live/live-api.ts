@@ -1,6 +1,6 @@
-import type { RingsetError } from '@ringset/core/base/errors.ts'
-import type { Body, Content, MessageType } from '@ringset/core/protocol/content/content-types.ts'
-import type { NotifyLevel } from '@ringset/core/protocol/push/notify-level.ts'
+import type { RingsetError } from '@ringset/base/errors.ts'
+import type { Body, Content, MessageType } from '@ringset/protocol/content/content-types.ts'
+import type { NotifyLevel } from '@ringset/protocol/push/notify-level.ts'
 import type { Group, GroupEvent, GroupInfo, GroupMember, MemberQuery } from '../groups/group-api.ts'
 import type {
   CallOptions,

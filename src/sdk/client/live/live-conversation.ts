@@ -1,16 +1,9 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import {
-  callable,
-  flag,
-  integer,
-  invalid,
-  oneOf,
-  optional
-} from '@ringset/core/protocol/arguments.ts'
-import type { Body } from '@ringset/core/protocol/content/content-types.ts'
-import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
-import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
-import { isGroup, parseSession, peerOf } from '@ringset/core/protocol/session.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { callable, flag, integer, invalid, oneOf, optional } from '@ringset/protocol/arguments.ts'
+import type { Body } from '@ringset/protocol/content/content-types.ts'
+import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
+import type { Message } from '@ringset/protocol/packets/layouts.ts'
+import { isGroup, parseSession, peerOf } from '@ringset/protocol/session.ts'
 import type { Signal } from '../api.ts'
 import { sendArguments } from '../client-arguments.ts'
 import { Emitter } from '../emitter.ts'

@@ -1,5 +1,5 @@
-import type { Summary } from '@ringset/core/protocol/content/summary.ts'
-import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
+import type { Summary } from '@ringset/protocol/content/summary.ts'
+import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
 import type { Group, GroupEvent, GroupInfo, GroupMember, MemberQuery } from '../groups/group-api.ts'
 import {
   changesMembership,

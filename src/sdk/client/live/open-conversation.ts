@@ -1,13 +1,13 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { summaryIn } from '@ringset/core/protocol/content/summary.ts'
-import { isBreak, isGap } from '@ringset/core/protocol/eras.ts'
-import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
-import { isContent } from '@ringset/core/protocol/packets/message-header.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { summaryIn } from '@ringset/protocol/content/summary.ts'
+import { isBreak, isGap } from '@ringset/protocol/eras.ts'
+import type { Message } from '@ringset/protocol/packets/layouts.ts'
+import { isContent } from '@ringset/protocol/packets/message-header.ts'
 import {
   expiryIn,
   policyIn,
   type RetentionPolicy
-} from '@ringset/core/protocol/packets/retention-kinds.ts'
+} from '@ringset/protocol/packets/retention-kinds.ts'
 import type { BasicClient } from '../api.ts'
 import type { Call } from '../calls.ts'
 import { type Pins, pinsAfter } from '../conversations/amendments.ts'

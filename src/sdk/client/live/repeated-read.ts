@@ -1,5 +1,5 @@
-import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
-import type { RingsetError } from '@ringset/core/base/errors.ts'
+import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
+import type { RingsetError } from '@ringset/base/errors.ts'
 import { asRingsetError } from '../client-ended.ts'
 
 type Read = () => Promise<void>

@@ -1,11 +1,7 @@
-import { omitsContent } from '@ringset/core/protocol/content/summary.ts'
-import { isBreak, isNext } from '@ringset/core/protocol/eras.ts'
-import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
-import {
-  isContent,
-  isThreadOnly,
-  messageKinds
-} from '@ringset/core/protocol/packets/message-header.ts'
+import { omitsContent } from '@ringset/protocol/content/summary.ts'
+import { isBreak, isNext } from '@ringset/protocol/eras.ts'
+import type { Message } from '@ringset/protocol/packets/layouts.ts'
+import { isContent, isThreadOnly, messageKinds } from '@ringset/protocol/packets/message-header.ts'
 import { amended, withReply } from '../conversations/amendments.ts'
 import type { Range } from '../conversations/page-before.ts'
 

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import type { ClientTransports } from '@ringset/net/clients/client-connection.ts'
 import type { Transport } from '@ringset/net/transports/transport.ts'
 import type { BasicClient, ClientOptions } from '../api.ts'

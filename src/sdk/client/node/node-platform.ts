@@ -1,4 +1,4 @@
-import { isWebSocket } from '@ringset/core/base/host-port.ts'
+import { isWebSocket } from '@ringset/base/host-port.ts'
 import { parseAddress } from '@ringset/net/address.ts'
 import type { ClientTransports } from '@ringset/net/clients/client-connection.ts'
 import { gatewaySockets } from '@ringset/net/clients/gateway-sockets.ts'

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import type { ClientTransports } from '@ringset/net/clients/client-connection.ts'
 import { contextTrusting } from '@ringset/net/clients/gateway-sockets.ts'
 import { avoid } from '@ringset/net/dial/dial.ts'

@@ -1,5 +1,5 @@
-import type { Content } from '@ringset/core/protocol/content/content-types.ts'
-import type { PushPayload } from '@ringset/core/protocol/push/payload.ts'
+import type { Content } from '@ringset/protocol/content/content-types.ts'
+import type { PushPayload } from '@ringset/protocol/push/payload.ts'
 import type { CallOptions } from '../message-api.ts'
 
 /** Where the notifications of a device go. */

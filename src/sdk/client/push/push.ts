@@ -1,8 +1,8 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { platformBytes } from '@ringset/core/base/platform-bytes.ts'
-import { decodeBody } from '@ringset/core/protocol/content/content.ts'
-import { messageTypes } from '@ringset/core/protocol/content/message-check.ts'
-import type { PushPayload } from '@ringset/core/protocol/push/payload.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { platformBytes } from '@ringset/base/platform-bytes.ts'
+import { decodeBody } from '@ringset/protocol/content/content.ts'
+import { messageTypes } from '@ringset/protocol/content/message-check.ts'
+import type { PushPayload } from '@ringset/protocol/push/payload.ts'
 import type { BasicClient } from '../api.ts'
 import type { CallOptions } from '../message-api.ts'
 import type {

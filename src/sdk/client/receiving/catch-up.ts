@@ -14,11 +14,11 @@
  * - A catch-up that makes no progress backs off.
  */
 
-import type { Random } from '@ringset/core/base/ports.ts'
-import { backoffMs } from '@ringset/core/base/retry/backoff.ts'
-import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
-import type { Cursor, LogPosition } from '@ringset/core/protocol/packets/layouts.ts'
-import { shareAfter, wholeShare } from '@ringset/core/protocol/share.ts'
+import type { Random } from '@ringset/base/ports.ts'
+import { backoffMs } from '@ringset/base/retry/backoff.ts'
+import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import type { Cursor, LogPosition } from '@ringset/protocol/packets/layouts.ts'
+import { shareAfter, wholeShare } from '@ringset/protocol/share.ts'
 import { Heartbeat } from '../connection/heartbeat.ts'
 import type { Inbox } from './inbox.ts'
 

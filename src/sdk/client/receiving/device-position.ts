@@ -1,4 +1,4 @@
-import type { Cursor, LogPosition } from '@ringset/core/protocol/packets/layouts.ts'
+import type { Cursor, LogPosition } from '@ringset/protocol/packets/layouts.ts'
 
 /** A position that can be stored once the device has processed all messages up to `openHeads`. */
 interface Candidate {

@@ -1,5 +1,5 @@
-import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
-import type { LogPosition } from '@ringset/core/protocol/packets/layouts.ts'
+import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import type { LogPosition } from '@ringset/protocol/packets/layouts.ts'
 
 /** The stored form of a device's high-water mark. */
 export interface StoredMark {

@@ -1,11 +1,6 @@
-import { summaryIn, summaryMessage } from '@ringset/core/protocol/content/summary.ts'
-import {
-  breakMessage,
-  eraMessages,
-  isMissedRange,
-  lastBefore
-} from '@ringset/core/protocol/eras.ts'
-import type { Message, Page } from '@ringset/core/protocol/packets/layouts.ts'
+import { summaryIn, summaryMessage } from '@ringset/protocol/content/summary.ts'
+import { breakMessage, eraMessages, isMissedRange, lastBefore } from '@ringset/protocol/eras.ts'
+import type { Message, Page } from '@ringset/protocol/packets/layouts.ts'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { HighWaterMark } from './high-water-mark.ts'

@@ -12,14 +12,14 @@
  * - The buffer is bounded. Messages that do not fit are fetched again.
  */
 
-import { Link, LinkedSet } from '@ringset/core/base/collections/linked-set.ts'
-import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
-import { platformBytes } from '@ringset/core/base/platform-bytes.ts'
-import { eraMessages, isNext, missedRange, nextEra } from '@ringset/core/protocol/eras.ts'
-import type { Cursor, LogPosition, Message, Page } from '@ringset/core/protocol/packets/layouts.ts'
-import { isSummary } from '@ringset/core/protocol/packets/message-header.ts'
-import { isGroup } from '@ringset/core/protocol/session.ts'
-import { isInShare } from '@ringset/core/protocol/share.ts'
+import { Link, LinkedSet } from '@ringset/base/collections/linked-set.ts'
+import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import { platformBytes } from '@ringset/base/platform-bytes.ts'
+import { eraMessages, isNext, missedRange, nextEra } from '@ringset/protocol/eras.ts'
+import type { Cursor, LogPosition, Message, Page } from '@ringset/protocol/packets/layouts.ts'
+import { isSummary } from '@ringset/protocol/packets/message-header.ts'
+import { isGroup } from '@ringset/protocol/session.ts'
+import { isInShare } from '@ringset/protocol/share.ts'
 import { DevicePosition } from './device-position.ts'
 import { HighWaterMark } from './high-water-mark.ts'
 

@@ -1,5 +1,5 @@
-import type { RingsetError } from '@ringset/core/base/errors.ts'
-import type { Clock, Log } from '@ringset/core/base/ports.ts'
+import type { RingsetError } from '@ringset/base/errors.ts'
+import type { Clock, Log } from '@ringset/base/ports.ts'
 import type { Delivery } from '../api.ts'
 import { withTimeout } from '../promises.ts'
 import {

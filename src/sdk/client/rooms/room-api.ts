@@ -1,4 +1,4 @@
-import type { RingsetError } from '@ringset/core/base/errors.ts'
+import type { RingsetError } from '@ringset/base/errors.ts'
 
 /** A room message, including the user's own messages. */
 export interface RoomMessage {

@@ -1,6 +1,6 @@
-import * as rules from '@ringset/core/protocol/arguments.ts'
-import { typeOf } from '@ringset/core/protocol/content/message-types.ts'
-import { checkRoom, checkRoomMessage } from '@ringset/core/protocol/room.ts'
+import * as rules from '@ringset/protocol/arguments.ts'
+import { typeOf } from '@ringset/protocol/content/message-types.ts'
+import { checkRoom, checkRoomMessage } from '@ringset/protocol/room.ts'
 import type { RoomSendOptions } from './room-api.ts'
 
 export const roomName: rules.Rule<string> = (value, name) => {

@@ -1,10 +1,10 @@
-import * as rules from '@ringset/core/protocol/arguments.ts'
-import type { Content } from '@ringset/core/protocol/content/content-types.ts'
+import * as rules from '@ringset/protocol/arguments.ts'
+import type { Content } from '@ringset/protocol/content/content-types.ts'
 import type {
   MessageRef,
   Scheduled,
   ScheduleTime
-} from '@ringset/core/protocol/content/schedule-types.ts'
+} from '@ringset/protocol/content/schedule-types.ts'
 import type { BasicClient } from '../api.ts'
 import { sessionOf } from '../client-arguments.ts'
 import type { CallOptions, Recipient } from '../message-api.ts'

@@ -1,6 +1,6 @@
-import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { firstKeyId } from '@ringset/core/protocol/message-key.ts'
+import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { firstKeyId } from '@ringset/protocol/message-key.ts'
 import fc from 'fast-check'
 import { describe, expect, it, vi } from 'vitest'
 import {

@@ -1,9 +1,9 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { Clock } from '@ringset/core/base/ports.ts'
-import { contentHeader, decodeBody } from '@ringset/core/protocol/content/content.ts'
-import { firstKeyId } from '@ringset/core/protocol/message-key.ts'
-import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
-import { refusal } from '@ringset/core/roles/route/message-refusal.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import type { Clock } from '@ringset/base/ports.ts'
+import { contentHeader, decodeBody } from '@ringset/protocol/content/content.ts'
+import { firstKeyId } from '@ringset/protocol/message-key.ts'
+import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import { refusal } from '@ringset/route-client/message-refusal.ts'
 import type {
   BasicClient,
   CallOptions,

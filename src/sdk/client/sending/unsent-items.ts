@@ -1,6 +1,6 @@
-import { Link, LinkedSet } from '@ringset/core/base/collections/linked-set.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import { Link, LinkedSet } from '@ringset/base/collections/linked-set.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import type { Message } from '@ringset/protocol/packets/layouts.ts'
 import type { Sent } from '../api.ts'
 import { Outgoing, type SendResult } from './outbox.ts'
 

@@ -1,4 +1,4 @@
-import { platformBytes } from '@ringset/core/base/platform-bytes.ts'
+import { platformBytes } from '@ringset/base/platform-bytes.ts'
 import type { StoredValues } from './store.ts'
 
 /** The key prefix of everything that `MessageStore` keeps. */

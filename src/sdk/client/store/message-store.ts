@@ -1,14 +1,11 @@
-import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
-import { assert, type RingsetError } from '@ringset/core/base/errors.ts'
-import type { Clock } from '@ringset/core/base/ports.ts'
-import { omitsContent } from '@ringset/core/protocol/content/summary.ts'
-import { isBreak, isMissedRange } from '@ringset/core/protocol/eras.ts'
-import {
-  conversation as listedLayout,
-  type Message
-} from '@ringset/core/protocol/packets/layouts.ts'
-import { disappearanceIn, expiryIn } from '@ringset/core/protocol/packets/retention-kinds.ts'
-import { isCrowded } from '@ringset/core/protocol/push/notify-level.ts'
+import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import { assert, type RingsetError } from '@ringset/base/errors.ts'
+import type { Clock } from '@ringset/base/ports.ts'
+import { omitsContent } from '@ringset/protocol/content/summary.ts'
+import { isBreak, isMissedRange } from '@ringset/protocol/eras.ts'
+import { conversation as listedLayout, type Message } from '@ringset/protocol/packets/layouts.ts'
+import { disappearanceIn, expiryIn } from '@ringset/protocol/packets/retention-kinds.ts'
+import { isCrowded } from '@ringset/protocol/push/notify-level.ts'
 import type { ClientEvents, FollowedThread, StoredState } from '../api.ts'
 import type { Call } from '../calls.ts'
 import type { Conversations, Listed } from '../conversations/conversations.ts'

@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { Clock } from '@ringset/core/base/ports.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import type { Clock } from '@ringset/base/ports.ts'
 import { withTimeout } from '../promises.ts'
 import type { ClientStore, StoredValues } from './store.ts'
 

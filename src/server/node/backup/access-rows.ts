@@ -3,12 +3,11 @@
  * credentials. Nodes use it for their running replicas, and the CLI for data directories.
  */
 
-import { holdsPermissions } from '@ringset/core/protocol/revocations/record-permissions.ts'
-import { revocationRecords } from '@ringset/core/protocol/revocations/revocations.ts'
-import type { ReplicaStore, RowPage } from '@ringset/core/raft'
-import { ArbiterMachine, revocationRows, tableRow } from '@ringset/core/roles/arbiter'
-import { recordSeparator } from '@ringset/core/roles/router/state/records/records.ts'
-import { revocationLogRow } from '@ringset/core/roles/router/state/revocations/revocation-log.ts'
+import { ArbiterMachine, revocationRows, tableRow } from '@ringset/arbiter'
+import { holdsPermissions } from '@ringset/protocol/revocations/record-permissions.ts'
+import { revocationRecords } from '@ringset/protocol/revocations/revocations.ts'
+import type { ReplicaStore, RowPage } from '@ringset/raft'
+import { recordSeparator, revocationLogRow } from '@ringset/router/rows'
 import type { ResponseOf } from '#services/control/control-source.ts'
 import { applyTail, detachedMachine } from './whole-log.ts'
 

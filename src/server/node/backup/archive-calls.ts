@@ -1,4 +1,4 @@
-import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
+import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
 import { archiveOf } from '#config/schema/events-schema.ts'
 import type { CallName, ControlCalls } from '#services/control/control-source.ts'
 import type { RouteHandler } from '../control/route-handler.ts'

@@ -1,5 +1,5 @@
-import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
-import { checkedFilesMax } from '@ringset/core/protocol/files.ts'
+import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
+import { checkedFilesMax } from '@ringset/protocol/files.ts'
 import { missingFileStore } from '#config/rules/file-rules.ts'
 import type { NodeConfig } from '#config/schema/schema.ts'
 import type { ControlCalls } from '#services/control/control-source.ts'

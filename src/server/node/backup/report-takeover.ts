@@ -1,6 +1,6 @@
-import { arbitersOf } from '@ringset/core/protocol/announcer.ts'
-import { packet } from '@ringset/core/protocol/packets/packet.ts'
-import { isProduction } from '@ringset/core/protocol/table/lineage.ts'
+import { arbitersOf } from '@ringset/protocol/announcer.ts'
+import { packet } from '@ringset/protocol/packets/packet.ts'
+import { isProduction } from '@ringset/routing-table/lineage.ts'
 import type { NodeParts } from '../node-parts.ts'
 
 /**

@@ -1,15 +1,15 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { recordLimits } from '@ringset/core/protocol/packets/record-kinds.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { recordLimits } from '@ringset/protocol/packets/record-kinds.ts'
 import {
   type AccessChange,
   accessChange,
   isOfTable,
   type RevocationRecord,
   revocationRecord
-} from '@ringset/core/protocol/revocations/revocations.ts'
+} from '@ringset/protocol/revocations/revocations.ts'
+import type { Database } from '@ringset/raft/storage'
 import type { ControlCalls } from '#services/control/control-source.ts'
 import type { ServiceContext } from '#services/foundation/context/context.ts'
-import type { Database } from '#storage/database.ts'
 import type { NodeParts } from '../node-parts.ts'
 import type { NodeRoles } from '../roles.ts'
 import { arbiterGroup, routerGroup } from '../sole-groups.ts'

@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { ReplicaApi, ReplicaStore, SnapshotMeta, SnapshotSource } from '@ringset/core/raft'
+import { RingsetError } from '@ringset/base/errors.ts'
+import type { ReplicaApi, ReplicaStore, SnapshotMeta, SnapshotSource } from '@ringset/raft'
 import type { OutputGate } from './output-gate.ts'
 import { withWholeLog } from './whole-log.ts'
 

@@ -1,8 +1,8 @@
-import { ByteWriter } from '@ringset/core/base/bytes.ts'
-import { entryKinds, type ReplicaStore, type SnapshotSource } from '@ringset/core/raft'
-import { beginEntry, finishEntry, writeCommand } from '@ringset/core/roles/router/state/commands.ts'
+import { ByteWriter } from '@ringset/base/bytes.ts'
+import { entryKinds, type ReplicaStore, type SnapshotSource } from '@ringset/raft'
+import { ChunkWriter, readChunk } from '@ringset/raft/storage'
+import { beginEntry, finishEntry, writeCommand } from '@ringset/router/rows'
 import { expect, it } from 'vitest'
-import { ChunkWriter, readChunk } from '#storage/rows/snapshot-chunk.ts'
 import { withWholeLog } from './whole-log.ts'
 
 it.each([[['a']], [['a', 'z']], [['a', 'group/history', 'z']]])(

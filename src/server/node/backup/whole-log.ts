@@ -4,9 +4,9 @@ import {
   type Rows,
   type SnapshotSource,
   type StateMachine
-} from '@ringset/core/raft'
-import { RouterMachine } from '@ringset/core/roles/router/state/router-machine.ts'
-import { ChunkWriter, readChunk } from '#storage/rows/snapshot-chunk.ts'
+} from '@ringset/raft'
+import { ChunkWriter, readChunk } from '@ringset/raft/storage'
+import { RouterMachine } from '@ringset/router/rows'
 
 const pageBytes = 512 * 1024
 

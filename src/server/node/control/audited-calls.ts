@@ -1,4 +1,4 @@
-import { clusterVersionOf } from '@ringset/core/protocol/table/feature-level.ts'
+import { clusterVersionOf } from '@ringset/routing-table/feature-level.ts'
 import type { CallName, RequestOf } from '#services/control/control-source.ts'
 import type { AuditLog } from '#services/foundation/audit/audit-log.ts'
 

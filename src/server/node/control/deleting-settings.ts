@@ -1,9 +1,5 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import {
-  policyFor,
-  stricterJournal,
-  stricterPolicy
-} from '@ringset/core/protocol/stricter-limits.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { policyFor, stricterJournal, stricterPolicy } from '@ringset/protocol/stricter-limits.ts'
 import { sinksOf } from '#config/schema/events-schema.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import { settableFields, withOverrides } from '#config/settings.ts'

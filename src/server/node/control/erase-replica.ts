@@ -1,6 +1,6 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import type { Database } from '@ringset/raft/storage'
 import { setOfRole } from '#config/schema/schema.ts'
-import type { Database } from '#storage/database.ts'
 import type { NodeParts } from '../node-parts.ts'
 import { arbiterGroup, routerGroup } from '../sole-groups.ts'
 

@@ -1,10 +1,10 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import {
   type DeadLetter,
   eventLimits,
   type SlotPosition
-} from '@ringset/core/protocol/packets/event-kinds.ts'
-import { slotTotal } from '@ringset/core/protocol/table/slot-of.ts'
+} from '@ringset/protocol/packets/event-kinds.ts'
+import { slotTotal } from '@ringset/routing-table/slot-of.ts'
 import { JournalReader } from '#services/adapters/events/journal-reader.ts'
 import type { ControlCalls } from '#services/control/control-source.ts'
 import {

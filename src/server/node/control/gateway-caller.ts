@@ -1,11 +1,11 @@
-import { errorCodeOf } from '@ringset/core/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { emptyHash, extendHash, hashValue } from '@ringset/core/base/text-hash.ts'
-import { gatewayRank, gatewayRanks } from '@ringset/core/limits'
-import { type EndpointId, transferEndpoint } from '@ringset/core/protocol/endpoint.ts'
-import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
-import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
-import type { RouteEnv } from '@ringset/core/roles/route'
+import { errorCodeOf } from '@ringset/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { emptyHash, extendHash, hashValue } from '@ringset/base/text-hash.ts'
+import { gatewayRank, gatewayRanks } from '@ringset/limits'
+import { type EndpointId, transferEndpoint } from '@ringset/protocol/endpoint.ts'
+import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
+import type { RouteEnv } from '@ringset/route-client'
 
 /** How long to wait beyond a request's deadline for the gateway's timeout response to arrive. */
 const answerMs = 500

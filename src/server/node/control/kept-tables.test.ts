@@ -1,5 +1,5 @@
-import { createTableKeeper } from '@ringset/core/protocol/table/create-table-keeper.ts'
-import { encodeTable } from '@ringset/core/protocol/table/table-codec.ts'
+import { createTableKeeper } from '@ringset/routing-table/create-table-keeper.ts'
+import { encodeTable } from '@ringset/routing-table/table-codec.ts'
 import { exampleTable } from '@ringset/test/support/protocol-vectors.ts'
 import { expect, it } from 'vitest'
 import { KeptTables } from './kept-tables.ts'

@@ -1,7 +1,7 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
-import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { preciseWallMs, type TableArrival } from '@ringset/net/peers/hop-trace.ts'
+import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import type { TableView } from '@ringset/routing-table/table-view.ts'
 import type { RequestOf, ResponseOf } from '#services/control/control-source.ts'
 import type { NodeParts } from '../node-parts.ts'
 

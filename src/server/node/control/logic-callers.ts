@@ -1,11 +1,11 @@
-import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
-import { noMetrics } from '@ringset/core/base/ports.ts'
-import type { EndpointId } from '@ringset/core/protocol/endpoint.ts'
-import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
-import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
-import { noteEffect } from '@ringset/core/protocol/work/effects.ts'
-import type { RequestOptions, RouteEnv } from '@ringset/core/roles/route'
-import { LogicCaller, type LogicRequest } from '@ringset/core/roles/transfer'
+import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import { noMetrics } from '@ringset/base/ports.ts'
+import type { EndpointId } from '@ringset/protocol/endpoint.ts'
+import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import type { Packet } from '@ringset/protocol/packets/packet.ts'
+import { noteEffect } from '@ringset/protocol/work/effects.ts'
+import type { RequestOptions, RouteEnv } from '@ringset/route-client'
+import { LogicCaller, type LogicRequest } from '@ringset/transfer'
 
 /** Limits per set. */
 const limits = { maxPending: 20_000, maxHeldBytes: 256 * 1024 * 1024, attemptMs: 2_000 } as const

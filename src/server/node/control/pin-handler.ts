@@ -1,18 +1,18 @@
-import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { checkUid } from '@ringset/core/protocol/session.ts'
-import { pinNames, pinnedSlots, slotsOfPin } from '@ringset/core/protocol/table/pins.ts'
-import type { CanaryRule, RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import type { Pinned, RoutingCommand } from '@ringset/arbiter'
+import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { checkUid } from '@ringset/protocol/session.ts'
+import { pinNames, pinnedSlots, slotsOfPin } from '@ringset/routing-table/pins.ts'
+import type { CanaryRule, RoutingTable } from '@ringset/routing-table/table.ts'
 import {
   tableLimits,
   validCanaryRule,
   validId,
   validPrefix
-} from '@ringset/core/protocol/table/table-rules.ts'
-import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
-import { placementAgainst, placementText } from '@ringset/core/protocol/table/tenants/placements.ts'
-import { tenantNamed, tenantRules, tenantUnknown } from '@ringset/core/protocol/table/tenants.ts'
-import type { Pinned, RoutingCommand } from '@ringset/core/roles/arbiter'
+} from '@ringset/routing-table/table-rules.ts'
+import type { TableView } from '@ringset/routing-table/table-view.ts'
+import { placementAgainst, placementText } from '@ringset/routing-table/tenants/placements.ts'
+import { tenantNamed, tenantRules, tenantUnknown } from '@ringset/routing-table/tenants.ts'
 import type { RequestOf, ResponseOf } from '#services/control/control-source.ts'
 
 /** Executes a command. If it is refused, throws an error with the text from `textOf`, if any. */

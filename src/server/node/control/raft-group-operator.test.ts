@@ -1,5 +1,5 @@
-import type { RingsetError } from '@ringset/core/base/errors.ts'
-import { ReplicaGroup } from '@ringset/test/support/replica-group.ts'
+import type { RingsetError } from '@ringset/base/errors.ts'
+import { ReplicaGroup } from '@ringset/raft/testing'
 import { describe, expect, it } from 'vitest'
 import { RaftGroupOperator } from './raft-group-operator.ts'
 

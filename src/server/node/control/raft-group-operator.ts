@@ -1,5 +1,5 @@
-import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import {
   type MembershipTarget,
   type RaftStatus,
@@ -10,7 +10,7 @@ import {
   withLearner,
   without,
   withVoter
-} from '@ringset/core/raft'
+} from '@ringset/raft'
 import type { MemberChange, Members, ResponseOf } from '#services/control/control-source.ts'
 
 /** The result of a leadership transfer. */

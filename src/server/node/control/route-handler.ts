@@ -1,10 +1,10 @@
-import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { Prng } from '@ringset/core/base/prng.ts'
-import { waitUntil } from '@ringset/core/base/wait.ts'
-import { arbiterEndpoint, type EndpointId, isFrom } from '@ringset/core/protocol/endpoint.ts'
-import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/core/protocol/packets/kinds.ts'
-import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
+import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { Prng } from '@ringset/base/prng.ts'
+import { waitUntil } from '@ringset/base/wait.ts'
+import { arbiterEndpoint, type EndpointId, isFrom } from '@ringset/protocol/endpoint.ts'
+import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/protocol/packets/kinds.ts'
+import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
 import {
   keyInSet,
   outageError,
@@ -15,8 +15,8 @@ import {
   RouteRole,
   type RouteTarget,
   setsOfPrefix
-} from '@ringset/core/roles/route'
-import type { LogicRequest } from '@ringset/core/roles/transfer'
+} from '@ringset/route-client'
+import type { LogicRequest } from '@ringset/transfer'
 import { standbyGateways } from '#config/node-ports.ts'
 import type { CallSet } from '#services/adapters/events/exporter.ts'
 import { Budgets } from '#services/foundation/budgets/budgets.ts'

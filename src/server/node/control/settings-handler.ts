@@ -1,15 +1,15 @@
 import { isDeepStrictEqual } from 'node:util'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { commentBytes, type SettingsRevision } from '@ringset/arbiter'
+import { RingsetError } from '@ringset/base/errors.ts'
 import {
   type AccessChange,
   accessLists,
   type ListedItem,
   listChanges,
   subjectOfItem
-} from '@ringset/core/protocol/revocations/revocations.ts'
-import type { Setting, Settings } from '@ringset/core/protocol/table/table.ts'
-import { tableLimits, validSettings } from '@ringset/core/protocol/table/table-rules.ts'
-import { commentBytes, type SettingsRevision } from '@ringset/core/roles/arbiter'
+} from '@ringset/protocol/revocations/revocations.ts'
+import type { Setting, Settings } from '@ringset/routing-table/table.ts'
+import { tableLimits, validSettings } from '@ringset/routing-table/table-rules.ts'
 import { emptiedAllowLists } from '#config/allow-lists.ts'
 import { changedFields, idleChanges } from '#config/guarantees/configuration.ts'
 import { isDeployment } from '#config/guarantees/guarantees.ts'

@@ -1,17 +1,3 @@
-import { firstWhere } from '@ringset/core/base/collections/lookup.ts'
-import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type {
-  AccessChange,
-  RevocationRecord
-} from '@ringset/core/protocol/revocations/revocations.ts'
-import { type ApiKey, validApiKey } from '@ringset/core/protocol/table/api-keys.ts'
-import { stableChangesMax } from '@ringset/core/protocol/table/handlers/stable-changes.ts'
-import { slotTotal } from '@ringset/core/protocol/table/slot-of.ts'
-import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
-import { decodeTable, encodeTable } from '@ringset/core/protocol/table/table-codec.ts'
-import { validStableVersion } from '@ringset/core/protocol/table/table-rules.ts'
-import { tenantNamed } from '@ringset/core/protocol/table/tenants.ts'
 import {
   type AccessCommand,
   type Arbiter,
@@ -22,7 +8,18 @@ import {
   type Suspension,
   skippedEpochs,
   withMoves
-} from '@ringset/core/roles/arbiter'
+} from '@ringset/arbiter'
+import { firstWhere } from '@ringset/base/collections/lookup.ts'
+import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import type { AccessChange, RevocationRecord } from '@ringset/protocol/revocations/revocations.ts'
+import { type ApiKey, validApiKey } from '@ringset/routing-table/api-keys.ts'
+import { stableChangesMax } from '@ringset/routing-table/handlers/stable-changes.ts'
+import { slotTotal } from '@ringset/routing-table/slot-of.ts'
+import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import { decodeTable, encodeTable } from '@ringset/routing-table/table-codec.ts'
+import { validStableVersion } from '@ringset/routing-table/table-rules.ts'
+import { tenantNamed } from '@ringset/routing-table/tenants.ts'
 import { changeOf, type RequestOf, setChanges } from '#services/control/control-source.ts'
 import type { NodeParts } from '../node-parts.ts'
 import { PinHandler, pinnedText } from './pin-handler.ts'

@@ -1,7 +1,7 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { checkUid, parseSession } from '@ringset/core/protocol/session.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { HopTrace } from '@ringset/net/peers/hop-trace.ts'
 import type { PeerNetwork } from '@ringset/net/peers/peer-network.ts'
+import { checkUid, parseSession } from '@ringset/protocol/session.ts'
 import type { ControlCalls } from '#services/control/control-source.ts'
 import type { NodeRoles } from '../roles.ts'
 

@@ -1,4 +1,4 @@
-import { type LogFacts, silentLog } from '@ringset/core/base/ports.ts'
+import { type LogFacts, silentLog } from '@ringset/base/ports.ts'
 import { FaultTime } from '@ringset/test/support/fault-time.ts'
 import { afterEach, describe, expect, it } from 'vitest'
 import type { RequestOf } from '#services/control/control-source.ts'

@@ -1,8 +1,8 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { Log } from '@ringset/core/base/ports.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import type { Log } from '@ringset/base/ports.ts'
 import type { LinkFault } from '@ringset/net/faults/link-faults.ts'
+import type { DiskFault } from '@ringset/raft/storage'
 import { processFaultMaxMs, type RequestOf } from '#services/control/control-source.ts'
-import type { DiskFault } from '#storage/disk-faults.ts'
 import type { NodeFaults } from './node-faults.ts'
 import type { Pressure } from './pressure-faults.ts'
 

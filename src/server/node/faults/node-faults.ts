@@ -1,8 +1,8 @@
-import type { Clock } from '@ringset/core/base/ports.ts'
-import { Prng } from '@ringset/core/base/prng.ts'
-import type { EndpointId } from '@ringset/core/protocol/endpoint.ts'
+import type { Clock } from '@ringset/base/ports.ts'
+import { Prng } from '@ringset/base/prng.ts'
 import { LinkFaults } from '@ringset/net/faults/link-faults.ts'
-import { DiskFaults } from '#storage/disk-faults.ts'
+import type { EndpointId } from '@ringset/protocol/endpoint.ts'
+import { DiskFaults } from '@ringset/raft/storage'
 import { PressureFaults, type PressurePorts } from './pressure-faults.ts'
 
 /** Clock and random numbers for fault injection. */

@@ -1,6 +1,6 @@
-import type { Clock, Log } from '@ringset/core/base/ports.ts'
-import type { ReplicaEntry, RoutingTable } from '@ringset/core/protocol/table/table.ts'
-import type { TableKeeper } from '@ringset/core/protocol/table/table-keeper.ts'
+import type { Clock, Log } from '@ringset/base/ports.ts'
+import type { ReplicaEntry, RoutingTable } from '@ringset/routing-table/table.ts'
+import type { TableKeeper } from '@ringset/routing-table/table-keeper.ts'
 import { differenceText, fixedDifferences } from '#config/guarantees/configuration.ts'
 import { type Facts, isDeployment, judge } from '#config/guarantees/guarantees.ts'
 import {

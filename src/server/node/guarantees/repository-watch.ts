@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs'
-import { reasonOf } from '@ringset/core/base/errors.ts'
+import { reasonOf } from '@ringset/base/errors.ts'
 import { type BackupPlace, backupPlaceOf } from '#config/guarantees/backups.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import type { NodeStatus } from '#services/control/control-source.ts'

@@ -1,5 +1,5 @@
 import { statfs } from 'node:fs/promises'
-import type { Log, Metrics } from '@ringset/core/base/ports.ts'
+import type { Log, Metrics } from '@ringset/base/ports.ts'
 
 export interface DiskGuardOptions {
   readonly directory: string

@@ -1,10 +1,10 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { Log } from '@ringset/core/base/ports.ts'
-import { stretchedMs } from '@ringset/core/base/retry/recurring-lag.ts'
-import { type EndpointId, observerEndpoint } from '@ringset/core/protocol/endpoint.ts'
-import { onOtherMachines, peerAddresses } from '@ringset/core/protocol/paths/machines.ts'
-import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import type { Log } from '@ringset/base/ports.ts'
+import { stretchedMs } from '@ringset/base/retry/recurring-lag.ts'
 import type { PeerNetwork } from '@ringset/net/peers/peer-network.ts'
+import { type EndpointId, observerEndpoint } from '@ringset/protocol/endpoint.ts'
+import { onOtherMachines, peerAddresses } from '@ringset/protocol/paths/machines.ts'
+import type { RoutingTable } from '@ringset/routing-table/table.ts'
 
 /** The grace period for reconnecting after the last link closes. */
 const graceMs = 500

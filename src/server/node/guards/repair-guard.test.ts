@@ -1,5 +1,5 @@
-import { silentLog } from '@ringset/core/base/ports.ts'
-import type { RaftStatus } from '@ringset/core/raft'
+import { silentLog } from '@ringset/base/ports.ts'
+import type { RaftStatus } from '@ringset/raft'
 import { beforeEach, describe, expect, it } from 'vitest'
 import { RepairGuard } from './repair-guard.ts'
 

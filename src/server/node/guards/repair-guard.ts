@@ -1,5 +1,5 @@
-import type { Log } from '@ringset/core/base/ports.ts'
-import type { RaftStatus } from '@ringset/core/raft'
+import type { Log } from '@ringset/base/ports.ts'
+import type { RaftStatus } from '@ringset/raft'
 
 export interface RepairGuardOptions {
   readonly log: Log

@@ -1,5 +1,5 @@
-import { partitionsOf } from '@ringset/core/protocol/statistics/set-stats.ts'
-import type { SetEntry } from '@ringset/core/protocol/table/table.ts'
+import { partitionsOf } from '@ringset/protocol/statistics/set-stats.ts'
+import type { SetEntry } from '@ringset/routing-table/table.ts'
 import { archiveOf } from '#config/schema/events-schema.ts'
 import type { NodeParts } from '../node-parts.ts'
 import type { NodeRoles } from '../roles.ts'

@@ -1,7 +1,7 @@
-import type { Log } from '@ringset/core/base/ports.ts'
-import type { Congestion } from '@ringset/core/limits'
+import type { Log } from '@ringset/base/ports.ts'
+import type { Congestion } from '@ringset/limits'
+import type { WriteTimes } from '@ringset/raft/storage'
 import type { Shortage } from '#services/control/control-source.ts'
-import type { WriteTimes } from '#storage/disk-writer.ts'
 import type { CpuShares } from '../observe/cpu-meter.ts'
 
 /** The measurements used to detect resource shortages on a node. */

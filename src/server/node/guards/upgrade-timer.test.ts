@@ -1,8 +1,8 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { silentLog } from '@ringset/core/base/ports.ts'
-import { timeUnits } from '@ringset/core/base/units/units.ts'
+import { silentLog } from '@ringset/base/ports.ts'
+import { timeUnits } from '@ringset/base/units/units.ts'
 import { expect, it, onTestFinished } from 'vitest'
 import { UpgradeTimer } from './upgrade-timer.ts'
 

@@ -1,7 +1,7 @@
-import { isHttpEndpoint } from '@ringset/core/protocol/endpoint.ts'
-import { handlerOutcomes } from '@ringset/core/protocol/handlers/handler-outcomes.ts'
-import type { StableVersion } from '@ringset/core/protocol/table/table.ts'
-import type { HandlerInstance, HandlerRequests } from '@ringset/core/roles/transfer'
+import { isHttpEndpoint } from '@ringset/protocol/endpoint.ts'
+import { handlerOutcomes } from '@ringset/protocol/handlers/handler-outcomes.ts'
+import type { StableVersion } from '@ringset/routing-table/table.ts'
+import type { HandlerInstance, HandlerRequests } from '@ringset/transfer'
 import type { NodeStatus } from '#services/control/control-source.ts'
 import type { Exposition, Labels } from '../observe/exposition.ts'
 

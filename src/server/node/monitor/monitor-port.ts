@@ -1,9 +1,9 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import type { Clock, Log } from '@ringset/core/base/ports.ts'
-import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import type { Clock, Log } from '@ringset/base/ports.ts'
 import { type HostPort, listenOn } from '@ringset/net/address.ts'
 import type { HttpTimeouts } from '@ringset/net/clients/http-protocol.ts'
 import { HttpServer } from '@ringset/net/clients/http-server.ts'
+import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import { expositionContentType } from '../observe/exposition.ts'
 
 export interface MonitorPortOptions {

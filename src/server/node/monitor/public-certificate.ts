@@ -1,6 +1,6 @@
 import { isIP } from 'node:net'
 import { checkServerIdentity, connect, type PeerCertificate } from 'node:tls'
-import type { Metrics } from '@ringset/core/base/ports.ts'
+import type { Metrics } from '@ringset/base/ports.ts'
 
 const checkMs = 15_000
 const connectMs = 5_000

@@ -1,6 +1,6 @@
-import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
-import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
-import { isDrained } from '@ringset/core/protocol/table/zones.ts'
+import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import type { TableView } from '@ringset/routing-table/table-view.ts'
+import { isDrained } from '@ringset/routing-table/zones.ts'
 import type { NodeParts } from '../node-parts.ts'
 import type { NodeRoles } from '../roles.ts'
 

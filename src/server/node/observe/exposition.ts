@@ -1,5 +1,5 @@
-import type { Buckets } from '@ringset/core/base/collections/buckets.ts'
-import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import type { Buckets } from '@ringset/base/collections/buckets.ts'
+import { getOrInsert } from '@ringset/base/collections/lookup.ts'
 
 export type Labels = Readonly<Record<string, string | number>>
 export type MetricType = 'counter' | 'gauge' | 'histogram'

@@ -11,7 +11,7 @@ import {
   statSync
 } from 'node:fs'
 import { copyFile } from 'node:fs/promises'
-import type { Log } from '@ringset/core/base/ports.ts'
+import type { Log } from '@ringset/base/ports.ts'
 
 /** Number of rotated log files that a node keeps. */
 const rotatedFiles = 3

@@ -1,6 +1,6 @@
-import { Buckets, type Distribution } from '@ringset/core/base/collections/buckets.ts'
-import type { Metrics } from '@ringset/core/base/ports.ts'
-import { LimitedCallers } from '@ringset/core/limits'
+import { Buckets, type Distribution } from '@ringset/base/collections/buckets.ts'
+import type { Metrics } from '@ringset/base/ports.ts'
+import { LimitedCallers } from '@ringset/limits'
 
 export interface MetricValues {
   readonly counters: ReadonlyMap<string, number>

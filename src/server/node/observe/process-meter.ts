@@ -1,5 +1,5 @@
 import { createHistogram } from 'node:perf_hooks'
-import type { Distribution } from '@ringset/core/base/collections/buckets.ts'
+import type { Distribution } from '@ringset/base/collections/buckets.ts'
 
 export interface ProcessReading {
   readonly rssBytes: number

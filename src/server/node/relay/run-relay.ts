@@ -1,4 +1,4 @@
-import { version } from '@ringset/core/base/version.ts'
+import { version } from '@ringset/base/version.ts'
 import { Relay } from '#services/relay/relay.ts'
 import { metricHelp } from '../monitor/metric-help.ts'
 import { openMonitorPort } from '../monitor/monitor-port.ts'

@@ -1,8 +1,8 @@
 import { randomInt } from 'node:crypto'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { messageTypes } from '@ringset/core/protocol/content/message-check.ts'
-import { blankChange, type GroupChange } from '@ringset/core/protocol/packets/group-layouts.ts'
-import { groupSession } from '@ringset/core/protocol/session.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { messageTypes } from '@ringset/protocol/content/message-check.ts'
+import { blankChange, type GroupChange } from '@ringset/protocol/packets/group-layouts.ts'
+import { groupSession } from '@ringset/protocol/session.ts'
 import { demoGroup } from '#services/foundation/sign-in/user-verifier.ts'
 import type { RouteHandler } from '../control/route-handler.ts'
 

@@ -1,5 +1,5 @@
-import { scopesOfKey } from '@ringset/core/protocol/table/api-keys.ts'
 import { PublicHttpClient } from '@ringset/net/http-client.ts'
+import { scopesOfKey } from '@ringset/routing-table/api-keys.ts'
 import { fileService } from '#services/files/file-routes.ts'
 import { accountService } from '#services/foundation/accounts/account-service.ts'
 import type { ServiceContext } from '#services/foundation/context/context.ts'

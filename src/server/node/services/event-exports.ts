@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
-import { assert, RingsetError } from '@ringset/core/base/errors.ts'
-import { isProduction, mustBeProduction } from '@ringset/core/protocol/table/lineage.ts'
+import { assert, RingsetError } from '@ringset/base/errors.ts'
+import { isProduction, mustBeProduction } from '@ringset/routing-table/lineage.ts'
 import {
   archiveSinkType,
   requestTypesOf,

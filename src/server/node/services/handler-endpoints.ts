@@ -1,7 +1,7 @@
-import { type EndpointId, isHttpEndpoint } from '@ringset/core/protocol/endpoint.ts'
-import type { RoleEnv } from '@ringset/core/protocol/role.ts'
-import { isProduction } from '@ringset/core/protocol/table/lineage.ts'
-import type { Transfer } from '@ringset/core/roles/transfer'
+import { type EndpointId, isHttpEndpoint } from '@ringset/protocol/endpoint.ts'
+import type { RoleEnv } from '@ringset/protocol/role.ts'
+import { isProduction } from '@ringset/routing-table/lineage.ts'
+import type { Transfer } from '@ringset/transfer'
 import type { HttpEndpoints } from '#services/adapters/handlers/http-endpoints.ts'
 import type { NodeParts } from '../node-parts.ts'
 

@@ -1,5 +1,5 @@
-import { isDrained } from '@ringset/core/protocol/table/zones.ts'
-import { postSignal } from '@ringset/core/roles/route'
+import { postSignal } from '@ringset/route-client'
+import { isDrained } from '@ringset/routing-table/zones.ts'
 import { hookWants } from '#config/schema/hook-schema.ts'
 import type { HookService } from '#services/adapters/hooks/hooks.ts'
 import type { Files } from '#services/files/files.ts'

@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import type { AddressInfo, Server } from 'node:net'
-import type { Clock, Metrics } from '@ringset/core/base/ports.ts'
+import type { Clock, Metrics } from '@ringset/base/ports.ts'
 import { listenBacklog, listenFailure } from '@ringset/net/address.ts'
 import type { Certificate } from '@ringset/net/certificate.ts'
 import type { AllowedPages } from '@ringset/net/clients/allowed-pages.ts'

@@ -10,7 +10,7 @@ import {
   type sendUnaryData,
   status
 } from '@grpc/grpc-js'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { type ClientOrigin, ClientOrigins } from '@ringset/net/clients/client-origins.ts'
 import type { HttpServerOptions } from '@ringset/net/clients/http-server.ts'
 import { SocketPacer, stopPacing } from '@ringset/net/clients/paced-socket.ts'

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { type AllowedPages, isAllowedPage } from '@ringset/net/clients/allowed-pages.ts'
 import type { HttpServer } from '@ringset/net/clients/http-server.ts'
 import { stopPacing } from '@ringset/net/clients/paced-socket.ts'

@@ -1,6 +1,6 @@
 /** Checks that prevent administrators from locking themselves out. */
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { operatorRecords } from '@ringset/core/protocol/records/operator-records.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { operatorRecords } from '@ringset/protocol/records/operator-records.ts'
 import type { Caller } from './callers.ts'
 import type { Call, Method } from './method.ts'
 

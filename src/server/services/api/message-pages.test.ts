@@ -1,9 +1,5 @@
-import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
-import {
-  isContent,
-  messageKinds,
-  plainHeader
-} from '@ringset/core/protocol/packets/message-header.ts'
+import type { Message } from '@ringset/protocol/packets/layouts.ts'
+import { isContent, messageKinds, plainHeader } from '@ringset/protocol/packets/message-header.ts'
 import type { ReadPage } from '@ringset/sdk/client/conversations/page-before.ts'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'

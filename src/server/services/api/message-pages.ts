@@ -1,6 +1,6 @@
-import { eraMessages, ordinalOf } from '@ringset/core/protocol/eras.ts'
-import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
-import { isContent } from '@ringset/core/protocol/packets/message-header.ts'
+import { eraMessages, ordinalOf } from '@ringset/protocol/eras.ts'
+import type { Message } from '@ringset/protocol/packets/layouts.ts'
+import { isContent } from '@ringset/protocol/packets/message-header.ts'
 import { pageBefore, type ReadPage } from '@ringset/sdk/client/conversations/page-before.ts'
 
 /** The content messages in one history page, oldest first. */

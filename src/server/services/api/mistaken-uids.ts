@@ -1,6 +1,6 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { checkUid } from '@ringset/core/protocol/session.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
+import { checkUid } from '@ringset/protocol/session.ts'
 import { accountUid } from '../foundation/accounts/accounts.ts'
 import { currentUid } from '../foundation/users/retired-uids.ts'
 import type { Call } from './method.ts'

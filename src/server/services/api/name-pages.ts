@@ -1,6 +1,6 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { namesPage } from '@ringset/core/protocol/packets/user-data-kinds.ts'
-import { slotTotal } from '@ringset/core/protocol/table/slot-of.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { namesPage } from '@ringset/protocol/packets/user-data-kinds.ts'
+import { slotTotal } from '@ringset/routing-table/slot-of.ts'
 import type { Call } from './method.ts'
 import { pageCursorOf, pageTokenOf } from './page-token.ts'
 

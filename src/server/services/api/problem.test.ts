@@ -1,5 +1,5 @@
-import { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
-import { isFinalRefusal, RingsetError } from '@ringset/core/base/errors.ts'
+import { type ErrorCode, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
+import { isFinalRefusal, RingsetError } from '@ringset/base/errors.ts'
 import { expect, it } from 'vitest'
 import { codedError } from '../foundation/routes/http-errors.ts'
 import { problemOf } from './problem.ts'

@@ -1,6 +1,6 @@
-import { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
-import { featureApiStatuses } from '@ringset/core/base/error-codes/feature-errors.gen.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { type ErrorCode, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
+import { featureApiStatuses } from '@ringset/base/error-codes/feature-errors.gen.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import type { Problem } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import type { Plain } from '@ringset/net/rpc/plain.ts'
 

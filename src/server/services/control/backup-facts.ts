@@ -1,5 +1,5 @@
-import { modeOf } from '@ringset/core/protocol/table/lineage.ts'
-import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { modeOf } from '@ringset/routing-table/lineage.ts'
+import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import type { BackupFacts, BackupPlace } from '#config/guarantees/backups.ts'
 import type { NodeStatus } from './control-source.ts'
 

@@ -1,7 +1,7 @@
-import { compareVersions } from '@ringset/core/base/version.ts'
-import { clusterVersionOf } from '@ringset/core/protocol/table/feature-level.ts'
-import { modeOf } from '@ringset/core/protocol/table/lineage.ts'
-import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
+import { compareVersions } from '@ringset/base/version.ts'
+import { clusterVersionOf } from '@ringset/routing-table/feature-level.ts'
+import { modeOf } from '@ringset/routing-table/lineage.ts'
+import { ownersOf } from '@ringset/routing-table/runs.ts'
 import type {
   ClusterMode,
   ProcessEntry,
@@ -9,8 +9,8 @@ import type {
   RouterEntry,
   RoutingTable,
   SetEntry
-} from '@ringset/core/protocol/table/table.ts'
-import { isDrained } from '@ringset/core/protocol/table/zones.ts'
+} from '@ringset/routing-table/table.ts'
+import { isDrained } from '@ringset/routing-table/zones.ts'
 import type { ClusterSample, NodeSample } from './cluster-control.ts'
 import type {
   ArbiterStatus,

@@ -1,11 +1,11 @@
 import type { DescMethod } from '@bufbuild/protobuf'
 import { Client, connectivityState, Metadata, type ServiceError } from '@grpc/grpc-js'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { parseDialed } from '@ringset/net/address.ts'
 import { idempotencyHeader } from '@ringset/net/rpc/api-calls.ts'
 import { NodeControl } from '@ringset/net/rpc/gen/ringset/control/v1/control_pb.ts'
 import { decodePlain, encodePlain, grpcPathOf } from '@ringset/net/rpc/plain.ts'
+import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import type { RequestOf } from './control-source.ts'
 import {
   type CallName,

@@ -5,9 +5,8 @@ import {
   type StatusObject,
   type UntypedServiceImplementation
 } from '@grpc/grpc-js'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { Log } from '@ringset/core/base/ports.ts'
-import { tableLimits } from '@ringset/core/protocol/table/table-rules.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import type { Log } from '@ringset/base/ports.ts'
 import type { Current } from '@ringset/net/reloaded.ts'
 import {
   type ApiOperator,
@@ -26,6 +25,7 @@ import {
 import { decodePlain, encodePlain, grpcPathOf } from '@ringset/net/rpc/plain.ts'
 import type { Credential } from '@ringset/net/tls/credential.ts'
 import { TlsListener } from '@ringset/net/tls/tls-listener.ts'
+import { tableLimits } from '@ringset/routing-table/table-rules.ts'
 import { type CallName, type ControlSource, forEachCall, type RequestOf } from './control-source.ts'
 import { refusalFrames } from './control-tls.ts'
 import { toGrpcError } from './grpc-errors.ts'

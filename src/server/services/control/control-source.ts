@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import type * as messages from '@ringset/net/rpc/gen/ringset/control/v1/control_pb.ts'
 import { NodeControl } from '@ringset/net/rpc/gen/ringset/control/v1/control_pb.ts'
 import type { InputOf, OutputOf, Plain } from '@ringset/net/rpc/plain.ts'

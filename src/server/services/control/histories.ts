@@ -2,10 +2,10 @@
  * Finds the groups that have stopped because replicas rolled back, and reports what each copy
  * holds. `status`, `doctor`, the console and `ringset recover` all use this one analysis.
  */
-import { counted } from '@ringset/core/base/counted.ts'
-import { resumptionOf } from '@ringset/core/protocol/table/lineage.ts'
-import type { ReplicaEntry, RoutingTable } from '@ringset/core/protocol/table/table.ts'
-import { commonIndex, type LogLineage, relationOf } from '@ringset/core/raft'
+import { counted } from '@ringset/base/counted.ts'
+import { commonIndex, type LogLineage, relationOf } from '@ringset/raft'
+import { resumptionOf } from '@ringset/routing-table/lineage.ts'
+import type { ReplicaEntry, RoutingTable } from '@ringset/routing-table/table.ts'
 import type { ArbiterStatus, NodeStatus, ReplicaStatus, RouterStatus } from './control-source.ts'
 
 type RouterFacts = Pick<RouterStatus, 'set' | 'raft' | 'fence' | 'history'> &

@@ -1,5 +1,5 @@
-import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import pRetry from 'p-retry'
 import type { RaftGroupView } from './cluster-status.ts'
 

@@ -1,5 +1,5 @@
 import { setMaxListeners } from 'node:events'
-import { silentLog } from '@ringset/core/base/ports.ts'
+import { silentLog } from '@ringset/base/ports.ts'
 import { constant } from '@ringset/net/reloaded.ts'
 import { benchmark } from '@ringset/test/support/benchmark.ts'
 import { observationWith } from '@ringset/test/support/control-messages.ts'

@@ -1,5 +1,5 @@
-import { silentLog } from '@ringset/core/base/ports.ts'
-import { compareVersions } from '@ringset/core/base/version.ts'
+import { silentLog } from '@ringset/base/ports.ts'
+import { compareVersions } from '@ringset/base/version.ts'
 import { NetworkBlock } from '@ringset/net/clients/network-block.ts'
 import { relayAddresses } from '#config/node-ports.ts'
 import { homeZoneOf } from '#config/rules/zone-rules.ts'

@@ -1,4 +1,4 @@
-import { compileTable, emptyTableView } from '@ringset/core/protocol/table/compile-table.ts'
+import { compileTable, emptyTableView } from '@ringset/routing-table/compile-table.ts'
 import { imTable } from '@ringset/test/support/fake-im-table.ts'
 import { expect, it } from 'vitest'
 import { contentPolicy } from './content-policy.ts'

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { silentLog } from '@ringset/core/base/ports.ts'
+import { silentLog } from '@ringset/base/ports.ts'
 import { afterAll, expect, it } from 'vitest'
 import { entry } from '#config/schema/entry-schema.ts'
 import { ChoiceRules } from './choice-rules.ts'

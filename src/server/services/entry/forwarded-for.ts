@@ -1,4 +1,4 @@
-import type { Log, Metrics } from '@ringset/core/base/ports.ts'
+import type { Log, Metrics } from '@ringset/base/ports.ts'
 import { withoutPort } from '@ringset/net/clients/client-origins.ts'
 import { FailureLog } from '@ringset/net/failure-log.ts'
 import type { FastifyInstance } from 'fastify'

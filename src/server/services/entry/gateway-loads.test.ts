@@ -1,5 +1,5 @@
-import { answer, packet } from '@ringset/core/protocol/packets/packet.ts'
-import { compileTable } from '@ringset/core/protocol/table/compile-table.ts'
+import { answer, packet } from '@ringset/protocol/packets/packet.ts'
+import { compileTable } from '@ringset/routing-table/compile-table.ts'
 import { imTable } from '@ringset/test/support/fake-im-table.ts'
 import { FakeRoleEnv } from '@ringset/test/support/fake-role-env.ts'
 import { expect, it } from 'vitest'

@@ -1,8 +1,8 @@
-import { within } from '@ringset/core/base/wait.ts'
-import { type EndpointId, transferEndpoint } from '@ringset/core/protocol/endpoint.ts'
-import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
-import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
-import type { Role, RoleEnv } from '@ringset/core/protocol/role.ts'
+import { within } from '@ringset/base/wait.ts'
+import { type EndpointId, transferEndpoint } from '@ringset/protocol/endpoint.ts'
+import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
+import type { Role, RoleEnv } from '@ringset/protocol/role.ts'
 
 /** A gateway's open client connections and its connection limit. */
 export type GatewayLoad = PayloadOf<'LOAD_OK'>

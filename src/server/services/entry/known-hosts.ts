@@ -1,7 +1,7 @@
 import cors from '@fastify/cors'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { isLoopback } from '@ringset/core/base/host-port.ts'
-import type { Log, Metrics } from '@ringset/core/base/ports.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { isLoopback } from '@ringset/base/host-port.ts'
+import type { Log, Metrics } from '@ringset/base/ports.ts'
 import {
   type AllowedPages,
   isAllowedPage,

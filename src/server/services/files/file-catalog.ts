@@ -1,13 +1,13 @@
 import { randomBytes } from 'node:crypto'
-import type { Clock, Metrics } from '@ringset/core/base/ports.ts'
-import { recordLimits } from '@ringset/core/protocol/packets/record-kinds.ts'
+import type { Clock, Metrics } from '@ringset/base/ports.ts'
+import { recordLimits } from '@ringset/protocol/packets/record-kinds.ts'
 import {
   attachmentsKey,
   type FileRecord,
   fileRecords,
   readAttachmentsKey
-} from '@ringset/core/protocol/records/file-records.ts'
-import { parseSession } from '@ringset/core/protocol/session.ts'
+} from '@ringset/protocol/records/file-records.ts'
+import { parseSession } from '@ringset/protocol/session.ts'
 import type { Collection, Item } from '../foundation/records/collection.ts'
 import { type Records, taskRetryMs } from '../foundation/records/records.ts'
 import { FileQuota } from './file-quota.ts'

@@ -1,5 +1,5 @@
 import { Readable } from 'node:stream'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import type { HttpAnswer } from '@ringset/net/http-client.ts'
 import { S3Client, type S3Failure, type S3Request } from '@ringset/net/s3-client.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'

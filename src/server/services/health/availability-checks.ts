@@ -1,4 +1,4 @@
-import { isDrained } from '@ringset/core/protocol/table/zones.ts'
+import { isDrained } from '@ringset/routing-table/zones.ts'
 import type { NodeSample } from '../control/cluster-control.ts'
 import type { RaftGroupView, ReplicaView } from '../control/cluster-status.ts'
 import { type Case, type Check, type Facts, ofCluster, perNode, topic } from './check.ts'

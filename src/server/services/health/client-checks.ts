@@ -1,5 +1,5 @@
-import { counted } from '@ringset/core/base/counted.ts'
-import { visibleJson } from '@ringset/core/base/visible-json.ts'
+import { counted } from '@ringset/base/counted.ts'
+import { visibleJson } from '@ringset/base/visible-json.ts'
 import type { NodeStatus } from '../control/control-source.ts'
 import { type Check, perNode, topic } from './check.ts'
 

@@ -1,5 +1,5 @@
-import { timeUnits } from '@ringset/core/base/units/units.ts'
-import { modeTexts } from '@ringset/core/protocol/table/lineage.ts'
+import { timeUnits } from '@ringset/base/units/units.ts'
+import { modeTexts } from '@ringset/routing-table/lineage.ts'
 import { type ClusterStatus, openUpgrade } from '../control/cluster-status.ts'
 import { fenceText } from '../control/histories.ts'
 import { type Check, ofCluster, perNode, topic } from './check.ts'

@@ -1,5 +1,5 @@
-import { counted } from '@ringset/core/base/counted.ts'
-import { sizeUnits } from '@ringset/core/base/units/units.ts'
+import { counted } from '@ringset/base/counted.ts'
+import { sizeUnits } from '@ringset/base/units/units.ts'
 import { advice } from '#config/guarantees/supervisors.ts'
 import { diskShareOf } from '../control/cluster-status.ts'
 import type { NodeStatus } from '../control/control-source.ts'

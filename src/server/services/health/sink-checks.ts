@@ -1,4 +1,4 @@
-import { counted } from '@ringset/core/base/counted.ts'
+import { counted } from '@ringset/base/counted.ts'
 import type { SinkView } from '../control/service-views.ts'
 import { type Check, type CheckBody, ofCluster, topic } from './check.ts'
 

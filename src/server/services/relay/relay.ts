@@ -1,6 +1,6 @@
 import { join } from 'node:path'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { Instruments } from '@ringset/core/base/ports.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import type { Instruments } from '@ringset/base/ports.ts'
 import { Certificate } from '@ringset/net/certificate.ts'
 import { encodeDirectory } from '@ringset/net/relay/link-protocol.ts'
 import { RelayPort } from '@ringset/net/relay/relay-port.ts'

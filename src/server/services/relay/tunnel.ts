@@ -1,9 +1,9 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { TokenBucket } from '@ringset/core/base/token-bucket.ts'
-import { FrameReader } from '@ringset/core/protocol/packets/frame.ts'
-import { kinds } from '@ringset/core/protocol/packets/kinds.ts'
-import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { TokenBucket } from '@ringset/base/token-bucket.ts'
 import type { Transport, TransportOwner } from '@ringset/net/transports/transport.ts'
+import { FrameReader } from '@ringset/protocol/packets/frame.ts'
+import { kinds } from '@ringset/protocol/packets/kinds.ts'
+import { hardLimits } from '@ringset/protocol/packets/layouts.ts'
 
 /** How long a client has to read its remaining data. */
 const closingMs = 1_000

@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto'
-import type { Log, Metrics } from '@ringset/core/base/ports.ts'
-import { backoffMs } from '@ringset/core/base/retry/backoff.ts'
+import type { Log, Metrics } from '@ringset/base/ports.ts'
+import { backoffMs } from '@ringset/base/retry/backoff.ts'
 import { FailureLog } from '@ringset/net/failure-log.ts'
 import type { Directory, ListedGateway } from '@ringset/net/relay/link-protocol.ts'
 import { RelayLink } from '@ringset/net/relay/relay-link.ts'

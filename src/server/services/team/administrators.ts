@@ -1,6 +1,6 @@
 /** The server API methods that administrators call from the chat page, for their tenant. */
 
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { type ApiCalls, pagesOf } from '@ringset/net/rpc/api-calls.ts'
 import { accountUid } from '../foundation/accounts/accounts.ts'
 import { mailAddressOf } from '../foundation/accounts/link-mail.ts'

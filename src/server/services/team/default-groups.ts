@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto'
-import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
-import { within } from '@ringset/core/base/wait.ts'
-import { teamRecords } from '@ringset/core/protocol/records/team-records.ts'
-import { isUid } from '@ringset/core/protocol/session.ts'
+import { ignoring, RingsetError } from '@ringset/base/errors.ts'
+import { within } from '@ringset/base/wait.ts'
+import { teamRecords } from '@ringset/protocol/records/team-records.ts'
+import { isUid } from '@ringset/protocol/session.ts'
 import type { ServiceContext } from '../foundation/context/context.ts'
 import { taskRetryMs } from '../foundation/records/records.ts'
 

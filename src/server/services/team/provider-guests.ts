@@ -1,5 +1,5 @@
-import { isFinalRefusal, RingsetError } from '@ringset/core/base/errors.ts'
-import { userNameOf } from '@ringset/core/protocol/session.ts'
+import { isFinalRefusal, RingsetError } from '@ringset/base/errors.ts'
+import { userNameOf } from '@ringset/protocol/session.ts'
 import { accountUid } from '../foundation/accounts/accounts.ts'
 import {
   notAdmitted,

@@ -1,4 +1,4 @@
-import { Limiter, limiterEnv } from '@ringset/core/limits'
+import { Limiter, limiterEnv } from '@ringset/limits'
 import { z } from 'zod'
 import { checkPassword } from '../foundation/accounts/passwords.ts'
 import { consoleIsOff } from '../foundation/callers/callers.ts'

@@ -1,5 +1,5 @@
-import { grouped } from '@ringset/core/base/counted.ts'
-import { pause } from '@ringset/core/base/wait.ts'
+import { grouped } from '@ringset/base/counted.ts'
+import { pause } from '@ringset/base/wait.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import type { BenchOptions, BenchRun } from '../bench.ts'
 import { type LayoutOptions, startLayout } from '../bench-cluster.ts'

@@ -1,6 +1,6 @@
-import { grouped } from '@ringset/core/base/counted.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { pause } from '@ringset/core/base/wait.ts'
+import { grouped } from '@ringset/base/counted.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { pause } from '@ringset/base/wait.ts'
 import {
   type BenchOptions,
   type BenchRow,

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import { processFaultMaxMs } from '@ringset/server/services/control/control-source.ts'
 import { gatewayAddresses } from '../../traffic/addresses.ts'

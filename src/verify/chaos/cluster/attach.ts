@@ -1,7 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { resolve } from 'node:path'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { probePrefix } from '@ringset/core/protocol/records/directory-records.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { inMaintenance } from '@ringset/operations/cli/maintenance.ts'
 import { withFolderLock } from '@ringset/operations/launch/launch-lock.ts'
 import {
@@ -11,6 +10,7 @@ import {
   readDrill
 } from '@ringset/operations/launch/open-changes.ts'
 import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
+import { probePrefix } from '@ringset/protocol/records/directory-records.ts'
 import { createToken } from '@ringset/sdk/backend/create-token.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import type { Scenario } from '../scenario.ts'

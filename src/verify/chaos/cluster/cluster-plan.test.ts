@@ -1,4 +1,4 @@
-import { Prng } from '@ringset/core/base/prng.ts'
+import { Prng } from '@ringset/base/prng.ts'
 import { parseConfig } from '@ringset/server/config/config.ts'
 import { describe, expect, it } from 'vitest'
 import { userGroups } from '../../traffic/user-names.ts'

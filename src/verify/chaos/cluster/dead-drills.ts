@@ -1,7 +1,7 @@
 import { lstatSync, mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
-import { waitUntil } from '@ringset/core/base/wait.ts'
+import { waitUntil } from '@ringset/base/wait.ts'
 import { detachDisks } from './node-disks.ts'
 
 const folderPrefix = 'ringset-chaos-'

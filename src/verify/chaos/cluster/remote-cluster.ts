@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { waitUntil } from '@ringset/core/base/wait.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { waitUntil } from '@ringset/base/wait.ts'
 import { readiness } from '@ringset/operations/launch/readiness.ts'
 import type { WaitOptions } from '@ringset/operations/launch/running-cluster.ts'
 import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'

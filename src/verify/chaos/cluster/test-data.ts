@@ -1,6 +1,6 @@
-import { waitUntil } from '@ringset/core/base/wait.ts'
-import { probePrefix } from '@ringset/core/protocol/records/directory-records.ts'
+import { waitUntil } from '@ringset/base/wait.ts'
 import type { OpenChange, OpenChanges } from '@ringset/operations/launch/open-changes.ts'
+import { probePrefix } from '@ringset/protocol/records/directory-records.ts'
 import { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import pMap from 'p-map'
 import { routerAddresses } from '../../traffic/addresses.ts'

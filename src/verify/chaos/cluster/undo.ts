@@ -1,5 +1,5 @@
 import { rmSync } from 'node:fs'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import {
   type DrillRecord,
   drillLives,

@@ -1,4 +1,4 @@
-import { hostPort } from '@ringset/core/base/host-port.ts'
+import { hostPort } from '@ringset/base/host-port.ts'
 import { zonesIn } from '@ringset/server/config/rules/zone-rules.ts'
 import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import type { RequestOf } from '@ringset/server/services/control/control-source.ts'

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { Prng } from '@ringset/core/base/prng.ts'
+import { Prng } from '@ringset/base/prng.ts'
 import { OpenChanges, readDrill } from '@ringset/operations/launch/open-changes.ts'
 import type { RunningCluster, StopReport } from '@ringset/operations/launch/running-cluster.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'

@@ -8,9 +8,9 @@ import {
   writeFileSync
 } from 'node:fs'
 import { basename, join } from 'node:path'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { Prng } from '@ringset/core/base/prng.ts'
-import { pause, waitUntil } from '@ringset/core/base/wait.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import type { Prng } from '@ringset/base/prng.ts'
+import { pause, waitUntil } from '@ringset/base/wait.ts'
 import type { OpenChanges } from '@ringset/operations/launch/open-changes.ts'
 import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'

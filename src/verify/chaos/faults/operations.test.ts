@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { Prng } from '@ringset/core/base/prng.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { Prng } from '@ringset/base/prng.ts'
 import { OpenChanges } from '@ringset/operations/launch/open-changes.ts'
 import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { describe, expect, it } from 'vitest'

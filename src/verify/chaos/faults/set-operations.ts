@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
 import { enlistSet, placeSet, retireSet, startSet } from '@ringset/operations/launch/set-change.ts'
 import { freeSetId, newSetLayout } from '@ringset/operations/launch/set-layout.ts'

@@ -1,6 +1,6 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { Prng } from '@ringset/core/base/prng.ts'
-import { waitUntil } from '@ringset/core/base/wait.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import type { Prng } from '@ringset/base/prng.ts'
+import { waitUntil } from '@ringset/base/wait.ts'
 import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import type { ScenarioFault } from '../scenario.ts'
 

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import type { NodeObservation } from '@ringset/server/services/control/control-source.ts'
 import { observationWith } from '@ringset/test/support/control-messages.ts'
 import { until } from '@ringset/test/support/until.ts'

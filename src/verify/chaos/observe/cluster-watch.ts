@@ -1,5 +1,5 @@
 import { setMaxListeners } from 'node:events'
-import { pause } from '@ringset/core/base/wait.ts'
+import { pause } from '@ringset/base/wait.ts'
 import type { NodeConfig } from '@ringset/server/config/schema/schema.ts'
 import type { NodeObservation } from '@ringset/server/services/control/control-source.ts'
 import type { HistoryRecorder } from '../../traffic/history-recorder.ts'

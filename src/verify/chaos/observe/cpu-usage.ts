@@ -1,5 +1,5 @@
 import { cpus, totalmem } from 'node:os'
-import { counted } from '@ringset/core/base/counted.ts'
+import { counted } from '@ringset/base/counted.ts'
 import { textOf } from '@ringset/server/config/text-of.ts'
 import { type CpuTimes, cpuTimes } from '../../traffic/calibration.ts'
 

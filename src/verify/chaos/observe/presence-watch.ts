@@ -1,4 +1,4 @@
-import { pause } from '@ringset/core/base/wait.ts'
+import { pause } from '@ringset/base/wait.ts'
 import { allAnswered } from '@ringset/sdk/backend/calls/batches.ts'
 import { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import type { HistoryRecorder } from '../../traffic/history-recorder.ts'

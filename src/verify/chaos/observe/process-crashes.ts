@@ -1,4 +1,4 @@
-import { parseJson } from '@ringset/core/base/parse-json.ts'
+import { parseJson } from '@ringset/base/parse-json.ts'
 import { logTail, type NodeProcess } from '@ringset/operations/launch/node-process.ts'
 import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'

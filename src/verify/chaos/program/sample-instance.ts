@@ -1,5 +1,5 @@
 import { once } from 'node:events'
-import { pause } from '@ringset/core/base/wait.ts'
+import { pause } from '@ringset/base/wait.ts'
 import { programArguments } from '@ringset/operations/launch/entry.ts'
 import { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 

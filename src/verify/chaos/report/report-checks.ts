@@ -1,5 +1,5 @@
-import { counted } from '@ringset/core/base/counted.ts'
-import { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { counted } from '@ringset/base/counted.ts'
+import { type ErrorCode, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
 import type { Judgement } from '../../check/check.ts'
 import type { Check } from '../../check/findings.ts'
 import type { Layout } from '../../check/liveness/reachability.ts'

@@ -1,5 +1,5 @@
-import type { Prng } from '@ringset/core/base/prng.ts'
-import { RecurringLag } from '@ringset/core/base/retry/recurring-lag.ts'
+import type { Prng } from '@ringset/base/prng.ts'
+import { RecurringLag } from '@ringset/base/retry/recurring-lag.ts'
 import type { Kernel } from '../kernel.ts'
 
 /** The CPU time of an event, such as a packet or a tick. */

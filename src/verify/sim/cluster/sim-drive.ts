@@ -1,6 +1,6 @@
-import type { Prng } from '@ringset/core/base/prng.ts'
-import type { ReplicaApi } from '@ringset/core/raft'
-import { MemoryDisk } from '@ringset/server/storage'
+import type { Prng } from '@ringset/base/prng.ts'
+import type { ReplicaApi } from '@ringset/raft'
+import { MemoryDisk } from '@ringset/raft/storage'
 import type { SimContext } from '../context.ts'
 
 /** The process that writes to a drive. */

@@ -1,15 +1,11 @@
-import {
-  type ErrorCode,
-  errorCodeOf,
-  errorCodes
-} from '@ringset/core/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { Prng } from '@ringset/core/base/prng.ts'
-import type { ClientLinks, TransferRole } from '@ringset/core/protocol/client-links.ts'
-import { type EndpointId, transferEndpoint } from '@ringset/core/protocol/endpoint.ts'
-import { errorPayload, type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
-import { addressesOf } from '@ringset/core/roles/transfer'
+import { type ErrorCode, errorCodeOf, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { Prng } from '@ringset/base/prng.ts'
+import type { ClientLinks, TransferRole } from '@ringset/protocol/client-links.ts'
+import { type EndpointId, transferEndpoint } from '@ringset/protocol/endpoint.ts'
+import { errorPayload, type Packet, packet } from '@ringset/protocol/packets/packet.ts'
 import type { ClientLink, DialEvents } from '@ringset/sdk/client/core-env.ts'
+import { addressesOf } from '@ringset/transfer'
 import type { SimContext } from '../context.ts'
 import { SimFailure } from '../invariants/invariants.ts'
 import type { SimProcess } from './sim-process.ts'

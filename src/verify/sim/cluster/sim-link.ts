@@ -1,9 +1,9 @@
-import type { LinkWindow } from '@ringset/core/limits'
-import { type CarryMode, TableCarrier } from '@ringset/core/protocol/carrier.ts'
-import { type EndpointId, observerEndpoint } from '@ringset/core/protocol/endpoint.ts'
-import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
-import type { PathSelector } from '@ringset/core/protocol/paths/path-selector.ts'
-import { LinkUse } from '@ringset/core/protocol/table/link-use.ts'
+import type { LinkWindow } from '@ringset/limits'
+import { type CarryMode, TableCarrier } from '@ringset/protocol/carrier.ts'
+import { type EndpointId, observerEndpoint } from '@ringset/protocol/endpoint.ts'
+import type { Packet } from '@ringset/protocol/packets/packet.ts'
+import type { PathSelector } from '@ringset/protocol/paths/path-selector.ts'
+import { LinkUse } from '@ringset/routing-table/link-use.ts'
 import type { SimProcess } from './sim-process.ts'
 
 /** A packet on a link. If it has no endpoints, it is addressed to the link itself. */

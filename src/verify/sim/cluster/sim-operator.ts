@@ -1,9 +1,9 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { EndpointId } from '@ringset/core/protocol/endpoint.ts'
-import type { PayloadOf, RequestKind } from '@ringset/core/protocol/packets/kinds.ts'
-import type { UserChange } from '@ringset/core/protocol/packets/layouts.ts'
-import type { RoleEnv } from '@ringset/core/protocol/role.ts'
-import { RouteRole, UserChanges } from '@ringset/core/roles/route'
+import { RingsetError } from '@ringset/base/errors.ts'
+import type { EndpointId } from '@ringset/protocol/endpoint.ts'
+import type { PayloadOf, RequestKind } from '@ringset/protocol/packets/kinds.ts'
+import type { UserChange } from '@ringset/protocol/packets/layouts.ts'
+import type { RoleEnv } from '@ringset/protocol/role.ts'
+import { RouteRole, UserChanges } from '@ringset/route-client'
 
 export const operatorEndpoint = (nodeId: string): EndpointId => `control/${nodeId}`
 

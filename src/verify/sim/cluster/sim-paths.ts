@@ -1,15 +1,11 @@
-import {
-  allowsDetours,
-  detourCandidates,
-  peerAddresses
-} from '@ringset/core/protocol/paths/machines.ts'
+import { allowsDetours, detourCandidates, peerAddresses } from '@ringset/protocol/paths/machines.ts'
 import {
   overdueMs,
   PathSelector,
   type PathState,
   type Trial,
   type TrialEvents
-} from '@ringset/core/protocol/paths/path-selector.ts'
+} from '@ringset/protocol/paths/path-selector.ts'
 import type { SimContext } from '../context.ts'
 import type { Link, Side } from './sim-link.ts'
 import type { SimProcess } from './sim-process.ts'

@@ -1,24 +1,24 @@
-import { Prng } from '@ringset/core/base/prng.ts'
+import { Arbiter } from '@ringset/arbiter'
+import { Prng } from '@ringset/base/prng.ts'
+import { defaultLogicLimits, Logic } from '@ringset/logic'
 import {
   arbiterEndpoint,
   type EndpointId,
   endpointOf,
   observerEndpoint
-} from '@ringset/core/protocol/endpoint.ts'
-import { Observer } from '@ringset/core/protocol/observer.ts'
-import type { RoleEnv } from '@ringset/core/protocol/role.ts'
-import { isDrainedReplica } from '@ringset/core/protocol/table/zones.ts'
+} from '@ringset/protocol/endpoint.ts'
+import { Observer } from '@ringset/protocol/observer.ts'
+import type { RoleEnv } from '@ringset/protocol/role.ts'
 import {
   createReplica,
   type RaftConfig,
   type RaftMessage,
   type ReplicaApi,
   type StateMachine
-} from '@ringset/core/raft'
-import { Arbiter } from '@ringset/core/roles/arbiter'
-import { defaultLogicLimits, Logic } from '@ringset/core/roles/logic'
-import { defaultRouterLimits, Router } from '@ringset/core/roles/router'
-import { defaultTransferLimits, defaultTransferTimes, Transfer } from '@ringset/core/roles/transfer'
+} from '@ringset/raft'
+import { defaultRouterLimits, Router } from '@ringset/router'
+import { isDrainedReplica } from '@ringset/routing-table/zones.ts'
+import { defaultTransferLimits, defaultTransferTimes, Transfer } from '@ringset/transfer'
 import { WatchedMachine } from '../invariants/invariants.ts'
 import type { ReplicaWatch } from '../invariants/replica-watch.ts'
 import type { TrafficWatch } from '../invariants/traffic-watch.ts'

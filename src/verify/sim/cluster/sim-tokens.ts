@@ -1,4 +1,4 @@
-import type { VerifyToken } from '@ringset/core/roles/transfer'
+import type { VerifyToken } from '@ringset/transfer'
 import type { SimContext } from '../context.ts'
 import type { SimProcess } from './sim-process.ts'
 

@@ -1,4 +1,4 @@
-import { Prng } from '@ringset/core/base/prng.ts'
+import { Prng } from '@ringset/base/prng.ts'
 import type { Faults } from '../../check/liveness/reachability.ts'
 import { pick, shuffled } from '../swarm.ts'
 import type { World } from '../world.ts'

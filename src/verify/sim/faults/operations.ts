@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { Random } from '@ringset/core/base/ports.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import type { Random } from '@ringset/base/ports.ts'
 import {
   type MembershipTarget,
   type RaftStatus,
@@ -7,7 +7,7 @@ import {
   successorOf,
   without,
   withVoter
-} from '@ringset/core/raft'
+} from '@ringset/raft'
 import type { HostedReplica, SimProcess } from '../cluster/sim-process.ts'
 import { isQuorum } from '../invariants/member-watch.ts'
 import { pick, shuffled } from '../swarm.ts'

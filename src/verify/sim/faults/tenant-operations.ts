@@ -1,5 +1,5 @@
-import type { Prng } from '@ringset/core/base/prng.ts'
-import type { TenantCommand } from '@ringset/core/roles/arbiter'
+import type { TenantCommand } from '@ringset/arbiter'
+import type { Prng } from '@ringset/base/prng.ts'
 import type { CoveragePoint } from '../coverage-points.ts'
 import { pick } from '../swarm.ts'
 import { simRooms } from '../users/room-listener.ts'

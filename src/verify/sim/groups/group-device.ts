@@ -1,28 +1,23 @@
-import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
-import type { RingsetError } from '@ringset/core/base/errors.ts'
-import { Prng } from '@ringset/core/base/prng.ts'
-import { summaryIn } from '@ringset/core/protocol/content/summary.ts'
-import { isBreak, isMissedRange, lastBefore } from '@ringset/core/protocol/eras.ts'
-import { firstKeyId } from '@ringset/core/protocol/message-key.ts'
-import type { ThreadLink } from '@ringset/core/protocol/packets/conversation-layouts.ts'
+import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import type { RingsetError } from '@ringset/base/errors.ts'
+import { Prng } from '@ringset/base/prng.ts'
+import { summaryIn } from '@ringset/protocol/content/summary.ts'
+import { isBreak, isMissedRange, lastBefore } from '@ringset/protocol/eras.ts'
+import { firstKeyId } from '@ringset/protocol/message-key.ts'
+import type { ThreadLink } from '@ringset/protocol/packets/conversation-layouts.ts'
 import {
   blankChange,
   decodeGroupEvent,
   type GroupChange
-} from '@ringset/core/protocol/packets/group-layouts.ts'
-import type {
-  Cursor,
-  LogPosition,
-  Message,
-  ReadState
-} from '@ringset/core/protocol/packets/layouts.ts'
+} from '@ringset/protocol/packets/group-layouts.ts'
+import type { Cursor, LogPosition, Message, ReadState } from '@ringset/protocol/packets/layouts.ts'
 import {
   isContent,
   type MessageHeader,
   messageKinds,
   plainHeader
-} from '@ringset/core/protocol/packets/message-header.ts'
-import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+} from '@ringset/protocol/packets/message-header.ts'
+import type { Packet } from '@ringset/protocol/packets/packet.ts'
 import type { CallAnswer, CallKind } from '@ringset/sdk/client/calls.ts'
 import { ClientCore } from '@ringset/sdk/client/client-core.ts'
 import { AddressBook } from '@ringset/sdk/client/connection/address-book.ts'

@@ -1,13 +1,13 @@
-import { isContent } from '@ringset/core/protocol/packets/message-header.ts'
-import { hasDisappeared } from '@ringset/core/protocol/packets/retention-kinds.ts'
-import { isGroup, parseSession } from '@ringset/core/protocol/session.ts'
-import { PairParticipant } from '@ringset/core/roles/router/state/participants/pair-participant.ts'
-import { readStateOf } from '@ringset/core/roles/router/state/participants/participant.ts'
+import { isContent } from '@ringset/protocol/packets/message-header.ts'
+import { hasDisappeared } from '@ringset/protocol/packets/retention-kinds.ts'
+import { isGroup, parseSession } from '@ringset/protocol/session.ts'
 import {
   getMessage,
   msgidsOf,
-  readMessage
-} from '@ringset/core/roles/router/state/sessions/timelines.ts'
+  PairParticipant,
+  readMessage,
+  readStateOf
+} from '@ringset/router/rows'
 import type { World } from '../world.ts'
 import { freshState, rowsOf } from './router-rows.ts'
 

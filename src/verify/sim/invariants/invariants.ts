@@ -1,14 +1,14 @@
-import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
-import { crc32, crc32OfString } from '@ringset/core/base/crc32.ts'
-import { pinnedSlots } from '@ringset/core/protocol/table/pins.ts'
-import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import { crc32, crc32OfString } from '@ringset/base/crc32.ts'
 import {
   type Attempt,
   jointVote,
   type RaftStatus,
   type Rows,
   type StateMachine
-} from '@ringset/core/raft'
+} from '@ringset/raft'
+import { pinnedSlots } from '@ringset/routing-table/pins.ts'
+import type { TableView } from '@ringset/routing-table/table-view.ts'
 
 /**
  * How many ticks a leader may lack a majority. A membership change may leave a leader without a

@@ -1,7 +1,7 @@
-import { Prng } from '@ringset/core/base/prng.ts'
-import { allowsDetours, peerAddresses } from '@ringset/core/protocol/paths/machines.ts'
-import { parseSession } from '@ringset/core/protocol/session.ts'
-import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import { Prng } from '@ringset/base/prng.ts'
+import { allowsDetours, peerAddresses } from '@ringset/protocol/paths/machines.ts'
+import { parseSession } from '@ringset/protocol/session.ts'
+import type { TableView } from '@ringset/routing-table/table-view.ts'
 import {
   boundMs,
   judgeLiveness,

@@ -1,4 +1,4 @@
-import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import { getOrInsert } from '@ringset/base/collections/lookup.ts'
 import {
   decodeMembership,
   entryKinds,
@@ -9,8 +9,8 @@ import {
   type ReplicaApi,
   type ReplicaId,
   type ReplicaStore
-} from '@ringset/core/raft'
-import type { MemoryDisk } from '@ringset/server/storage'
+} from '@ringset/raft'
+import type { MemoryDisk } from '@ringset/raft/storage'
 import type { ClusterContext } from '../cluster/sim-process.ts'
 import type { Site } from '../tampering.ts'
 import { SimFailure } from './invariants.ts'

@@ -1,8 +1,8 @@
-import { decodeMessage } from '@ringset/core/protocol/content/stored-message.ts'
-import { ordinalOf } from '@ringset/core/protocol/eras.ts'
-import { isContent } from '@ringset/core/protocol/packets/message-header.ts'
-import type { RowReader } from '@ringset/core/roles/router/state/rows/row-table.ts'
-import { getMessage } from '@ringset/core/roles/router/state/sessions/timelines.ts'
+import { decodeMessage } from '@ringset/protocol/content/stored-message.ts'
+import { ordinalOf } from '@ringset/protocol/eras.ts'
+import { isContent } from '@ringset/protocol/packets/message-header.ts'
+import type { RowReader } from '@ringset/router/rows'
+import { getMessage } from '@ringset/router/rows'
 import { SimFailure } from './invariants.ts'
 
 /** Checks that a stored message's ordinal is consistent with the previous message's. */

@@ -1,4 +1,4 @@
-import { Transfer } from '@ringset/core/roles/transfer'
+import { Transfer } from '@ringset/transfer'
 import type { SimDevice } from '../users/sim-device.ts'
 import type { World } from '../world.ts'
 

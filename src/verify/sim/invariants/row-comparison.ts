@@ -1,5 +1,5 @@
-import type { ReplicaApi } from '@ringset/core/raft'
-import { readChunk } from '@ringset/server/storage'
+import type { ReplicaApi } from '@ringset/raft'
+import { readChunk } from '@ringset/raft/storage'
 import { arbiterGroup } from '../topology.ts'
 import type { World } from '../world.ts'
 import { SimFailure } from './invariants.ts'

@@ -1,5 +1,4 @@
-import type { SlotState } from '@ringset/core/roles/router/state/ownership.ts'
-import type { RouterMachine } from '@ringset/core/roles/router/state/router-machine.ts'
+import type { RouterMachine, SlotState } from '@ringset/router/rows'
 import type { SimContext } from '../context.ts'
 import type { MoveStep } from '../faults/move-steps.ts'
 import type { StepKiller } from '../faults/step-killer.ts'

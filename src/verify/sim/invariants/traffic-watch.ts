@@ -1,16 +1,18 @@
-import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
-import { type EndpointId, routerEndpoint } from '@ringset/core/protocol/endpoint.ts'
-import type { ReadState, Route } from '@ringset/core/protocol/packets/layouts.ts'
-import { noSlot, type Packet } from '@ringset/core/protocol/packets/packet.ts'
-import { memberIndexOf, parseSession } from '@ringset/core/protocol/session.ts'
-import type { ReplicaApi, StateMachine } from '@ringset/core/raft'
-import { PairParticipant } from '@ringset/core/roles/router/state/participants/pair-participant.ts'
-import { readStateOf } from '@ringset/core/roles/router/state/participants/participant.ts'
-import { RouterMachine } from '@ringset/core/roles/router/state/router-machine.ts'
-import { isContact } from '@ringset/core/roles/router/state/sessions/read-cursors.ts'
-import type { SessionRow } from '@ringset/core/roles/router/state/sessions/sessions.ts'
-import { sameConnection } from '@ringset/core/roles/router/state/users/presence.ts'
-import { Transfer } from '@ringset/core/roles/transfer'
+import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
+import { type EndpointId, routerEndpoint } from '@ringset/protocol/endpoint.ts'
+import type { ReadState, Route } from '@ringset/protocol/packets/layouts.ts'
+import { noSlot, type Packet } from '@ringset/protocol/packets/packet.ts'
+import { memberIndexOf, parseSession } from '@ringset/protocol/session.ts'
+import type { ReplicaApi, StateMachine } from '@ringset/raft'
+import type { SessionRow } from '@ringset/router/rows'
+import {
+  isContact,
+  PairParticipant,
+  RouterMachine,
+  readStateOf,
+  sameConnection
+} from '@ringset/router/rows'
+import { Transfer } from '@ringset/transfer'
 import type { SimNetwork } from '../cluster/sim-network.ts'
 import type { ClusterContext, SimProcess } from '../cluster/sim-process.ts'
 import type { Site } from '../tampering.ts'

@@ -1,10 +1,5 @@
-import type { Prng } from '@ringset/core/base/prng.ts'
-import { isBreak } from '@ringset/core/protocol/eras.ts'
-import { isContent } from '@ringset/core/protocol/packets/message-header.ts'
-import { parseSession } from '@ringset/core/protocol/session.ts'
-import { inRepairOrder } from '@ringset/core/protocol/table/lineage.ts'
-import { Arbiter } from '@ringset/core/roles/arbiter'
-import { Router } from '@ringset/core/roles/router'
+import { Arbiter } from '@ringset/arbiter'
+import type { Prng } from '@ringset/base/prng.ts'
 import { SessionComparison } from '@ringset/operations/recovery/dropped-messages.ts'
 import {
   arbiterCommandOf,
@@ -12,6 +7,11 @@ import {
   type ResumePlan,
   resumeCommandOf
 } from '@ringset/operations/recovery/resume-plan.ts'
+import { isBreak } from '@ringset/protocol/eras.ts'
+import { isContent } from '@ringset/protocol/packets/message-header.ts'
+import { parseSession } from '@ringset/protocol/session.ts'
+import { Router } from '@ringset/router'
+import { inRepairOrder } from '@ringset/routing-table/lineage.ts'
 import { replicaStatus } from '@ringset/server/node/control/node-report.ts'
 import type { NodeHistories } from '@ringset/server/services/control/histories.ts'
 import { atArbiter } from '../faults/slot-operations.ts'

@@ -1,7 +1,7 @@
-import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
-import { Prng } from '@ringset/core/base/prng.ts'
-import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
-import { isProduction } from '@ringset/core/protocol/table/lineage.ts'
+import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import { Prng } from '@ringset/base/prng.ts'
+import type { Message } from '@ringset/protocol/packets/layouts.ts'
+import { isProduction } from '@ringset/routing-table/lineage.ts'
 import {
   type StoppedRaftGroup,
   stoppedRaftGroups,

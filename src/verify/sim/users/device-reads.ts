@@ -1,4 +1,4 @@
-import { Prng } from '@ringset/core/base/prng.ts'
+import { Prng } from '@ringset/base/prng.ts'
 import type { ClientCore } from '@ringset/sdk/client/client-core.ts'
 import type { UserContext } from '../context.ts'
 import { isFailure, recordedPage } from '../history.ts'

@@ -1,4 +1,4 @@
-import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+import type { Packet } from '@ringset/protocol/packets/packet.ts'
 import type { Inbox } from '@ringset/sdk/client/receiving/inbox.ts'
 import { SimFailure } from '../invariants/invariants.ts'
 

@@ -1,5 +1,5 @@
-import { Prng } from '@ringset/core/base/prng.ts'
-import type { Signal } from '@ringset/core/protocol/packets/layouts.ts'
+import { Prng } from '@ringset/base/prng.ts'
+import type { Signal } from '@ringset/protocol/packets/layouts.ts'
 import type { ClientCore } from '@ringset/sdk/client/client-core.ts'
 import type { UserContext } from '../context.ts'
 import { SimFailure } from '../invariants/invariants.ts'

@@ -1,21 +1,13 @@
-import {
-  type ErrorCode,
-  errorCodeOf,
-  errorCodes
-} from '@ringset/core/base/error-codes/error-codes.ts'
-import { type EndpointId, endpointOf } from '@ringset/core/protocol/endpoint.ts'
-import { blankChange } from '@ringset/core/protocol/packets/group-layouts.ts'
-import type { AnswerKind, PayloadOf, RequestWith } from '@ringset/core/protocol/packets/kinds.ts'
-import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
-import {
-  isContent,
-  messageKinds,
-  plainHeader
-} from '@ringset/core/protocol/packets/message-header.ts'
-import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
-import type { RetentionPolicy } from '@ringset/core/protocol/packets/retention-kinds.ts'
-import type { Role, RoleEnv } from '@ringset/core/protocol/role.ts'
-import { groupSession, isGroup, p2pSession } from '@ringset/core/protocol/session.ts'
+import { type ErrorCode, errorCodeOf, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
+import { type EndpointId, endpointOf } from '@ringset/protocol/endpoint.ts'
+import { blankChange } from '@ringset/protocol/packets/group-layouts.ts'
+import type { AnswerKind, PayloadOf, RequestWith } from '@ringset/protocol/packets/kinds.ts'
+import type { Message } from '@ringset/protocol/packets/layouts.ts'
+import { isContent, messageKinds, plainHeader } from '@ringset/protocol/packets/message-header.ts'
+import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
+import type { RetentionPolicy } from '@ringset/protocol/packets/retention-kinds.ts'
+import type { Role, RoleEnv } from '@ringset/protocol/role.ts'
+import { groupSession, isGroup, p2pSession } from '@ringset/protocol/session.ts'
 import type { SimContext } from '../context.ts'
 import { SimFailure } from '../invariants/invariants.ts'
 import { pick } from '../swarm.ts'

@@ -1,14 +1,9 @@
-import type { RingsetError } from '@ringset/core/base/errors.ts'
-import { firstKeyId } from '@ringset/core/protocol/message-key.ts'
-import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/core/protocol/packets/kinds.ts'
-import type { RoleEnv } from '@ringset/core/protocol/role.ts'
-import { parseSession } from '@ringset/core/protocol/session.ts'
-import {
-  HistoryReads,
-  OrderedAppends,
-  type RequestOptions,
-  RouteRole
-} from '@ringset/core/roles/route'
+import type { RingsetError } from '@ringset/base/errors.ts'
+import { firstKeyId } from '@ringset/protocol/message-key.ts'
+import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/protocol/packets/kinds.ts'
+import type { RoleEnv } from '@ringset/protocol/role.ts'
+import { parseSession } from '@ringset/protocol/session.ts'
+import { HistoryReads, OrderedAppends, type RequestOptions, RouteRole } from '@ringset/route-client'
 import { contentOf } from '../../check/message-content.ts'
 import type { UserContext } from '../context.ts'
 import { isFailure, recordedPage } from '../history.ts'

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
-import { pause } from '@ringset/core/base/wait.ts'
-import { p2pSession } from '@ringset/core/protocol/session.ts'
+import { pause } from '@ringset/base/wait.ts'
+import { p2pSession } from '@ringset/protocol/session.ts'
 import { createToken } from '@ringset/sdk/backend/create-token.ts'
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import type { BasicClient } from '@ringset/sdk/client/api.ts'

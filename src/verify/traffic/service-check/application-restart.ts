@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { silentLog } from '@ringset/core/base/ports.ts'
+import { silentLog } from '@ringset/base/ports.ts'
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import type { ClientSettings } from '@ringset/sdk/client/api.ts'
 import { type CheckUsers, onMessage } from './check-users.ts'

@@ -1,6 +1,6 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { pause } from '@ringset/core/base/wait.ts'
-import { refusal } from '@ringset/core/roles/route'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { pause } from '@ringset/base/wait.ts'
+import { refusal } from '@ringset/route-client'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { CheckUsers, refused } from './check-users.ts'
 

@@ -1,4 +1,4 @@
-import { pause } from '@ringset/core/base/wait.ts'
+import { pause } from '@ringset/base/wait.ts'
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import { isConnected } from '../driver.ts'

@@ -1,4 +1,4 @@
-import type { Route } from '@ringset/core/protocol/packets/layouts.ts'
+import type { Route } from '@ringset/protocol/packets/layouts.ts'
 import { allAnswered } from '@ringset/sdk/backend/calls/batches.ts'
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import type { Conversation } from '@ringset/sdk/client/api.ts'

@@ -1,4 +1,4 @@
-import { counted } from '@ringset/core/base/counted.ts'
+import { counted } from '@ringset/base/counted.ts'
 import type { AppendOptions } from '@ringset/sdk/backend/append.ts'
 import { allAnswered } from '@ringset/sdk/backend/calls/batches.ts'
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'

@@ -1,4 +1,4 @@
-import { p2pSession } from '@ringset/core/protocol/session.ts'
+import { p2pSession } from '@ringset/protocol/session.ts'
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import type { BasicClient } from '@ringset/sdk/client/api.ts'
 import { type CheckUsers, numberOf } from './check-users.ts'

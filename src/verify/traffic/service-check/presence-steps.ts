@@ -1,5 +1,5 @@
-import { pause } from '@ringset/core/base/wait.ts'
-import { p2pSession } from '@ringset/core/protocol/session.ts'
+import { pause } from '@ringset/base/wait.ts'
+import { p2pSession } from '@ringset/protocol/session.ts'
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import { isConnected } from '../driver.ts'
 import { type CheckUser, type CheckUsers, onMessage, type Pair, sessionOf } from './check-users.ts'

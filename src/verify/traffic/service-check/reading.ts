@@ -1,5 +1,5 @@
 import { setImmediate as turn } from 'node:timers/promises'
-import { p2pSession } from '@ringset/core/protocol/session.ts'
+import { p2pSession } from '@ringset/protocol/session.ts'
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import type { BasicClient, Conversation, History } from '@ringset/sdk/client/api.ts'
 import type { MeteredClient } from '@ringset/sdk/client/node/metered-client.ts'

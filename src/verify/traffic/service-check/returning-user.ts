@@ -1,4 +1,4 @@
-import { p2pSession } from '@ringset/core/protocol/session.ts'
+import { p2pSession } from '@ringset/protocol/session.ts'
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import type { BasicClient, Conversation } from '@ringset/sdk/client/api.ts'
 import { MemoryStore } from '@ringset/sdk/client/store/store.ts'

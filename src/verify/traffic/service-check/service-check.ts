@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { hardLimits } from '@ringset/protocol/packets/layouts.ts'
 import { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import {

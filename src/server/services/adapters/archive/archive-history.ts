@@ -1,13 +1,13 @@
-import { decodeMessage, encodeMessage } from '@ringset/core/protocol/content/stored-message.ts'
-import { breakAt } from '@ringset/core/protocol/eras.ts'
-import { messageKinds } from '@ringset/core/protocol/packets/message-header.ts'
+import { decodeMessage, encodeMessage } from '@ringset/protocol/content/stored-message.ts'
+import { breakAt } from '@ringset/protocol/eras.ts'
+import { messageKinds } from '@ringset/protocol/packets/message-header.ts'
 import type {
   ArchivedPage,
   ArchiveQuery,
   SenderPage,
   SenderRange,
   SessionRange
-} from '@ringset/core/roles/router'
+} from '@ringset/router'
 import type { Snapshot } from './archive.ts'
 import {
   explain,

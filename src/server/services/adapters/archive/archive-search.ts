@@ -1,4 +1,4 @@
-import type { CandidateQuery, Candidates } from '@ringset/core/roles/router'
+import type { CandidateQuery, Candidates } from '@ringset/router'
 import type { Snapshot } from './archive.ts'
 import { checkRanges, lastArchived, newestRows } from './archive-history.ts'
 import type { Sql } from './database.ts'

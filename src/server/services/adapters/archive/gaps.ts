@@ -1,7 +1,7 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { decodeMessage } from '@ringset/core/protocol/content/stored-message.ts'
-import { eraMessages, isBreak, lastBefore } from '@ringset/core/protocol/eras.ts'
-import type { SessionRange } from '@ringset/core/roles/router'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { decodeMessage } from '@ringset/protocol/content/stored-message.ts'
+import { eraMessages, isBreak, lastBefore } from '@ringset/protocol/eras.ts'
+import type { SessionRange } from '@ringset/router'
 import { arraysOf, type Sql } from './database.ts'
 
 /**

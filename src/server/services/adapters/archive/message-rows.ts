@@ -1,14 +1,14 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { readableText } from '@ringset/core/protocol/content/content.ts'
+import { readableText } from '@ringset/protocol/content/content.ts'
 import {
   decodeMessage,
   encodeMessage,
   isRecalled
-} from '@ringset/core/protocol/content/stored-message.ts'
-import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
-import { isContent, messageKinds } from '@ringset/core/protocol/packets/message-header.ts'
-import { messageKeys } from '@ringset/core/protocol/search/words.ts'
-import type { SessionRange } from '@ringset/core/roles/router'
+} from '@ringset/protocol/content/stored-message.ts'
+import type { Message } from '@ringset/protocol/packets/layouts.ts'
+import { isContent, messageKinds } from '@ringset/protocol/packets/message-header.ts'
+import { messageKeys } from '@ringset/protocol/search/words.ts'
+import type { SessionRange } from '@ringset/router'
 import type { Sql } from './database.ts'
 import { givenRanges, rangeArrays } from './gaps.ts'
 

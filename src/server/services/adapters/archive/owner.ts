@@ -1,7 +1,7 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { eraMessages } from '@ringset/core/protocol/eras.ts'
-import { ancestorsOf } from '@ringset/core/protocol/table/lineage.ts'
-import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { eraMessages } from '@ringset/protocol/eras.ts'
+import { ancestorsOf } from '@ringset/routing-table/lineage.ts'
+import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import type { Sql } from './database.ts'
 
 /** What the archive needs to know about the cluster that uses it. */

@@ -1,7 +1,7 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { JournalEvent, SinkProgress } from '@ringset/core/protocol/packets/event-kinds.ts'
-import { type ArchivePosition, covers } from '@ringset/core/roles/router'
-import { isSenderTombstone } from '@ringset/core/roles/router/state/retention/tombstones.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import type { JournalEvent, SinkProgress } from '@ringset/protocol/packets/event-kinds.ts'
+import { type ArchivePosition, covers } from '@ringset/router'
+import { isSenderTombstone } from '@ringset/router/rows'
 import { arraysOf, type Sql } from './database.ts'
 
 interface StoredPosition extends ArchivePosition {

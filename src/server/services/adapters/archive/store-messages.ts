@@ -1,18 +1,13 @@
-import { decodeMessage, isRecalled } from '@ringset/core/protocol/content/stored-message.ts'
-import { isBreak, lastBefore } from '@ringset/core/protocol/eras.ts'
-import { messageKinds } from '@ringset/core/protocol/packets/message-header.ts'
+import { decodeMessage, isRecalled } from '@ringset/protocol/content/stored-message.ts'
+import { isBreak, lastBefore } from '@ringset/protocol/eras.ts'
+import { messageKinds } from '@ringset/protocol/packets/message-header.ts'
 import {
   type Disappearance,
   disappearanceIn,
   expiryIn
-} from '@ringset/core/protocol/packets/retention-kinds.ts'
-import type { SessionRange } from '@ringset/core/roles/router'
-import { erasedBy, voided } from '@ringset/core/roles/router/state/conversations/amendments.ts'
-import { stubOf } from '@ringset/core/roles/router/state/retention/disappearance.ts'
-import {
-  erasesReactions,
-  isSenderTombstone
-} from '@ringset/core/roles/router/state/retention/tombstones.ts'
+} from '@ringset/protocol/packets/retention-kinds.ts'
+import type { SessionRange } from '@ringset/router'
+import { erasedBy, erasesReactions, isSenderTombstone, stubOf, voided } from '@ringset/router/rows'
 import type { Sql } from './database.ts'
 import { gapsIn, recordDeletions, recordGaps } from './gaps.ts'
 import {

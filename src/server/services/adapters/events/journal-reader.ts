@@ -1,13 +1,13 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { pause } from '@ringset/core/base/wait.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { pause } from '@ringset/base/wait.ts'
 import type {
   DeadLetter,
   DeadLetterAction,
   JournalEvent,
   SlotPosition
-} from '@ringset/core/protocol/packets/event-kinds.ts'
-import { slotTotal } from '@ringset/core/protocol/table/slot-of.ts'
-import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+} from '@ringset/protocol/packets/event-kinds.ts'
+import { slotTotal } from '@ringset/routing-table/slot-of.ts'
+import type { TableView } from '@ringset/routing-table/table-view.ts'
 import type { CallSet } from './exporter.ts'
 
 /** The maximum number of attempts for slots that are moving to another set. */

@@ -1,4 +1,4 @@
-import { noMetrics, silentLog } from '@ringset/core/base/ports.ts'
+import { noMetrics, silentLog } from '@ringset/base/ports.ts'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { sinkTypes } from '#config/feature-settings.ts'
 import { eventsSection } from '#config/schema/events-schema.ts'

@@ -3,7 +3,7 @@ import type {
   EventOutcome,
   JournalEvent,
   SinkProgress
-} from '@ringset/core/protocol/packets/event-kinds.ts'
+} from '@ringset/protocol/packets/event-kinds.ts'
 import type { SinkConfig } from '#config/schema/events-schema.ts'
 import {
   type PublicEvent,

@@ -1,5 +1,5 @@
-import { silentLog } from '@ringset/core/base/ports.ts'
-import { offerMs } from '@ringset/core/protocol/handlers/handler-runs.ts'
+import { silentLog } from '@ringset/base/ports.ts'
+import { offerMs } from '@ringset/protocol/handlers/handler-runs.ts'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import { HttpEndpoints } from './http-endpoints.ts'

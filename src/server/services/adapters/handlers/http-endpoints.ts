@@ -1,14 +1,14 @@
 import { createHash } from 'node:crypto'
-import type { Log } from '@ringset/core/base/ports.ts'
-import type { EndpointId } from '@ringset/core/protocol/endpoint.ts'
+import type { Log } from '@ringset/base/ports.ts'
+import { HttpClient, PublicHttpClient } from '@ringset/net/http-client.ts'
+import type { EndpointId } from '@ringset/protocol/endpoint.ts'
 import {
   type EndpointFacts,
   type HandlerRuns,
   offerMs
-} from '@ringset/core/protocol/handlers/handler-runs.ts'
-import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
-import { answer, type Packet } from '@ringset/core/protocol/packets/packet.ts'
-import { HttpClient, PublicHttpClient } from '@ringset/net/http-client.ts'
+} from '@ringset/protocol/handlers/handler-runs.ts'
+import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import { answer, type Packet } from '@ringset/protocol/packets/packet.ts'
 import { createRuns } from '@ringset/sdk/backend/handlers/handler-runner.ts'
 import type { HandlerEndpoint } from '#config/schema/handlers-schema.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'

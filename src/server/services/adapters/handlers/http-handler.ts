@@ -1,19 +1,19 @@
 import { createHash } from 'node:crypto'
-import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
-import { parseJson } from '@ringset/core/base/parse-json.ts'
-import type { Log } from '@ringset/core/base/ports.ts'
-import { handlerLimits, isHandlerReason } from '@ringset/core/protocol/handlers/handler-kinds.ts'
-import {
-  type Handle,
-  plainResult,
-  type RunResult
-} from '@ringset/core/protocol/handlers/handler-runs.ts'
-import { exactValue, resultShape } from '@ringset/core/protocol/handlers/handler-values.ts'
+import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
+import { parseJson } from '@ringset/base/parse-json.ts'
+import type { Log } from '@ringset/base/ports.ts'
 import { textOfBody } from '@ringset/net/body-text.ts'
 import { FailureLog } from '@ringset/net/failure-log.ts'
 import type { HttpAnswer, HttpClient } from '@ringset/net/http-client.ts'
 import { Reloaded } from '@ringset/net/reloaded.ts'
 import { retryAfterMsOf } from '@ringset/net/retry-after.ts'
+import { handlerLimits, isHandlerReason } from '@ringset/protocol/handlers/handler-kinds.ts'
+import {
+  type Handle,
+  plainResult,
+  type RunResult
+} from '@ringset/protocol/handlers/handler-runs.ts'
+import { exactValue, resultShape } from '@ringset/protocol/handlers/handler-values.ts'
 import { ownBytes, refusalResult } from '@ringset/sdk/backend/handlers/handler-runner.ts'
 import type { HandlerEndpoint } from '#config/schema/handlers-schema.ts'
 import { parseWebhookSecrets, webhookHeaders } from '#config/secrets.ts'

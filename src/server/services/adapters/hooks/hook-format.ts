@@ -1,16 +1,16 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { contentHeader, decodeBody, encodeBody } from '@ringset/core/protocol/content/content.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { contentHeader, decodeBody, encodeBody } from '@ringset/protocol/content/content.ts'
 import {
   type Content,
   interruptedType,
   type MessageType
-} from '@ringset/core/protocol/content/content-types.ts'
-import { messageTypes } from '@ringset/core/protocol/content/message-check.ts'
-import { fileLimits } from '@ringset/core/protocol/files.ts'
-import type { HookedField, HookedMessage, HookVerdict } from '@ringset/core/protocol/hook.ts'
-import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
-import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
-import { parseSession, peerOf } from '@ringset/core/protocol/session.ts'
+} from '@ringset/protocol/content/content-types.ts'
+import { messageTypes } from '@ringset/protocol/content/message-check.ts'
+import { fileLimits } from '@ringset/protocol/files.ts'
+import type { HookedField, HookedMessage, HookVerdict } from '@ringset/protocol/hook.ts'
+import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
+import { hardLimits } from '@ringset/protocol/packets/layouts.ts'
+import { parseSession, peerOf } from '@ringset/protocol/session.ts'
 
 /** The request that a hook receives: see docs/build/hooks.md. */
 export interface HookRequest {

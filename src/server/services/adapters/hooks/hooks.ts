@@ -1,15 +1,15 @@
 import { createHash, randomInt } from 'node:crypto'
-import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
-import type { Log, Metrics } from '@ringset/core/base/ports.ts'
-import { readableText } from '@ringset/core/protocol/content/content.ts'
+import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
+import type { Log, Metrics } from '@ringset/base/ports.ts'
+import { FailureLog } from '@ringset/net/failure-log.ts'
+import { readableText } from '@ringset/protocol/content/content.ts'
 import {
   type FieldText,
   HookCalls,
   type HookedMessage,
   type HookVerdict,
   messageOfField
-} from '@ringset/core/protocol/hook.ts'
-import { FailureLog } from '@ringset/net/failure-log.ts'
+} from '@ringset/protocol/hook.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import {
   type HookRequest,

@@ -1,6 +1,6 @@
 import { pathToFileURL } from 'node:url'
 import { Worker } from 'node:worker_threads'
-import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
+import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
 import { resetHeapFlags } from '@ringset/net/heap-flags.ts'
 import type { HookRequest } from './hook-format.ts'
 

@@ -1,13 +1,13 @@
 import { createHash } from 'node:crypto'
-import { chosenLevel } from '@ringset/core/protocol/packets/conversation-layouts.ts'
-import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
-import { isContent } from '@ringset/core/protocol/packets/message-header.ts'
-import { isGroup, parseSession, peerOf } from '@ringset/core/protocol/session.ts'
 import {
   type Conversation,
   ConversationSchema
 } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import type { Plain } from '@ringset/net/rpc/plain.ts'
+import { chosenLevel } from '@ringset/protocol/packets/conversation-layouts.ts'
+import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import { isContent } from '@ringset/protocol/packets/message-header.ts'
+import { isGroup, parseSession, peerOf } from '@ringset/protocol/session.ts'
 import { jsonOf } from '../wire.ts'
 import { shownMessage } from './shown-message.ts'
 

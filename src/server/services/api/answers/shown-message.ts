@@ -1,7 +1,7 @@
-import { workOfDecoding } from '@ringset/core/protocol/content/content.ts'
-import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
 import type * as api from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import type { Plain } from '@ringset/net/rpc/plain.ts'
+import { workOfDecoding } from '@ringset/protocol/content/content.ts'
+import type { Message } from '@ringset/protocol/packets/layouts.ts'
 import { ReceivedMessage } from '@ringset/sdk/client/receiving/received-message.ts'
 import { currentWork } from '../../foundation/budgets/call-work.ts'
 

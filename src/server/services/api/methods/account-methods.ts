@@ -1,7 +1,7 @@
-import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
-import { type Account, voidLink } from '@ringset/core/protocol/records/account-records.ts'
-import { rolesScope } from '@ringset/core/protocol/table/api-keys.ts'
-import { mustBeProduction } from '@ringset/core/protocol/table/lineage.ts'
+import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
+import { type Account, voidLink } from '@ringset/protocol/records/account-records.ts'
+import { rolesScope } from '@ringset/routing-table/api-keys.ts'
+import { mustBeProduction } from '@ringset/routing-table/lineage.ts'
 import { maskedNumber } from '#config/schema/phone-numbers.ts'
 import {
   type AccountGuard,

@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
 import type {
   Group,
   GroupMember,

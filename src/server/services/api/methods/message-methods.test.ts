@@ -1,5 +1,5 @@
-import { oldestLevel } from '@ringset/core/protocol/table/feature-level.ts'
 import { ServerApi } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
+import { oldestLevel } from '@ringset/routing-table/feature-level.ts'
 import { expect, it } from 'vitest'
 import type { Call } from '../method.ts'
 import { MethodTable } from './methods.ts'

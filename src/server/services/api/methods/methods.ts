@@ -1,6 +1,6 @@
 import type { DescMethod } from '@bufbuild/protobuf'
-import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
-import { assert, RingsetError } from '@ringset/core/base/errors.ts'
+import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import { assert, RingsetError } from '@ringset/base/errors.ts'
 import { uncharged } from '../../foundation/budgets/call-work.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import type { ApiExtension, Call, Method, Methods, SendText } from '../method.ts'

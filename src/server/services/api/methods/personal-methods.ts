@@ -1,10 +1,7 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
-import {
-  personalRecords,
-  savedMessagesMax
-} from '@ringset/core/protocol/records/personal-records.ts'
-import { checkUid, parseSession } from '@ringset/core/protocol/session.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import { personalRecords, savedMessagesMax } from '@ringset/protocol/records/personal-records.ts'
+import { checkUid, parseSession } from '@ringset/protocol/session.ts'
 import { hasValues } from '@ringset/sdk/client/conversations/preferences.ts'
 import { exchangeRetention } from '@ringset/sdk/client/conversations/retention.ts'
 import { compareAndSet, conflict } from '../../foundation/records/compare-and-set.ts'

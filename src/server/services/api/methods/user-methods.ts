@@ -1,15 +1,12 @@
-import { counted } from '@ringset/core/base/counted.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { within } from '@ringset/core/base/wait.ts'
-import type { UserChange } from '@ringset/core/protocol/packets/layouts.ts'
-import { isBotUid } from '@ringset/core/protocol/session.ts'
-import {
-  hasOperatorBan,
-  issuedGuestOrigin
-} from '@ringset/core/protocol/table/access/credentials.ts'
+import { counted } from '@ringset/base/counted.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { within } from '@ringset/base/wait.ts'
 import { signToken } from '@ringset/net/clients/cluster-tokens.ts'
 import { apiOrigin, operatorOrigin } from '@ringset/net/clients/token.ts'
 import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
+import type { UserChange } from '@ringset/protocol/packets/layouts.ts'
+import { isBotUid } from '@ringset/protocol/session.ts'
+import { hasOperatorBan, issuedGuestOrigin } from '@ringset/routing-table/access/credentials.ts'
 import { Deactivations } from '../../foundation/users/deactivations.ts'
 import { Guests } from '../../foundation/users/guests.ts'
 import { isRetired, refuseRetired } from '../../foundation/users/retired-uids.ts'

@@ -1,7 +1,7 @@
 import type { ServerResponse } from 'node:http'
-import { prices, workOfValue } from '@ringset/core/protocol/work/work.ts'
 import { EventSchema, type Problem } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import type { Plain } from '@ringset/net/rpc/plain.ts'
+import { prices, workOfValue } from '@ringset/protocol/work/work.ts'
 import { currentWork } from '../../foundation/budgets/call-work.ts'
 import { jsonOf } from '../wire.ts'
 import type { SyncEvent } from './events.ts'

@@ -1,15 +1,15 @@
-import { omitsContent } from '@ringset/core/protocol/content/summary.ts'
-import { isBreak, lastBefore } from '@ringset/core/protocol/eras.ts'
-import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
-import { isContent } from '@ringset/core/protocol/packets/message-header.ts'
+import type * as api from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
+import type { Plain } from '@ringset/net/rpc/plain.ts'
+import { omitsContent } from '@ringset/protocol/content/summary.ts'
+import { isBreak, lastBefore } from '@ringset/protocol/eras.ts'
+import type { Message } from '@ringset/protocol/packets/layouts.ts'
+import { isContent } from '@ringset/protocol/packets/message-header.ts'
 import {
   disappearanceIn,
   expiryIn,
   hasDisappeared
-} from '@ringset/core/protocol/packets/retention-kinds.ts'
-import { parseSession, peerOf } from '@ringset/core/protocol/session.ts'
-import type * as api from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
-import type { Plain } from '@ringset/net/rpc/plain.ts'
+} from '@ringset/protocol/packets/retention-kinds.ts'
+import { parseSession, peerOf } from '@ringset/protocol/session.ts'
 import { amendmentKind } from '@ringset/sdk/client/conversations/amendments.ts'
 import { groupEventOf } from '@ringset/sdk/client/groups/group-state.ts'
 import { shownMessage } from '../answers/shown-message.ts'

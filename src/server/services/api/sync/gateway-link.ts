@@ -1,14 +1,14 @@
 import type { Duplex } from 'node:stream'
-import { ByteWriter } from '@ringset/core/base/bytes.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { ByteWriter } from '@ringset/base/bytes.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import {
   decodeFrame,
   encodeFrame,
   FrameReader,
   linkIndex
-} from '@ringset/core/protocol/packets/frame.ts'
-import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
-import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+} from '@ringset/protocol/packets/frame.ts'
+import { hardLimits } from '@ringset/protocol/packets/layouts.ts'
+import type { Packet } from '@ringset/protocol/packets/packet.ts'
 import type { DialEvents } from '@ringset/sdk/client/core-env.ts'
 import { uncharged } from '../../foundation/budgets/call-work.ts'
 

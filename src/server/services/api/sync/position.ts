@@ -1,7 +1,7 @@
 import { createHmac, timingSafeEqual } from 'node:crypto'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { LogPosition } from '@ringset/core/protocol/packets/layouts.ts'
-import type { SessionValue } from '@ringset/core/protocol/records/device-records.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import type { LogPosition } from '@ringset/protocol/packets/layouts.ts'
+import type { SessionValue } from '@ringset/protocol/records/device-records.ts'
 import { markOf, markText, type StoredMark } from '@ringset/sdk/client/receiving/high-water-mark.ts'
 
 /** The maximum size of a position's cursors, which must fit in an HTTP header. */

@@ -1,7 +1,7 @@
-import type { DeviceClass } from '@ringset/core/protocol/device-class.ts'
-import { checkUid, parseSession } from '@ringset/core/protocol/session.ts'
 import type { SyncRequest } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import type { Plain } from '@ringset/net/rpc/plain.ts'
+import type { DeviceClass } from '@ringset/protocol/device-class.ts'
+import { checkUid, parseSession } from '@ringset/protocol/session.ts'
 
 type Included = 'conversations' | 'typing' | 'presence' | 'profiles'
 

@@ -1,17 +1,17 @@
 import { randomBytes } from 'node:crypto'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { withAsciiDomain } from '@ringset/core/base/host-port.ts'
-import type { Clock, Log } from '@ringset/core/base/ports.ts'
-import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { withAsciiDomain } from '@ringset/base/host-port.ts'
+import type { Clock, Log } from '@ringset/base/ports.ts'
+import { hardLimits } from '@ringset/protocol/packets/layouts.ts'
 import {
   type Account,
   accountRecords,
   type Passkey,
   type UserRole
-} from '@ringset/core/protocol/records/account-records.ts'
-import { isUid, userNameOf } from '@ringset/core/protocol/session.ts'
-import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
-import { readUid } from '@ringset/core/protocol/token-claim.ts'
+} from '@ringset/protocol/records/account-records.ts'
+import { isUid, userNameOf } from '@ringset/protocol/session.ts'
+import { readUid } from '@ringset/protocol/token-claim.ts'
+import type { TableView } from '@ringset/routing-table/table-view.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import type { Collection } from '../records/collection.ts'
 import type { Records } from '../records/records.ts'

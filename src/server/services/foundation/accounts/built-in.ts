@@ -1,10 +1,6 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import {
-  type Account,
-  accountRecords,
-  factor
-} from '@ringset/core/protocol/records/account-records.ts'
-import { userNameOf } from '@ringset/core/protocol/session.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { type Account, accountRecords, factor } from '@ringset/protocol/records/account-records.ts'
+import { userNameOf } from '@ringset/protocol/session.ts'
 import { z } from 'zod'
 import type { Caller } from '../callers/callers.ts'
 import { attemptKey, deviceKey } from '../routes/route-schemas.ts'

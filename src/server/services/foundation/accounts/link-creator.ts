@@ -1,5 +1,5 @@
-import { rolesScope, scopesOfKey } from '@ringset/core/protocol/table/api-keys.ts'
-import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { rolesScope, scopesOfKey } from '@ringset/routing-table/api-keys.ts'
+import type { RoutingTable } from '@ringset/routing-table/table.ts'
 
 /**
  * The creator of an invitation, a reset link or a team link, who therefore knows its code. The link

@@ -1,6 +1,6 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { isLoopback, withAsciiDomain } from '@ringset/core/base/host-port.ts'
-import { userNameOf } from '@ringset/core/protocol/session.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { isLoopback, withAsciiDomain } from '@ringset/base/host-port.ts'
+import { userNameOf } from '@ringset/protocol/session.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import { addressOf } from '#config/secrets.ts'
 

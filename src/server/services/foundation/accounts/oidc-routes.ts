@@ -1,4 +1,4 @@
-import type { Log } from '@ringset/core/base/ports.ts'
+import type { Log } from '@ringset/base/ports.ts'
 import type { Current } from '@ringset/net/reloaded.ts'
 import { z } from 'zod'
 import type { ClusterConfig } from '#config/schema/schema.ts'

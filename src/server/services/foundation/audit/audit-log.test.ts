@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { silentLog } from '@ringset/core/base/ports.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { silentLog } from '@ringset/base/ports.ts'
 import { MemoryRecords } from '@ringset/test/support/memory-records.ts'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { AuditLog, refusalWindowMs, unstoredOfKeysMax } from './audit-log.ts'

@@ -1,12 +1,9 @@
 import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { Log } from '@ringset/core/base/ports.ts'
-import { within } from '@ringset/core/base/wait.ts'
-import {
-  type AuditEntry,
-  operatorRecords
-} from '@ringset/core/protocol/records/operator-records.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import type { Log } from '@ringset/base/ports.ts'
+import { within } from '@ringset/base/wait.ts'
+import { type AuditEntry, operatorRecords } from '@ringset/protocol/records/operator-records.ts'
 import { currentWork, uncharged } from '../budgets/call-work.ts'
 import { type Collection, type FoundPage, newestFirst } from '../records/collection.ts'
 import type { Records } from '../records/records.ts'

@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { waitMaxMs } from '@ringset/core/limits'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { waitMaxMs } from '@ringset/limits'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { Budgets, userPacing } from './budgets.ts'
 import { type CallWork, chargedRequest, stepBytes, uncharged } from './call-work.ts'

@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { type Clock, type Metrics, noMetrics } from '@ringset/core/base/ports.ts'
+import { type Clock, type Metrics, noMetrics } from '@ringset/base/ports.ts'
 import {
   type Budget,
   Limiter,
@@ -10,7 +10,7 @@ import {
   TenantReads,
   type TenantWork,
   waitMaxMs
-} from '@ringset/core/limits'
+} from '@ringset/limits'
 import { CallWork } from './call-work.ts'
 
 /** The fixed cost of receiving, authenticating and answering a call. */

@@ -1,6 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
-import { Queue } from '@ringset/core/base/collections/queue.ts'
-import type { RingsetError } from '@ringset/core/base/errors.ts'
+import { Queue } from '@ringset/base/collections/queue.ts'
+import type { RingsetError } from '@ringset/base/errors.ts'
 import {
   type Budget,
   type Limiter,
@@ -8,8 +8,8 @@ import {
   type TenantWork,
   type Waiter,
   waitMaxMs
-} from '@ringset/core/limits'
-import { type Effect, type WorkMeter, workOfValue } from '@ringset/core/protocol/work/work.ts'
+} from '@ringset/limits'
+import { type Effect, type WorkMeter, workOfValue } from '@ringset/protocol/work/work.ts'
 
 /** The fixed cost of a service's request to a set, added to the work reported in the response. */
 export const stepBytes = 4 * 1024

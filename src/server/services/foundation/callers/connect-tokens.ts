@@ -1,6 +1,8 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { Clock } from '@ringset/core/base/ports.ts'
-import { isClosedTo } from '@ringset/core/protocol/table/access/access-rules.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import type { Clock } from '@ringset/base/ports.ts'
+import { readToken, type TokenCluster } from '@ringset/net/clients/cluster-tokens.ts'
+import type { Current } from '@ringset/net/reloaded.ts'
+import { isClosedTo } from '@ringset/routing-table/access/access-rules.ts'
 import {
   type CredentialRefusal,
   credentialRefusal,
@@ -8,9 +10,7 @@ import {
   refusalError,
   type UserAccess,
   type UserCredential
-} from '@ringset/core/protocol/table/access/credentials.ts'
-import { readToken, type TokenCluster } from '@ringset/net/clients/cluster-tokens.ts'
-import type { Current } from '@ringset/net/reloaded.ts'
+} from '@ringset/routing-table/access/credentials.ts'
 import { RecentAnswers } from './recent-answers.ts'
 
 export interface TokenOptions extends TokenCluster {

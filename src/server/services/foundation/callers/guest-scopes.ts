@@ -1,9 +1,9 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { guestLimits } from '@ringset/core/protocol/guests/guest-kinds.ts'
-import { type GuestScope, scopeRefusal } from '@ringset/core/protocol/guests/guest-rules.ts'
-import type { AnswerKind, PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
-import { groupSession, isBotUid } from '@ringset/core/protocol/session.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { guestLimits } from '@ringset/protocol/guests/guest-kinds.ts'
+import { type GuestScope, scopeRefusal } from '@ringset/protocol/guests/guest-rules.ts'
+import type { AnswerKind, PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import { groupSession, isBotUid } from '@ringset/protocol/session.ts'
 import { RecentAnswers } from './recent-answers.ts'
 
 /** Sends a request to a user's set. */

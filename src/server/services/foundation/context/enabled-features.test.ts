@@ -1,6 +1,6 @@
-import { compileTable } from '@ringset/core/protocol/table/compile-table.ts'
-import { featureLevels, highestLevel } from '@ringset/core/protocol/table/feature-level.ts'
 import { nodeFeatures } from '@ringset/features/node-features.ts'
+import { compileTable } from '@ringset/routing-table/compile-table.ts'
+import { featureLevels, highestLevel } from '@ringset/routing-table/feature-level.ts'
 import { sampleTable } from '@ringset/test/support/sample-table.ts'
 import { expect, it, onTestFinished } from 'vitest'
 import { parseConfig } from '#config/config.ts'

@@ -1,6 +1,6 @@
-import type { Feature } from '@ringset/core/protocol/records/profile.ts'
-import { featureLevels, hasLevel, oldestLevel } from '@ringset/core/protocol/table/feature-level.ts'
-import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import type { Feature } from '@ringset/protocol/records/profile.ts'
+import { featureLevels, hasLevel, oldestLevel } from '@ringset/routing-table/feature-level.ts'
+import type { TableView } from '@ringset/routing-table/table-view.ts'
 import { missingFileStore } from '#config/rules/file-rules.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 

@@ -1,4 +1,4 @@
-import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/core/protocol/packets/kinds.ts'
+import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/protocol/packets/kinds.ts'
 import { allAnswered } from '@ringset/sdk/backend/calls/batches.ts'
 import type { BackendLink } from '@ringset/sdk/backend/calls/call.ts'
 import { BackendCalls } from '@ringset/sdk/backend/logic-client.ts'

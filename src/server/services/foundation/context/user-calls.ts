@@ -1,11 +1,11 @@
-import { isFinalRefusal, RingsetError } from '@ringset/core/base/errors.ts'
-import type { Body } from '@ringset/core/protocol/content/content-types.ts'
-import type { GroupRole } from '@ringset/core/protocol/packets/group-layouts.ts'
-import type { AnswerKind, PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
-import { type MessageHeader, plainHeader } from '@ringset/core/protocol/packets/message-header.ts'
-import { packet } from '@ringset/core/protocol/packets/packet.ts'
-import { groupSession, parseSession, peerOf } from '@ringset/core/protocol/session.ts'
-import type { BackendMessage } from '@ringset/core/roles/route'
+import { isFinalRefusal, RingsetError } from '@ringset/base/errors.ts'
+import type { Body } from '@ringset/protocol/content/content-types.ts'
+import type { GroupRole } from '@ringset/protocol/packets/group-layouts.ts'
+import type { AnswerKind, PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import { type MessageHeader, plainHeader } from '@ringset/protocol/packets/message-header.ts'
+import { packet } from '@ringset/protocol/packets/packet.ts'
+import { groupSession, parseSession, peerOf } from '@ringset/protocol/session.ts'
+import type { BackendMessage } from '@ringset/route-client'
 import type {
   AppendOptions,
   EditOptions,

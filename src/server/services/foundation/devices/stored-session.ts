@@ -1,16 +1,16 @@
 import { randomBytes, randomInt } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { eraMessages } from '@ringset/core/protocol/eras.ts'
-import type { Cursor } from '@ringset/core/protocol/packets/layouts.ts'
-import { type RecordChange, recordLimits } from '@ringset/core/protocol/packets/record-kinds.ts'
-import type { ValueOfCollection } from '@ringset/core/protocol/records/declaration.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { eraMessages } from '@ringset/protocol/eras.ts'
+import type { Cursor } from '@ringset/protocol/packets/layouts.ts'
+import { type RecordChange, recordLimits } from '@ringset/protocol/packets/record-kinds.ts'
+import type { ValueOfCollection } from '@ringset/protocol/records/declaration.ts'
 import {
   type MqttSubscription,
   type SessionValue,
   storedSessionRecords
-} from '@ringset/core/protocol/records/device-records.ts'
-import { prices } from '@ringset/core/protocol/work/work.ts'
+} from '@ringset/protocol/records/device-records.ts'
+import { prices } from '@ringset/protocol/work/work.ts'
 import type { ConnectedCluster } from '@ringset/sdk/client/core-env.ts'
 import { currentWork } from '../budgets/call-work.ts'
 import type { Collection, Item } from '../records/collection.ts'

@@ -1,6 +1,6 @@
-import type { Message, Page } from '@ringset/core/protocol/packets/layouts.ts'
-import { pageBytes } from '@ringset/core/roles/transfer'
+import type { Message, Page } from '@ringset/protocol/packets/layouts.ts'
 import type { Inbox } from '@ringset/sdk/client/receiving/inbox.ts'
+import { pageBytes } from '@ringset/transfer'
 
 /** The size limit for pages queued for a slow client. Further messages are reread later. */
 const waitingBytesMax = 256 * 1024

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { MemoryRecords } from '@ringset/test/support/memory-records.ts'
 import { pngOf } from '@ringset/test/support/pictures.ts'
 import fc from 'fast-check'

@@ -1,14 +1,14 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import {
   directoryRecords,
   type StoredProfile
-} from '@ringset/core/protocol/records/directory-records.ts'
-import type { Profile, ProfileChange } from '@ringset/core/protocol/records/profile.ts'
-import { nameWords } from '@ringset/core/protocol/search/words.ts'
-import { checkUid, isUid } from '@ringset/core/protocol/session.ts'
-import { tenantOf } from '@ringset/core/protocol/table/slot-of.ts'
-import type { Tenant, TenantSplit } from '@ringset/core/protocol/table/table.ts'
-import { noTenant } from '@ringset/core/protocol/table/tenants.ts'
+} from '@ringset/protocol/records/directory-records.ts'
+import type { Profile, ProfileChange } from '@ringset/protocol/records/profile.ts'
+import { nameWords } from '@ringset/protocol/search/words.ts'
+import { checkUid, isUid } from '@ringset/protocol/session.ts'
+import { tenantOf } from '@ringset/routing-table/slot-of.ts'
+import type { Tenant, TenantSplit } from '@ringset/routing-table/table.ts'
+import { noTenant } from '@ringset/routing-table/tenants.ts'
 import { LRUCache } from 'lru-cache'
 import type { Collection } from '../records/collection.ts'
 import { type Records, taskRetryMs } from '../records/records.ts'

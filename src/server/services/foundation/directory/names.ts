@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { normalized } from '@ringset/core/protocol/search/normal-form.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { normalized } from '@ringset/protocol/search/normal-form.ts'
 import unhomoglyph from 'unhomoglyph'
 
 /** The length limits, in characters. */

@@ -1,10 +1,10 @@
-import type { RecordChange } from '@ringset/core/protocol/packets/record-kinds.ts'
+import type { RecordChange } from '@ringset/protocol/packets/record-kinds.ts'
 import {
   directoryRecords,
   splitPersonKey,
   termSeparator
-} from '@ringset/core/protocol/records/directory-records.ts'
-import { nameWords } from '@ringset/core/protocol/search/words.ts'
+} from '@ringset/protocol/records/directory-records.ts'
+import { nameWords } from '@ringset/protocol/search/words.ts'
 import anyAscii from 'any-ascii'
 import type { Records } from '../records/records.ts'
 import { SharedIndex } from '../records/shared-index.ts'

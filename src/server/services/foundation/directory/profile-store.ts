@@ -1,11 +1,11 @@
 import { createHash, randomUUID } from 'node:crypto'
-import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
-import type { RecordChange } from '@ringset/core/protocol/packets/record-kinds.ts'
+import { ignoring, RingsetError } from '@ringset/base/errors.ts'
+import type { RecordChange } from '@ringset/protocol/packets/record-kinds.ts'
 import {
   directoryRecords,
   type Names,
   type StoredProfile
-} from '@ringset/core/protocol/records/directory-records.ts'
+} from '@ringset/protocol/records/directory-records.ts'
 import type { Collection, Item } from '../records/collection.ts'
 import { compareAndSet, conflict } from '../records/compare-and-set.ts'
 import { type Records, taskRetryMs } from '../records/records.ts'

@@ -1,22 +1,22 @@
-import { callStepOf } from '@ringset/core/protocol/calls/call-messages.ts'
-import { decodeBody, readableText } from '@ringset/core/protocol/content/content.ts'
-import { withBase64 } from '@ringset/core/protocol/content/content-json.ts'
-import { messageTypes } from '@ringset/core/protocol/content/message-check.ts'
-import { decodeMessage, isRecalled } from '@ringset/core/protocol/content/stored-message.ts'
-import { isBreak, lastBefore } from '@ringset/core/protocol/eras.ts'
-import type { JournalEvent } from '@ringset/core/protocol/packets/event-kinds.ts'
-import { decodeGroupEvent } from '@ringset/core/protocol/packets/group-layouts.ts'
-import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
-import { messageKinds } from '@ringset/core/protocol/packets/message-header.ts'
+import { callStepOf } from '@ringset/protocol/calls/call-messages.ts'
+import { decodeBody, readableText } from '@ringset/protocol/content/content.ts'
+import { withBase64 } from '@ringset/protocol/content/content-json.ts'
+import { messageTypes } from '@ringset/protocol/content/message-check.ts'
+import { decodeMessage, isRecalled } from '@ringset/protocol/content/stored-message.ts'
+import { isBreak, lastBefore } from '@ringset/protocol/eras.ts'
+import type { JournalEvent } from '@ringset/protocol/packets/event-kinds.ts'
+import { decodeGroupEvent } from '@ringset/protocol/packets/group-layouts.ts'
+import type { Message } from '@ringset/protocol/packets/layouts.ts'
+import { messageKinds } from '@ringset/protocol/packets/message-header.ts'
 import {
   disappearanceIn,
   expiryIn,
   hasDisappeared,
   policyIn
-} from '@ringset/core/protocol/packets/retention-kinds.ts'
-import type { Notification } from '@ringset/core/protocol/push/notification-kinds.ts'
-import type { Subscription } from '@ringset/core/protocol/records/device-records.ts'
-import { parseSession } from '@ringset/core/protocol/session.ts'
+} from '@ringset/protocol/packets/retention-kinds.ts'
+import type { Notification } from '@ringset/protocol/push/notification-kinds.ts'
+import type { Subscription } from '@ringset/protocol/records/device-records.ts'
+import { parseSession } from '@ringset/protocol/session.ts'
 import {
   type EventType,
   eventTypes,

@@ -1,13 +1,10 @@
 import { createHash } from 'node:crypto'
-import { callLimits } from '@ringset/core/protocol/calls/call-types.ts'
-import { decodeBody } from '@ringset/core/protocol/content/content.ts'
-import { messageTypes } from '@ringset/core/protocol/content/message-check.ts'
-import {
-  type Notification,
-  notificationLimits
-} from '@ringset/core/protocol/push/notification-kinds.ts'
-import type { PushPayload } from '@ringset/core/protocol/push/payload.ts'
-import { isGroup, parseSession } from '@ringset/core/protocol/session.ts'
+import { callLimits } from '@ringset/protocol/calls/call-types.ts'
+import { decodeBody } from '@ringset/protocol/content/content.ts'
+import { messageTypes } from '@ringset/protocol/content/message-check.ts'
+import { type Notification, notificationLimits } from '@ringset/protocol/push/notification-kinds.ts'
+import type { PushPayload } from '@ringset/protocol/push/payload.ts'
+import { isGroup, parseSession } from '@ringset/protocol/session.ts'
 
 /** How long a push service keeps a notification for an unreachable device. */
 const ttlMs = 86_400_000

@@ -1,17 +1,13 @@
 import { randomInt } from 'node:crypto'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import {
   parseRecordKey,
   type RecordChange,
   recordLimits,
   type StoredRecord
-} from '@ringset/core/protocol/packets/record-kinds.ts'
-import {
-  type CollectionFormat,
-  encodeValue,
-  keyIn
-} from '@ringset/core/protocol/records/declaration.ts'
+} from '@ringset/protocol/packets/record-kinds.ts'
+import { type CollectionFormat, encodeValue, keyIn } from '@ringset/protocol/records/declaration.ts'
 import { compareAndSet, conflict } from './compare-and-set.ts'
 import { isHousekeeping } from './housekeeping.ts'
 import { findInSets, type Sets } from './sets.ts'

@@ -1,7 +1,8 @@
 import { randomInt } from 'node:crypto'
-import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
-import type { Log } from '@ringset/core/base/ports.ts'
-import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
+import type { Log } from '@ringset/base/ports.ts'
+import { FailureLog } from '@ringset/net/failure-log.ts'
+import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import {
   erasureTask,
   parseRecordKey,
@@ -9,9 +10,8 @@ import {
   recordLimits,
   type StoredRecord,
   scopePrefix
-} from '@ringset/core/protocol/packets/record-kinds.ts'
-import type { CollectionFormat } from '@ringset/core/protocol/records/declaration.ts'
-import { FailureLog } from '@ringset/net/failure-log.ts'
+} from '@ringset/protocol/packets/record-kinds.ts'
+import type { CollectionFormat } from '@ringset/protocol/records/declaration.ts'
 import { Collection, type Item, type RecordPort, writeRecords } from './collection.ts'
 import { asHousekeeping } from './housekeeping.ts'
 import type { Sets } from './sets.ts'

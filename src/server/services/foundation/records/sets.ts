@@ -1,7 +1,7 @@
-import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
-import type { StoredRecord } from '@ringset/core/protocol/packets/record-kinds.ts'
+import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import type { StoredRecord } from '@ringset/protocol/packets/record-kinds.ts'
 
 /** The sets of one routing table. */
 export interface Sets {

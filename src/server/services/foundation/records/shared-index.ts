@@ -1,13 +1,13 @@
 import { randomInt } from 'node:crypto'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { parseRecordKey, type RecordChange } from '@ringset/core/protocol/packets/record-kinds.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { parseRecordKey, type RecordChange } from '@ringset/protocol/packets/record-kinds.ts'
 import {
   type CollectionFormat,
   encodeValue,
   keyIn,
   type ValueOfCollection
-} from '@ringset/core/protocol/records/declaration.ts'
-import { indexRecords } from '@ringset/core/protocol/records/index-records.ts'
+} from '@ringset/protocol/records/declaration.ts'
+import { indexRecords } from '@ringset/protocol/records/index-records.ts'
 import type { Collection, FindOptions, FoundPage, Item } from './collection.ts'
 import { compareAndSet, conflict } from './compare-and-set.ts'
 import { type Records, taskRetryMs } from './records.ts'

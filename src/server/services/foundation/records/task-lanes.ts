@@ -1,5 +1,5 @@
-import { FairQueue } from '@ringset/core/base/collections/fair-queue.ts'
-import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import { FairQueue } from '@ringset/base/collections/fair-queue.ts'
+import { getOrInsert } from '@ringset/base/collections/lookup.ts'
 
 /** The maximum number of concurrent tasks per lane. */
 const dueConcurrency = 8

@@ -1,7 +1,7 @@
-import { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
-import { featureRouteStatuses } from '@ringset/core/base/error-codes/feature-errors.gen.ts'
-import { isFinalRefusal, RingsetError } from '@ringset/core/base/errors.ts'
-import { clientErrorCodes } from '@ringset/core/protocol/packets/client-errors.ts'
+import { type ErrorCode, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
+import { featureRouteStatuses } from '@ringset/base/error-codes/feature-errors.gen.ts'
+import { isFinalRefusal, RingsetError } from '@ringset/base/errors.ts'
+import { clientErrorCodes } from '@ringset/protocol/packets/client-errors.ts'
 import type { FastifyError } from 'fastify'
 
 /** Maps error codes to HTTP statuses. */

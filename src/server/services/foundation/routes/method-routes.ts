@@ -5,7 +5,7 @@
  */
 
 import { readFileSync } from 'node:fs'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { idempotencyHeader, type MethodName } from '@ringset/net/rpc/api-calls.ts'
 import type { FastifyRequest } from 'fastify'
 import { z } from 'zod'

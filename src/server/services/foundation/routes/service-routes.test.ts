@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { request } from 'node:http'
 import { json } from 'node:stream/consumers'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { operatorOrigin } from '@ringset/net/clients/token.ts'
 import { EntryHarness, get, post } from '@ringset/test/support/entry-harness.ts'
 import { afterAll, beforeAll, expect, it } from 'vitest'

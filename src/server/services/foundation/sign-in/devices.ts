@@ -1,13 +1,14 @@
 import { createHmac } from 'node:crypto'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { Log } from '@ringset/core/base/ports.ts'
-import { signInLimits } from '@ringset/core/protocol/packets/layouts.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import type { Log } from '@ringset/base/ports.ts'
+import { readToken, signToken, type TokenCluster } from '@ringset/net/clients/cluster-tokens.ts'
+import { signInLimits } from '@ringset/protocol/packets/layouts.ts'
 import {
   accountRecords,
   type Generation,
   type StoredSignIn,
   type UserRole
-} from '@ringset/core/protocol/records/account-records.ts'
+} from '@ringset/protocol/records/account-records.ts'
 import {
   credentialRefusal,
   guestOrigin,
@@ -15,9 +16,8 @@ import {
   refusalError,
   requireCredential,
   type UserAccess
-} from '@ringset/core/protocol/table/access/credentials.ts'
-import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
-import { readToken, signToken, type TokenCluster } from '@ringset/net/clients/cluster-tokens.ts'
+} from '@ringset/routing-table/access/credentials.ts'
+import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import { z } from 'zod'
 import type { Caller, CallerOptions } from '../callers/callers.ts'
 import type { Collection } from '../records/collection.ts'

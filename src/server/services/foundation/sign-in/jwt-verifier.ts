@@ -1,6 +1,6 @@
 import { createPublicKey, type KeyObject } from 'node:crypto'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { Clock } from '@ringset/core/base/ports.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import type { Clock } from '@ringset/base/ports.ts'
 import { outboundFetch } from '@ringset/net/http-client.ts'
 import { createRemoteJWKSet, customFetch, errors, type JWTPayload, jwtVerify } from 'jose'
 import type { ClusterConfig } from '#config/schema/schema.ts'

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { readKeyFile } from '#config/secrets.ts'
 
 const minBytes = 32

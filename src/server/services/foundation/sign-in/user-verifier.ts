@@ -1,4 +1,4 @@
-import type { UserRole } from '@ringset/core/protocol/records/account-records.ts'
+import type { UserRole } from '@ringset/protocol/records/account-records.ts'
 import type { QueuePath } from './guesses/prefix-queue.ts'
 import type { UserClaims } from './sign-in-hooks.ts'
 

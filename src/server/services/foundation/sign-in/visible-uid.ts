@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { hardLimits } from '@ringset/protocol/packets/layouts.ts'
 
 /**
  * Control and invisible characters, those that reorder text or have no fixed shape, and spaces

@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { parseJson } from '@ringset/core/base/parse-json.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { parseJson } from '@ringset/base/parse-json.ts'
 import { textOfBody } from '@ringset/net/body-text.ts'
 import { HttpClient } from '@ringset/net/http-client.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'

@@ -4,9 +4,9 @@
  * user, which every read honours and which makes devices delete their copies.
  */
 
-import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
-import type { ReadState } from '@ringset/core/protocol/packets/layouts.ts'
-import { parseSession } from '@ringset/core/protocol/session.ts'
+import { ignoring, RingsetError } from '@ringset/base/errors.ts'
+import type { ReadState } from '@ringset/protocol/packets/layouts.ts'
+import { parseSession } from '@ringset/protocol/session.ts'
 import pRetry from 'p-retry'
 import type { ServiceContext } from '../context/context.ts'
 import { ignoreUnavailable } from '../records/sets.ts'

@@ -3,10 +3,10 @@
  * functions also reject with the errors of the user's set.
  */
 
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { teamRecords } from '@ringset/core/protocol/records/team-records.ts'
-import { isPermanentBan, uidsOfName } from '@ringset/core/protocol/revocations/retirement.ts'
-import { checkUid, userNameOf } from '@ringset/core/protocol/session.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { teamRecords } from '@ringset/protocol/records/team-records.ts'
+import { isPermanentBan, uidsOfName } from '@ringset/protocol/revocations/retirement.ts'
+import { checkUid, userNameOf } from '@ringset/protocol/session.ts'
 import type { ServiceContext } from '../context/context.ts'
 
 async function bannedSinceMsOf({ asBackend }: ServiceContext, uid: string): Promise<number> {

@@ -5,15 +5,11 @@
  */
 
 import { randomInt } from 'node:crypto'
-import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
-import { ignoring } from '@ringset/core/base/errors.ts'
-import {
-  blankChange,
-  type GroupChange,
-  noOwner
-} from '@ringset/core/protocol/packets/group-layouts.ts'
-import { accountRecords, userRoles } from '@ringset/core/protocol/records/account-records.ts'
-import { teamRecords } from '@ringset/core/protocol/records/team-records.ts'
+import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import { ignoring } from '@ringset/base/errors.ts'
+import { blankChange, type GroupChange, noOwner } from '@ringset/protocol/packets/group-layouts.ts'
+import { accountRecords, userRoles } from '@ringset/protocol/records/account-records.ts'
+import { teamRecords } from '@ringset/protocol/records/team-records.ts'
 import {
   type AccessChange,
   digestOf,
@@ -25,8 +21,8 @@ import {
   revocationRecords,
   type slotKinds,
   standings
-} from '@ringset/core/protocol/revocations/revocations.ts'
-import { groupSession, p2pSession, parseSession } from '@ringset/core/protocol/session.ts'
+} from '@ringset/protocol/revocations/revocations.ts'
+import { groupSession, p2pSession, parseSession } from '@ringset/protocol/session.ts'
 import type { ServiceContext } from '../context/context.ts'
 import { compareAndSet, conflict } from '../records/compare-and-set.ts'
 import { Deactivations } from './deactivations.ts'

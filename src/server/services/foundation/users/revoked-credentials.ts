@@ -2,16 +2,16 @@ import {
   type Account,
   accountRecords,
   voidLink
-} from '@ringset/core/protocol/records/account-records.ts'
-import { collections } from '@ringset/core/protocol/records/collections.ts'
-import type { CollectionFormat } from '@ringset/core/protocol/records/declaration.ts'
-import { pushRecords } from '@ringset/core/protocol/records/device-records.ts'
+} from '@ringset/protocol/records/account-records.ts'
+import { collections } from '@ringset/protocol/records/collections.ts'
+import type { CollectionFormat } from '@ringset/protocol/records/declaration.ts'
+import { pushRecords } from '@ringset/protocol/records/device-records.ts'
 import {
   permissionsIn,
   type RecordFields,
   subjectOfSecret
-} from '@ringset/core/protocol/revocations/record-permissions.ts'
-import type { AccessChange } from '@ringset/core/protocol/revocations/revocations.ts'
+} from '@ringset/protocol/revocations/record-permissions.ts'
+import type { AccessChange } from '@ringset/protocol/revocations/revocations.ts'
 import { newAccountId } from '../accounts/accounts.ts'
 import type { ServiceContext } from '../context/context.ts'
 

@@ -1,5 +1,5 @@
-import type { AnyUserChange, UserChange } from '@ringset/core/protocol/packets/layouts.ts'
-import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
+import type { AnyUserChange, UserChange } from '@ringset/protocol/packets/layouts.ts'
+import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
 import type { ServiceContext } from '../context/context.ts'
 
 /** Whether routers record who imposed a ban. They do so only once the upgrade is finalized. */

@@ -1,4 +1,4 @@
-import { counted } from '@ringset/core/base/counted.ts'
+import { counted } from '@ringset/base/counted.ts'
 import { type Claim, claimsOf, livenessClaim } from '../../claims.ts'
 import type { ReportCheck, RunFacts } from '../report-checks.ts'
 import type { LivenessScope } from './liveness-check.ts'

@@ -1,4 +1,4 @@
-import { counted } from '@ringset/core/base/counted.ts'
+import { counted } from '@ringset/base/counted.ts'
 import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import {
   boundMs,

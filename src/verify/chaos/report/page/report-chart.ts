@@ -1,4 +1,4 @@
-import { grouped } from '@ringset/core/base/counted.ts'
+import { grouped } from '@ringset/base/counted.ts'
 import type { ChaosReport } from '../report.ts'
 import type { SecondRow } from '../report-seconds.ts'
 import { faultText } from '../report-words.ts'

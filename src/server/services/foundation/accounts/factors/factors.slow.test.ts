@@ -1,6 +1,6 @@
-import { compileTable } from '@ringset/core/protocol/table/compile-table.ts'
-import { highestLevel } from '@ringset/core/protocol/table/feature-level.ts'
 import { verifyToken } from '@ringset/net/clients/token.ts'
+import { compileTable } from '@ringset/routing-table/compile-table.ts'
+import { highestLevel } from '@ringset/routing-table/feature-level.ts'
 import { Account, Onboarding } from '@ringset/sdk/client/accounts/accounts.ts'
 import { SecondFactor } from '@ringset/sdk/client/accounts/second-factor.ts'
 import { EntryApi } from '@ringset/sdk/client/connection/entry-api.ts'

@@ -1,11 +1,11 @@
 import { randomBytes } from 'node:crypto'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import {
   accountRecords,
   type StoredTicket,
   type TicketFacts
-} from '@ringset/core/protocol/records/account-records.ts'
-import { readUid } from '@ringset/core/protocol/token-claim.ts'
+} from '@ringset/protocol/records/account-records.ts'
+import { readUid } from '@ringset/protocol/token-claim.ts'
 import type { Collection, Item } from '../../records/collection.ts'
 import type { Records } from '../../records/records.ts'
 import { hashOf } from '../../sign-in/guesses/known-sources.ts'

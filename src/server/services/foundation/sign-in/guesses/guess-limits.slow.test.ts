@@ -1,4 +1,4 @@
-import { noMetrics } from '@ringset/core/base/ports.ts'
+import { noMetrics } from '@ringset/base/ports.ts'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { entry } from '#config/schema/entry-schema.ts'
 import { type Attempt, GuessLimits } from './guess-limits.ts'

@@ -1,5 +1,5 @@
-import { networkOf } from '@ringset/core/base/network-of.ts'
-import { Limiter, type LimiterEnv } from '@ringset/core/limits'
+import { networkOf } from '@ringset/base/network-of.ts'
+import { Limiter, type LimiterEnv } from '@ringset/limits'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import { PrefixQueue, prefixesOf, type QueuePath, waitMaxMs } from './prefix-queue.ts'
 

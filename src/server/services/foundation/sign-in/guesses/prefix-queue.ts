@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { networkOf } from '@ringset/core/base/network-of.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { networkOf } from '@ringset/base/network-of.ts'
 import { LRUCache } from 'lru-cache'
 
 /** The groups to which a request belongs, widest first. */

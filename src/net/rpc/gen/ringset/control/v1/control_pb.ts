@@ -7444,7 +7444,7 @@ export const ReadAccessRowsResponseSchema: GenMessage<ReadAccessRowsResponse> = 
   messageDesc(file_ringset_control_v1_control, 201);
 
 /**
- * Each item is JSON: see src/core/protocol/revocations/revocations.ts.
+ * Each item is JSON: see src/protocol/revocations/revocations.ts.
  *
  * @generated from message ringset.control.v1.ReplayRevocationsRequest
  */

@@ -1,0 +1,15 @@
+/** The public interface for rate limits, concurrency limits, and the ranking of gateways. */
+
+export { AdaptiveWindow } from './adaptive-window.ts'
+export { type Budget, type Waiter, waitMaxMs } from './budget.ts'
+export { gatewayRank, gatewayRanks } from './gateway-rank.ts'
+export { featureLimit, limitTable } from './limit-table.ts'
+export { LimitedCallers } from './limited-callers.ts'
+export { Limiter, type LimiterEnv, limiterEnv } from './limiter.ts'
+export { type Congestion, LinkWindow, windowBytesMin } from './link-window.ts'
+export { SentBytes, type SentRates } from './sent-bytes.ts'
+export { type Pause, type Sender, SetLoad } from './set-load.ts'
+export { SharedPool } from './shared-pool.ts'
+export { SignInWindow, signInRule } from './sign-in-window.ts'
+export { TenantReads } from './tenant-reads.ts'
+export { noTenant, TenantWork } from './tenant-work.ts'

@@ -1,0 +1,34 @@
+import type { EndpointId } from '@ringset/protocol/endpoint.ts'
+
+export interface LogicOptions {
+  readonly id: string
+  readonly setId: string
+  readonly nodeId: string
+  /** `host:port` of the node's peer listener. */
+  readonly address: string
+  readonly version: string
+  /** The arbiters to contact until a routing table is available. */
+  readonly arbiters: readonly EndpointId[]
+  readonly bodyLimitBytes: number
+  /** See `RouterLimits`. */
+  readonly refusesUnknownUsers: boolean
+  /** Maximum number of messages per history page. */
+  readonly historyMessages: number
+  /** The maximum number of in-flight and queued router requests. */
+  readonly maxPending: number
+  /** The timeout for requests that do not specify a deadline. */
+  readonly defaultDeadlineMs: number
+  readonly announceMs: number
+  /** How long a stopping logic waits for its pending requests. */
+  readonly stopMs: number
+}
+
+export const defaultLogicLimits = {
+  bodyLimitBytes: 64 * 1024,
+  refusesUnknownUsers: false,
+  historyMessages: 1_000,
+  maxPending: 100_000,
+  defaultDeadlineMs: 5_000,
+  announceMs: 1_000,
+  stopMs: 3_000
+} as const

@@ -1,0 +1,93 @@
+import { RingsetError } from '@ringset/base/errors.ts'
+import { platformBytes } from '@ringset/base/platform-bytes.ts'
+import { isFileId } from '../files.ts'
+import { conversationLimits } from '../packets/conversation-layouts.ts'
+import type { Message } from '../packets/layouts.ts'
+import { isAmendment, messageKinds } from '../packets/message-header.ts'
+import { checkUid } from '../session.ts'
+
+/**
+ * The types that users may send. Type 3 is reserved for breaks. For structured messages, see
+ * docs/reference/rules.md.
+ */
+export const messageTypes = { text: 0, bytes: 1, url: 2, structured: 4 } as const
+
+/**
+ * Throws BAD_PACKET for a type that users may not send, and for a text or URL that is not UTF-8. A
+ * receiver with a strict decoder would fail on such a message and never get past it.
+ */
+export function checkContent(type: number, body: Buffer): void {
+  if (type === messageTypes.bytes || type === messageTypes.structured) return
+  if (type > messageTypes.url) {
+    throw new RingsetError('BAD_PACKET', 'this message type is reserved', { type })
+  }
+  if (!platformBytes.isUtf8(body)) {
+    throw new RingsetError('BAD_PACKET', 'a text or URL body must be valid UTF-8', { type })
+  }
+}
+
+/**
+ * Checks a message that a user or a back end sends. Throws UNSUPPORTED_MESSAGE for a kind or a
+ * field that only routers or later releases create, BAD_UID for an invalid mention, and BAD_PACKET
+ * for content that does not fit its kind.
+ */
+export function checkMessage(message: Pick<Message, 'type' | 'header' | 'body'>): void {
+  const { type, header, body } = message
+  checkContent(type, body)
+  if (header === undefined) return
+  const { kind, target, mentions, withheld, status, late, unknownFields } = header
+  const isKnown = kind === messageKinds.content || isAmendment(kind)
+  const isOfRouter =
+    withheld || status || late || header.replies || header.indexed || header.thread?.author
+  if (
+    !isKnown ||
+    isOfRouter ||
+    header.importedAtMs ||
+    header.lifetimeMs ||
+    unknownFields !== undefined
+  ) {
+    throw new RingsetError('UNSUPPORTED_MESSAGE', undefined, { kind })
+  }
+  if (isAmendment(kind) !== target > 0) {
+    throw new RingsetError(
+      'BAD_PACKET',
+      'an amendment must have a target, and a content message must not'
+    )
+  }
+  if ((header.notice || header.thread || header.mentionsAll) && kind !== messageKinds.content) {
+    throw new RingsetError(
+      'BAD_PACKET',
+      'only a content message can be a notice or a reply, or mention @all'
+    )
+  }
+  if (header.uncounted && (!header.notice || header.thread))
+    throw new RingsetError(
+      'BAD_PACKET',
+      'only a notice in the main timeline can be excluded from unread counts'
+    )
+  if ((header.deferred || header.permit) && kind !== messageKinds.content)
+    throw new RingsetError('BAD_PACKET', 'only a content message can be deferred or carry a permit')
+  if (header.reminder && (!header.notice || header.thread || header.uncounted))
+    throw new RingsetError('BAD_PACKET', 'a reminder must be a notice that counts as unread')
+  if (header.previewOf && kind !== messageKinds.edit)
+    throw new RingsetError('BAD_PACKET', 'only an edit can add a preview')
+  if (
+    header.files !== undefined &&
+    (kind !== messageKinds.content || !header.files.every(isFileId))
+  ) {
+    throw new RingsetError(
+      'BAD_PACKET',
+      'only a content message can have attachments, and each file id must be 32 hex digits'
+    )
+  }
+  if (header.onBehalfOf !== undefined) checkUid(header.onBehalfOf)
+  for (const uid of mentions) checkUid(uid)
+  if (kind === messageKinds.content || kind === messageKinds.edit) return
+  const isText = type === messageTypes.text && mentions.length === 0
+  if (kind === messageKinds.reaction || kind === messageKinds.unreaction) {
+    if (isText && body.length > 0 && body.length <= conversationLimits.emojiBytes) return
+    throw new RingsetError('BAD_PACKET', 'a reaction must be a string of 1 to 64 bytes')
+  }
+  if (!isText || body.length > 0)
+    throw new RingsetError('BAD_PACKET', 'a recall or pin must have an empty text body')
+}

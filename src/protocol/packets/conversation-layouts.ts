@@ -1,0 +1,187 @@
+import {
+  added,
+  bool,
+  list,
+  oneOf,
+  optional,
+  record,
+  text,
+  uint,
+  type ValueOf
+} from '@ringset/base/fields.ts'
+import { type NotifyLevel, notifyLevels } from '../push/notify-level.ts'
+
+/** Limits on amendments and settings: see docs/reference/limits.md. */
+export const conversationLimits = {
+  /** Maximum edits per message. */
+  edits: 50,
+  /** Maximum size of an emoji or emoji name. */
+  emojiBytes: 64,
+  /** Maximum distinct emoji per message. */
+  emojis: 20,
+  /** Maximum reactions per message, across all users. */
+  reactions: 5_000,
+  /** Maximum users listed per emoji on a message. */
+  namedUsers: 3,
+  /** Maximum pinned messages per conversation. */
+  pins: 20,
+  /** Maximum replies per thread stored on the routers. */
+  replies: 5_000,
+  /** Maximum conversations per page of the conversation list. */
+  listedAtOnce: 200,
+  /** Maximum threads in a user's thread list. */
+  listedThreads: 1_000,
+  /** Maximum blocked users per user. */
+  blockedUsers: 1_000,
+  /** Maximum conversations with settings per user. */
+  settings: 100_000
+} as const
+
+/** Duplicated from layouts.ts, which imports this file. */
+const uid = text(64)
+export const emoji = text(conversationLimits.emojiBytes)
+
+/**
+ * The reactions with one emoji. `own` is true if the reader reacted with it, and `uids` lists the
+ * first few users who did.
+ */
+const reaction = record({
+  emoji,
+  count: uint(),
+  own: bool(),
+  uids: list(uid, conversationLimits.namedUsers)
+})
+
+/**
+ * The state of a content message after its amendments. The message takes the type, body and
+ * mentions from its last edit. After a recall it is an empty text.
+ *
+ * - `asOf`: msgid of the newest amendment that is included. Apply only later amendments to this
+ *   message, but always apply a recall.
+ * - `editedAtMs`, `recalledAtMs`: wall-clock times; 0 if the message was not edited or recalled.
+ * - `reactions`: in the order of their first use.
+ */
+export const messageStatus = record(
+  {
+    asOf: uint(),
+    editedAtMs: uint(),
+    recalledAtMs: uint(),
+    recalledBy: uid,
+    pinned: bool(),
+    reactions: list(reaction, conversationLimits.emojis)
+  },
+  'messageStatus'
+)
+export type MessageStatus = ValueOf<typeof messageStatus>
+
+/**
+ * The thread of a reply: see docs/reference/rules.md.
+ * - `broadcast`: the main timeline shows the reply too.
+ * - `author`: the root's author, if the root is only in the archive. Set by the home set; otherwise
+ *   empty.
+ */
+export const threadLink = record({ root: uint(), broadcast: bool(), author: uid }, 'threadLink')
+export type ThreadLink = ValueOf<typeof threadLink>
+
+/**
+ * Summarizes a message's replies that are visible to the reader, up to msgid `asOf`. `uids` lists
+ * the last few senders, most recent first.
+ */
+export const replySummary = record(
+  { asOf: uint(), count: uint(), uids: list(uid, conversationLimits.namedUsers) },
+  'replySummary'
+)
+export type ReplySummary = ValueOf<typeof replySummary>
+
+export const notifyLevel = oneOf(notifyLevels)
+
+/** The user's default notification level. `version` increases with each change. */
+export const userLevel = record({ version: uint(), notify: notifyLevel }, 'userLevel')
+export type UserLevel = ValueOf<typeof userLevel>
+
+/** Do not add fields to this list, because it defines a record that is stored in rows. */
+export const storedSettingsFields = {
+  version: uint(),
+  muted: bool(),
+  pinned: bool(),
+  archived: bool(),
+  markedUnread: bool(),
+  accepted: bool(),
+  blocked: bool(),
+  clearedTo: uint()
+}
+
+/**
+ * A user's settings for one conversation. `version` counts the changes so far.
+ *
+ * - `notify`: only `all` or `nothing`; see `chosenLevel`.
+ * - `muted`: the chosen level is `mentions` or `nothing`.
+ * - `archived`, `markedUnread`: only applications act on them.
+ * - `pinned`: the conversation appears at the top of the conversation list.
+ * - `accepted`: the conversation is not a request.
+ * - `blocked`: the user has blocked the other member. Not for groups.
+ * - `clearedTo`: messages up to this msgid are hidden from the user. It only increases.
+ */
+export const conversationSettings = record(
+  { ...storedSettingsFields, notify: added(optional(notifyLevel), undefined) },
+  'conversationSettings'
+)
+export type ConversationSettings = ValueOf<typeof conversationSettings>
+
+/** Returns the chosen notification level. `muted` without `notify` means `mentions`. */
+export function chosenLevel(settings: ConversationSettings | undefined): NotifyLevel | 'default' {
+  return settings?.notify ?? (settings?.muted ? 'mentions' : 'default')
+}
+
+export const defaultConversationSettings: ConversationSettings = {
+  version: 0,
+  muted: false,
+  pinned: false,
+  archived: false,
+  markedUnread: false,
+  accepted: false,
+  blocked: false,
+  clearedTo: 0
+}
+
+/** Do not add fields to this list, because it defines a record that is stored in commands. */
+export const storedPatchFields = {
+  muted: optional(bool()),
+  pinned: optional(bool()),
+  archived: optional(bool()),
+  markedUnread: optional(bool()),
+  accepted: optional(bool()),
+  blocked: optional(bool()),
+  clearedTo: optional(uint())
+}
+
+/** The settings to change. Setting `notify` also sets `muted`; `muted` alone clears `notify`. */
+export const conversationPatch = record(
+  { ...storedPatchFields, notify: added(optional(notifyLevel), undefined) },
+  'conversationPatch'
+)
+export type ConversationPatch = ValueOf<typeof conversationPatch>
+
+/**
+ * With `request`, new conversations started by others are held as requests until the user accepts
+ * them or replies.
+ */
+export const firstMessage = oneOf(['allow', 'request'])
+/**
+ * Who may add the user to groups. `contacts` means users to whom this user has written, or whose
+ * request this user has accepted.
+ */
+export const groupAdds = oneOf(['everyone', 'contacts', 'none'])
+
+/** Who may contact a user. `version` counts the changes made with PRIVACY. */
+export const privacy = record(
+  {
+    version: uint(),
+    firstMessage,
+    groupAdds,
+    blocked: list(uid, conversationLimits.blockedUsers),
+    userLevel: added(optional(userLevel), undefined)
+  },
+  'privacy'
+)
+export type Privacy = ValueOf<typeof privacy>

@@ -1,0 +1,98 @@
+import { added, bool, id48, list, optional, struct, uint } from '@ringset/base/fields.ts'
+import { isBotUid } from '../session.ts'
+import {
+  type GroupMember,
+  groupChange,
+  groupInfo,
+  groupLimits,
+  groupMember,
+  inviteCode,
+  type MemberFilter,
+  memberFilter
+} from './group-layouts.ts'
+import { request } from './kind.ts'
+import { session, uid } from './layouts.ts'
+
+const fromClients = { clients: true, gateways: false, users: false, waits: true } as const
+const fromUsers = { ...fromClients, gateways: true, users: true } as const
+
+const fewUsers = list(uid, groupLimits.readByMembers)
+
+/**
+ * Requests about groups: see docs/reference/rules.md. `uid` is the requesting user. A back end may
+ * leave it empty, and then has all permissions.
+ */
+export const groupKinds = {
+  /**
+   * Changes a group. `id` is random and stays the same across retries. `digest` is present if `id`
+   * stands for an idempotency key. The sender computes it, because a logic may rewrite the change.
+   *
+   * In the response, `msgid` is the event's msgid, or the newest msgid if nothing `changed`. It is
+   * 0 if the user may not read that message.
+   */
+  ...request(
+    'GROUP_CHANGE',
+    128,
+    struct({
+      uid,
+      session,
+      id: id48(),
+      change: groupChange,
+      digest: added(optional(id48()), undefined)
+    }),
+    struct({ msgid: uint(), changed: bool() }),
+    fromUsers
+  ),
+  /**
+   * Describes a group. `invite` lets a non-member see a closed group. Gateways set `isGuest` for
+   * guests, which omits the invitation and the join requests from the response.
+   */
+  ...request(
+    'GROUP_INFO',
+    130,
+    struct({ uid, session, invite: inviteCode, isGuest: added(optional(bool()), undefined) }),
+    groupInfo,
+    fromUsers
+  ),
+  /**
+   * Lists the members in no particular order. `after` is 0 for the first page, and `next` is 0 on
+   * the last. Reading roster rows stops once the page has `enough` members.
+   */
+  ...request(
+    'GROUP_MEMBERS',
+    132,
+    struct({
+      uid,
+      session,
+      after: uint(),
+      filter: added(optional(memberFilter), undefined),
+      enough: added(optional(uint()), undefined)
+    }),
+    struct({ members: list(groupMember, groupLimits.listedMembers), next: uint() }),
+    fromUsers
+  ),
+  /** Lists which recipients of a message have read it. A logic answers it using GROUP_READERS. */
+  ...request(
+    'READ_BY',
+    134,
+    struct({ uid, session, msgid: uint() }),
+    struct({ read: fewUsers, unread: fewUsers }),
+    fromUsers
+  ),
+  /** The same query for a subset of members, all in one set. */
+  ...request(
+    'GROUP_READERS',
+    136,
+    struct({ session, msgid: uint(), uids: fewUsers }),
+    struct({ read: fewUsers, unread: fewUsers }),
+    fromClients
+  )
+} as const
+
+export function matcherOf({ prefix, uids, only }: MemberFilter) {
+  const beginning = prefix.toLowerCase()
+  return ({ uid, role }: Pick<GroupMember, 'uid' | 'role'>): boolean =>
+    (only === 'all' || (only === 'bots' ? isBotUid(uid) : role !== 'member')) &&
+    (uids.length === 0 || uids.includes(uid)) &&
+    (prefix === '' || uid.toLowerCase().startsWith(beginning))
+}

@@ -1,0 +1,289 @@
+/*
+ * Declares the basic requests to routers. Each `request` gives the name, the number on the wire,
+ * the layouts of the request and its response, and who may send it: logic clients (back ends),
+ * gateways, or users directly. Types, codecs and the forwarding in gateways and logics are derived
+ * from these declarations; see docs/internals/extending.md.
+ *
+ * Older versions must keep working: numbers never change, and new fields go last, as `added`.
+ */
+
+import {
+  added,
+  bool,
+  id48,
+  list,
+  oneOf,
+  optional,
+  record,
+  struct,
+  text,
+  u8,
+  uint,
+  uintTo
+} from '@ringset/base/fields.ts'
+import { guestStatus } from '../guests/guest-kinds.ts'
+import { appendOrder } from '../message-order.ts'
+import { shareMax } from '../share.ts'
+import { conversationLimits } from './conversation-layouts.ts'
+import { request } from './kind.ts'
+import {
+  allUserChanges,
+  body,
+  changeFields,
+  conversation,
+  cursor,
+  deviceId,
+  hardLimits,
+  hasKey,
+  highWaterMark,
+  hookMs,
+  isRolledBack,
+  messageHeader,
+  name,
+  page,
+  position,
+  readState,
+  registrations,
+  rewrittenBody,
+  route,
+  routerPage,
+  session,
+  shown,
+  signInIds,
+  signInLimits,
+  stagedBase,
+  startMs,
+  uid,
+  visibility
+} from './layouts.ts'
+import { appendCodec } from './message-codecs.ts'
+
+const fromClients = { clients: true, gateways: false, users: false, waits: true } as const
+const fromGateways = { ...fromClients, gateways: true } as const
+const fromUsers = { ...fromGateways, users: true } as const
+
+/** A pagination cursor in the conversation list, made of a time and a session id. */
+const place = text(hardLimits.sessionBytes + 20)
+const accountId = added(optional(text(32)), undefined)
+const users = list(
+  record({
+    uid,
+    routes: list(route, 1_000),
+    bannedSinceMs: uint(),
+    notBeforeMs: uint(),
+    changes: uint(),
+    /**
+     * The ids of the revoked sign-ins, and the sign-in id of each entry in `routes`. Both lists are
+     * present only if the request names one user.
+     */
+    endedSignIns: added(optional(list(uint(), signInLimits.ended)), undefined),
+    routeSignIns: added(optional(list(uint(), 1_000)), undefined),
+    guest: guestStatus,
+    /** Present only if the request names a single user. */
+    accountId,
+    isTenantBan: added(optional(bool()), undefined)
+  }),
+  1_000
+)
+const connection = struct({ uid, route })
+/** `issuedAtMs` and `accountId` come from the connect token. */
+const registration = struct({ uid, route, issuedAtMs: uint(), highWaterMark, accountId })
+const cursors = list(cursor, hardLimits.listItems)
+const watched = list(uid, hardLimits.watchedUsers)
+const partitions = optional(
+  list(record({ partition: text(hardLimits.uidBytes), connections: uint() }), 256)
+)
+const counted = added(optional(bool()), undefined)
+const append = struct(
+  {
+    session,
+    uid,
+    deviceId,
+    clientMsgId: uint(),
+    type: u8(),
+    header: messageHeader,
+    body,
+    order: appendOrder,
+    /** Set by a logic once QUOTA has counted this new conversation against the sender's limit. */
+    counted,
+    hasKey
+  },
+  undefined,
+  appendCodec(hardLimits, messageHeader, counted)
+)
+/**
+ * If `newerConnSeq` is nonzero, nothing was registered, because the device already has a connection
+ * with that higher connSeq. `position` is the position of the log entry.
+ */
+const registered = struct({ newerConnSeq: uint(), position, isRolledBack, guest: guestStatus })
+/** Set by a logic if a hook has changed the message. */
+export const rewritten = added(optional(rewrittenBody), undefined)
+const appended = struct({ msgid: uint(), duplicate: bool(), atMs: uint(), rewritten, hookMs })
+/**
+ * With `copy`, reads the copy in `uid`'s set instead of the session's home. With `received`, reads
+ * only the periods in which the user was a member, as SYNC does.
+ */
+const historyRange = struct({
+  uid,
+  session,
+  from: uint(),
+  limit: uint(),
+  copy: bool(),
+  received: added(optional(bool()), undefined),
+  staged: stagedBase
+})
+/**
+ * Asks what a device has missed since its cursors. The fields shared with the client's PING are
+ * documented there. A long sync takes several requests (*parts*), and `skip` is the number of
+ * sessions that earlier parts have examined.
+ */
+const syncRequest = struct({
+  uid,
+  share: uintTo(shareMax),
+  cursors,
+  fromNewest: bool(),
+  position: optional(position),
+  skip: uint(),
+  startMs,
+  shown
+})
+/**
+ * Only the first part contains the changes since the log position. `next` is the `skip` value for
+ * the next part, or 0 if all sessions were examined or the pages are full. `costBytes` is the work
+ * done for this part; gateways use `workOf` instead.
+ */
+const syncAnswer = struct({
+  pages: list(page, hardLimits.listItems),
+  more: bool(),
+  ...changeFields,
+  next: uint(),
+  costBytes: uint(),
+  startMs
+})
+
+/** Requests to the router group that owns a slot. */
+export const requestKinds = {
+  // Client → gateway → logic → router
+  /** Advances a user's read cursor. The response contains the resulting cursor. */
+  ...request('READ', 46, struct({ uid, session, msgid: uint() }), readState, fromUsers),
+  /**
+   * Lists a user's sessions, most recently active first. `after` is empty for the first page, and
+   * `next` is empty on the last. `total` is the user's number of sessions.
+   *
+   * If `sessions` is given, returns only those that are in the user's list, in the order given.
+   * `next` is then the first session that did not fit, and `total` is 0.
+   */
+  ...request(
+    'CONVERSATIONS',
+    48,
+    struct({
+      uid,
+      limit: uint(),
+      after: place,
+      sessions: added(optional(list(session, conversationLimits.listedAtOnce)), undefined)
+    }),
+    struct({ conversations: list(conversation, hardLimits.listItems), next: place, total: uint() }),
+    fromUsers
+  ),
+  /**
+   * Changes whether contacts see the user online. Has no effect if `changes` does not match the
+   * current change count. The response contains the resulting state.
+   */
+  ...request(
+    'VISIBILITY',
+    52,
+    struct({ uid, visible: bool(), changes: uint() }),
+    visibility,
+    fromUsers
+  ),
+
+  // Gateway → logic → router. Logic clients send the same to routers.
+  ...request('APPEND', 64, append, appended, fromGateways),
+  ...request('REGISTER', 66, registration, registered, fromGateways),
+  ...request('UNREGISTER', 68, connection, struct({ removed: bool() }), fromGateways),
+  /**
+   * `bannedSinceMs` is a wall-clock time, or 0 if the user is not banned. `changes` counts how many
+   * times operators have changed the user's access.
+   */
+  ...request('LOOKUP', 70, struct({ uids: list(uid, 1_000) }), struct({ users }), fromClients),
+  ...request(
+    'LATEST',
+    72,
+    struct({ sessions: list(session, 1_000) }),
+    struct({ cursors }),
+    fromClients
+  ),
+  ...request('HISTORY_READ', 74, historyRange, routerPage, fromGateways),
+  ...request('SYNC', 76, syncRequest, syncAnswer, fromGateways),
+  ...request(
+    'SEQUENCE',
+    78,
+    struct({ name, count: uint() }),
+    struct({ first: uint(), count: uint() }),
+    fromClients
+  ),
+  /**
+   * `contacts` lists the `uids` who have ever written to the user. `excluded` lists those who have
+   * blocked the user, and whom a message does not turn into contacts. `issuedAtMs` is a connect
+   * token's issue time; if that token is revoked, the request fails with TOKEN_REVOKED.
+   */
+  ...request(
+    'CONTACTS',
+    84,
+    struct({ uid, uids: watched, issuedAtMs: optional(uint()) }),
+    struct({
+      contacts: watched,
+      visible: bool(),
+      changes: uint(),
+      excluded: optional(watched)
+    }),
+    fromGateways
+  ),
+  /**
+   * Returns which of `uid` and `others` are online and visible to their contacts. All must belong
+   * to the same set.
+   */
+  ...request(
+    'ONLINE',
+    86,
+    struct({ uid, others: list(uid, hardLimits.onlineUsers - 1) }),
+    struct({ online: list(uid, hardLimits.onlineUsers) }),
+    fromGateways
+  ),
+  /**
+   * Changes a user's access. `changed` is false if it was already as requested. `connections` is
+   * the number of connections that were closed.
+   */
+  ...request(
+    'USER_CHANGE',
+    82,
+    struct({ uid, change: oneOf(allUserChanges), after: uint() }),
+    struct({ changed: bool(), connections: uint() }),
+    fromClients
+  ),
+  /** Revokes these sign-ins and all before `beforeMs`, and closes their connections. */
+  ...request(
+    'END_SIGN_INS',
+    146,
+    struct({ uid, ids: signInIds, beforeMs: added(optional(uint()), undefined) }),
+    struct({ connections: uint() }),
+    fromClients
+  ),
+  /**
+   * Renews a gateway's lease, which the leader keeps in memory rather than in the log. `partitions`
+   * counts the signed-in connections, grouped by `partitionOf`.
+   */
+  ...request(
+    'RENEW',
+    80,
+    struct({
+      transferId: name,
+      transferBootId: id48(),
+      connections: uint(),
+      partitions,
+      registrations
+    }),
+    struct({ leaseMs: uint() }),
+    { clients: false, gateways: false, users: false, waits: false }
+  )
+} as const

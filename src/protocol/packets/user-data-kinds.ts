@@ -1,0 +1,170 @@
+import {
+  added,
+  bool,
+  list,
+  optional,
+  record,
+  struct,
+  text,
+  u16,
+  uint,
+  uintTo
+} from '@ringset/base/fields.ts'
+import { privacy } from './conversation-layouts.ts'
+import { groupRole } from './group-layouts.ts'
+import { request } from './kind.ts'
+import { hardLimits, message, name, readState, session, uid } from './layouts.ts'
+import { roomMessage } from './room-kinds.ts'
+
+/** Limits on a search: see docs/reference/limits.md. */
+export const searchLimits = {
+  queryBytes: 256,
+  /** Maximum messages per response. */
+  results: 100,
+  /** Maximum open groups per request. */
+  openGroups: 100,
+  /** Only this many leading UTF-16 code units of a text are searched. */
+  textLength: 16_384
+} as const
+
+/** Maximum users or groups per NAMES response. */
+export const namesPage = 100
+
+/** If true, the router also scans its next slots, and returns `scanned`: see `EmptySlots`. */
+const scansAhead = added(optional(bool()), undefined)
+const scanned = optional(list(record({ slot: u16(), isEmpty: bool() }), 0xffff))
+
+/** Maximum conversations per USER_DATA response. */
+export const userDataPage = 100
+
+const fromBackEnds = { clients: true, gateways: false, users: false, waits: true } as const
+const fromUsers = { ...fromBackEnds, gateways: true, users: true } as const
+
+/** A search cursor made of a time, a msgid and a session. */
+const place = text(hardLimits.sessionBytes + 40)
+const rowKey = text(hardLimits.rowKeyBytes)
+
+/**
+ * An erasure's progress. `conversations` counts those already processed. `finishedAtMs` is when the
+ * last erasure finished, or 0. `isPartial` is true if rooms were skipped because their set was
+ * down.
+ */
+const erasure = record({
+  isRunning: bool(),
+  conversations: uint(),
+  finishedAtMs: uint(),
+  isPartial: bool()
+})
+
+/** Requests that find, export and erase a user's data: see docs/operate/user-data.md. */
+export const userDataKinds = {
+  /**
+   * Finds the messages that contain all `words` and that the user may read, newest first. An empty
+   * `session` searches all conversations. `prefix` limits the search to conversations whose group,
+   * or both users, have that prefix. `from` limits it to one sender. `words` may be empty if `from`
+   * or `hasFiles` is set.
+   *
+   * Paginated like CONVERSATIONS, and an empty page may still have a `next`. `isPartial` is true if
+   * the archive was not searched. For `costBytes`, see SYNC.
+   */
+  ...request(
+    'SEARCH',
+    246,
+    struct({
+      uid,
+      words: text(searchLimits.queryBytes),
+      session,
+      limit: uintTo(searchLimits.results),
+      after: place,
+      prefix: optional(name),
+      from: added(optional(uid), undefined),
+      hasFiles: added(optional(bool()), undefined)
+    }),
+    struct({
+      results: list(record({ session, message }), searchLimits.results),
+      next: place,
+      isPartial: bool(),
+      costBytes: uint()
+    }),
+    fromUsers
+  ),
+  /**
+   * Like SEARCH, over the listed groups that are homed in one set and whose history the user could
+   * read by joining. `others` lists the groups that are homed in other sets.
+   */
+  ...request(
+    'SEARCH_OPEN',
+    178,
+    struct({
+      uid,
+      words: text(searchLimits.queryBytes),
+      sessions: list(session, searchLimits.openGroups),
+      limit: uintTo(searchLimits.results),
+      after: place,
+      from: optional(uid),
+      hasFiles: optional(bool())
+    }),
+    struct({
+      results: list(record({ session, message }), searchLimits.results),
+      next: place,
+      isPartial: bool(),
+      costBytes: uint(),
+      others: list(session, searchLimits.openGroups)
+    }),
+    fromUsers
+  ),
+  /**
+   * Returns a user's settings, and a page of either groups or other conversations, in a stable
+   * order. `role` is set for groups that the user is currently a member of.
+   */
+  ...request(
+    'USER_DATA',
+    248,
+    struct({ uid, groups: bool(), skip: uint(), limit: uintTo(userDataPage) }),
+    struct({
+      privacy,
+      visible: bool(),
+      erasure,
+      conversations: list(
+        record({ session, state: optional(readState), role: optional(groupRole) }),
+        userDataPage
+      )
+    }),
+    fromBackEnds
+  ),
+  /**
+   * Without a session, bans the user and starts the erasure. `from` then works like `after` in
+   * USER_CHANGE.
+   *
+   * With a session, it is sent by the user's set to the session's home, and erases the user's
+   * messages starting at msgid `from`, in the routers or the archive. `next` is the msgid to
+   * continue from, or 0 when done.
+   */
+  ...request(
+    'ERASE',
+    250,
+    struct({ uid, session, from: uint(), inArchive: bool() }),
+    struct({ next: uint(), latest: uint() }),
+    fromBackEnds
+  ),
+  /** Finds or erases a user's messages in a slot's rooms. */
+  ...request(
+    'USER_ROOMS',
+    252,
+    struct({ uid, slot: u16(), after: rowKey, erases: bool(), scansAhead }),
+    struct({
+      messages: list(record({ room: name, message: roomMessage }), hardLimits.listItems),
+      next: rowKey,
+      scanned
+    }),
+    fromBackEnds
+  ),
+  /** Lists a page of a slot's users or groups. `next` is empty on the last page. */
+  ...request(
+    'NAMES',
+    244,
+    struct({ slot: u16(), groups: bool(), after: rowKey, scansAhead }),
+    struct({ names: list(uid, namesPage), next: rowKey, scanned }),
+    { ...fromBackEnds, clients: false }
+  )
+} as const

@@ -1,0 +1,180 @@
+import type { Clock, Log, Metrics, Random } from '@ringset/base/ports.ts'
+import type { LogLineage } from '../lineage/lineage.ts'
+import type { Refounding } from '../lineage/refounding.ts'
+import type { RaftConfig, RaftStatus, Refusal } from '../raft-api.ts'
+import type { Membership, MembershipTarget, RaftMessage, ReplicaId } from '../types.ts'
+import type { Readiness } from './read-ahead.ts'
+import type { ReadPlan, StateMachine } from './state-machine.ts'
+import type { ReplicaStore, RowPage, RowRange, SnapshotSource } from './store.ts'
+import type { TrimLimits } from './trim.ts'
+
+/**
+ * The outcome of a proposal. `results` holds the state machine's result for each command in the
+ * entry. After `lost`, the outcome is unknown, because the leadership has changed.
+ */
+export type ProposeOutcome = { readonly results: readonly unknown[] } | 'lost'
+
+export interface ReplicaOptions {
+  readonly config: RaftConfig
+  readonly tickMs: number
+  readonly store: ReplicaStore
+  readonly machine: StateMachine
+  /** The initial membership, used if the group has never run on this node. */
+  readonly bootstrap: Membership
+  /**
+   * The configured replicas that join the group after its founding: see `VouchingPorts`. Default:
+   * none.
+   */
+  readonly joiners?: readonly ReplicaId[]
+  readonly clock: Clock
+  /** Like `clock.nowMs`, but it also advances during a call. Default: `clock.nowMs`. */
+  runningMs?(): number
+  readonly random: Random
+  readonly log: Log
+  readonly metrics: Metrics
+  readonly trim: TrimLimits
+  /** Approximate size of a snapshot's chunks; default 128 KiB. */
+  readonly snapshotChunkBytes?: number
+  /** Whether this replica should avoid leadership for now; called in every tick. */
+  reluctant?(): boolean
+  /** Whether a replica is in a drained zone; called in every tick. Default: none is. */
+  readonly isDrained?: (id: ReplicaId) => boolean
+  /**
+   * The round trip to another replica; undefined if it is unknown. The replica calls this twice a
+   * second.
+   */
+  roundTripMs?(id: ReplicaId): number | undefined
+  /**
+   * How long data waits on the link to another replica: see `LinkWindow.queueMs`. The replica calls
+   * this twice a second.
+   */
+  queueMs?(id: ReplicaId): number
+  /**
+   * The bytes that may be in flight to another replica: see `RoleEnv.windowBytes`. A leader calls
+   * this in every tick. Default: no limit.
+   */
+  readonly windowBytes?: (id: ReplicaId) => number
+  /** Whether any of the replica's database files are damaged; called in every tick. */
+  damaged?(): boolean
+  /** Returns the usable disk space in bytes, excluding the reserve. Default: unlimited. */
+  spareBytes?(): number
+  send(message: RaftMessage): void
+  /**
+   * Asks the role to flush soon because of an asynchronous event, such as a completed disk write.
+   */
+  wake(): void
+  /** Called when the replica starts or stops serving as leader (see `leading`). */
+  onLeadership?(leading: boolean): void
+}
+
+export interface LineageStatus extends LogLineage {
+  readonly lastChangeIndex: number
+  /** The peers whose logs have diverged from the local log. The replica halts while any exist. */
+  readonly rivals: readonly ReplicaId[]
+  /** True if the replica may have lost data. It does not participate until a leader heals it. */
+  readonly needsHealing: boolean
+}
+
+/**
+ * One replica of a replicated state machine: Raft core, store and state machine, driven
+ * synchronously. A role owns it and calls `step`, `tick` and `flush`. `flush` writes to the store,
+ * sends messages, applies entries and runs callbacks.
+ */
+export interface ReplicaApi {
+  /**
+   * Whether this replica is the leader and has applied an entry of its own term, so that it can
+   * serve requests.
+   */
+  leading(): boolean
+  /** The leader as far as this replica knows; 0 = unknown. */
+  leader(): ReplicaId
+  term(): number
+  status(): RaftStatus
+  lineage(): LineageStatus
+  stability(): Stability
+  /** Reads a row, reflecting all entries applied so far. */
+  getRow(key: string): Buffer | undefined
+  /**
+   * Reads a page of rows that reflects all entries applied before the call. `done` runs in a later
+   * turn, after which the role is flushed.
+   */
+  readRows(range: RowRange, done: (page: RowPage) => void): void
+  /**
+   * Reads the rows of a plan off the event loop, so that `getRow` does not wait for the disk. The
+   * role is flushed when the result has become ready.
+   */
+  readAhead(plan: ReadPlan): Readiness
+  /** Like `readAhead`, for a command being proposed. Its entry is applied only after the reads. */
+  readBeforeApply(plan: ReadPlan): void
+  /**
+   * Opens a frozen view of all rows that reflects all entries applied before the call. `done` runs
+   * in a later turn, and gets undefined if this replica is not the leader by then. The caller must
+   * close the view.
+   * @param isLocal if true, the view is opened even if this replica is not the leader.
+   */
+  openSnapshot(done: (source: SnapshotSource | undefined) => void, isLocal?: boolean): void
+  /**
+   * Proposes one entry with `data`. A rejected proposal has no effect, and `done` is never called.
+   * Otherwise `done` is called exactly once, in a later `flush`.
+   */
+  propose(data: Buffer, done: (outcome: ProposeOutcome) => void): Refusal | undefined
+  /**
+   * Linearizable read (ReadIndex): when `done(true)` runs, rows are at least as new as anything
+   * acknowledged before this call.
+   */
+  read(done: (confirmed: boolean) => void): Refusal | undefined
+  /**
+   * Whether this replica is writing an append to disk. A proposal made now would wait for it, so a
+   * role can collect more commands first. The role is flushed again when the write is done.
+   */
+  appending(): boolean
+  /** The round trip to the farthest voter; 0 while it is unknown. */
+  roundTripMs(): number
+  /**
+   * Starts transferring leadership to another voter.
+   * @param to the target. Defaults to the most up-to-date voter, preferring those willing to lead.
+   */
+  handOverLeadership(to?: ReplicaId): Refusal | undefined
+  /**
+   * Forces an election if the leader is one of the replicas to avoid and the other reachable
+   * replicas form a majority. Otherwise does nothing.
+   */
+  replaceLeader(isAvoided: (id: ReplicaId) => boolean): void
+  /**
+   * Starts a membership change; `status().changing` is true until it is complete. A rejected change
+   * has no effect.
+   */
+  changeMembers(target: MembershipTarget): Refusal | undefined
+  /**
+   * Abandons a group that has permanently lost its majority. This replica applies all entries of
+   * its log and no longer participates. Once this returns true, its rows never change again. Call
+   * it repeatedly until then, and again after a restart.
+   */
+  abandon(): boolean
+  /**
+   * Rebuilds the group from this replica's log, and with this replica as its only voter. All other
+   * logs are abandoned. `done` is called when the change is durable.
+   * @returns false, with no effect, while the log is being replaced.
+   */
+  refound(refounding: Refounding, done: () => void): boolean
+  step(message: RaftMessage): void
+  tick(): void
+  /** How many ticks remain until the replica next needs one, assuming no input. */
+  ticksToNext(): number
+  /**
+   * Reports that a peer became reachable or unreachable. `refused` means that its process has
+   * certainly stopped, so an election can start early.
+   */
+  peer(id: ReplicaId, up: boolean, refused: boolean): void
+  flush(): void
+}
+
+export interface Stability {
+  /** Number of term changes in the last five minutes. */
+  readonly recentElections: number
+  /**
+   * The factor by which the election timeout is lengthened. It is above 1 while the process is
+   * starved.
+   */
+  readonly timeoutFactor: number
+}

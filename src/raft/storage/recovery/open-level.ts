@@ -1,0 +1,131 @@
+import { readdir, rename, rm, stat, writeFile } from 'node:fs/promises'
+import { RingsetError } from '@ringset/base/errors.ts'
+import type { Log } from '@ringset/base/ports.ts'
+import { createLevel, type Level } from '../level.ts'
+import { readMetaFile } from '../meta-file.ts'
+import { checkDurableEnd } from './durable-end.ts'
+import { type LiveFiles, readManifest } from './level-manifest.ts'
+import { checkTable, checkTableFrame } from './level-table.ts'
+
+/** Location of a database, and which of its groups have other replicas. */
+export interface LevelPlace {
+  readonly directory: string
+  readonly metaPath: string
+  /**
+   * Groups without another replica, and their names for operators: their lost data could not be
+   * replaced.
+   */
+  readonly soleGroups: ReadonlyMap<string, string>
+  readonly log: Log
+}
+
+/** The time budget for checking tables at startup, newest first. The scrub checks the rest. */
+const tableCheckMs = 2_000
+const tablesAtOnce = 8
+/** The block cache is small, because LevelDB itself rarely rereads a block: see `PointReads`. */
+const blockCacheBytes = 1024 * 1024
+
+/** Returns the path of a marker file, which exists while the database is open and after a crash. */
+function inUsePath(directory: string): string {
+  return `${directory}.in-use`
+}
+
+export async function closeLevel(level: Level, directory: string): Promise<void> {
+  await level.close()
+  await rm(inUsePath(directory), { force: true })
+}
+
+export async function openLevel(directory: string, writeBufferBytes: number): Promise<Level> {
+  await writeFile(inUsePath(directory), '')
+  const level = createLevel(directory, {
+    writeBufferSize: writeBufferBytes,
+    cacheSize: blockCacheBytes
+  })
+  await level.open()
+  return level
+}
+
+/**
+ * Throws DATA_DAMAGED for a database that LevelDB must not open. LevelDB deletes all tables if
+ * CURRENT is missing, may abort the process if a table's index is damaged, and replaces a damaged
+ * log by its readable part, which may be the only copy.
+ */
+export async function mustBeOpenable(place: LevelPlace): Promise<void> {
+  const { directory, metaPath, soleGroups } = place
+  const meta = readMetaFile(metaPath)
+  if (typeof meta !== 'string' && meta.state.databaseDamaged) {
+    throw new RingsetError('DATA_DAMAGED', 'the database was found damaged while it was in use')
+  }
+  const watermark = typeof meta === 'string' ? 0 : meta.state.watermark
+  const names = await readdir(directory).catch(ignoreMissing)
+  if (names === undefined) {
+    if (soleGroups.size > 0) await checkDurableEnd({ tables: new Map(), logs: [] }, watermark)
+    return
+  }
+  if (names.includes('CURRENT')) {
+    // Ignore errors here, because LevelDB checks its manifest itself and accepts a truncated tail.
+    const live = await readManifest(directory).catch(() => undefined)
+    if (live === undefined) return
+    // A sole replica starts anyway, because its intact rows may be the last copy.
+    const crashed = (await stat(inUsePath(directory)).catch(ignoreMissing)) !== undefined
+    await checkTables(live, crashed && soleGroups.size === 0)
+    if (soleGroups.size > 0) await checkDurableEnd(live, watermark)
+  } else if (names.some(name => name.endsWith('.ldb') || name.endsWith('.log'))) {
+    throw new RingsetError('DATA_DAMAGED', "the database's CURRENT file is missing")
+  }
+}
+
+/**
+ * @param blocks if true, also checks the data blocks. LevelDB may have aborted because a compaction
+ * parsed a damaged block, and would abort again after every start.
+ */
+async function checkTables({ tables }: LiveFiles, blocks: boolean): Promise<void> {
+  const untilMs = performance.now() + tableCheckMs
+  const waiting = [...tables.values()]
+  const check = async (): Promise<void> => {
+    while (performance.now() < untilMs) {
+      const table = waiting.pop()
+      if (table === undefined) return
+      await checkTableFrame(table)
+      if (!blocks) continue
+      for await (const _ of checkTable(table)) if (performance.now() >= untilMs) return
+    }
+  }
+  await Promise.all(Array.from({ length: tablesAtOnce }, check))
+}
+
+/**
+ * Replaces a damaged database with an empty one and keeps it as `DIRECTORY.damaged`. The meta file
+ * then shows that everything is lost, which quarantines all groups. Throws DATA_DAMAGED if the meta
+ * file cannot show it, or if a group has no other replica to heal it.
+ */
+export async function quarantineDatabase(place: LevelPlace, cause: RingsetError): Promise<void> {
+  const { directory, metaPath, soleGroups, log } = place
+  const meta = readMetaFile(metaPath)
+  const refuse = (why: string): RingsetError => {
+    const text = `${cause.message}, and ${why}`
+    return new RingsetError('DATA_DAMAGED', text, { directory, ...cause.facts }, cause)
+  }
+  if (soleGroups.size > 0) {
+    const damaged = soleGroups.get(String(cause.facts.group))
+    const names = damaged ?? [...soleGroups.values()].join(' and ')
+    throw refuse(`no other replica of ${names} can repair it`)
+  }
+  if (typeof meta === 'string') throw refuse(`its meta file is ${meta}, too`)
+  const copy = `${directory}.damaged`
+  // If a group has not healed since the last quarantine, the earlier copy already contains all its
+  // data.
+  const unhealed = [...meta.state.groups.values()].some(({ quarantined }) => quarantined)
+  const kept = unhealed && (await readdir(copy).catch(ignoreMissing)) !== undefined
+  log.error('storage_set_aside', { directory, reason: cause.message, ...cause.facts, kept: !kept })
+  if (kept) {
+    await rm(directory, { recursive: true, force: true })
+    return
+  }
+  await rm(copy, { recursive: true, force: true })
+  await rename(directory, copy).catch(ignoreMissing)
+}
+
+export function ignoreMissing(error: NodeJS.ErrnoException): undefined {
+  if (error.code !== 'ENOENT') throw error
+}

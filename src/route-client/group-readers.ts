@@ -1,0 +1,77 @@
+import { RingsetError } from '@ringset/base/errors.ts'
+import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
+import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import { parseSession } from '@ringset/protocol/session.ts'
+import type { RouteClient } from './route-client.ts'
+import type { RequestOptions, RouteEnv } from './route-types.ts'
+
+type Readers = PayloadOf<'READ_BY_OK'>
+type Limits = Pick<RequestOptions<'READ_BY'>, 'deadlineMs' | 'meter' | 'signal'>
+
+/**
+ * Answers READ_BY: asks the home set for the group's members, and then their sets for the read
+ * cursors. Throws BAD_SESSION.
+ * @param onDone called once, with the sorted uids or the first error.
+ */
+export function findReaders(
+  env: RouteEnv,
+  route: RouteClient,
+  { uid, session, msgid }: PayloadOf<'READ_BY'>,
+  { deadlineMs, meter, signal }: Limits,
+  onDone: (result: Readers | RingsetError) => void
+): void {
+  const deadlineAtMs = env.nowMs() + deadlineMs
+  const key = parseSession(session).routingKey
+  const payload = { uid, session, after: 0, enough: groupLimits.readByMembers + 1 }
+  route.request({ key }, 'GROUP_MEMBERS', payload, {
+    deadlineMs,
+    meter,
+    signal,
+    onDone: result => {
+      if (result instanceof RingsetError) onDone(result)
+      else if (result.payload.members.length > groupLimits.readByMembers) {
+        onDone(new RingsetError('GROUP_TOO_LARGE'))
+      } else {
+        const uids = result.payload.members.map(member => member.uid)
+        const leftMs = Math.max(deadlineAtMs - env.nowMs(), 1)
+        askSets(env, route, { session, msgid, uids }, { deadlineMs: leftMs, meter, signal }, onDone)
+      }
+    }
+  })
+}
+
+function askSets(
+  env: RouteEnv,
+  route: RouteClient,
+  request: PayloadOf<'GROUP_READERS'>,
+  { deadlineMs, meter, signal }: Limits,
+  onDone: (result: Readers | RingsetError) => void
+): void {
+  const table = env.table()
+  const bySet = new Map<string | undefined, string[]>()
+  for (const uid of request.uids) {
+    const setId = table.owner(table.slotOf(uid))?.setId
+    bySet.set(setId, [...(bySet.get(setId) ?? []), uid])
+  }
+  const read: string[] = []
+  const unread: string[] = []
+  let failure: RingsetError | undefined
+  let open = bySet.size
+  if (open === 0) onDone({ read, unread })
+  for (const uids of bySet.values()) {
+    const payload = { ...request, uids }
+    route.request({ key: uids[0]! }, 'GROUP_READERS', payload, {
+      deadlineMs,
+      meter,
+      signal,
+      onDone: result => {
+        if (result instanceof RingsetError) failure ??= result
+        else {
+          read.push(...result.payload.read)
+          unread.push(...result.payload.unread)
+        }
+        if (--open === 0) onDone(failure ?? { read: read.sort(), unread: unread.sort() })
+      }
+    })
+  }
+}

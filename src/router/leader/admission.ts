@@ -1,0 +1,202 @@
+/*
+ * Decides whether this router may serve a request for a slot. Routing tables spread lazily, so the
+ * caller, the router or both may be out of date. Each request therefore carries its slot and the
+ * *slotEpoch*: the table version at which that slot last changed owner. Comparing it with the
+ * slotEpoch in this set's log shows who is behind:
+ *
+ * - STALE_SLOT, MOVED: the caller is behind, and needs a newer table.
+ * - ROUTER_BEHIND: this router is behind, and the caller retries.
+ * - SLOT_SEALED: the slot is frozen for a move.
+ *
+ * Invariant: a request is admitted only by a leader whose log owns the slot at exactly that
+ * slotEpoch. The slot may still be sealed before the command commits, so the state machine checks
+ * again when it applies it. docs/internals/routing-table.md has the full matrix.
+ */
+
+import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
+import type { EndpointId } from '@ringset/protocol/endpoint.ts'
+import { actorOf } from '@ringset/protocol/endpoint.ts'
+import type { LeaderHint } from '@ringset/protocol/packets/layouts.ts'
+import type { Packet, PacketHeader } from '@ringset/protocol/packets/packet.ts'
+import type { RoleEnv } from '@ringset/protocol/role.ts'
+import type { ReplicaApi, RowPage, RowRange } from '@ringset/raft'
+import type { Archive } from '../messaging/retention/leader/archive.ts'
+import type { BaseReaders } from '../messaging/retention/leader/base-readers.ts'
+import type { RouterState } from '../state/router-state.ts'
+import type { RowReader } from '../state/rows/row-table.ts'
+import type { RowWork } from '../state/rows/row-work.ts'
+import type { LeaderHints } from './leader-hints.ts'
+import type { SetCalls } from './set-calls.ts'
+
+/** The `push` section of the configuration. The values may change while the router runs. */
+export interface NotificationOptions {
+  readonly enabled: boolean
+  readonly showsText: boolean
+  readonly delayMs: number
+  readonly pauseMs: number
+  /**
+   * The push services that `senders` support besides Web Push. Notifications for any other service
+   * go to the event journal instead.
+   */
+  readonly services?: readonly string[]
+  /** The endpoints that send to push services. */
+  readonly senders: readonly EndpointId[]
+}
+
+/** Shared dependencies of the parts of a router role. */
+export interface RouterParts {
+  readonly env: RoleEnv
+  readonly setId: string
+  readonly replicaId: number
+  readonly replica: Omit<ReplicaApi, 'getRow' | 'readRows'>
+  readonly machine: RouterState
+  readonly rows: RowReader
+  /** Like `ReplicaApi.readRows`. A range within one slot returns only that slot's rows. */
+  readRows(range: RowRange, done: (page: RowPage) => void): void
+  readonly work: RowWork
+  readonly hints: LeaderHints
+  readonly calls: SetCalls
+  readonly baseReaders: BaseReaders
+  readonly archive?: Archive | undefined
+  /**
+   * Whether archived messages are unreachable: no archive is configured, but the operator has not
+   * abandoned the messages in a previous archive.
+   */
+  lacksArchive(): boolean
+  readonly notifications?: NotificationOptions | undefined
+  diskLow(): boolean
+  /** The current value of `cluster.isolateTenants`. */
+  isolatesTenants(): boolean
+}
+
+/**
+ * Whether the Raft group has already acted on a newer table than this process has. The stale table
+ * could route to a set that a user has left.
+ */
+export function isBehind({ env, machine, rows }: RouterParts): boolean {
+  return env.table().epoch < machine.ownership.routeEpoch(rows)
+}
+
+/** The checks that request handlers make before they read or propose. */
+export class Admission {
+  readonly #parts: RouterParts
+
+  constructor(parts: RouterParts) {
+    this.#parts = parts
+  }
+
+  /**
+   * Returns the error with which to refuse a request, or undefined to admit it. This may overwrite
+   * `slot` and `slotEpoch` of the request (see `noteLogicClient`), so read them only afterwards.
+   * @param slot the slot that this router computed from the request's key.
+   */
+  refusal(request: PacketHeader, slot: number): ErrorCode | undefined {
+    const { replica, machine, rows } = this.#parts
+    if (request.slot !== slot) return this.#misrouted(request, slot)
+    const asked = request.slotEpoch
+    if (!replica.leading()) {
+      return asked > this.#knownEpoch(slot) ? 'ROUTER_BEHIND' : this.leadership()
+    }
+    const { ownership } = machine
+    const own = ownership.slotEpoch(rows, slot)
+    switch (ownership.state(rows, slot)) {
+      case 'owned':
+        if (asked === own) return isBehind(this.#parts) ? 'ROUTER_BEHIND' : undefined
+        return asked < own ? 'STALE_SLOT' : 'ROUTER_BEHIND'
+      case 'sealed':
+        return 'SLOT_SEALED'
+      case 'importing':
+        return asked > own ? 'ROUTER_BEHIND' : 'MOVED'
+      default:
+        return this.#notOurs(asked, slot)
+    }
+  }
+
+  /**
+   * Whether a client request comes from a banned user or an expired guest. That can happen because
+   * the connection may still be open, and a gateway may retry an earlier request. Back ends may act
+   * for the user. Only the user's own set has this information; elsewhere the result is false.
+   */
+  isBanned(from: EndpointId, uid: string): boolean {
+    return actorOf(from) === 'user' && this.hasBan(uid)
+  }
+
+  /** Whether this set owns the user's slot, and has banned that user. */
+  hasBan(uid: string): boolean {
+    const { env, machine, rows } = this.#parts
+    const slot = env.table().slotOf(uid)
+    if (machine.ownership.state(rows, slot) !== 'owned') return false
+    return machine.access.isLockedOut(rows, slot, uid, env.wallMs())
+  }
+
+  /** Returns DISK_NEARLY_FULL if commands that need significant disk space must be rejected. */
+  room(): ErrorCode | undefined {
+    return this.#parts.diskLow() ? 'DISK_NEARLY_FULL' : undefined
+  }
+
+  /** Returns undefined if this replica is the leader, and otherwise NOT_LEADER or NO_LEADER. */
+  leadership(): ErrorCode | undefined {
+    const { replica, replicaId } = this.#parts
+    if (replica.leading()) return undefined
+    const leader = replica.leader()
+    return leader === 0 || leader === replicaId ? 'NO_LEADER' : 'NOT_LEADER'
+  }
+
+  /** The leader hint that an error carries. */
+  hint(code: ErrorCode, slot: number): LeaderHint | undefined {
+    const { env, setId, replica, hints } = this.#parts
+    if (code === 'NOT_LEADER') {
+      return { setId, replicaId: replica.leader(), term: replica.term() }
+    }
+    if (code !== 'MOVED' && code !== 'STALE_SLOT') return undefined
+    const owner = env.table().owner(slot)
+    return owner === undefined ? undefined : hints.get(owner.setId)
+  }
+
+  /**
+   * Decides whether a group read is addressed to the group's `home` slot or to the user's `own`
+   * slot, whose set has a copy. `request.slot` may equal neither if the caller has a table with
+   * different tenant splits. A slot and those split off it are equal modulo `slotCount`.
+   */
+  homeOrOwn(request: Packet, home: number, own: number): number {
+    if (request.slot === home) return home
+    const { table } = this.#parts.env.table()
+    const isCurrent = request.epoch >= (table?.splits?.at(-1)?.epoch ?? 0)
+    if (request.slot === own && isCurrent) return own
+    return (request.slot - home) % table!.slotCount === 0 ? home : own
+  }
+
+  /**
+   * Handles a request that names a different slot from the one this router has computed, which is
+   * legitimate if their tables have different splits.
+   */
+  #misrouted(request: PacketHeader, slot: number): ErrorCode {
+    const view = this.#parts.env.table()
+    const { slotCount = 0, splits = [] } = view.table ?? {}
+    if ((request.slot - slot) % slotCount !== 0) return 'BAD_PACKET'
+    if (request.slot > slot) return request.epoch > view.epoch ? 'ROUTER_BEHIND' : 'BAD_PACKET'
+    const split = splits[Math.floor(slot / slotCount) - 1]
+    return split === undefined ? 'BAD_PACKET' : 'STALE_SLOT'
+  }
+
+  #notOurs(asked: number, slot: number): ErrorCode {
+    const { env, setId } = this.#parts
+    const known = this.#knownEpoch(slot)
+    if (asked > known) return 'ROUTER_BEHIND'
+    if (asked < known) return 'MOVED'
+    const owner = env.table().owner(slot)
+    // If the table has no such slot, the request proves nothing about the cluster.
+    if (owner === undefined) return 'MOVED'
+    // The table may assign the slot to this set before the log does.
+    if (owner.setId === setId) return 'ROUTER_BEHIND'
+    env.log.error('slot_routed_to_wrong_set', { slot, slotEpoch: asked, setId })
+    env.metrics.count('router_misrouted_total')
+    return 'MOVED'
+  }
+
+  #knownEpoch(slot: number): number {
+    const { env, machine, rows } = this.#parts
+    const own = machine.ownership.slotEpoch(rows, slot)
+    return Math.max(own, env.table().owner(slot)?.slotEpoch ?? 0)
+  }
+}

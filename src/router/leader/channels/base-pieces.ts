@@ -1,0 +1,50 @@
+import type { BaseCursor } from '@ringset/protocol/packets/layouts.ts'
+import { isGroup } from '@ringset/protocol/session.ts'
+import { encodeBase, hasLargeBase } from '../../messaging/retention/state/bases.ts'
+import type { SessionRow } from '../../state/sessions/sessions.ts'
+import type { SessionRef } from '../../state/sessions/timelines.ts'
+import type { RouterParts } from '../admission.ts'
+
+const firstPieceBytes = 32 * 1024
+export const pieceBytesMax = 256 * 1024
+
+/**
+ * Reads the base for a copy that needs the messages from `from` on, or the next piece of that base.
+ * See `encodeBase`.
+ * @param limitBytes the maximum piece size, regardless of what the cursor asks for.
+ */
+export function readBase(
+  parts: RouterParts,
+  row: SessionRow,
+  { from, staged }: { readonly from: number; readonly staged?: BaseCursor | undefined },
+  limitBytes: number
+): Buffer | undefined {
+  const { machine, rows } = parts
+  const sizeBytes = Math.min(staged?.sizeBytes ?? firstPieceBytes, limitBytes)
+  const base = encodeBase(machine, rows, row, from, { first: 0, next: 0, ...staged, sizeBytes })
+  if (base !== undefined) holdExpiry(parts, row)
+  return base
+}
+
+/** Asks a large group's home set to postpone message expiry; see `BaseReaders`. */
+export function holdExpiry(parts: RouterParts, row: SessionRow): void {
+  const { env, machine, rows, replica, calls, baseReaders } = parts
+  const { slot, session } = row
+  if (!hasLargeBase(machine, rows, row)) return
+  baseReaders.note(session)
+  const home = env.table().owner(slot)
+  if (home === undefined || home.setId === parts.setId || !replica.leading()) return
+  const staged = { first: 0, next: 0, sizeBytes: 0 }
+  const smallest = { uid: '', session, from: 1, limit: 1, copy: false, staged }
+  calls.send(home.setId, 'HISTORY_READ', smallest, { slot, slotEpoch: home.slotEpoch }, () => {})
+}
+
+/**
+ * The cursor used to ask for the next piece of a base; undefined unless the copy has some pieces.
+ * The answering set chooses a size that its link can deliver in time.
+ */
+export function cursorOf({ machine, rows }: RouterParts, copy: SessionRef): BaseCursor | undefined {
+  if (!isGroup(copy.session)) return undefined
+  const { first, next } = machine.groups.staged(rows, copy)
+  return first === 0 ? undefined : { first, next, sizeBytes: pieceBytesMax }
+}

@@ -1,0 +1,267 @@
+/*
+ * Tells online devices about events that are not messages: changed *read states* (the cursors and
+ * unread count of a session) and *signals* (ephemeral hints such as "typing"). It is the
+ * counterpart of delivery.ts. The events of one event-loop turn are merged into one NOTIFY for each
+ * gateway.
+ *
+ * Nothing is retried. A notice carries the whole current state and not a difference, so the next
+ * notice or the response to the device's next PING replaces a lost notice. A lost signal is not
+ * recovered. Only the leader sends read states; any replica forwards signals.
+ */
+
+import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { type EndpointId, isFrom, transferEndpoint } from '@ringset/protocol/endpoint.ts'
+import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
+import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import type { ReadState, Signal } from '@ringset/protocol/packets/layouts.ts'
+import { packet, priorities } from '@ringset/protocol/packets/packet.ts'
+import { isGroup, memberIndexOf, parseSession, peerOf } from '@ringset/protocol/session.ts'
+import {
+  blocks,
+  isBlocked,
+  listedParticipant,
+  shownState
+} from '../../messaging/conversations/leader/user-views.ts'
+import { memberRefusal } from '../../messaging/groups/state/group-rules.ts'
+import { isPresent } from '../../messaging/groups/state/member.ts'
+import { isContact } from '../../state/sessions/read-cursors.ts'
+import type { SessionRow } from '../../state/sessions/sessions.ts'
+import { instanceId } from '../../state/users/transfers.ts'
+import type { RouterParts } from '../admission.ts'
+import type { SessionRoutes } from '../session-routes.ts'
+import { keyOf, UnsentChanges } from './unsent-changes.ts'
+
+type Item = PayloadOf<'NOTIFY'>['items'][number]
+
+interface Outgoing {
+  readonly transferId: string
+  readonly transferBootId: number
+  /** The changes for each user. */
+  readonly items: Map<string, Item>
+}
+
+/** A change to a session's read state. */
+interface Change {
+  readonly slot: number
+  readonly session: string
+  /** A bitmask in which bit i is set if member i sees the change. */
+  readonly members: number
+  /** If set, only this user sees the change, and `members` is ignored. */
+  readonly uid?: string
+  /** Connections opened before this wall-clock time already know of the change. */
+  readonly sinceMs?: number
+}
+
+/** Maximum signals per turn. Excess signals are dropped. */
+const signalsMax = 1_000
+
+/**
+ * Whether this endpoint may originate the signal. A `piece` of a streamed message must come from
+ * the server API, which limits pieces according to the group's size. Users cannot send pieces.
+ */
+const isOrigin = (from: EndpointId, { piece }: PayloadOf<'SIGNAL'>): boolean =>
+  isFrom(from, 'control') || (!piece && isFrom(from, 'logic'))
+
+/** Collects the notices of one turn, and sends them in `flush`. */
+export class Notices {
+  hasWork = false
+  readonly #parts: RouterParts
+  readonly #routes: SessionRoutes
+  readonly #deliveredTo: (viewer: string, session: string) => number
+  /** The changes of this turn, by session. */
+  #changes = new Map<string, Change>()
+  readonly #unsent: UnsentChanges<Change>
+  #outgoing = new Map<string, Outgoing>()
+  #signals = 0
+  #hasOnlyReceipts = true
+
+  /**
+   * Starts with no pending changes.
+   * @param deliveredTo returns the msgid of the other member's unstored receipt, or 0 if none.
+   */
+  constructor(
+    parts: RouterParts,
+    routes: SessionRoutes,
+    deliveredTo: (viewer: string, session: string) => number
+  ) {
+    this.#parts = parts
+    this.#routes = routes
+    this.#deliveredTo = deliveredTo
+    this.#unsent = new UnsentChanges(parts)
+  }
+
+  changed({ slot, session }: SessionRow, members: number, leads: boolean, sinceMs = 0): void {
+    if (leads) this.#add({ slot, session, members, sinceMs })
+    else this.#unsent.keep({ slot, session, members })
+  }
+
+  /**
+   * Sends an unstored receipt immediately, since the device and gateway have already delayed it.
+   */
+  delivered({ slot, session }: SessionRow, members: number): void {
+    this.#add({ slot, session, members }, true)
+  }
+
+  ownChanged({ slot, session }: SessionRow, uid: string, leads: boolean): void {
+    const change = { slot, session, members: 0, uid }
+    if (leads) this.#add(change)
+    else this.#unsent.keep(change)
+  }
+
+  onLeadership(leading: boolean): void {
+    this.#unsent.onLeadership(leading)
+    this.hasWork = true
+  }
+
+  /** Sends a signal to the other members' devices. Runs on both leaders and followers. */
+  signal(from: EndpointId, payload: PayloadOf<'SIGNAL'>): void {
+    const { uid: sender, session, name, piece } = payload
+    this.hasWork = true
+    if (isGroup(session)) {
+      this.#signalGroup(from, payload)
+      return
+    }
+    const uid = peerOf(parseSession(session), sender)
+    if (uid === undefined || !isOrigin(from, payload)) throw new RingsetError('FORBIDDEN')
+    const { machine, rows } = this.#parts
+    if (this.#signals >= signalsMax) return
+    this.#signals++
+    const row = machine.sessions.get(rows, this.#routes.route(session).slot, session)
+    if (!piece && !isContact(row, memberIndexOf(session, sender))) return
+    if (blocks(this.#parts, uid, sender) || isBlocked(this.#parts, uid, session, sender)) return
+    this.#addSignal(uid, { session, from: sender, name, ...(piece && { piece }) })
+  }
+
+  /** Fans a signal out to a group. The sender's set also forwards it to the other members' sets. */
+  #signalGroup(from: EndpointId, payload: PayloadOf<'SIGNAL'>): void {
+    const { uid: sender, session, name, piece } = payload
+    const isForwarded = isFrom(from, 'router')
+    if (sender === '' || !(isForwarded || isOrigin(from, payload))) {
+      throw new RingsetError('FORBIDDEN')
+    }
+    const { env, hints, machine, rows, setId } = this.#parts
+    const { groups } = machine
+    const group = { slot: this.#routes.homeSlot(session), session }
+    const { memberCount, isLarge } = groups.info(rows, group)
+    if (isLarge || (!piece && memberCount > groupLimits.signalMembers)) return
+    if (this.#signals >= signalsMax) return
+    if (memberRefusal({ groups, rows, group }, sender) !== undefined) return
+    const table = env.table()
+    const signal = { session, from: sender, name, ...(piece && { piece }) }
+    const otherSets = new Set<string>()
+    for (const member of groups.members(rows, group)) {
+      this.#signals++
+      if (!isPresent(member) || member.uid === sender) continue
+      const owner = table.owner(table.slotOf(member.uid))!.setId
+      if (owner === setId) this.#addSignal(member.uid, signal)
+      else if (!isForwarded) otherSets.add(owner)
+    }
+    for (const other of otherSets) {
+      const to = hints.endpoint(table, other)
+      if (to !== undefined) env.send(to, packet('SIGNAL', payload, { priority: priorities.low }))
+    }
+  }
+
+  #addSignal(uid: string, signal: Signal): void {
+    const { env, machine, rows } = this.#parts
+    for (const { transferId, transferBootId, connId } of machine.presence.routes(
+      rows,
+      env.table().slotOf(uid),
+      uid
+    )) {
+      const { connIds, notice } = this.#item(transferId, transferBootId, uid)
+      if (!connIds.includes(connId)) connIds.push(connId)
+      if (notice.signals.at(-1) !== signal) notice.signals.push(signal)
+    }
+  }
+
+  /** Sends this turn's signals and, on a leader, its changes. */
+  flush(leads: boolean): void {
+    const hasSignals = this.#signals > 0
+    this.#signals = 0
+    if (leads) {
+      for (const change of this.#unsent.takeDue()) this.#add(change)
+      for (const change of this.#changes.values()) {
+        if (change.uid === undefined) this.#addReadStates(change)
+        else this.#addOwnState(change, change.uid)
+      }
+    } else for (const change of this.#changes.values()) this.#unsent.keep(change)
+    if (this.#changes.size > 0) this.#changes = new Map()
+    this.hasWork = this.#unsent.isWaiting
+    const ofReads = this.#hasOnlyReceipts && !hasSignals ? priorities.unhurried : priorities.normal
+    this.#hasOnlyReceipts = true
+    if (this.#outgoing.size === 0) return
+    const outgoing = this.#outgoing
+    this.#outgoing = new Map()
+    const { env } = this.#parts
+    for (const { transferId, transferBootId, items } of outgoing.values()) {
+      const all = [...items.values()]
+      const isUrgent = all.some(({ notice }) => notice.reads.length > 0)
+      const priority = isUrgent ? ofReads : priorities.low
+      const notify = packet('NOTIFY', { transferBootId, items: all }, { priority })
+      env.send(transferEndpoint(transferId), notify)
+    }
+  }
+
+  #add(change: Change, isReceipt = false): void {
+    this.hasWork = true
+    this.#hasOnlyReceipts &&= isReceipt
+    const key = keyOf(change)
+    const earlier = this.#changes.get(key)
+    this.#changes.set(
+      key,
+      earlier ? { ...change, members: change.members | earlier.members, sinceMs: 0 } : change
+    )
+  }
+
+  #addOwnState(change: Change, uid: string): void {
+    const { env } = this.#parts
+    const routes = this.#unsent.routes(env.table().slotOf(uid), uid, change)
+    const state = routes.length > 0 && this.#stateOf(uid, change.session)
+    if (!state) return
+    for (const { transferId, transferBootId, connId } of routes) {
+      const { connIds, notice } = this.#item(transferId, transferBootId, uid)
+      if (!connIds.includes(connId)) connIds.push(connId)
+      if (notice.reads.at(-1) !== state) notice.reads.push(state)
+    }
+  }
+
+  #addReadStates(change: Change): void {
+    const { slot, session, members: informed } = change
+    const { machine, rows } = this.#parts
+    const row = machine.sessions.get(rows, slot, session)
+    const { members, memberSlots } = this.#routes.route(session, row)
+    for (let i = 0; i < members.length; i++) {
+      const uid = members[i]!
+      if ((informed & (1 << i)) === 0 || members.indexOf(uid) < i || !isContact(row, i)) continue
+      for (const route of this.#unsent.routes(memberSlots[i]!, uid, change)) {
+        if (route.sinceMs < (change.sinceMs ?? 0)) continue
+        const { transferId, transferBootId, connId } = route
+        const { connIds, notice } = this.#item(transferId, transferBootId, uid)
+        if (!connIds.includes(connId)) connIds.push(connId)
+        if (notice.reads.at(-1)?.session !== session)
+          notice.reads.push(this.#stateOf(uid, session)!)
+      }
+    }
+  }
+
+  #stateOf(uid: string, session: string): ReadState | undefined {
+    const participant = listedParticipant(this.#parts, uid, session)
+    if (participant === undefined) return undefined
+    const state = shownState(this.#parts, uid, participant)
+    const deliveredTo = participant.peer ? this.#deliveredTo(uid, session) : 0
+    state.peerDeliveredTo = Math.max(state.peerDeliveredTo, deliveredTo)
+    return state
+  }
+
+  #item(transferId: string, transferBootId: number, uid: string): Item {
+    const id = instanceId(transferId, transferBootId)
+    const one = getOrInsert(this.#outgoing, id, () => ({
+      transferId,
+      transferBootId,
+      items: new Map()
+    }))
+    return getOrInsert(one.items, uid, () => ({ connIds: [], notice: { reads: [], signals: [] } }))
+  }
+}

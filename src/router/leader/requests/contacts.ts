@@ -1,0 +1,76 @@
+import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import { isBotUid, memberIndexOf, p2pSession } from '@ringset/protocol/session.ts'
+import {
+  type CredentialRefusal,
+  credentialRefusal
+} from '@ringset/routing-table/access/credentials.ts'
+import { tenantOf } from '@ringset/routing-table/slot-of.ts'
+import type { RouterLimits } from '../../limits.ts'
+import { isSeparated } from '../../messaging/conversations/leader/access.ts'
+import { isBlocked } from '../../messaging/conversations/leader/user-views.ts'
+import type { RouterParts } from '../admission.ts'
+import type { SessionRoutes } from '../session-routes.ts'
+
+/**
+ * Determines whose presence a user can see: users who have messaged that user and are visible. The
+ * user's set records who has sent a message, and each sender's set records that sender's
+ * visibility. In a team, all users of a tenant are contacts of each other.
+ */
+export class Contacts {
+  readonly #parts: RouterParts
+  readonly #routes: SessionRoutes
+  readonly #limits: RouterLimits
+
+  constructor(parts: RouterParts, routes: SessionRoutes, limits: RouterLimits) {
+    this.#parts = parts
+    this.#limits = limits
+    this.#routes = routes
+  }
+
+  of({
+    uid,
+    uids,
+    issuedAtMs
+  }: PayloadOf<'CONTACTS'>): PayloadOf<'CONTACTS_OK'> | CredentialRefusal {
+    const { env, machine, rows } = this.#parts
+    const slot = env.table().slotOf(uid)
+    if (issuedAtMs !== undefined) {
+      const access = machine.access.of(rows, slot, uid, env.wallMs())
+      const refusal = credentialRefusal({ uid, issuedAtMs }, env.table().table, access)
+      if (refusal !== undefined) return refusal
+    }
+    const others = [...new Set(uids)].filter(other => !isSeparated(this.#parts, uid, other))
+    const excluded = others.filter(other =>
+      isBlocked(this.#parts, uid, p2pSession(uid, other), other)
+    )
+    const contacts = others.filter(
+      other =>
+        !excluded.includes(other) && (this.#isColleague(other, uid) || this.#hasWritten(other, uid))
+    )
+    const visibility = machine.access.visibility(rows, slot, uid)
+    return { contacts, ...visibility, ...(excluded.length > 0 && { excluded }) }
+  }
+
+  online({ uid, others }: PayloadOf<'ONLINE'>): PayloadOf<'ONLINE_OK'> {
+    const { env, machine, rows } = this.#parts
+    const online = [uid, ...others].filter(one => {
+      const slot = env.table().slotOf(one)
+      const isOnline = machine.presence.routes(rows, slot, one).length > 0
+      return isOnline && machine.access.visibility(rows, slot, one).visible
+    })
+    return { online }
+  }
+
+  #isColleague(other: string, uid: string): boolean {
+    if (!this.#limits.hasTeamPresence || isBotUid(uid)) return false
+    const tenants = this.#parts.env.table().table?.tenants ?? []
+    return tenantOf(other, tenants) === tenantOf(uid, tenants)
+  }
+
+  #hasWritten(from: string, to: string): boolean {
+    const { machine, rows } = this.#parts
+    const session = p2pSession(from, to)
+    const { state } = machine.sessions.get(rows, this.#routes.route(session).slot, session)
+    return state.members[memberIndexOf(session, from)]!.sent > 0
+  }
+}

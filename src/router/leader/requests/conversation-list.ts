@@ -1,0 +1,155 @@
+import { assert, RingsetError } from '@ringset/base/errors.ts'
+import { decodeMessage } from '@ringset/protocol/content/stored-message.ts'
+import { conversationLimits } from '@ringset/protocol/packets/conversation-layouts.ts'
+import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import type { Message } from '@ringset/protocol/packets/layouts.ts'
+import { messageBytes } from '@ringset/protocol/packets/message-header.ts'
+import type { RouterLimits } from '../../limits.ts'
+import type { OrderBuilder } from '../../messaging/conversations/leader/order-builder.ts'
+import type { OrderCache } from '../../messaging/conversations/leader/order-cache.ts'
+import {
+  listedParticipant,
+  messageViewOf,
+  shownState,
+  userOf
+} from '../../messaging/conversations/leader/user-views.ts'
+import type { UserRef } from '../../messaging/conversations/state/user-settings.ts'
+import { placeholderFor } from '../../messaging/groups/state/member.ts'
+import { readPage } from '../../messaging/records/leader/record-reads.ts'
+import type { Wait } from '../../messaging/search/leader/searched-session.ts'
+import type { SessionRow } from '../../state/sessions/sessions.ts'
+import { firstMessage } from '../../state/sessions/timelines.ts'
+import { type ListPosition, positionIn, positionsAfter } from '../../state/users/stored-orders.ts'
+import type { RouterParts } from '../admission.ts'
+
+type Answer = PayloadOf<'CONVERSATIONS_OK'>
+
+/** Size of a conversation in a response, without its message's body. */
+const overheadBytes = 320
+/** The number of conversations read per step. */
+const stepConversations = 32
+const typicalPositionBytes = 160
+
+/** Pages through a user's sessions, ordered by their newest content message. */
+export class ConversationList {
+  readonly #parts: RouterParts
+  readonly #limits: RouterLimits
+  readonly #orders: OrderCache
+  readonly #builder: OrderBuilder
+
+  constructor(parts: RouterParts, limits: RouterLimits, orders: OrderCache, builder: OrderBuilder) {
+    this.#builder = builder
+    this.#orders = orders
+    this.#parts = parts
+    this.#limits = limits
+  }
+
+  *page({ uid, limit, after, sessions }: PayloadOf<'CONVERSATIONS'>): Generator<unknown, Answer> {
+    if (sessions !== undefined) {
+      const { conversations, passed } = yield* this.#read(uid, sessions, () => {})
+      return { conversations, next: sessions[passed] ?? '', total: 0 }
+    }
+    const { machine, rows } = this.#parts
+    const user = userOf(this.#parts, uid)
+    const begin = placeOf(after)
+    const size = Math.min(Math.max(limit, 1), conversationLimits.listedAtOnce)
+    const isStored = this.#builder.examine(user)
+    let order = yield* this.#orders.of(user, isStored)
+    let following = order.after(begin, size + 1)
+    if (isStored) {
+      const stored = yield* this.#readStored(user, begin, size + 1)
+      // Fetch the order again, because the user may have joined or left a group during the read.
+      order = yield* this.#orders.of(user, isStored)
+      following = merged([...following, ...stored, ...order.after(begin, size + 1)])
+    }
+    const wanted = following.slice(0, size).map(({ session }) => session)
+    // The group may have evicted this former member from its roster. The change log does not report
+    // that, so the order is corrected here.
+    const forget = (session: string): void => order.set(session, undefined)
+    const { conversations, passed } = yield* this.#read(uid, wanted, forget)
+    const last = passed < following.length ? following[passed - 1] : undefined
+    const total = order.size + (isStored ? machine.orders.of(rows, user).size : 0)
+    return { conversations, next: last ? `${last.atMs}/${last.session}` : '', total }
+  }
+
+  /** Reads sessions until a page is full. `passed` is the number of sessions processed. */
+  *#read(
+    uid: string,
+    sessions: readonly string[],
+    onUnlisted: (session: string) => void
+  ): Generator<void, Pick<Answer, 'conversations'> & { passed: number }> {
+    const conversations: Answer['conversations'] = []
+    const { work } = this.#parts
+    const startBytes = work.ofRequest
+    let bytes = 0
+    let passed = 0
+    for (; passed < sessions.length; passed++) {
+      if (passed > 0 && passed % stepConversations === 0) yield
+      const session = sessions[passed]!
+      const participant = listedParticipant(this.#parts, uid, session)
+      const preview = participant?.preview(this.#parts.rows)
+      if (participant === undefined || preview === undefined) {
+        onUnlisted(session)
+        continue
+      }
+      const { row } = participant
+      const stored = this.#preview(row, preview.msgid, preview.atMs)
+      const message = messageViewOf(this.#parts, row, uid).show(stored)
+      bytes += overheadBytes + messageBytes(message)
+      const isFull = Math.max(bytes, work.ofRequest - startBytes) > this.#limits.pageBytes
+      if (conversations.length > 0 && isFull) break
+      const state = shownState(this.#parts, uid, participant)
+      const group = participant.summary(stored)
+      conversations.push({ state, message, ...(group && { group }) })
+    }
+    return { conversations, passed }
+  }
+
+  /** Reads at least `count` stored positions, if there are that many. */
+  *#readStored(
+    user: UserRef,
+    begin: ListPosition | undefined,
+    count: number
+  ): Generator<Wait, ListPosition[]> {
+    // Use a single read, so that a conversation that is reordered concurrently is not missed.
+    for (let maxBytes = count * typicalPositionBytes; ; maxBytes *= 4) {
+      const page = yield* readPage(this.#parts, {
+        ...positionsAfter(user, begin),
+        maxBytes
+      })
+      if (page.rows.length >= count || !page.more)
+        return page.rows.map(([key]) => positionIn(user, key))
+    }
+  }
+
+  /**
+   * Returns the message that the list shows for a conversation.
+   * @param atMs the message's timestamp, used if the message has expired.
+   */
+  #preview(row: SessionRow, preview: number, atMs: number): Message {
+    const { machine, rows } = this.#parts
+    const { slot, session, first, latest } = row
+    if (preview < first && machine.retention.hasBase(rows, row)) {
+      return placeholderFor({ msgid: preview, atMs })
+    }
+    // If the message was lost to damage, this finds the break that comes after it.
+    const message = firstMessage(rows, slot, session, preview, latest)?.row
+    assert(message !== undefined, 'a timeline has its newest message', { session, latest })
+    return decodeMessage(message)
+  }
+}
+
+/** Sorts positions in stored-key order, keeping only the last position of each session. */
+function merged(positions: readonly ListPosition[]): ListPosition[] {
+  return [...new Map(positions.map(position => [position.session, position])).values()].sort(
+    (a, b) => b.atMs - a.atMs || Buffer.from(a.session).compare(Buffer.from(b.session))
+  )
+}
+
+/** Parses the cursor `after`; undefined means the start. Throws BAD_PACKET. */
+export function placeOf(text: string): ListPosition | undefined {
+  if (text === '') return undefined
+  const found = /^(\d{1,16})\/(.+)$/s.exec(text)
+  if (found === null) throw new RingsetError('BAD_PACKET', 'invalid list cursor')
+  return { atMs: Number(found[1]), session: found[2]! }
+}

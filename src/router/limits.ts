@@ -1,0 +1,119 @@
+import type { DeviceClass } from '@ringset/protocol/device-class.ts'
+import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
+import type { Policies } from '@ringset/protocol/stricter-limits.ts'
+
+/** The `retention` section of the configuration. */
+export interface RetentionSettings extends Policies {
+  readonly archiveRemoved?: boolean
+  readonly quotas?: readonly { readonly tenant: string; readonly storedBytes: number }[]
+  readonly usersMaySet: boolean
+  readonly graceMs: number
+  readonly deduplicationMs: number
+}
+
+/** Limits on a router; see docs/reference/limits.md. */
+export interface RouterLimits {
+  /** Maximum length of a message body, in bytes. */
+  readonly bodyBytes: number
+  /** Maximum number of connected devices of one user, by class: 1 to 32. */
+  readonly devices: Readonly<Record<DeviceClass, number>>
+  /** How long a user may edit or recall a message. 0 means no limit. */
+  readonly editWindowMs: number
+  /** How long `KeptKeys` keeps a key, and the maximum number of keys per sender and session. */
+  readonly idempotencyWindowMs: number
+  readonly idempotencyKeys: number
+  /** How many conversations or groups one user may start per hour. 0 means no limit. */
+  readonly newConversationsPerHour: number
+  readonly newGroupsPerHour: number
+  /** How often one user may join one group within an hour. 0 means no limit. */
+  readonly joinsPerHour: number
+  /** Whether users without a profile are barred from new conversations and from groups. */
+  readonly refusesUnknownUsers: boolean
+  /** Whether a tenant's users see each other's presence before they have exchanged a message. */
+  readonly hasTeamPresence: boolean
+  /** Whether users can reach only the users, groups and rooms of their own tenant. */
+  readonly isolatesTenants: boolean
+  /** The maximum total size of one user's stored messages. 0 means no limit. */
+  readonly storedBytesPerUser: number
+  readonly retention: RetentionSettings
+  /** Limits on one log entry. An entry that has reached `entryBytes` takes no more commands. */
+  readonly entryCommands: number
+  readonly entryBytes: number
+  /**
+   * The minimum interval between log entries under load. It applies only if waiting lets an entry
+   * batch more commands.
+   */
+  readonly gatherMs: number
+  /** Maximum count and total size of pending commands. Beyond them, requests get OVERLOADED. */
+  readonly pendingCommands: number
+  readonly pendingBytes: number
+  /** The maximum number of reads waiting for leadership confirmation. */
+  readonly pendingReads: number
+  /**
+   * Maximum size of the messages in a response to SYNC or HISTORY_READ, in bytes. One message is
+   * always allowed.
+   */
+  readonly pageBytes: number
+  readonly pageMessages: number
+  /** The number of recent session changes that are indexed for heartbeats. */
+  readonly indexedChanges: number
+  /** If a user has at most this many conversations, list requests and new devices scan them all. */
+  readonly scannedSessions: number
+  /**
+   * A user with more conversations than this gets a persistent sort index. The value is at least 1.
+   */
+  readonly unorderedSessions: number
+  /**
+   * A group with more members than this becomes *large*: its roster is spread over more rows, so
+   * that a join stays cheap (docs/internals/large-groups.md). Only tests choose a different value.
+   */
+  readonly largeGroupAbove: number
+  /** Maximum groups plus online members in a leader's cache: see `AudienceCache`. */
+  readonly cachedListeners: number
+  /** The maximum items and bytes per channel batch, and in-flight batches per target set. */
+  readonly channelItems: number
+  readonly channelBytes: number
+  readonly channelWindow: number
+  /** The first leader after a start waits at most this long for its witnesses: see `Fence`. */
+  readonly witnessWaitMs: number
+}
+
+export const defaultRouterLimits: RouterLimits = {
+  bodyBytes: 64 * 1024,
+  devices: { mobile: 1, desktop: 1, web: 8, bot: 32 },
+  editWindowMs: 0,
+  idempotencyWindowMs: 86_400_000,
+  idempotencyKeys: 100_000,
+  newConversationsPerHour: 0,
+  newGroupsPerHour: 0,
+  joinsPerHour: 0,
+  refusesUnknownUsers: false,
+  hasTeamPresence: false,
+  isolatesTenants: false,
+  storedBytesPerUser: 0,
+  retention: {
+    maxAgeMs: 0,
+    maxCount: 0,
+    tenants: [],
+    usersMaySet: true,
+    graceMs: 3_600_000,
+    deduplicationMs: 604_800_000
+  },
+  entryCommands: 1_024,
+  entryBytes: 512 * 1024,
+  gatherMs: 8,
+  pendingCommands: 16_384,
+  pendingBytes: 32 * 1024 * 1024,
+  pendingReads: 8_192,
+  pageBytes: 256 * 1024,
+  pageMessages: 1_000,
+  indexedChanges: 512 * 1024,
+  scannedSessions: 32,
+  unorderedSessions: 512,
+  largeGroupAbove: groupLimits.listedMembers,
+  cachedListeners: 200_000,
+  channelItems: 512,
+  channelBytes: 512 * 1024,
+  channelWindow: 4,
+  witnessWaitMs: 3_000
+}

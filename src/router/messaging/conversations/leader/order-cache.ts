@@ -1,0 +1,144 @@
+import { isGroup } from '@ringset/protocol/session.ts'
+import { LRUCache } from 'lru-cache'
+import type { RouterParts } from '#leader/admission.ts'
+import type { ChangeIndex } from '#leader/sync/change-index.ts'
+import type { RouterLimits } from '#limits.ts'
+import { listTimeOf } from '#state/users/stored-orders.ts'
+import type { LeftGroups } from '../../groups/leader/left-groups.ts'
+import type { UserRef } from '../state/user-settings.ts'
+import { ConversationOrder } from './conversation-order.ts'
+import { listedParticipant } from './user-views.ts'
+
+/**
+ * The maximum number of conversations across all cached lists. A list that exceeds this limit by
+ * itself is still cached, but as the only entry.
+ */
+const orderedSessionsMax = 250_000
+
+/**
+ * One user's sorted conversation list. The user's requests share the work of building it, so a
+ * request continues where a timed-out request stopped.
+ */
+interface CachedOrder {
+  readonly order: ConversationOrder
+  readonly slotEpoch: number
+  readonly onlyPresentGroups: boolean
+  /** The changes up to this index of the log are in `order` or in `outdated`. */
+  index: number
+  readonly outdated: Set<string>
+  /** How much of the user's index was examined. */
+  readonly examined: { pairs: number; groups: number }
+}
+
+/**
+ * Caches the sorted conversation lists of users with many conversations. New messages do not update
+ * the cache. Instead, the next list request updates it from the change log.
+ */
+export class OrderCache {
+  readonly #parts: RouterParts
+  readonly #limits: RouterLimits
+  readonly #changes: ChangeIndex
+  readonly #leftGroups: LeftGroups
+  readonly #cached = new LRUCache<string, CachedOrder>({ maxSize: orderedSessionsMax })
+
+  constructor(
+    parts: RouterParts,
+    limits: RouterLimits,
+    changes: ChangeIndex,
+    leftGroups: LeftGroups
+  ) {
+    this.#parts = parts
+    this.#limits = limits
+    this.#changes = changes
+    this.#leftGroups = leftGroups
+  }
+
+  onLeadership(): void {
+    this.#cached.clear()
+  }
+
+  /**
+   * Returns a user's sorted conversations, reflecting all entries that were applied before the
+   * call. Each step examines one conversation.
+   * @param onlyPresentGroups if true, includes only the user's current groups, because a stored
+   *   order covers the other conversations.
+   */
+  *of(user: UserRef, onlyPresentGroups: boolean): Generator<void, ConversationOrder> {
+    const { machine, rows } = this.#parts
+    const { slot, uid } = user
+    const { order, outdated, examined } = yield* this.#withChanges(user, onlyPresentGroups)
+    for (const type of ['pairs', 'groups'] as const) {
+      while (type === 'groups' || !onlyPresentGroups) {
+        if (onlyPresentGroups)
+          examined.groups = machine.users.skipLeft(rows, slot, uid, examined.groups)
+        const [session] = machine.users.ofType(rows, slot, uid, type === 'groups', examined[type])
+        if (session === undefined) break
+        examined[type]++
+        outdated.delete(session)
+        order.set(session, this.#timeOf(user, session, onlyPresentGroups))
+        yield
+      }
+    }
+    for (const session of outdated) {
+      outdated.delete(session)
+      if (order.has(session) || isGroup(session))
+        order.set(session, this.#timeOf(user, session, onlyPresentGroups))
+      yield
+    }
+    return order
+  }
+
+  /**
+   * Returns a user's cached conversation order, updated from the change log. It is rebuilt if the
+   * changes since the last request are not known.
+   */
+  *#withChanges(user: UserRef, onlyPresentGroups: boolean): Generator<void, CachedOrder> {
+    const { machine, replica, rows } = this.#parts
+    const { slot, uid } = user
+    const slotEpoch = machine.ownership.slotEpoch(rows, slot)
+    let cached = this.#cached.get(uid)
+    if (
+      cached?.slotEpoch !== slotEpoch ||
+      cached.onlyPresentGroups !== onlyPresentGroups ||
+      !(yield* this.#addChanges(user, cached))
+    ) {
+      cached = {
+        order: new ConversationOrder(),
+        slotEpoch,
+        onlyPresentGroups,
+        index: replica.status().applied,
+        outdated: new Set(),
+        examined: { pairs: 0, groups: 0 }
+      }
+    }
+    const { sessionCount, groupCount } = machine.users.counts(rows, slot, uid)
+    const size = Math.min((onlyPresentGroups ? 0 : sessionCount) + groupCount, orderedSessionsMax)
+    // Delete the entry first, because the cache ignores a new size for the same value.
+    this.#cached.delete(uid)
+    if (size > this.#limits.scannedSessions) this.#cached.set(uid, cached, { size })
+    return cached
+  }
+
+  *#addChanges({ slot, uid }: UserRef, cached: CachedOrder): Generator<void, boolean> {
+    const { machine, rows } = this.#parts
+    const { index, sessions, groups } = yield* this.#changes.changesOf(
+      uid,
+      cached.index,
+      Number.POSITIVE_INFINITY,
+      machine.users.groups(rows, slot, uid),
+      { size: cached.examined.groups, has: session => cached.order.has(session) }
+    )
+    if (sessions === undefined) return false
+    for (const session of [...sessions, ...groups]) cached.outdated.add(session)
+    cached.index = index
+    return true
+  }
+
+  #timeOf(user: UserRef, session: string, onlyPresent: boolean): number | undefined {
+    const { machine, rows } = this.#parts
+    const participant = listedParticipant(this.#parts, user.uid, session)
+    if (!participant?.isPresent) this.#leftGroups.note(user.uid, session)
+    if (participant === undefined || (onlyPresent && !participant.isPresent)) return undefined
+    return listTimeOf(machine, rows, user, participant)
+  }
+}

@@ -1,0 +1,171 @@
+import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
+import { list, oneOf, struct, uint, type ValueOf } from '@ringset/base/fields.ts'
+import { platformBytes } from '@ringset/base/platform-bytes.ts'
+import { isRecalled } from '@ringset/protocol/content/stored-message.ts'
+import { isBreak } from '@ringset/protocol/eras.ts'
+import {
+  conversationLimits,
+  type ThreadLink
+} from '@ringset/protocol/packets/conversation-layouts.ts'
+import { type Message, message as messageField } from '@ringset/protocol/packets/layouts.ts'
+import { headerLimits, isContent, messageKinds } from '@ringset/protocol/packets/message-header.ts'
+import { hasDisappeared } from '@ringset/protocol/packets/retention-kinds.ts'
+import { rulesOf } from '#state/participants/session-rules.ts'
+import type { RowReader } from '#state/rows/row-table.ts'
+import type { SessionRow } from '#state/sessions/sessions.ts'
+import { readMessage } from '#state/sessions/timelines.ts'
+import type { Groups } from '../../groups/state/groups.ts'
+import { mayRead } from '../../groups/state/member.ts'
+import { type Amendments, viewerBit } from './amendments.ts'
+
+interface Tables {
+  readonly amendments: Amendments
+  readonly groups: Groups
+}
+
+/** What the leader knows about the sender of a message. */
+export interface SenderPermissions {
+  /** A back end has no edit window, and may recall and pin any message. */
+  readonly isBackEnd: boolean
+  /** The time within which a message may be edited or recalled. 0 means no limit. */
+  readonly editWindowMs: number
+}
+
+/** How an amendment is stored. */
+export interface Verdict {
+  /** Whether the amendment changes anything. If not, only its msgid is stored. */
+  readonly hasEffect: boolean
+  readonly withheld: boolean
+  /** The `late` field of `MessageHeader`. */
+  readonly late?: readonly number[] | undefined
+  readonly thread?: ThreadLink | undefined
+  /** The message that a recall erases. */
+  readonly recalled?: Message | undefined
+}
+
+/**
+ * The facts that the leader has looked up for an amendment to an archived message.
+ * - `asOf`: the newest message of the session at that time.
+ * - `target`: the amended message without its body. For a reply it is the root, or an earlier reply
+ *   in its place.
+ * - `edits`: the edits of the target that the routers store.
+ */
+export const archivedTarget = struct({
+  asOf: uint(),
+  target: messageField,
+  edits: list(uint(), headerLimits.edits),
+  effect: oneOf(['none', 'changes', 'TOO_MANY_EDITS', 'TOO_MANY_REACTIONS'])
+})
+export type ArchivedTarget = ValueOf<typeof archivedTarget>
+
+/** Decides whether a member may amend a message. Runs in the session's home set. */
+export function judgeAmendment(
+  { amendments, groups }: Tables,
+  rows: RowReader,
+  row: SessionRow,
+  message: Message,
+  permissions: SenderPermissions,
+  archived?: ArchivedTarget
+): Verdict | ErrorCode {
+  const { from, atMs } = message
+  const { kind, target: msgid, withheld = false, previewOf } = message.header!
+  const member = rulesOf(row.session).member({ groups, rows, group: row }, from)
+  const isReadable = msgid <= row.latest && (member === undefined || mayRead(member, msgid))
+  const target = isReadable ? (archived?.target ?? readMessage(rows, row, msgid)) : undefined
+  if (target === undefined || !isContent(target) || isBreak(target)) return 'MESSAGE_NOT_FOUND'
+  if (hasDisappeared(target)) return 'MESSAGE_NOT_FOUND'
+  const isTargetWithheld = target.header?.withheld === true
+  if (isTargetWithheld && target.from !== from) return 'MESSAGE_NOT_FOUND'
+
+  const isAdmin = permissions.isBackEnd || (member !== undefined && member.role !== 'member')
+  const isPin = kind === messageKinds.pin || kind === messageKinds.unpin
+  if (isPin && member !== undefined && !isAdmin) return 'NOT_ADMIN'
+  const isRecall = kind === messageKinds.recall
+  const needsAuthor = kind === messageKinds.edit || (isRecall && !isAdmin)
+  if (needsAuthor && target.from !== from) return 'NOT_AUTHOR'
+  const changesNotice = target.header?.notice === true && (needsAuthor || isRecall)
+  if (changesNotice && !permissions.isBackEnd) return 'NOT_AUTHOR'
+
+  const removes = isRecall || kind === messageKinds.unreaction || kind === messageKinds.unpin
+  let hasEffect: boolean | ErrorCode
+  if (isRecalled(target)) hasEffect = removes ? false : 'MESSAGE_RECALLED'
+  else if (needsAuthor && isLate(atMs - target.atMs, permissions)) hasEffect = 'EDIT_WINDOW_OVER'
+  else if (previewOf && (archived || isEditedAfter(amendments, rows, row, msgid, previewOf.asOf)))
+    hasEffect = false
+  else if (archived !== undefined)
+    hasEffect = lateEffectOf(amendments, rows, row, message, archived)
+  else hasEffect = isRecall || effectOf(amendments, rows, row, message)
+  if (typeof hasEffect === 'string') return hasEffect
+  const late = archived && (isRecall ? archived.edits : [])
+  const thread = isRecall ? target.header?.thread : undefined
+  // A recall erases the body for both members, even if the recall's sender is blocked.
+  return {
+    hasEffect,
+    late,
+    thread,
+    recalled: isRecall && hasEffect ? target : undefined,
+    withheld: isTargetWithheld || (withheld && !(isRecall && hasEffect))
+  }
+}
+
+/**
+ * Returns the effect of an amendment to an archived message. The request is retried if an amendment
+ * since the leader's read may change the result.
+ */
+function lateEffectOf(
+  amendments: Amendments,
+  rows: RowReader,
+  row: SessionRow,
+  { from, header }: Message,
+  { asOf, effect }: ArchivedTarget
+): boolean | ErrorCode {
+  for (const other of amendments.late.after(rows, row, header!.target, asOf)) {
+    const { kind } = other.header!
+    const changesBody = kind === messageKinds.edit || kind === messageKinds.recall
+    if (changesBody || other.from === from) return 'ROUTER_BEHIND'
+  }
+  return effect === 'none' ? false : effect === 'changes' || effect
+}
+
+function isEditedAfter(
+  amendments: Amendments,
+  rows: RowReader,
+  row: SessionRow,
+  target: number,
+  asOf: number
+): boolean {
+  return amendments.ofMessage(rows, row, target).edits.some(edit => edit.msgid > asOf)
+}
+
+function isLate(ageMs: number, { isBackEnd, editWindowMs }: SenderPermissions): boolean {
+  return !isBackEnd && editWindowMs > 0 && ageMs > editWindowMs
+}
+
+/**
+ * Returns whether an edit, reaction or pin changes what its sender sees, or an error code if it
+ * exceeds a limit.
+ */
+export function effectOf(
+  amendments: Amendments,
+  rows: RowReader,
+  row: SessionRow,
+  { from, header, body }: Pick<Message, 'from' | 'header' | 'body'>
+): boolean | ErrorCode {
+  const { kind, target } = header!
+  const viewer = viewerBit(row.session, from)
+  if (kind === messageKinds.pin || kind === messageKinds.unpin) {
+    const pins = amendments.ofSession(rows, row).pins.filter(pin => (pin.viewers & viewer) !== 0)
+    const isPinned = pins.some(pin => pin.msgid === target)
+    if (kind === messageKinds.unpin) return isPinned
+    return !isPinned && (pins.length < conversationLimits.pins || 'TOO_MANY_PINS')
+  }
+  const { edits, reactions, reactionCount } = amendments.ofMessage(rows, row, target)
+  if (kind === messageKinds.edit) return edits.length < conversationLimits.edits || 'TOO_MANY_EDITS'
+  const users = reactions.get(platformBytes.decode(body))
+  const hasReacted = ((users?.get(from) ?? 0) & viewer) !== 0
+  if (kind === messageKinds.unreaction) return hasReacted
+  const hasRoom =
+    reactionCount < conversationLimits.reactions &&
+    (users !== undefined || reactions.size < conversationLimits.emojis)
+  return !hasReacted && (hasRoom || 'TOO_MANY_REACTIONS')
+}

@@ -1,0 +1,242 @@
+/*
+ * Serves the requests that erase a user's messages. The messages are spread over the home sets of
+ * all the user's sessions and rooms, and are too many for one log entry. So a first ERASE only
+ * records the erasure in the user's own set. The `Eraser` there then drives it, with an ERASE for
+ * each step in a session, and USER_ROOMS for the rooms of a slot.
+ *
+ * Invariants: each request does a bounded amount of work and can be retried, and only a router may
+ * request a step that deletes.
+ */
+
+import type { ByteWriter } from '@ringset/base/bytes.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import type { EndpointId } from '@ringset/protocol/endpoint.ts'
+import { isFrom } from '@ringset/protocol/endpoint.ts'
+import { blankChange } from '@ringset/protocol/packets/group-layouts.ts'
+import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import type { Packet } from '@ringset/protocol/packets/packet.ts'
+import { checkUid, isGroup } from '@ringset/protocol/session.ts'
+import type { SharedPorts } from '#leader/shared-ports.ts'
+import { scanAhead } from '#moves/batches/slot-scan.ts'
+import { isCommandError } from '#state/commands/command.ts'
+import { writeCommand } from '#state/commands.ts'
+import { slotRowKey, slotRowName } from '#state/rows/row-keys.ts'
+import type { GroupRequests } from '../../groups/leader/group-requests.ts'
+import { memberRefusal } from '../../groups/state/group-rules.ts'
+import type { SenderPage } from '../../retention/leader/archive.ts'
+import { keepingRoomRows } from '../../rooms/state/rooms.ts'
+import type { Eraser } from './eraser.ts'
+
+type Request = Packet<'ERASE'> | Packet<'USER_ROOMS'>
+type Scanned = PayloadOf<'USER_ROOMS_OK'>['scanned']
+
+interface Ports extends SharedPorts {
+  readonly groups: GroupRequests
+  readonly eraser: Eraser
+}
+
+/** Limits on how much one USER_ROOMS request scans. */
+const pageRooms = 8
+const pageBytes = 256 * 1024
+
+/** What an ERASE asks for: to begin an erasure, or to erase stored or archived messages. */
+type EraseMode = 'begin' | 'stored' | 'archived'
+
+function modeOf({ session, inArchive }: PayloadOf<'ERASE'>): EraseMode {
+  if (session === '') return 'begin'
+  return inArchive ? 'archived' : 'stored'
+}
+
+/** Answers ERASE and USER_ROOMS, on the leader. */
+export class ErasureRequests {
+  readonly #ports: Ports
+
+  constructor(ports: Ports) {
+    this.#ports = ports
+  }
+
+  /** Does nothing, because no state outlives a request. */
+  onLeadership(): void {}
+
+  /** Handles ERASE or USER_ROOMS. Throws RingsetError for malformed input. */
+  take(from: EndpointId, request: Request): void {
+    checkUid(request.payload.uid)
+    if (!this.#admit(from, request, this.#slotOf(from, request))) return
+    if (request.kind === 'USER_ROOMS') this.#onUserRooms(from, request)
+    else this.#onErase(from, request)
+  }
+
+  #onErase(from: EndpointId, request: Packet<'ERASE'>): void {
+    const mode = modeOf(request.payload)
+    if (mode === 'begin') this.#begin(from, request)
+    else if (mode === 'archived') this.#eraseArchived(from, request)
+    else {
+      const isLeaving = this.#proposeLeaveIfMember(from, request)
+      if (!isLeaving) this.#eraseMessages(from, request)
+    }
+  }
+
+  #onUserRooms(from: EndpointId, request: Packet<'USER_ROOMS'>): void {
+    const { parts, admission, proposer } = this.#ports
+    // Confirm the leadership first: a deposed leader must not report that a slot has no messages.
+    const refusal = parts.replica.read(confirmed => {
+      const read = (scanned?: Scanned): void => this.#readRooms(from, request, scanned)
+      if (!confirmed) proposer.refuse(from, request, 'NO_LEADER')
+      else if (!request.payload.scansAhead) read()
+      else scanAhead(parts, request.payload.slot, [keepingRoomRows], read)
+    })
+    if (refusal !== undefined)
+      proposer.refuse(from, request, admission.leadership() ?? 'OVERLOADED')
+  }
+
+  /**
+   * Authorizes the sender and returns the request's slot. Only a router's eraser may request
+   * individual steps.
+   */
+  #slotOf(from: EndpointId, request: Request): number {
+    const { parts, routes } = this.#ports
+    const isStep =
+      request.kind === 'ERASE' ? modeOf(request.payload) !== 'begin' : request.payload.erases
+    if (isStep && !isFrom(from, 'router')) throw new RingsetError('FORBIDDEN')
+    if (request.kind === 'USER_ROOMS') return request.payload.slot
+    const { uid, session } = request.payload
+    return isStep ? routes.homeSlot(session) : parts.env.table().slotOf(uid)
+  }
+
+  #begin(from: EndpointId, request: Packet<'ERASE'>): void {
+    const { slot, slotEpoch, payload } = request
+    const command = { slot, slotEpoch, uid: payload.uid, after: payload.from }
+    const write = (writer: ByteWriter): void => writeCommand(writer, 'beginErasure', command)
+    this.#ports.proposer.propose(from, request, write, () => {
+      this.#ports.eraser.examine(slot)
+      this.#ports.replies.ok(from, request, 'ERASE_OK', { next: 0, latest: 0 })
+    })
+  }
+
+  /**
+   * Makes the user leave a group, which is the first step of the erasure there.
+   * @returns false if the user is not a member.
+   */
+  #proposeLeaveIfMember(from: EndpointId, request: Packet<'ERASE'>): boolean {
+    const { groups, parts, replies } = this.#ports
+    const { machine, rows } = parts
+    const { uid, session } = request.payload
+    const row = machine.sessions.get(rows, request.slot, session)
+    const at = { groups: machine.groups, rows, group: row }
+    if (!isGroup(session) || memberRefusal(at, uid) !== undefined) return false
+    const change = { ...blankChange, action: 'leave' } as const
+    const payload = { uid, session, id: parts.env.random.id48(), change }
+    groups.propose({ ...request, kind: 'GROUP_CHANGE', payload }, result => {
+      const answer = { next: request.payload.from, latest: row.latest }
+      if (isCommandError(result)) this.#ports.proposer.refuse(from, request, result.error)
+      else replies.ok(from, request, 'ERASE_OK', answer)
+    })
+    return true
+  }
+
+  #targetSets({ slot, slotEpoch, payload: { session } }: Packet<'ERASE'>): readonly string[] {
+    const { groups, routes } = this.#ports
+    return groups.routing(routes, { slot, slotEpoch, session }).targetSets
+  }
+
+  #eraseMessages(from: EndpointId, request: Packet<'ERASE'>): void {
+    const { replies } = this.#ports
+    const { slot, slotEpoch, payload } = request
+    const targetSets = this.#targetSets(request)
+    const command = { slot, slotEpoch, targetSets, ...payload }
+    const write = (writer: ByteWriter): void => writeCommand(writer, 'eraseMessages', command)
+    this.#ports.proposer.propose<PayloadOf<'ERASE_OK'>>(from, request, write, answer =>
+      replies.ok(from, request, 'ERASE_OK', answer)
+    )
+  }
+
+  /**
+   * Erases a page of archived messages by recalling them, which also updates devices, sinks and
+   * attachments.
+   */
+  #eraseArchived(from: EndpointId, request: Packet<'ERASE'>): void {
+    const { parts, replies } = this.#ports
+    const { slot, slotEpoch, payload } = request
+    const { uid, session } = payload
+    const range = parts.machine.retention.archivedRange(parts.rows, { slot, session })
+    const answer = (next: number, latest = 0): void =>
+      replies.ok(from, request, 'ERASE_OK', { next, latest })
+    const onPage = (page: SenderPage | undefined): void => {
+      if (page === undefined) this.#ports.proposer.refuse(from, request, 'ARCHIVE_UNAVAILABLE')
+      else if (page.withdrawals.length === 0 && !page.hasGaps) answer(page.next)
+      else if (this.#admit(from, request, slot)) {
+        const command = {
+          ...page,
+          slot,
+          slotEpoch,
+          uid,
+          session,
+          targetSets: this.#targetSets(request)
+        }
+        const write = (writer: ByteWriter): void => writeCommand(writer, 'eraseArchived', command)
+        this.#ports.proposer.propose<{ latest: number }>(from, request, write, ({ latest }) =>
+          answer(page.next, latest)
+        )
+        parts.env.flushIn(0)
+      }
+    }
+    if (range === undefined || payload.from > range.to) answer(0)
+    else if (parts.lacksArchive()) onPage(undefined)
+    else if (parts.archive === undefined) answer(0)
+    else
+      parts.archive.findSent(
+        { uid, session, from: Math.max(payload.from, range.from), to: range.to },
+        onPage
+      )
+  }
+
+  #readRooms(from: EndpointId, request: Packet<'USER_ROOMS'>, scanned: Scanned): void {
+    const { slot, after } = request.payload
+    const prefix = slotRowKey(slot, keepingRoomRows, '')
+    // `0` is the character after `/`, so the range covers all keys with the prefix.
+    const range = { after: prefix + after, before: `${prefix.slice(0, -1)}0`, maxBytes: 1_024 }
+    this.#ports.parts.readRows(range, ({ rows, more }) => {
+      const rooms = rows.map(([key]) => slotRowName(key).id)
+      if (this.#admit(from, request, slot))
+        this.#answerRooms(from, request, rooms, { more, scanned })
+    })
+  }
+
+  #answerRooms(
+    from: EndpointId,
+    request: Packet<'USER_ROOMS'>,
+    found: readonly string[],
+    { more, scanned }: { readonly more: boolean; readonly scanned: Scanned }
+  ): void {
+    const { parts, replies } = this.#ports
+    const { slot, slotEpoch, payload } = request
+    const { uid, erases } = payload
+    const messages: PayloadOf<'USER_ROOMS_OK'>['messages'] = []
+    let count = 0
+    for (let bytes = 0; count < Math.min(found.length, pageRooms) && bytes < pageBytes; count++) {
+      const room = found[count]!
+      for (const message of parts.machine.rooms.stored(parts.rows, slot, room, uid)) {
+        messages.push({ room, message })
+        bytes += message.body.length
+      }
+    }
+    const next = more || count < found.length ? found[count - 1]! : ''
+    const answer = (): void =>
+      replies.ok(from, request, 'USER_ROOMS_OK', {
+        messages: erases ? [] : messages,
+        next,
+        scanned
+      })
+    const rooms = erases ? [...new Set(messages.map(({ room }) => room))] : []
+    const write = (writer: ByteWriter): void =>
+      writeCommand(writer, 'eraseRoomMessages', { slot, slotEpoch, rooms, uid })
+    if (rooms.length === 0) answer()
+    else this.#ports.proposer.propose(from, request, write, answer)
+  }
+
+  #admit(from: EndpointId, request: Request, slot: number): boolean {
+    const refusal = this.#ports.admission.refusal(request, slot)
+    if (refusal !== undefined) this.#ports.proposer.refuse(from, request, refusal)
+    return refusal === undefined
+  }
+}

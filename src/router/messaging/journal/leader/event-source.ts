@@ -1,0 +1,330 @@
+import type { ByteWriter } from '@ringset/base/bytes.ts'
+import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
+import type { EndpointId } from '@ringset/protocol/endpoint.ts'
+import { eventLimits, type SinkProgress } from '@ringset/protocol/packets/event-kinds.ts'
+import type { Packet } from '@ringset/protocol/packets/packet.ts'
+import { isDrainedService } from '@ringset/routing-table/zones.ts'
+import type { SharedPorts } from '#leader/shared-ports.ts'
+import { mayHaveRows, scanSlots } from '#moves/batches/slot-scan.ts'
+import { writeCommand } from '#state/commands.ts'
+import { slotRowKey, slotRowName } from '#state/rows/row-keys.ts'
+import { timelineRows } from '#state/sessions/timelines.ts'
+import { scannedKinds } from '../../retention/leader/archive-position.ts'
+import { EventPage, mergedEvents } from './event-pages.ts'
+
+/** An exporter that has not renewed its lease for this long can be replaced. */
+const leaseMs = 3_000
+/** Scan limits per batch: the bytes of stored messages read per slot, and the number of slots. */
+const scanBytes = 64 * 1024
+const scansMax = 32
+/** The time budget for a scan, so that the response arrives before the request is retried. */
+const scanMs = 100
+/** Maximum dead-lettered events listed in a response. */
+const listedMax = 500
+
+const kinds = new Set([
+  'EVENTS_LEASE',
+  'EVENTS_PULL',
+  'EVENTS_READ',
+  'EVENTS_REPLAY',
+  'EVENTS_ASIDE'
+] as const)
+type EventRequest = Packet<typeof kinds extends Set<infer K> ? K : never>
+type Pull = Packet<'EVENTS_PULL'>
+type Scan = SinkProgress & { readonly scanAfter: string }
+
+/** What the leader knows about a sink. */
+interface SinkState {
+  /** The slots that may have events for the sink, longest-waiting first. */
+  readonly due: Set<number>
+  lease:
+    | { holder: EndpointId; bootId: number; untilMs: number; error: string; warning: string }
+    | undefined
+}
+
+/** A sink as the leader of one set sees it. */
+export interface SinkStatus {
+  readonly sink: string
+  /** The endpoint that is currently exporting; empty if there is none. */
+  readonly exporter: EndpointId
+  /** The number of events that the sink has not received, and the age of the oldest one. */
+  readonly waiting: number
+  readonly lagMs: number
+  /** The number of events deleted before the sink received them, since the last replay. */
+  readonly missed: number
+  /** Dead-lettered events, which the receiver rejected because of their content. */
+  readonly setAside: number
+  /** The warning from the last receiver check; empty if none. */
+  readonly warning: string
+  /** The number of slots whose stored messages have not yet been sent to the archive. */
+  readonly scanning: number
+  /** The error of the last attempt; empty if it succeeded. */
+  readonly error: string
+}
+
+/**
+ * Serves the events of this set to exporters and readers. It keeps no per-batch state: an exporter
+ * that fails, or a new leader, continues at the stored cursors.
+ */
+export class EventSource {
+  readonly #ports: SharedPorts
+  readonly #sinks = new Map<string, SinkState>()
+  #ownershipChanges = 0
+
+  constructor(ports: SharedPorts) {
+    this.#ports = ports
+  }
+
+  onLeadership(): void {
+    this.#sinks.clear()
+  }
+
+  /**
+   * Handles a request from an exporter or a reader.
+   * @returns false for a packet of another kind.
+   */
+  take(from: EndpointId, received: Packet): boolean {
+    if (!kinds.has(received.kind as EventRequest['kind'])) return false
+    const request = received as EventRequest
+    const refusal = this.#refusal(request)
+    if (refusal !== undefined) this.#ports.proposer.refuse(from, request, refusal)
+    else if (request.kind === 'EVENTS_LEASE') this.#lease(from, request)
+    else if (request.kind === 'EVENTS_PULL') this.#pull(from, request)
+    else if (request.kind === 'EVENTS_READ') this.#read(from, request)
+    else if (request.kind === 'EVENTS_ASIDE') this.#actOnDeadLetters(from, request)
+    else this.#replay(from, request)
+    return true
+  }
+
+  /** Returns each sink's state. Visits every slot, so use it only for status. Leader only. */
+  status(): SinkStatus[] {
+    const { env, machine, rows } = this.#ports.parts
+    const { journal, ownership } = machine
+    return journal.settings.ofGroup(rows).sinks.map(({ id: sink }) => {
+      const sums = { waiting: 0, lagMs: 0, missed: 0, setAside: 0, scanning: 0 }
+      for (const slot of ownership.slotsIn(rows, 'owned')) {
+        const { position, missed, scanAfter } = journal.cursor(rows, slot, sink)
+        const { deleted, latest } = journal.head(rows, slot)
+        const [next] = journal.itemsAfter(rows, slot, position)
+        sums.waiting += latest - Math.max(position, deleted)
+        sums.missed += missed
+        sums.setAside += journal.deadLetters(rows, slot, sink).length
+        sums.scanning += Number(scanAfter !== undefined)
+        if (next !== undefined)
+          sums.lagMs = Math.max(sums.lagMs, Math.round(env.wallMs() - next.item.atMs))
+      }
+      const lease = this.#sinks.get(sink)?.lease
+      const live = lease !== undefined && lease.untilMs > env.nowMs() ? lease : undefined
+      const { holder: exporter = '', error = '', warning = '' } = live ?? {}
+      return { sink, exporter, error, warning, ...sums }
+    })
+  }
+
+  #refusal({ payload }: EventRequest): ErrorCode | undefined {
+    const { parts, admission } = this.#ports
+    const leadership = admission.leadership()
+    if (leadership !== undefined) return leadership
+    const { enabled, sinks } = parts.machine.journal.settings.ofGroup(parts.rows)
+    if (!enabled) return 'JOURNAL_OFF'
+    if ('sink' in payload && !sinks.some(({ id }) => id === payload.sink)) return 'SINK_UNKNOWN'
+    const isBadLane =
+      'lane' in payload && payload.lane >= Math.min(payload.lanes, eventLimits.lanes)
+    return isBadLane ? 'BAD_PACKET' : undefined
+  }
+
+  #stateOf(sink: string): SinkState {
+    const { machine, rows } = this.#ports.parts
+    const { ownership, journal } = machine
+    const hasMoved = ownership.changes !== this.#ownershipChanges
+    const news = hasMoved ? ownership.slotsIn(rows, 'owned') : journal.grown
+    this.#ownershipChanges = ownership.changes
+    for (const { due } of this.#sinks.values()) for (const slot of news) due.add(slot)
+    journal.grown.clear()
+    return getOrInsert(this.#sinks, sink, () => ({
+      due: new Set(ownership.slotsIn(rows, 'owned')),
+      lease: undefined
+    }))
+  }
+
+  /**
+   * Grants or renews the lease of an exporter. The lease only avoids duplicate deliveries: two
+   * exporters would not lose or reorder events. An exporter in a drained zone loses the lease to
+   * any other exporter.
+   */
+  #lease(from: EndpointId, request: Packet<'EVENTS_LEASE'>): void {
+    const { sink, bootId, error, warning = '' } = request.payload
+    const nowMs = this.#ports.parts.env.nowMs()
+    const state = this.#stateOf(sink)
+    const { lease } = state
+    const { table } = this.#ports.parts.env.table()
+    const granted =
+      lease === undefined ||
+      lease.holder === from ||
+      lease.untilMs <= nowMs ||
+      (isDrainedService(table, lease.holder) && !isDrainedService(table, from))
+    if (granted) state.lease = { holder: from, bootId, untilMs: nowMs + leaseMs, error, warning }
+    this.#ports.replies.ok(from, request, 'EVENTS_LEASE_OK', { granted })
+  }
+
+  #pull(from: EndpointId, request: Pull): void {
+    const { sink, delivered, outcomes = [] } = request.payload
+    if (delivered.length === 0) {
+      this.#nextBatch(from, request)
+      return
+    }
+    const write = (writer: ByteWriter): void =>
+      outcomes.length === 0
+        ? writeCommand(writer, 'advanceSink', { sink, delivered })
+        : writeCommand(writer, 'settleBatch', { sink, delivered, outcomes })
+    this.#ports.proposer.propose(from, request, write, () => this.#nextBatch(from, request))
+  }
+
+  #nextBatch(from: EndpointId, request: Pull): void {
+    const { parts, replies } = this.#ports
+    const { journal, ownership } = parts.machine
+    const { rows } = parts
+    const { sink, bootId, lane, lanes, limit } = request.payload
+    const { due, lease } = this.#stateOf(sink)
+    const page = new EventPage(parts, limit)
+    const progress: SinkProgress[] = []
+    const scans: Scan[] = []
+    const isHolder = lease?.holder === from && lease.bootId === bootId
+    const hasPositions = journal.isArchive(rows, sink)
+    for (const slot of isHolder ? due : []) {
+      if (slot % lanes !== lane) continue
+      if (page.isFull) break
+      if (ownership.state(rows, slot) !== 'owned') {
+        due.delete(slot)
+        continue
+      }
+      if (journal.awaitsParent(rows, slot, sink)) continue
+      const { generation, position, scanAfter, scanEra: era } = journal.cursor(rows, slot, sink)
+      const start = hasPositions ? { era, position, scanAfter } : undefined
+      const at = { slot, slotEpoch: ownership.slotEpoch(rows, slot), generation, position, start }
+      if (scanAfter !== undefined) {
+        if (scans.length < scansMax) scans.push({ ...at, scanAfter })
+        continue
+      }
+      const reached = page.addFor(sink, slot, position)
+      if (reached === undefined) due.delete(slot)
+      else progress.push({ ...at, position: reached })
+    }
+    // Move each served slot to the back of the queue, so that a busy slot cannot delay others.
+    for (const { slot } of progress) if (due.delete(slot)) due.add(slot)
+    let untilMs = 0
+    const scanNext = (): void => {
+      const at = scans.shift()
+      const hasRoom = !page.isFull && progress.length < eventLimits.pageEvents
+      if (at === undefined || !hasRoom || parts.env.runningMs() > untilMs) {
+        replies.ok(from, request, 'EVENTS_PULL_OK', {
+          events: page.events,
+          progress,
+          resent: page.resent
+        })
+        return
+      }
+      this.#scan(at, page, scanAfter => {
+        progress.push({ ...at, scanAfter })
+        scanNext()
+      })
+    }
+    this.#findEmpty(scans, empty => {
+      untilMs = parts.env.runningMs() + scanMs
+      for (const at of empty.slice(0, Math.max(eventLimits.pageEvents - progress.length, 0))) {
+        progress.push({ ...at, scanAfter: undefined })
+        scans.splice(scans.indexOf(at), 1)
+      }
+      scanNext()
+    })
+  }
+
+  /** Finds the many empty slots that a split adds with one scan, instead of three reads each. */
+  #findEmpty(scans: readonly Scan[], done: (empty: Scan[]) => void): void {
+    const fresh = new Map(scans.filter(at => at.scanAfter === '').map(at => [at.slot, at]))
+    if (fresh.size < 2) done([])
+    else {
+      scanSlots(this.#ports.parts, [...fresh.keys()], found => {
+        done(found.filter(one => !mayHaveRows(one, scannedKinds)).map(one => fresh.get(one.slot)!))
+      })
+    }
+  }
+
+  /** Adds a slot's next stored rows to the page. The slot's events follow its last row. */
+  #scan(at: Scan, page: EventPage, done: (scanAfter: string | undefined) => void): void {
+    const kinds = at.start === undefined ? [timelineRows.name] : scannedKinds
+    const after = at.scanAfter || slotRowKey(at.slot, kinds[0]!, '')
+    const { kind } = slotRowName(after)
+    const before = `${slotRowKey(at.slot, kind, '').slice(0, -1)}0`
+    this.#ports.parts.readRows({ after, before, maxBytes: scanBytes }, found => {
+      const last = page.addStored(found, after)
+      const next = kinds[kinds.indexOf(kind) + 1]
+      if (last !== undefined || next === undefined) done(last)
+      else this.#scan({ ...at, scanAfter: slotRowKey(at.slot, next, '') }, page, done)
+    })
+  }
+
+  #read(from: EndpointId, request: Packet<'EVENTS_READ'>): void {
+    const { parts, replies } = this.#ports
+    const { fromMs, after, limit } = request.payload
+    const { ownership } = parts.machine
+    const here = after.filter(({ slot }) => ownership.state(parts.rows, slot) === 'owned')
+    const { events, more } = mergedEvents(parts, here, fromMs, limit)
+    replies.ok(from, request, 'EVENTS_READ_OK', {
+      events,
+      more: more || here.length < after.length
+    })
+  }
+
+  #replay(from: EndpointId, request: Packet<'EVENTS_REPLAY'>): void {
+    const { parts, replies } = this.#ports
+    const { journal, ownership } = parts.machine
+    const { sink, fromMs, from: starts } = request.payload
+    const before = (slot: number): number =>
+      fromMs === 0 ? 0 : journal.positionBefore(parts.rows, slot, fromMs)
+    const cursors = starts
+      .filter(({ slot }) => ownership.state(parts.rows, slot) === 'owned')
+      .map(({ slot, position }) => ({ slot, position: position > 0 ? position - 1 : before(slot) }))
+      // Always rewind an archive to the beginning, because its position counts only from the start
+      // of a scan.
+      .map(cursor => (journal.isArchive(parts.rows, sink) ? { ...cursor, position: 0 } : cursor))
+    const write = (writer: ByteWriter): void => writeCommand(writer, 'moveSink', { sink, cursors })
+    this.#ports.proposer.propose(from, request, write, result =>
+      replies.ok(from, request, 'EVENTS_REPLAY_OK', result as { slots: number[] })
+    )
+  }
+
+  #actOnDeadLetters(from: EndpointId, request: Packet<'EVENTS_ASIDE'>): void {
+    const { parts, replies } = this.#ports
+    const { journal, ownership } = parts.machine
+    const { sink, action, positions } = request.payload
+    const here = positions
+      .filter(({ slot }) => ownership.state(parts.rows, slot) === 'owned')
+      .map(({ slot, position }) => {
+        const all = journal.deadLetters(parts.rows, slot, sink).map(event => ({ ...event, slot }))
+        return {
+          slot,
+          position,
+          events: all.filter(one => one.position === (position || one.position))
+        }
+      })
+    const answer = (absent: readonly number[]): void => {
+      const done = here.filter(({ slot }) => !absent.includes(slot))
+      const events = done.flatMap(one => one.events)
+      replies.ok(from, request, 'EVENTS_ASIDE_OK', {
+        slots: done.map(({ slot }) => slot),
+        count: events.length,
+        events: events.slice(0, listedMax)
+      })
+    }
+    const changed = here.filter(({ events }) => events.length > 0)
+    if (action === 'list' || changed.length === 0) answer([])
+    else {
+      const write = (writer: ByteWriter): void =>
+        writeCommand(writer, 'changeSetAside', { sink, action, positions: changed })
+      this.#ports.proposer.propose(from, request, write, result =>
+        answer((result as { absent: number[] }).absent)
+      )
+    }
+  }
+}

@@ -1,0 +1,139 @@
+import { accountRecords } from '@ringset/protocol/records/account-records.ts'
+import { keyIn } from '@ringset/protocol/records/declaration.ts'
+import { directoryRecords } from '@ringset/protocol/records/directory-records.ts'
+import { fileRecords } from '@ringset/protocol/records/file-records.ts'
+import { groupSession, p2pSession } from '@ringset/protocol/session.ts'
+import { compileTable } from '@ringset/routing-table/compile-table.ts'
+import { codeOf } from '@ringset/test/support/codes.ts'
+import { twoSetTable } from '@ringset/test/support/router-table.ts'
+import { UserWorld } from '@ringset/test/support/user-world.ts'
+import { expect, it } from 'vitest'
+import { defaultRouterLimits } from '#limits.ts'
+
+const full = 'STORAGE_QUOTA_EXCEEDED'
+const half = 'x'.repeat(5_000)
+
+/** The tenant has slots in both sets. `ann` lives in the first, and `bob` in the second. */
+function setUp(closure?: { epoch: number }) {
+  const tenants = [{ id: 'acme', prefix: 'acme-', first: 16, count: 48 }]
+  const view = compileTable({
+    ...twoSetTable().table!,
+    tenants,
+
+    ...(closure && { closure })
+  })
+  const quotas = [{ tenant: 'acme', storedBytes: 10_000 }]
+  const retention = { ...defaultRouterLimits.retention, graceMs: 0, quotas }
+  const world = new UserWorld({ retention }, {}, view)
+  const uids = Array.from({ length: 50 }, (_, n) => `acme-${n}`)
+  const userOf = (setId: string) => uids.find(uid => view.owner(view.slotOf(uid))?.setId === setId)!
+  const note = (uid: string, text = 'a') => world.sendAsBackEnd(uid, p2pSession(uid, uid), text)
+  const usedBytes = (setId: string) => {
+    const asked = world.ask(
+      world.leader(setId).endpoint,
+      'TENANT_STORAGE',
+      { prefix: 'acme-' },
+      {},
+      'router/s9/1'
+    )
+    return asked.kind === 'TENANT_STORAGE_OK' ? asked.payload.usedBytes : Number.NaN
+  }
+  /** The first write after a pause makes a leader ask the other set. */
+  const settledNote = (uid: string) => {
+    world.pass(1_100)
+    note(uid)
+    return note(uid)
+  }
+  world.pass(1_100)
+  return { world, retention, note, settledNote, usedBytes, ann: userOf('s1'), bob: userOf('s2') }
+}
+
+it('adds up all sets, and refuses users and back ends, but no retry, recall or other tenant', () => {
+  const { world, ann, bob, note, settledNote } = setUp()
+  const group = groupSession('acme-team')
+  expect(world.changeGroup(ann, group, { action: 'create', uids: [bob] })).toBe('OK')
+  const first = world.message(ann, p2pSession(ann, ann), half)
+  world.call('APPEND', first)
+  expect(note(bob, half)).toBe('OK')
+  expect([settledNote(ann), settledNote(bob), note('other')]).toEqual([full, full, 'OK'])
+  expect(world.send(ann, group, 'a')).toBe(full)
+  expect(world.changeGroup(ann, group, { action: 'add', uids: ['acme-x'] })).toBe(full)
+  expect(world.changeGroup(ann, group, { action: 'role', role: 'admin', uids: [bob] })).toBe('OK')
+  expect(world.changeGroup(ann, group, { action: 'remove', uids: [bob] })).toBe('OK')
+  expect(world.call('APPEND', first).duplicate).toBe(true)
+  expect(world.send(ann, first.session, '', 'recall', 1)).toBeTypeOf('number')
+  expect([settledNote(ann), settledNote(bob)]).toEqual(['OK', 'OK'])
+})
+
+it('counts a message once, also in a copy and after a slot move, until it expires', () => {
+  const { world, retention, ann, bob, usedBytes } = setUp()
+  world.send(ann, p2pSession(ann, bob), half)
+  world.pass(500)
+  expect(usedBytes('s1') + usedBytes('s2')).toBe(5_064)
+  world.move(ann, 's2')
+  expect([usedBytes('s1'), usedBytes('s2')]).toEqual([0, 5_064])
+  for (const uid of [ann, bob]) world.move(uid, 's1')
+  expect([usedBytes('s1'), usedBytes('s2')]).toEqual([5_064, 0])
+  retention.maxAgeMs = 1_000
+  world.pass(10_000)
+  expect(usedBytes('s1')).toBeLessThan(500)
+})
+
+it('refuses a file that does not fit, rations new profiles, and never refuses a sign-in', () => {
+  const { world, ann } = setUp()
+  let id = 0
+  const write = (records: Record<string, string>) => {
+    const changes = Object.entries(records).map(([key, json]) => {
+      return {
+        key,
+        version: undefined,
+        content: { value: Buffer.from(json), dueAtMs: 0, isTask: false }
+      }
+    })
+    const request = { owner: ann, id: ++id, changes }
+    return codeOf(
+      world.ask(world.leaderOf(ann), 'RECORDS_WRITE', request, world.routedBy(ann), 'control/n1')
+    )
+  }
+  const upload = (sumBytes: number) =>
+    write({ [keyIn(fileRecords.own) + id]: '{}', [keyIn(fileRecords.usage)]: `${sumBytes}` })
+  expect([upload(20_000), upload(6_000), upload(12_000)]).toEqual([full, 'OK', full])
+  world.pass(1_100)
+  expect(upload(12_000)).toBe(full)
+  const part = `"${half.slice(2_000)}"`
+  const pictures = Array.from({ length: 400 }, () =>
+    write({ [keyIn(directoryRecords.picture) + id]: part })
+  )
+  expect([pictures[200], pictures.at(-1)]).toEqual(['OK', full])
+  expect(write({ [keyIn(accountRecords.signIn) + id]: '{}' })).toBe('OK')
+})
+
+it('lets an admin be demoted when the ration is spent', () => {
+  const { world, ann } = setUp()
+  const group = groupSession('acme-team')
+  const uids = Array.from({ length: 100 }, (_, n) => `acme-${n}`.padEnd(60, 'x'))
+  const setRole = (role: 'admin' | 'member') =>
+    world.changeGroup('', group, { action: 'role', role, uids })
+  expect(world.changeGroup(ann, group, { action: 'create', uids })).toBe('OK')
+  expect(Array.from({ length: 200 }, () => setRole('admin')).at(-1)).toBe(full)
+  expect(setRole('member')).toBe('OK')
+})
+
+it('refuses nothing while the operator opens a restored cluster', () => {
+  const { ann, note } = setUp({ epoch: 1 })
+  expect([1, 2, 3].map(() => note(ann, half))).toEqual(['OK', 'OK', 'OK'])
+})
+
+it('counts the ban lists of rooms', () => {
+  const { world, ann, settledNote } = setUp()
+  const room = 'acme-lobby'
+  const uids = Array.from({ length: 200 }, (_, n) => `acme-${n}`.padEnd(60, 'x'))
+  const change = (nonce: number, ban: string[], unban: string[]) => {
+    const request = { room, nonce, ban, unban, keep: undefined, readOnly: undefined }
+    return codeOf(
+      world.ask(world.leaderOf(room), 'ROOM_CHANGE', request, world.routedBy(room), 'client/b')
+    )
+  }
+  expect([change(1, uids, []), settledNote(ann)]).toEqual(['OK', full])
+  expect([change(2, [], uids), settledNote(ann)]).toEqual(['OK', 'OK'])
+})

@@ -1,0 +1,42 @@
+import { probePrefix } from '@ringset/protocol/records/directory-records.ts'
+import { countedDays, dayOf, partitionOf } from '@ringset/protocol/statistics/set-stats.ts'
+import { UserSketch } from '@ringset/protocol/statistics/user-sketch.ts'
+import type { RouterParts } from '#leader/admission.ts'
+
+/**
+ * The users who were connected on each of the last few days, in memory. Every replica records
+ * connects and disconnects, so that a new leader knows the activity that its predecessor had not
+ * saved. The leader also records heartbeats, for connections that last all day.
+ */
+export class ActiveUsers {
+  readonly #env: RouterParts['env']
+  readonly #byPartition = new Map<string, Map<number, UserSketch>>()
+
+  constructor({ env }: RouterParts) {
+    this.#env = env
+  }
+
+  /** Nothing to reset: activity is independent of leadership. */
+  onLeadership(): void {}
+
+  /** Returns a partition's active-user sketches, keyed by day. */
+  of(partition: string): ReadonlyMap<number, UserSketch> {
+    return this.#byPartition.get(partition) ?? new Map()
+  }
+
+  add(uid: string, wallMs: number): void {
+    if (uid.startsWith(probePrefix)) return
+    const { table } = this.#env.table()
+    const partition = table === undefined ? '' : partitionOf(uid, table)
+    const day = dayOf(wallMs)
+    const sketch = this.#byPartition.get(partition)?.get(day) ?? this.#begin(partition, day)
+    sketch.add(uid)
+  }
+
+  #begin(partition: string, day: number): UserSketch {
+    const sketch = new UserSketch()
+    const days = [...this.of(partition), [day, sketch] as const].slice(-countedDays)
+    this.#byPartition.set(partition, new Map(days))
+    return sketch
+  }
+}

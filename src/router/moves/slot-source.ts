@@ -1,0 +1,564 @@
+/*
+ * The sending side of a slot move (slot-mover.ts has the overview). The new set pulls the data with
+ * SLOT_READ and tracks the progress itself. Each request names a part and a position and is
+ * answered from stored rows, so the transfer survives a leader change here. The parts are:
+ *
+ * - `sizes`: how large some slots are, so that the new set can form batches.
+ * - `sessions`, `messages`, `journal`: the bulk of the data, readable while the slot is served.
+ * - `seal`: freezes the slots through the log. Their users wait until the move ends.
+ * - `rows`, `plain`: the remaining rows of one slot, or those of many slots without sessions. These
+ *   rows change in place, so they are readable only after the seal.
+ *
+ * Recoveries use the same requests. The *survivor*, the one remaining replica of a lost set,
+ * answers without being a leader. With `ofCopies`, a recovering set reads what this set stores of
+ * the sessions of a slot, and a resumed set makes it `drop` those that conflict with its own.
+ *
+ * Invariants:
+ * - Only the set that the routing table names for the move or the resumption may read.
+ * - Apart from `ofCopies`, a response says `sealed` only if all its slots are frozen for this move.
+ * - A request is checked again after each asynchronous read, since the move may have ended.
+ */
+
+import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { decodeMessage } from '@ringset/protocol/content/stored-message.ts'
+import type { EndpointId } from '@ringset/protocol/endpoint.ts'
+import { nextOrBreak } from '@ringset/protocol/eras.ts'
+import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import { hardLimits, type Message } from '@ringset/protocol/packets/layouts.ts'
+import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
+import type { RowPage } from '@ringset/raft'
+import { resumptionOf } from '@ringset/routing-table/lineage.ts'
+import { parentSlot, slotTotal } from '@ringset/routing-table/slot-of.ts'
+import { lacksMajority } from '@ringset/routing-table/table.ts'
+import { holdExpiry, readBase } from '../leader/channels/base-pieces.ts'
+import type { Fence } from '../leader/fence/fence.ts'
+import { isAbandoned } from '../leader/fence/table-check.ts'
+import { headerOf } from '../leader/replies.ts'
+import type { SharedPorts } from '../leader/shared-ports.ts'
+import { listingRows, slotGroupRows } from '../messaging/groups/state/group-copies.ts'
+import { isPiece } from '../messaging/retention/state/bases.ts'
+import { isCommandError } from '../state/commands/command.ts'
+import { writeCommand } from '../state/commands.ts'
+import { slotPrefix, slotRowName } from '../state/rows/row-keys.ts'
+import { copyOf } from '../state/sessions/session-state.ts'
+import { firstMessage } from '../state/sessions/timelines.ts'
+import { inheritedRows } from '../state/splits/apply-splits.ts'
+import { sessionsOfPage } from '../state/users/user-index.ts'
+import { type SlotContents, scanSlots } from './batches/slot-scan.ts'
+import { setsMovingCopies } from './recovery/session-repair.ts'
+import { proposeStep } from './step-proposal.ts'
+
+type SlotRead = Packet<'SLOT_READ'>
+type Answer = PayloadOf<'SLOT_READ_OK'>
+
+export interface SourcePorts extends SharedPorts {
+  /**
+   * Whether the set is lost, and this replica provides its remaining data, which no longer changes.
+   */
+  survives(): boolean
+  readonly fence: Pick<Fence, 'state' | 'maySendTo'>
+}
+
+/**
+ * When the new set of a sealed slot last showed that it is waiting for the slot. The slots of a
+ * batch share one object, because most of them need no request of their own.
+ */
+export interface SealActivity {
+  /** The time of the new set's last request of any kind, including a repeated seal request. */
+  askedAtMs: number
+  /** The time of the new set's last request for data. */
+  readAtMs: number
+}
+
+/** The size limit for a page of messages or rows. The first response has one page per row range. */
+const pageBytesMax = 64 * 1024
+const pageMessages = 500
+const readsMax = 128
+/** A slot up to this size is read in a single scan, instead of one scan per row kind. */
+const smallSlotBytes = 16 * 1024
+const fewRanges = 3
+/** The size of one slot entry in a response. */
+const measuredSlotBytes = 8
+const empty: Answer = { sealed: false, next: '', sessions: [], messages: [], rows: [] }
+
+/** Answers the SLOT_READ requests of other sets. */
+export class SlotSource {
+  readonly #ports: SourcePorts
+  #reading = 0
+  /** The activity of the new set, for each sealed slot. */
+  readonly #seals = new Map<number, SealActivity>()
+
+  constructor(ports: SourcePorts) {
+    this.#ports = ports
+  }
+
+  /** Answers SLOT_READ. Throws RingsetError for a malformed request. */
+  onRead(from: EndpointId, request: SlotRead): void {
+    const refusal = this.#refusal(from, request)
+    if (refusal !== undefined) {
+      this.#refuse(from, request, refusal)
+      return
+    }
+    const { part, ofCopies } = request.payload
+    const nowMs = this.#ports.parts.env.nowMs()
+    for (const slot of ofCopies ? [] : slotsOf(request)) {
+      const seal = this.#seals.get(slot)
+      if (seal !== undefined) seal.askedAtMs = nowMs
+      if (seal !== undefined && part !== 'seal') seal.readAtMs = nowMs
+    }
+    if (part === 'messages') this.#answer(from, request, this.#readMessages(from, request))
+    else if (part === 'drop') this.#drop(from, request)
+    else if (part === 'seal') this.#seal(from, request)
+    else if (this.#reading >= readsMax) this.#refuse(from, request, 'OVERLOADED')
+    else if (part === 'sizes' || part === 'plain') this.#scan(from, request)
+    else if (part === 'rows') this.#answerRows(from, request, 'copied')
+    else if (part === 'journal') this.#answerRows(from, request, 'appended')
+    else this.#answerSessions(from, request)
+  }
+
+  /** When the new set last asked about a sealed slot. The first call starts the clock. */
+  activity(slot: number): Readonly<SealActivity> {
+    const nowMs = this.#ports.parts.env.nowMs()
+    return getOrInsert(this.#seals, slot, () => ({ askedAtMs: nowMs, readAtMs: nowMs }))
+  }
+
+  /** Forgets the activity of the slots that are not sealed. */
+  keep(isSealed: (slot: number) => boolean): void {
+    for (const slot of this.#seals.keys()) if (!isSealed(slot)) this.#seals.delete(slot)
+  }
+
+  #pageBytes(to: EndpointId, limitBytes = pageBytesMax): number {
+    return Math.min(limitBytes, this.#ports.parts.env.windowBytes(to))
+  }
+
+  /**
+   * Returns the reason to refuse a request, if any. One bad slot fails the whole request; the new
+   * set retries with the slots that are still moving.
+   */
+  #refusal(from: EndpointId, request: SlotRead): ErrorCode | undefined {
+    const { env } = this.#ports.parts
+    const { payload } = request
+    const survives = this.#ports.survives()
+    const view = env.table()
+    const own = view.set(this.#ports.parts.setId)
+    // No leader is needed on a survivor, nor for reading copies from a set without a majority: the
+    // failure that destroyed the lost set may have hit this set too.
+    const isLeft = survives || (payload.ofCopies && own !== undefined && lacksMajority(own))
+    const leadership = isLeft ? undefined : this.#ports.admission.leadership()
+    if (leadership !== undefined) return leadership
+    const isOfBatch = payload.part === 'sizes' || payload.part === 'plain'
+    if (payload.slots !== undefined || isOfBatch) {
+      const isValid = (isOfBatch || payload.part === 'seal') && payload.slots?.length !== 0
+      if (!isValid || payload.ofCopies) return 'BAD_PACKET'
+      // A lost set's slots move one at a time. The response carries the table that shows the loss.
+      if (survives) return request.epoch > view.epoch ? 'ROUTER_BEHIND' : 'MOVED'
+    }
+    for (const slot of slotsOf(request)) {
+      const refusal = this.#slotRefusal(from, request, slot)
+      // A slot that waits for its *division*, the cleanup after a split, must not delay the others.
+      if (refusal === 'OVERLOADED' && payload.part === 'sizes') continue
+      if (refusal !== undefined) return refusal
+    }
+    return undefined
+  }
+
+  #slotRefusal(
+    from: EndpointId,
+    { payload, epoch }: SlotRead,
+    slot: number
+  ): ErrorCode | undefined {
+    const { env, machine, rows } = this.#ports.parts
+    const view = env.table()
+    const { part } = payload
+    const [role, callerSet = ''] = from.split('/')
+    const isResuming =
+      role === 'router' && resumptionOf(view.table, callerSet)?.epoch === payload.epoch
+    if (part === 'drop') {
+      const [range] = payload.ranges
+      if (!payload.ofCopies || !range?.from) return 'BAD_PACKET'
+      const isHome = view.owner(this.#ports.routes.homeSlot(range.session))?.setId === callerSet
+      return isResuming && isHome ? this.#repairRefusal(callerSet, slot) : 'ROUTER_BEHIND'
+    }
+    if (payload.ofCopies && part !== 'sessions' && part !== 'messages') return 'BAD_PACKET'
+    if (payload.ofCopies && isResuming) return this.#repairRefusal(callerSet, slot)
+    const move = view.move(slot)
+    if (move === undefined || move.epoch < payload.epoch) {
+      return epoch > view.epoch ? 'ROUTER_BEHIND' : 'MOVED'
+    }
+    if (move.epoch > payload.epoch) return 'MOVED'
+    if (!from.startsWith(`router/${move.to}/`)) return 'FORBIDDEN'
+    if (payload.ofCopies) {
+      return view.set(view.owner(slot)!.setId)?.state === 'lost' ? undefined : 'MOVED'
+    }
+    // The state of the slot in the log does not matter: this is the only replica with data.
+    if (this.#ports.survives()) return undefined
+    const state = machine.ownership.state(rows, slot)
+    if (state === 'sealed' && machine.ownership.move(rows, slot) === move.epoch) return undefined
+    if (state !== 'owned') return 'MOVED'
+    // After a split, make the caller retry until `SlotDivider` has finished. Until then the slot
+    // lists groups that its users do not need, and the new set must not copy those.
+    const isLogged = slotTotal(machine.ownership.space(rows)) >= slotTotal(view.table!)
+    if (!isLogged || machine.divisions.holds(rows, slot)) return 'OVERLOADED'
+    return part === 'rows' || part === 'plain' ? 'BAD_PACKET' : undefined
+  }
+
+  /**
+   * Like `#slotRefusal`, for a caller in `SessionRepair`. It reads this set's copies of its own
+   * sessions, and checks its copies of sessions whose home is here.
+   */
+  #repairRefusal(callerSet: string, slot: number): ErrorCode | undefined {
+    const { parts, fence, survives } = this.#ports
+    const { env, machine, rows } = parts
+    if (!survives()) {
+      // Only the leader knows all conflicts. The caller also must not serve until a drop finishes.
+      if (isAbandoned(parts) || !parts.replica.leading()) return 'NO_LEADER'
+      if (machine.resumption.ofGroup(rows).dropping !== undefined) return 'OVERLOADED'
+    }
+    if (env.table().owner(slot)?.setId === callerSet) return undefined
+    // The caller drops anything missing from this response, so the sessions must be complete.
+    const state = machine.ownership.state(rows, slot)
+    const isServed = (state === 'owned' || state === 'sealed') && fence.maySendTo(callerSet)
+    return isServed || (state === 'imported' && fence.state === 'resuming')
+      ? undefined
+      : 'ROUTER_BEHIND'
+  }
+
+  #refuse(from: EndpointId, request: SlotRead, code: ErrorCode): void {
+    const { env } = this.#ports.parts
+    this.#ports.replies.error(
+      from,
+      request,
+      code,
+      this.#ports.admission.hint(code, request.payload.slot)
+    )
+    if (code === 'ROUTER_BEHIND') env.send(from, packet('TABLE_PULL', {}))
+  }
+
+  #answer(from: EndpointId, request: SlotRead, answer: Partial<Answer>): void {
+    const sealed = this.#isFrozen(request) || request.payload.ofCopies === true
+    this.#ports.replies.ok(from, request, 'SLOT_READ_OK', { ...empty, ...answer, sealed })
+  }
+
+  /** Whether the data of every requested slot is frozen. */
+  #isFrozen(request: SlotRead): boolean {
+    const isSealed = (slot: number): boolean => this.#isSealed(slot, request.payload.epoch)
+    return this.#ports.survives() || slotsOf(request).every(isSealed)
+  }
+
+  #isSealed(slot: number, move: number): boolean {
+    const { machine, rows } = this.#ports.parts
+    const { ownership } = machine
+    return ownership.state(rows, slot) === 'sealed' && ownership.move(rows, slot) === move
+  }
+
+  /** Responds with the sizes of some of the slots. For `plain`, adds the plain slots' rows. */
+  #scan(from: EndpointId, request: SlotRead): void {
+    const { parts } = this.#ports
+    const header = {
+      ...headerOf(request),
+      kind: request.kind,
+      payload: request.payload
+    } as SlotRead
+    const { part, epoch: move } = request.payload
+    const maxBytes = this.#pageBytes(from)
+    const answer = (found: readonly SlotContents[]): Partial<Answer> => {
+      const slots: NonNullable<Answer['slots']> = []
+      const rows: Answer['rows'] = []
+      let bytes = 0
+      for (const { slot, sizeBytes, isPlain, rows: all = [] } of found) {
+        if (bytes >= maxBytes) break
+        const isHeld = this.#slotRefusal(from, header, slot) !== undefined
+        slots.push({ slot, sizeBytes, isPlain, isHeld, isSealed: this.#isSealed(slot, move) })
+        bytes += measuredSlotBytes
+        for (const [key, value] of part === 'plain' && isPlain ? all : []) {
+          const { kind } = parts.machine.catalog.slotRows(slotRowName(key).kind)
+          if (kind.move === 'discarded') continue
+          rows.push({ key, value })
+          bytes += key.length + value.length
+        }
+      }
+      return { slots, rows }
+    }
+    const done = (found: readonly SlotContents[]): void => {
+      this.#reading--
+      const refusal = this.#refusal(from, header)
+      if (refusal !== undefined) this.#refuse(from, header, refusal)
+      else this.#answer(from, header, answer(found))
+    }
+    this.#reading++
+    scanSlots(parts, slotsOf(request), done)
+  }
+
+  #readMessages(caller: EndpointId, { payload }: SlotRead): Partial<Answer> {
+    const pageBytes = this.#pageBytes(caller)
+    const pieceBytes = this.#pageBytes(caller, this.#ports.limits.pageBytes)
+    const { env, machine, rows } = this.#ports.parts
+    // A survivor sends a break in place of messages that it cannot read, because no other source is
+    // left. This does not apply to its copies, since another source may still have those messages.
+    const survives = this.#ports.survives() && !payload.ofCopies
+    const messages: { session: string; message: Message }[] = []
+    const bases: { session: string; base: Buffer }[] = []
+    let bytes = 0
+    for (const range of payload.ranges) {
+      const { session, from, to } = range
+      const { slot } = this.#ports.routes.route(session)
+      const row = machine.sessions.get(rows, slot, session)
+      const base = readBase(this.#ports.parts, row, range, pieceBytes)
+      if (base !== undefined) {
+        if (bytes > pageBytes) break
+        bases.push({ session, base })
+        if (isPiece(base)) break
+        bytes += base.length
+      }
+      for (let msgid = base === undefined ? from : row.first; msgid <= to; msgid++) {
+        const found = firstMessage(rows, slot, session, msgid, to)
+        let message = found && decodeMessage(found.row)
+        if (survives) message = nextOrBreak(message, msgid - 1, to, env.wallMs())
+        if (message === undefined) break
+        bytes += found?.row.length ?? 0
+        if (messages.length > 0 && (bytes > pageBytes || messages.length >= pageMessages)) {
+          return { messages, bases }
+        }
+        messages.push({ session, message })
+        msgid = message.msgid
+      }
+    }
+    return { messages, bases }
+  }
+
+  /**
+   * Begins to drop a copy. The caller retries until the copy is gone, and only then gets a
+   * response.
+   */
+  #drop(from: EndpointId, request: SlotRead): void {
+    const { parts, routes, proposals, survives } = this.#ports
+    const { env, machine, rows, setId } = parts
+    const { epoch, ranges } = request.payload
+    const { session, from: forkMsgid } = ranges[0]!
+    const slot = routes.homeSlot(session)
+    // If the caller's channel has restarted, the request is a late duplicate.
+    const isLate = machine.channels.inboxEpoch(rows, from.split('/')[1]!) === epoch
+    if (survives() || isLate || machine.sessions.get(rows, slot, session).latest === 0) {
+      this.#answer(from, request, {})
+      return
+    }
+    const writer = setsMovingCopies(env.table(), epoch).includes(setId)
+      ? undefined
+      : proposals.open()
+    if (writer !== undefined) {
+      writeCommand(writer, 'dropCopy', { slot, session, forkMsgid })
+      proposals.own(() => {})
+    }
+    this.#refuse(from, request, 'OVERLOADED')
+  }
+
+  #seal(from: EndpointId, request: SlotRead): void {
+    const header = {
+      ...headerOf(request),
+      kind: request.kind,
+      payload: request.payload
+    } as SlotRead
+    const slots = slotsOf(request)
+    const answer = (): void => {
+      const readAtMs = slots.reduce((ms, slot) => Math.max(ms, this.activity(slot).readAtMs), 0)
+      const activity = { askedAtMs: this.#ports.parts.env.nowMs(), readAtMs }
+      for (const slot of slots) this.#seals.set(slot, activity)
+      this.#answer(from, header, {})
+    }
+    if (this.#isFrozen(request)) {
+      answer()
+      return
+    }
+    const step = { step: 'seal', slots, move: request.payload.epoch, epoch: 0 } as const
+    const proposed = proposeStep(this.#ports, step, result => {
+      if (isCommandError(result)) this.#refuse(from, header, result.error)
+      else answer()
+    })
+    if (!proposed) this.#refuse(from, request, 'OVERLOADED')
+  }
+
+  /**
+   * Responds with a page of sessions: first the slot's own, then the copies that its users need.
+   */
+  #answerSessions(from: EndpointId, request: SlotRead): void {
+    const { slot } = request.payload
+    const prefix = slotPrefix(slot)
+    const own = `${prefix}/session/`
+    const sessions: Answer['sessions'] = []
+    const groups = `${prefix}/${slotGroupRows.name}/`
+    const listings = `${prefix}/${listingRows}/`
+    const pages = `${prefix}/user-page/`
+    const ranges = this.#mayBeUndivided() ? [listings, own, pages] : [own, groups, pages]
+    this.#gather(from, request, request.payload.ofCopies ? [own] : ranges, {
+      take: (range, [key, value]) => {
+        const { id } = slotRowName(key)
+        if (range === own) sessions.push(this.#ownState(slot, id))
+        else if (range === listings) {
+          const session = id.split('/', 2).join('/')
+          if (sessions.at(-1)?.session !== session)
+            sessions.push(...this.#copiesOf(slot, [session]))
+        } else
+          sessions.push(...this.#copiesOf(slot, range === groups ? [id] : sessionsOfPage(value)))
+      },
+      answer: next => ({ sessions, next })
+    })
+  }
+
+  /**
+   * Whether a division may have been lost with this set. If so, a slot's groups are derived from
+   * its users' listings, not from the slot's own rows.
+   */
+  #mayBeUndivided(): boolean {
+    return this.#ports.survives() && this.#ports.parts.env.table().table!.splits !== undefined
+  }
+
+  /**
+   * Returns the state of a session whose home is the moving slot. It also postpones the expiry of
+   * the session's messages: otherwise the new set might need a new base (the state before the
+   * oldest stored message) after the seal, while users wait.
+   */
+  #ownState(slot: number, session: string): Answer['sessions'][number] {
+    const { parts } = this.#ports
+    holdExpiry(parts, parts.machine.sessions.get(parts.rows, slot, session))
+    return this.#stateOf(session)
+  }
+
+  #copiesOf(slot: number, sessions: readonly string[]): Answer['sessions'] {
+    return sessions
+      .filter(session => this.#ports.routes.route(session).slot !== slot)
+      .map(session => ({ ...this.#stateOf(session), senders: Buffer.alloc(0) }))
+  }
+
+  #stateOf(session: string): Answer['sessions'][number] {
+    const { machine, rows } = this.#ports.parts
+    const { slot } = this.#ports.routes.route(session)
+    const { latest, state, senders } = machine.sessions.get(rows, slot, session)
+    return { session, msgid: latest, state: copyOf(state), senders: Buffer.from(senders, 'latin1') }
+  }
+
+  #answerRows(from: EndpointId, request: SlotRead, move: 'copied' | 'appended'): void {
+    const prefix = slotPrefix(request.payload.slot)
+    const { slot, after } = request.payload
+    const rows: Answer['rows'] = move === 'copied' && after === '' ? this.#unloggedRows(slot) : []
+    const ranges = this.#ports.parts.machine.catalog
+      .namesOf(move)
+      .filter(kind => kind !== slotGroupRows.name || !this.#mayBeUndivided())
+      .map(kind => `${prefix}/${kind}/`)
+    this.#gather(from, request, ranges, {
+      take: (_, [key, value]) => {
+        rows.push({ key, value })
+      },
+      answer: next => ({ rows, next })
+    })
+  }
+
+  /**
+   * The rows that a split slot inherits from its parent, if this log has not applied the split.
+   * That happens on the survivor of a lost set.
+   */
+  #unloggedRows(slot: number): Answer['rows'] {
+    const { machine, rows } = this.#ports.parts
+    const source = this.#loggedSlot(slot)
+    return source === slot ? [] : inheritedRows(machine.catalog, rows, source, slot)
+  }
+
+  /** Returns the slot, or the slot that contains it if the split is not in the log yet. */
+  #loggedSlot(slot: number): number {
+    const { env, machine, rows } = this.#ports.parts
+    const table = env.table().table!
+    const logged = Math.max(slotTotal(machine.ownership.space(rows)), table.slotCount)
+    let source = slot
+    while (source >= logged) source = parentSlot(source, table)
+    return source
+  }
+
+  /**
+   * Responds with a page of rows. The first request reads all ranges, which is enough for most
+   * slots. Later requests read one range at a time.
+   * @param ranges the key prefixes to read, in key order.
+   */
+  #gather(
+    from: EndpointId,
+    request: SlotRead,
+    ranges: readonly string[],
+    page: {
+      readonly take: TakeRow
+      /**
+       * Builds the response.
+       * @param next the cursor for the next page, or an empty string after the last page.
+       */
+      answer(next: string): Partial<Answer>
+    }
+  ): void {
+    const { after } = request.payload
+    if (Buffer.byteLength(after, 'utf8') > hardLimits.rowKeyBytes) {
+      throw new RingsetError('BAD_PACKET', 'a key is too long')
+    }
+    const whole = after === ''
+    const asked = whole ? ranges : ranges.filter(range => after.startsWith(range))
+    if (asked.length === 0) throw new RingsetError('BAD_PACKET', 'invalid row cursor')
+    const header = {
+      ...headerOf(request),
+      kind: request.kind,
+      payload: request.payload
+    } as SlotRead
+    const { readRows } = this.#ports.parts
+    const maxBytes = this.#pageBytes(from)
+    const done = (pages: readonly RowPage[]): void => {
+      this.#reading--
+      const refusal = this.#refusal(from, header)
+      if (refusal !== undefined) this.#refuse(from, header, refusal)
+      else this.#answer(from, header, page.answer(takeAll(asked, pages, ranges, page.take)))
+    }
+    const readEach = (): void => {
+      const pages: RowPage[] = []
+      let open = asked.length
+      for (const [at, range] of asked.entries()) {
+        readRows({ after: whole ? range : after, before: endOf(range), maxBytes }, found => {
+          pages[at] = found
+          if (--open === 0) done(pages)
+        })
+      }
+    }
+    this.#reading++
+    if (asked.length <= fewRanges) {
+      readEach()
+      return
+    }
+    // For a small slot, a single read is cheaper than one read per row kind.
+    const all = { after: asked[0]!, before: endOf(asked.at(-1)!) }
+    readRows({ ...all, maxBytes: Math.min(maxBytes, smallSlotBytes) }, ({ rows, more }) => {
+      if (more) readEach()
+      else done(asked.map(range => ({ rows: rows.filter(([key]) => key.startsWith(range)), more })))
+    })
+  }
+}
+
+const slotsOf = ({ payload }: SlotRead): readonly number[] => payload.slots ?? [payload.slot]
+
+type TakeRow = (range: string, row: RowPage['rows'][number]) => void
+
+/**
+ * Adds rows up to the first incomplete range. Returns the next cursor, which is empty at the end.
+ */
+function takeAll(
+  asked: readonly string[],
+  pages: readonly RowPage[],
+  ranges: readonly string[],
+  take: TakeRow
+): string {
+  for (const [at, range] of asked.entries()) {
+    const { rows, more } = pages[at]!
+    for (const row of rows) take(range, row)
+    const last = rows.at(-1)
+    if (more && last !== undefined) return last[0]
+  }
+  return ranges[ranges.indexOf(asked.at(-1)!) + 1] ?? ''
+}
+
+/** Returns an upper bound for all keys that start with `prefix`, which must end in a slash. */
+function endOf(prefix: string): string {
+  return `${prefix.slice(0, -1)}0`
+}

@@ -1,0 +1,86 @@
+import { prices, type WorkMeter } from '@ringset/protocol/work/work.ts'
+import type { LiveRow, Rows } from '@ringset/raft'
+
+/**
+ * Counts the work that a router does on its rows, and attributes it to the request that is being
+ * served. The count depends on the caches, so a command must never read it.
+ */
+export class RowWork implements WorkMeter {
+  /** The total work since the router started. */
+  bytes = 0
+  /** The number of rows that were read from the store. The router reports and resets it. */
+  storedRows = 0
+  /** The work done by each command in the last applied entry. */
+  readonly ofCommands: number[] = []
+  /** The baseline from which the current request's work is measured. Undefined between requests. */
+  #zeroBytes: number | undefined
+
+  /** The work of the current request so far; 0 between requests. */
+  get ofRequest(): number {
+    return this.bytes - (this.#zeroBytes ?? this.bytes)
+  }
+
+  /**
+   * Attributes all work to one request until `end` is called.
+   * @param earlierBytes the work that the request did in earlier turns.
+   */
+  begin(earlierBytes: number): void {
+    this.#zeroBytes = this.bytes - earlierBytes
+  }
+
+  /** Ends the current request, and returns its total work. */
+  end(): number {
+    const bytes = this.ofRequest
+    this.#zeroBytes = undefined
+    return bytes
+  }
+
+  /** Counts a row that was read from the store, or found missing there, and returns it. */
+  read(row: Buffer | undefined): Buffer | undefined {
+    this.storedRows++
+    this.bytes += prices.storedRow + (row?.length ?? 0) * prices.storedByte
+    return row
+  }
+
+  /** Wraps a callback so that its work in a later turn is attributed to the current request. */
+  continuing<T>(callback: (result: T) => void): (result: T) => void {
+    const earlierBytes = this.ofRequest
+    return result => {
+      const outerBytes = this.#zeroBytes
+      this.begin(earlierBytes)
+      callback(result)
+      this.#zeroBytes = outerBytes
+    }
+  }
+}
+
+/** Wraps the rows while entries are applied, translating keys and counting the work. */
+export class CountedRows implements Rows {
+  readonly rows: Rows
+  readonly #work: RowWork
+  readonly #keys: { of(key: string): string }
+
+  constructor(rows: Rows, work: RowWork, keys: { of(key: string): string }) {
+    this.#keys = keys
+    this.rows = rows
+    this.#work = work
+  }
+
+  get(key: string): Buffer | undefined {
+    return this.#work.read(this.rows.get(this.#keys.of(key)))
+  }
+
+  put(key: string, value: Buffer | LiveRow): void {
+    this.rows.put(this.#keys.of(key), value)
+  }
+
+  add(key: string, value: Buffer): void {
+    this.#work.bytes += prices.writtenRow
+    this.rows.add(this.#keys.of(key), value)
+  }
+
+  delete(key: string): void {
+    this.#work.bytes += prices.writtenRow
+    this.rows.delete(this.#keys.of(key))
+  }
+}

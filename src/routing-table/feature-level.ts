@@ -1,0 +1,73 @@
+import { RingsetError } from '@ringset/base/errors.ts'
+import type { RoutingTable } from './table.ts'
+
+/** The feature level of a finalized 3.0.0 cluster, the oldest that this program supports. */
+export const oldestLevel = 8
+
+/**
+ * The levels at which earlier releases changed the routing table. The log of the arbiters may begin
+ * at any of them, and a replica that replays it must create the same tables, byte for byte.
+ */
+export const tableLevels = { '1.1.0': 3, '2.1.0': 5, '2.2.0': 7, '3.0.0': 8 } as const
+
+/**
+ * The feature level from which each feature may be used. A level stands for commands, rows, packets
+ * and sections of the routing table that older programs cannot process. A released entry never
+ * changes. docs/internals/extending.md describes how to add one.
+ */
+export const featureLevels = {
+  // Version 4.0.0.
+  /** Sets drop the copies that conflict with the chosen history of a resumed set. */
+  chosenHistory: 9,
+  /** Nodes forward detours and echo LINK_PROBE. */
+  detours: 9,
+  /** The log marks background writes of records, and a second arbiter skips epochs. */
+  housekeeping: 9,
+  /** Routers keep message idempotency keys for a set time, instead of only the last 255. */
+  keptKeys: 9,
+  /** An upload URL is bound to the API key that created it, and is revoked with that key. */
+  keyedUploads: 9,
+  /** The arbiters hold the maintenance lease. */
+  maintenanceLease: 9,
+  /** The routing table distinguishes a set from an earlier one with the same name. */
+  setIncarnations: 9,
+  /** Tenants can be suspended, and routers distinguish their bans from those of the operator. */
+  tenantControl: 9,
+  /** Routers and arbiters record each revocation, so that a recovery can replay it. */
+  revocationLog: 9
+} as const
+
+/** The highest feature level that this program knows. */
+export const highestLevel: number = Math.max(...Object.values(featureLevels))
+
+/** The release that introduced each level. */
+const clusterVersions: Readonly<Record<number, string>> = {
+  8: '3.0',
+  9: '4.0'
+}
+
+/**
+ * Returns the cluster version for a feature level: the oldest version that can run at that level.
+ * Operators see this name instead of the level number.
+ */
+export function clusterVersionOf(level: number): string {
+  if (level > highestLevel) return `above ${clusterVersions[highestLevel]}`
+  if (level > 0 && level < oldestLevel) return `below ${clusterVersions[oldestLevel]}`
+  return clusterVersions[level] ?? 'unknown'
+}
+
+/** Whether all nodes support the features introduced at `level`. */
+export function hasLevel(table: Pick<RoutingTable, 'level'> | undefined, level: number): boolean {
+  return level <= (table?.level ?? oldestLevel)
+}
+
+/** Returns a fatal error if a node that supports up to `knownLevel` cannot run at `level`. */
+export function levelFault(level: number, knownLevel: number): RingsetError | undefined {
+  if (level < oldestLevel) {
+    const text = 'the cluster version of this data is older than 3.0'
+    return new RingsetError('FORMAT_TOO_OLD', text, { level, oldestLevel })
+  }
+  if (level <= knownLevel) return undefined
+  const text = `the cluster version is ${clusterVersionOf(level)}, which this program does not support`
+  return new RingsetError('VERSION_TOO_OLD', text, { level, knownLevel })
+}

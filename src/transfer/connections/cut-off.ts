@@ -1,0 +1,164 @@
+import type { EndpointId } from '@ringset/protocol/endpoint.ts'
+import { logicEndpoint, routerEndpoint, transferEndpoint } from '@ringset/protocol/endpoint.ts'
+import { packet } from '@ringset/protocol/packets/packet.ts'
+import { onOtherMachines } from '@ringset/protocol/paths/machines.ts'
+import type { RoleEnv } from '@ringset/protocol/role.ts'
+import type { TableView } from '@ringset/routing-table/table-view.ts'
+import type { Instance } from '../instance.ts'
+import type { Departure } from './departure.ts'
+
+/** A gateway is considered to have lost its lease after this many missed renewals. */
+const silentRenewals = 1.5
+/**
+ * The number of renewal intervals for which another gateway must keep reporting a lease. After an
+ * election, the gateways find the new leader at different times, and the slower ones must keep
+ * their clients.
+ */
+const reportedRenewals = 2.5
+
+export interface CutOffOptions {
+  readonly id: string
+  readonly setId: string
+  readonly nodeId: string
+  /** The address of the node's peer port. */
+  readonly address: string
+  /** Interval at which the gateway renews its lease. */
+  readonly renewMs: number
+}
+
+/**
+ * Makes a gateway without a lease shed its clients if another gateway may serve them: when another
+ * gateway reports a lease, when this gateway's machine is isolated, or when it is on the minority
+ * side of a partition. A set that only lacks a leader keeps its clients, which avoids a reconnect
+ * storm.
+ */
+export class CutOff {
+  readonly #env: RoleEnv
+  readonly #departure: Departure
+  readonly #instance: Instance
+  readonly #options: CutOffOptions
+  readonly #up = new Set<EndpointId>()
+  /** The peers whose processes have exited. */
+  readonly #exited = new Set<EndpointId>()
+  /** The first and last report times of gateways that hold a lease while this gateway does not. */
+  readonly #reports = new Map<
+    EndpointId,
+    { readonly firstAtMs: number; readonly lastAtMs: number }
+  >()
+  #nextPollAtMs = 0
+  #leasedTable: TableView | undefined
+
+  constructor(env: RoleEnv, departure: Departure, instance: Instance, options: CutOffOptions) {
+    this.#env = env
+    this.#departure = departure
+    this.#instance = instance
+    this.#options = options
+  }
+
+  get hasLease(): boolean {
+    return this.#instance.silentMs < silentRenewals * this.#options.renewMs
+  }
+
+  /**
+   * The last table seen while the lease was valid. Arbiters that are cut off together with this
+   * gateway mark the working side as down in later tables.
+   */
+  get leasedTable(): TableView {
+    return this.#leasedTable ?? this.#env.table()
+  }
+
+  /** Whether another gateway is unreachable, but not known to have exited. */
+  isSilent(gatewayId: string): boolean {
+    return this.#isSilent(transferEndpoint(gatewayId))
+  }
+
+  onPeer(peer: EndpointId, up: boolean, hasExited: boolean): void {
+    if (hasExited) this.#exited.add(peer)
+    else this.#exited.delete(peer)
+    if (up) this.#up.add(peer)
+    else this.#up.delete(peer)
+    this.#reports.delete(peer)
+  }
+
+  /** Called when another gateway responds to the poll. */
+  onReport(gateway: EndpointId, hasLease: boolean): void {
+    const lastAtMs = this.#env.nowMs()
+    const firstAtMs = this.#reports.get(gateway)?.firstAtMs ?? lastAtMs
+    if (hasLease) this.#reports.set(gateway, { firstAtMs, lastAtMs })
+    else this.#reports.delete(gateway)
+  }
+
+  tick(): void {
+    const { hasLease } = this
+    if (hasLease) {
+      this.#reports.clear()
+      this.#leasedTable = this.#env.table()
+    } else this.#poll()
+    const cutOff =
+      !hasLease && (this.#isServedElsewhere() || this.#isIsolated() || this.#isInMinority())
+    if (cutOff === this.#departure.cutOff) return
+    if (cutOff && this.#departure.leaving) return
+    const { log, metrics } = this.#env
+    const silentMs = this.#instance.silentMs
+    log.warn(cutOff ? 'transfer_cut_off' : 'transfer_heard_again', { silentMs })
+    if (cutOff) metrics.count('transfer_cut_offs_total')
+    this.#departure.setCutOff(cutOff)
+  }
+
+  /** Whether this gateway holds its lease, but has no link to the given gateway. */
+  missesOnly(gatewayId: string): boolean {
+    return this.hasLease && !this.#up.has(transferEndpoint(gatewayId))
+  }
+
+  /** Whether another gateway is on our side of the partition, and would send clients back. */
+  includes(gatewayId: string): boolean {
+    const gateway = transferEndpoint(gatewayId)
+    return this.#departure.cutOff && this.#up.has(gateway) && !this.#reports.has(gateway)
+  }
+
+  #isSilent(peer: EndpointId): boolean {
+    return !this.#up.has(peer) && !this.#exited.has(peer)
+  }
+
+  #poll(): void {
+    const { id, setId, renewMs } = this.#options
+    const nowMs = this.#env.nowMs()
+    if (nowMs < this.#nextPollAtMs) return
+    this.#nextPollAtMs = nowMs + renewMs / 2
+    for (const other of this.#env.table().set(setId)?.transfers ?? []) {
+      if (other.id === id || other.state !== 'up') continue
+      this.#env.send(transferEndpoint(other.id), packet('LOAD', {}))
+    }
+  }
+
+  #isServedElsewhere(): boolean {
+    const leastMs = reportedRenewals * this.#options.renewMs
+    return [...this.#reports.values()].some(it => it.lastAtMs - it.firstAtMs >= leastMs)
+  }
+
+  /** Whether most routers and another gateway are unreachable, and so may be serving without us. */
+  #isInMinority(): boolean {
+    const { setId, nodeId: own } = this.#options
+    const { routers = [], transfers = [] } = this.leasedTable.set(setId) ?? {}
+    const isSilent = (entry: { nodeId: string; state: string }, peer: EndpointId): boolean =>
+      entry.nodeId !== own && entry.state === 'up' && this.#isSilent(peer)
+    const voters = routers.filter(({ role }) => role === 'voter')
+    const silent = voters.filter(it => isSilent(it, routerEndpoint(setId, it.replicaId)))
+    return (
+      2 * silent.length > voters.length &&
+      transfers.some(it => isSilent(it, transferEndpoint(it.id)))
+    )
+  }
+
+  #isIsolated(): boolean {
+    const { setId } = this.#options
+    const set = this.#env.table().set(setId)
+    if (set === undefined) return false
+    const processes = [
+      ...set.routers.map(it => ({ ...it, endpoint: routerEndpoint(setId, it.replicaId) })),
+      ...set.transfers.map(it => ({ ...it, endpoint: transferEndpoint(it.id) })),
+      ...set.logics.map(it => ({ ...it, endpoint: logicEndpoint(it.id) }))
+    ]
+    return !onOtherMachines(this.#options, processes).some(it => this.#up.has(it.endpoint))
+  }
+}

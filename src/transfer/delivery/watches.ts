@@ -1,0 +1,250 @@
+import { RingsetError } from '@ringset/base/errors.ts'
+import type { ClientLinks } from '@ringset/protocol/client-links.ts'
+import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import { hardLimits, type Page } from '@ringset/protocol/packets/layouts.ts'
+import { isContent, messageKinds } from '@ringset/protocol/packets/message-header.ts'
+import { packet } from '@ringset/protocol/packets/packet.ts'
+import type { RoleEnv } from '@ringset/protocol/role.ts'
+import { isGroup, namesOfSession } from '@ringset/protocol/session.ts'
+import type { Connection, Watch, Watched } from '../connections/connection.ts'
+import type { ConnectionTable } from '../connections/connection-table.ts'
+import type { LogicCaller } from '../requests/logic-caller.ts'
+
+/** How often each watched user's set is polled. Polling slows down beyond `askedPerTurn`. */
+const intervalMs = 2_500
+const turnMs = 250
+const askedPerTurn = 2_000
+const rechecksPerTurn = 50
+/** The poll timeout. It is below the interval, so a stale response cannot replace a newer one. */
+const deadlineMs = 2_000
+/** A user counts as offline when the user's set has not answered for this long. */
+const staleMs = 10_000
+
+type Subscription = (answer: PayloadOf<'CONTACTS_OK'> | undefined) => void
+
+/** A subscription that is waiting for its response. */
+interface Subscribing {
+  /** The subscribed users from whom no message has arrived since the request. */
+  readonly others: Set<string>
+  /** The users who have blocked the subscriber since the request was sent. */
+  readonly excluded: Set<string>
+}
+
+/**
+ * Sends each connection the list of its contacts that are online. The presence of a contact is
+ * requested from its set at regular intervals, once for all connections. A connection receives the
+ * complete list after each change, so a lost packet is replaced by the next one.
+ */
+export class Watches {
+  readonly #env: RoleEnv
+  readonly #links: ClientLinks
+  readonly #caller: LogicCaller
+  /** The watched users, least recently polled first. */
+  readonly #users = new Map<string, Watched>()
+  /** Connections that have not received the current list. */
+  readonly #outdated = new Set<Watch>()
+  readonly #subscribing = new Map<Connection, Set<Subscribing>>()
+  /** Users who may have become contacts by a message that expired before it was pushed. */
+  readonly #rechecks = new Map<Connection, Set<string>>()
+
+  constructor(env: RoleEnv, links: ClientLinks, caller: LogicCaller) {
+    this.#env = env
+    this.#links = links
+    this.#caller = caller
+  }
+
+  /**
+   * Starts a subscription. Call this before asking the set which of `uids` have written to the
+   * user, because the push of a first message can overtake its response.
+   * @returns a function that takes the response and replaces what the connection watches. Call it
+   *   with undefined if the request has failed or the connection has ended.
+   */
+  subscribe(connection: Connection, uids: readonly string[]): Subscription {
+    const others = new Set(uids)
+    const inProgress = this.#subscribing.get(connection) ?? new Set()
+    const excluded = new Set<string>()
+    const subscribing = { others, excluded }
+    this.#subscribing.set(connection, inProgress.add(subscribing))
+    return answer => {
+      inProgress.delete(subscribing)
+      if (inProgress.size === 0) this.#subscribing.delete(connection)
+      if (answer === undefined) return
+      connection.watch?.end()
+      const watch: Watch = { connection, contacts: [], others, end: () => this.#end(watch) }
+      connection.watch = watch
+      const contacts = new Set([...answer.contacts, ...uids.filter(uid => !others.has(uid))])
+      for (const uid of [...excluded, ...(answer.excluded ?? [])]) {
+        contacts.delete(uid)
+        others.delete(uid)
+      }
+      this.#add(watch, [...contacts])
+    }
+  }
+
+  /** Removes a contact who has blocked the user of these connections. */
+  remove({ connIds, uid }: PayloadOf<'UNWATCH'>, connections: ConnectionTable): void {
+    for (const connId of connIds) {
+      const connection = connections.get(connId)
+      if (connection !== undefined) this.drop(connection, uid)
+    }
+  }
+
+  /** Stops sending this user's presence to the connection. */
+  drop(connection: Connection, uid: string): void {
+    for (const { excluded } of this.#subscribing.get(connection) ?? []) excluded.add(uid)
+    const { watch } = connection
+    watch?.others.delete(uid)
+    const at = watch?.contacts.findIndex(user => user.uid === uid) ?? -1
+    if (watch === undefined || at < 0) return
+    const user = watch.contacts.splice(at, 1)[0]!
+    this.#release(watch, user)
+    // Resend the list only if it has changed, because sending an unchanged list would reveal the
+    // block.
+    if (user.online === true) this.#outdated.add(watch)
+  }
+
+  /** Sets whether all of the connection's contacts are shown as offline. */
+  setHidden({ watch }: Connection, isHidden: boolean): void {
+    if (watch === undefined || (watch.isHidden ?? false) === isHidden) return
+    watch.isHidden = isHidden
+    this.#outdated.add(watch)
+  }
+
+  /** Updates contacts from a pushed page: the sender of a content message becomes a contact. */
+  received(connection: Connection, page: Page): void {
+    if (connection.watch === undefined && !this.#subscribing.has(connection)) return
+    if (!isGroup(page.session)) this.#updateContacts(connection, page)
+  }
+
+  #updateContacts(connection: Connection, { session, first, messages }: Page): void {
+    if (first > 1 || messages.some(({ header }) => header?.kind === messageKinds.hidden)) {
+      const peers = namesOfSession(session).filter(uid => uid !== connection.uid)
+      this.#queueRecheck(connection, peers)
+    }
+    this.#subscribing.get(connection)?.forEach(({ others }) => {
+      for (const message of messages) if (isContent(message)) others.delete(message.from)
+    })
+    const { watch } = connection
+    if (watch === undefined || watch.others.size === 0) return
+    for (const message of messages) {
+      if (watch.others.has(message.from) && isContent(message)) this.#add(watch, [message.from])
+    }
+  }
+
+  tick(nowMs: number): number {
+    const due: Watched[] = []
+    for (const user of this.#users.values()) {
+      if (nowMs - user.askedMs < intervalMs || due.length >= askedPerTurn) break
+      due.push(user)
+    }
+    if (due.length > 0) this.#ask(due)
+    let left = Math.min(this.#rechecks.size, rechecksPerTurn)
+    for (const [connection, uids] of this.#rechecks) {
+      if (left-- === 0) break
+      this.#rechecks.delete(connection)
+      if (this.#subscribing.has(connection)) this.#queueRecheck(connection, [...uids])
+      else this.#recheck(connection, this.#unconfirmed(connection, [...uids]))
+    }
+    this.#sendLists()
+    return turnMs
+  }
+
+  /** Returns those of `uids` that the connection watches, but that are not known to be contacts. */
+  #unconfirmed(connection: Connection, uids: readonly string[]): string[] {
+    if (connection.phase !== 'open') return []
+    const lists = [connection.watch, ...(this.#subscribing.get(connection) ?? [])]
+    return uids.filter(uid => lists.some(list => list?.others.has(uid)))
+  }
+
+  #queueRecheck(connection: Connection, uids: readonly string[]): void {
+    for (const uid of this.#unconfirmed(connection, uids)) {
+      this.#rechecks.set(connection, (this.#rechecks.get(connection) ?? new Set<string>()).add(uid))
+    }
+  }
+
+  #recheck(connection: Connection, uids: string[]): void {
+    if (uids.length === 0) return
+    const { uid, watch } = connection
+    this.#caller.request('CONTACTS', { uid, uids }, deadlineMs, result => {
+      // Ignore the result if a newer subscription has replaced this one.
+      if (connection.phase !== 'open' || !watch || connection.watch !== watch) return
+      if (result instanceof RingsetError) return this.#queueRecheck(connection, uids)
+      const added = result.payload.contacts.filter(contact => watch.others.has(contact))
+      if (added.length > 0) this.#add(watch, added)
+    })
+  }
+
+  #add(watch: Watch, contacts: readonly string[]): void {
+    const unknown: Watched[] = []
+    for (const uid of contacts) {
+      let user = this.#users.get(uid)
+      if (user === undefined) {
+        const heardMs = this.#env.nowMs()
+        user = { uid, watches: new Set(), online: undefined, askedMs: 0, heardMs }
+        unknown.push(user)
+      }
+      user.watches.add(watch)
+      watch.contacts.push(user)
+      watch.others.delete(uid)
+    }
+    this.#outdated.add(watch)
+    this.#ask(unknown)
+    this.#sendLists()
+  }
+
+  #end(watch: Watch): void {
+    this.#outdated.delete(watch)
+    for (const user of watch.contacts) this.#release(watch, user)
+  }
+
+  #release(watch: Watch, user: Watched): void {
+    user.watches.delete(watch)
+    if (user.watches.size === 0) this.#users.delete(user.uid)
+  }
+
+  #ask(users: readonly Watched[]): void {
+    const view = this.#env.table()
+    const bySet = new Map<string | undefined, Watched[]>()
+    for (const user of users) {
+      user.askedMs = this.#env.nowMs()
+      this.#users.delete(user.uid)
+      this.#users.set(user.uid, user)
+      const setId = view.owner(view.slotOf(user.uid))?.setId
+      const others = bySet.get(setId)
+      if (others === undefined || others.length >= hardLimits.onlineUsers) {
+        if (others !== undefined) this.#askSet(others)
+        bySet.set(setId, [user])
+      } else others.push(user)
+    }
+    for (const ofSet of bySet.values()) this.#askSet(ofSet)
+  }
+
+  #askSet(users: readonly Watched[]): void {
+    const [uid, ...others] = users.map(user => user.uid)
+    this.#caller.request('ONLINE', { uid: uid!, others }, deadlineMs, result => {
+      const failed = result instanceof RingsetError
+      const online = new Set(failed ? [] : result.payload.online)
+      const nowMs = this.#env.nowMs()
+      for (const user of users) {
+        if (!failed) user.heardMs = nowMs
+        else if (user.online !== undefined && nowMs - user.heardMs < staleMs) continue
+        const isOnline = online.has(user.uid)
+        if (user.online === isOnline) continue
+        user.online = isOnline
+        for (const watch of user.watches) if (!watch.isHidden) this.#outdated.add(watch)
+      }
+      this.#sendLists()
+    })
+  }
+
+  /** Sends the presence lists, including those that a slow connection dropped earlier. */
+  #sendLists(): void {
+    for (const watch of this.#outdated) {
+      if (watch.contacts.some(({ online }) => online === undefined)) continue
+      const shown = watch.isHidden ? [] : watch.contacts
+      const online = shown.filter(user => user.online).map(({ uid }) => uid)
+      const sent = this.#links.send(watch.connection.connId, packet('PRESENCE', { online }))
+      if (sent) this.#outdated.delete(watch)
+    }
+  }
+}

@@ -1,0 +1,131 @@
+import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
+import type { EndpointId } from '@ringset/protocol/endpoint.ts'
+import type { RecordRequest } from '@ringset/protocol/handlers/request-record.ts'
+import type { UserCredential } from '@ringset/routing-table/access/credentials.ts'
+
+/** The user and the expiry of a valid connect token. */
+export interface TokenClaim extends UserCredential {
+  /** The wall-clock time at which the token expires. */
+  readonly expiresAtMs: number
+}
+
+/** Checks a connect token. Returns an error code if it is refused. */
+export type VerifyToken = (token: string) => TokenClaim | ErrorCode
+
+export interface TransferLimits {
+  /** Maximum client connections, enforced by the listener. */
+  readonly connections: number
+  readonly handshakeTimeoutMs: number
+  /** The gateway's estimated sign-in capacity, used until it measures a higher rate. */
+  readonly signInsPerSecond: number
+  /** The maximum number of unanswered requests per connection. */
+  readonly unackedPerConnection: number
+  /**
+   * The per-user read rate limit on this gateway, counting message bodies plus a fixed cost per
+   * message. 0 means no limit.
+   */
+  readonly readBytesPerSecond: number
+  readonly bodyBytes: number
+  /** The edit window. The gateway only announces it to clients; routers enforce it. */
+  readonly editWindowMs: number
+  /** The maximum number of in-flight and queued logic requests, across all connections. */
+  readonly pending: number
+  /** The maximum total size of unanswered messages, across all connections. */
+  readonly heldBytes: number
+  /** Like `heldBytes`, but per user, and including the per-message cost. */
+  readonly heldBytesPerUser: number
+  /** The payload size at which a PUSH is full and a new packet is started. */
+  readonly pushBytes: number
+  /** The maximum number of sessions per connection whose unacknowledged pushes are tracked. */
+  readonly watchedSessions: number
+  /** Whether users must stay within their tenants. */
+  readonly isolatesTenants: boolean
+}
+
+export interface TransferTimes {
+  readonly heartbeatMinMs: number
+  readonly heartbeatMaxMs: number
+  /** How long APPEND is retried before the client gets TIMEOUT. */
+  readonly submitDeadlineMs: number
+  /** Deadline of REGISTER, SYNC, HISTORY_READ, and of one attempt at UNREGISTER. */
+  readonly requestDeadlineMs: number
+  /** The minimum timeout per attempt at a logic. Slow responses raise it by a factor of up to 4. */
+  readonly attemptMs: number
+  readonly renewMs: number
+  readonly announceMs: number
+  /** Clients leave within this window when the gateway stops. */
+  readonly drainMs: number
+}
+
+/** See the `handlers` section of the configuration. */
+export interface HandlerSettings {
+  /** An instance that is silent for this long is considered lost. */
+  readonly silenceMs: number
+  /** How many times a request with an idempotency key may be retried after its instance is lost. */
+  readonly retries: number
+  /** The number of instances that each of these services should have. */
+  readonly services: readonly {
+    readonly name: string
+    readonly tenant?: string | undefined
+    readonly instances: number
+  }[]
+}
+
+export const defaultHandlerSettings: HandlerSettings = {
+  silenceMs: 5_000,
+  retries: 1,
+  services: []
+}
+
+export interface TransferOptions {
+  readonly id: string
+  readonly setId: string
+  readonly nodeId: string
+  /** `host:port` of the node's peer listener. */
+  readonly address: string
+  /** `tcp://host:port` of each client listener. */
+  readonly clientAddresses: readonly string[]
+  /** Ids of the standby gateways of all sets. */
+  readonly standbys?: readonly string[]
+  readonly version: string
+  /** The arbiters to contact until a routing table is available. */
+  readonly arbiters: readonly EndpointId[]
+  readonly limits: TransferLimits
+  readonly times: TransferTimes
+  /** The settings for handlers, which may change in place. Default: `defaultHandlerSettings`. */
+  readonly handlers?: HandlerSettings
+  /** Hashes an API key as the routing table stores it. */
+  readonly hashApiKey: (key: string) => string
+  /** Called for each finished handler request. */
+  readonly recordRequest?: RecordRequest
+}
+
+/** Sign-ins per second that a slow core running all roles sustains alongside its other work. */
+export const signInsPerCore = 350
+
+export const defaultTransferLimits: TransferLimits = {
+  connections: 50_000,
+  handshakeTimeoutMs: 5_000,
+  signInsPerSecond: 2 * signInsPerCore,
+  unackedPerConnection: 1_000,
+  readBytesPerSecond: 2 * 1024 * 1024,
+  bodyBytes: 64 * 1024,
+  editWindowMs: 0,
+  pending: 100_000,
+  heldBytes: 256 * 1024 * 1024,
+  heldBytesPerUser: 8 * 1024 * 1024,
+  pushBytes: 256 * 1024,
+  watchedSessions: 32,
+  isolatesTenants: false
+}
+
+export const defaultTransferTimes: TransferTimes = {
+  heartbeatMinMs: 10_000,
+  heartbeatMaxMs: 300_000,
+  submitDeadlineMs: 20_000,
+  requestDeadlineMs: 5_000,
+  attemptMs: 2_000,
+  renewMs: 1_000,
+  announceMs: 1_000,
+  drainMs: 2_000
+}

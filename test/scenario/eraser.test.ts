@@ -1,0 +1,150 @@
+import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import { messageKinds, plainHeader } from '@ringset/protocol/packets/message-header.ts'
+import { p2pSession } from '@ringset/protocol/session.ts'
+import { compileTable } from '@ringset/routing-table/compile-table.ts'
+import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import { publicEvent } from '@ringset/server/services/foundation/events/event-format.ts'
+import { expect, test } from 'vitest'
+import { withTenant } from '../../src/arbiter/tenants/tenants.ts'
+import { noTenant } from '../../src/limits/tenant-work.ts'
+import { far, GroupWorld, near } from '../support/group-world.ts'
+
+const [ann, cid] = near
+const [bob, dan] = far
+
+test('an erasure reaches all copies, groups, rooms and settings, even if its leaders fail', () => {
+  const world = new GroupWorld()
+  const { session: group } = world
+  const direct = p2pSession(ann, bob)
+  const header = (kind: number, target: number | string) => ({
+    ...plainHeader,
+    kind,
+    target: target as number
+  })
+  world.change(bob, 'create', { uids: [ann, dan] })
+  world.send(bob, 'classified edit', header(messageKinds.edit, world.send(bob, 'classified')))
+  world.send(bob, '👍', header(messageKinds.reaction, world.send(ann, 'kept')))
+  for (const [i, uid] of [bob, ann].entries()) {
+    const body = Buffer.from(uid === bob ? 'classified' : 'kept')
+    const message = { uid, deviceId: 'd', clientMsgId: 1, type: 0, header: undefined, body }
+    world.get(world.homeKey(direct), 'APPEND', { ...message, session: direct })
+    for (const room of [cid, dan]) {
+      world.get(room, 'ROOM_CHANGE', { room, nonce: 1, keep: 5, ban: [], unban: [] })
+      world.get(room, 'ROOM_PUBLISH', { room, uid, nonce: i, type: 0, body })
+    }
+  }
+  const patch = { muted: true, blocked: true }
+  for (const session of [direct, p2pSession(bob, cid)]) {
+    world.get(bob, 'SETTINGS', { uid: bob, session, version: 0, patch })
+  }
+  world.get(bob, 'PRIVACY', { uid: bob, version: 0, groupAdds: 'none' })
+  const data = () => world.get(bob, 'USER_DATA', { uid: bob, groups: false, skip: 0, limit: 9 })
+
+  world.caller = 'client/a'
+  world.get(bob, 'ERASE', { uid: bob, session: '', from: 0, inArchive: false })
+  // The home of the group does not answer.
+  for (const id of [1, 2, 3]) world.cut.add(world.node('s1', id).endpoint)
+  world.pass(3_000)
+  world.cut.clear()
+  expect(data().erasure.isRunning).toBe(true)
+  for (const setId of ['s1', 's2']) world.lead(setId, 2)
+  for (let i = 0; i < 200 && data().erasure.isRunning; i++) world.pass(100)
+
+  expect(data()).toMatchObject({
+    erasure: { isRunning: false },
+    privacy: { groupAdds: 'everyone', blocked: [] },
+    conversations: [{ state: { settings: { muted: false, blocked: false } } }]
+  })
+  expect(world.get(bob, 'LOOKUP', { uids: [bob] }).users[0]!.bannedSinceMs).toBeGreaterThan(0)
+  expect(world.info(ann)).toMatchObject({ memberCount: 2 })
+  const read = (uid: string, session: string) =>
+    world.get(uid, 'HISTORY_READ', { uid, session, from: 1, limit: 99, copy: true }).messages
+  expect([...read(bob, direct), ...read(bob, group)]).toEqual([])
+  const kept = read(dan, group).find(({ body }) => body.toString() === 'kept')
+  expect(kept?.header?.status?.reactions).toEqual([])
+  expect(read(ann, direct).map(({ body }) => body.toString())).toEqual(['', 'kept', ''])
+  expect(world.get(cid, 'ROOM_READ', { room: cid }).messages).toMatchObject([{ from: ann }])
+  const rows = [...world.nodes.values()].flatMap(({ disk }) => [...disk.rows])
+  const keysWith = (text: string) => rows.filter(([, row]) => row.includes(text)).map(([k]) => k)
+  expect(keysWith('classified')).toEqual([])
+  expect(keysWith('kept')).not.toEqual([])
+})
+
+function erase(world: GroupWorld, uid: string): void {
+  world.caller = 'client/a'
+  world.get(uid, 'ERASE', { uid, session: '', from: 0, inArchive: false })
+  const data = () => world.get(uid, 'USER_DATA', { uid, groups: false, skip: 0, limit: 1 })
+  for (let i = 0; i < 200 && data().erasure.isRunning; i++) world.pass(100)
+}
+
+test('the messages of an erased user are not unread in any set', () => {
+  const world = new GroupWorld()
+  const direct = p2pSession(cid, bob)
+  world.change(ann, 'create', { uids: [bob, cid, dan] })
+  const mention = { ...plainHeader, mentions: [cid, dan] }
+  const sent = [bob, bob, bob, ann, bob].map(uid => world.send(uid, 'hi', mention) as number)
+  world.get(dan, 'READ', { uid: dan, session: world.session, msgid: sent[0]! })
+  let clientMsgId = 0
+  const write = (uid: string) => {
+    const message = { uid, deviceId: 'd', type: 0, header: undefined, body: Buffer.from('hi') }
+    const append = { ...message, clientMsgId: ++clientMsgId, session: direct }
+    world.get(world.homeKey(direct), 'APPEND', append)
+  }
+  for (const uid of [bob, cid, bob]) write(uid)
+  const stateOf = (uid: string, session: string) =>
+    world
+      .get(uid, 'CONVERSATIONS', { uid, limit: 9, after: '' })
+      .conversations.find(({ state }) => state.session === session)!.state
+  const counts = () => [
+    ...[cid, dan]
+      .map(uid => stateOf(uid, world.session))
+      .map(state => [state.unread, state.mentions]),
+    stateOf(cid, direct).unread
+  ]
+  expect(counts()).toEqual([[5, 5], [4, 4], 2])
+
+  erase(world, bob)
+  expect(counts()).toEqual([[1, 1], [1, 1], 0])
+  for (const setId of ['s1', 's2']) world.lead(setId, 2)
+  const read = { uid: dan, session: world.session, msgid: sent[1]! }
+  expect(world.get(dan, 'READ', read)).toMatchObject({ unread: 1 })
+  // A back end may still write on behalf of the user.
+  write(bob)
+  expect(counts()).toEqual([[1, 1], [1, 1], 1])
+})
+
+test('a sink gets the event of an erasure when it has finished', () => {
+  const sinks = [{ id: 'feed', isArchive: false }]
+  const world = new GroupWorld({ events: { keepMs: 60_000, backlogMs: 60_000, sinks } })
+  erase(world, bob)
+  const { endpoint } = world.leader('s2')
+  const exporter = { sink: 'feed', bootId: 1 }
+  world.ask(endpoint, 'EVENTS_LEASE', { ...exporter, error: '' })
+  const pull = { ...exporter, lane: 0, lanes: 1, limit: 9, delivered: [] }
+  const sequence = world.post(endpoint, 'EVENTS_PULL', pull)
+  world.pass(400)
+  const { events } = world.answer(sequence).payload as PayloadOf<'EVENTS_PULL_OK'>
+  expect(events.map(publicEvent)).toMatchObject([{ type: 'user.erased', data: { uid: bob } }])
+})
+
+test('the erasures of a tenant do not keep those of others waiting', () => {
+  const world = new GroupWorld()
+  const table = world.view.table!
+  const epoch = table.epoch + 1
+  const next = withTenant(table, { id: 'acme', prefix: 'acme-' }, epoch) as RoutingTable
+  world.adopt(compileTable({ ...next, epoch }))
+  world.pass(500)
+  const tenantOf = (uid: string) => (uid.startsWith('acme-') ? 'acme' : noTenant)
+  for (const { env } of world.nodes.values())
+    Object.assign(env, { tenantWork: { tenantOf, rate: 1, charge() {} } })
+  world.caller = 'client/a'
+  const erase = (uid: string) =>
+    world.get(uid, 'ERASE', { uid, session: '', from: 0, inArchive: false })
+  const isRunning = (uid: string) =>
+    world.get(uid, 'USER_DATA', { uid, groups: false, skip: 0, limit: 0 }).erasure.isRunning
+  for (let i = 0; i < 80; i++) erase(`acme-${i}`)
+  world.pass(100)
+  erase(ann)
+  world.pass(10_000)
+  expect([isRunning('acme-0'), isRunning(ann)]).toEqual([true, false])
+})
