@@ -1,8 +1,11 @@
-/** Fields that a `TimerWheel` keeps in its entries. Initialize them to 0 and −1. */
+/** The `wakeTick` of an entry that is not scheduled. */
+export const unscheduled = -1
+
+/** Fields that a `TimerWheel` keeps in its entries. Initialize them to 0 and `unscheduled`. */
 export interface WheelEntry {
   /** Wake-up time; set by `schedule`. */
   wakeAtMs: number
-  /** The tick whose bucket holds the entry's valid reference, or −1 if it is not scheduled. */
+  /** The tick whose bucket holds the entry's valid reference, or `unscheduled`. */
   wakeTick: number
 }
 
@@ -51,7 +54,9 @@ export class TimerWheel<T extends WheelEntry> {
   #compact(): void {
     const count = this.#buckets.length
     for (const [at, bucket] of this.#buckets.entries()) {
-      const valid = bucket.filter(({ wakeTick }) => wakeTick >= 0 && wakeTick % count === at)
+      const valid = bucket.filter(
+        ({ wakeTick }) => wakeTick !== unscheduled && wakeTick % count === at
+      )
       this.#buckets[at] = valid
       this.#references -= bucket.length - valid.length
     }
@@ -59,7 +64,7 @@ export class TimerWheel<T extends WheelEntry> {
   }
 
   cancel(entry: T): void {
-    entry.wakeTick = -1
+    entry.wakeTick = unscheduled
   }
 
   /** Calls `due` once for each entry that is due; `due` may schedule it again. */
@@ -77,8 +82,8 @@ export class TimerWheel<T extends WheelEntry> {
       this.#buckets[at] = []
       this.#references -= bucket.length
       for (const entry of bucket) {
-        if (entry.wakeTick < 0 || entry.wakeTick % count !== at) continue
-        entry.wakeTick = -1
+        if (entry.wakeTick === unscheduled || entry.wakeTick % count !== at) continue
+        entry.wakeTick = unscheduled
         if (entry.wakeAtMs > nowMs) this.schedule(entry, entry.wakeAtMs)
         else due(entry)
       }

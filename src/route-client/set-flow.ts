@@ -19,6 +19,7 @@ import { FairQueue, type Queued } from '@ringset/base/collections/fair-queue.ts'
 import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
 import type { PendingEntry } from '@ringset/base/pending-table.ts'
 import { RoundTrip } from '@ringset/base/retry/round-trip.ts'
+import { unscheduled } from '@ringset/base/timer-wheel.ts'
 import { AdaptiveWindow } from '@ringset/limits'
 import { type EndpointId, routerEndpoint } from '@ringset/protocol/endpoint.ts'
 import type { PayloadOf, RequestKind } from '@ringset/protocol/packets/kinds.ts'
@@ -32,7 +33,7 @@ import type { SetQuota } from './set-quotas.ts'
 /** One request of a route client, from `request` to `onDone`. */
 export class Pending implements PendingEntry {
   wakeAtMs = 0
-  wakeTick = -1
+  wakeTick = unscheduled
   readonly sequence: number
   /** The target key, if any. Its `slot` is computed again when a new table has tenant splits. */
   readonly key: string | undefined

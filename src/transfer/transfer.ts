@@ -21,7 +21,7 @@ import { restMs, TickList } from '@ringset/base/collections/tick-list.ts'
 import { type ErrorCode, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { type ClientScheme, isTranslated } from '@ringset/base/host-port.ts'
-import { TimerWheel } from '@ringset/base/timer-wheel.ts'
+import { TimerWheel, unscheduled } from '@ringset/base/timer-wheel.ts'
 import { Announcer, arbitersOf } from '@ringset/protocol/announcer.ts'
 import type { ClientLinks, TransferRole } from '@ringset/protocol/client-links.ts'
 import type { EndpointId } from '@ringset/protocol/endpoint.ts'
@@ -596,7 +596,11 @@ export class Transfer implements TransferRole {
 
   /** Wakes the connection at `atMs` at the latest. */
   #watch(connection: Connection, atMs: number): void {
-    if (connection.wakeTick >= 0 && connection.wakeAtMs <= atMs && connection.phase !== 'opening') {
+    if (
+      connection.wakeTick !== unscheduled &&
+      connection.wakeAtMs <= atMs &&
+      connection.phase !== 'opening'
+    ) {
       return
     }
     this.#wheel.schedule(connection, atMs)

@@ -129,9 +129,9 @@ export function decodeFrame(buffer: Buffer, start: number, end: number, isLent =
   let at = start + headerBytes
   let table: Buffer | undefined
   if (flags === flagTable) {
-    const sizeBytes = end - at < 4 ? -1 : getU32(buffer, at)
+    const sizeBytes = end - at < 4 ? undefined : getU32(buffer, at)
     at += 4
-    if (sizeBytes < 0 || sizeBytes > end - at) {
+    if (sizeBytes === undefined || sizeBytes > end - at) {
       throw refused('BAD_PACKET', header, to, from, 'the attached routing table is truncated')
     }
     table = buffer.subarray(at, at + sizeBytes)

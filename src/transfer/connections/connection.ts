@@ -1,6 +1,7 @@
 import type { SmallMap } from '@ringset/base/collections/small-map.ts'
 import type { ClientScheme } from '@ringset/base/host-port.ts'
 import type { WheelEntry } from '@ringset/base/timer-wheel.ts'
+import { unscheduled } from '@ringset/base/timer-wheel.ts'
 import type { Pause } from '@ringset/limits'
 import type { Page, Route } from '@ringset/protocol/packets/layouts.ts'
 import type { Packet } from '@ringset/protocol/packets/packet.ts'
@@ -59,7 +60,7 @@ export interface Unacked {
 /** The state of one client connection in a gateway. */
 export class Connection implements WheelEntry {
   wakeAtMs = 0
-  wakeTick = -1
+  wakeTick = unscheduled
   readonly connId: number
   /** The client receives only gateway addresses of this scheme. */
   readonly scheme: ClientScheme

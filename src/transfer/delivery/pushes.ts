@@ -81,11 +81,12 @@ export class Pushes {
     if (pages.length === 1 && pageBytes(pages[0]!) <= this.#maxBytes)
       return [packet('PUSH', { pages, mark })]
     const pushes: Packet<'PUSH'>[] = []
-    let roomBytes = -1
+    let roomBytes = 0
     for (const page of pages) {
       const sizeBytes = pageBytes(page)
-      if (sizeBytes <= roomBytes) {
-        pushes.at(-1)!.payload.pages.push(page)
+      const last = pushes.at(-1)
+      if (last !== undefined && sizeBytes <= roomBytes) {
+        last.payload.pages.push(page)
         roomBytes -= sizeBytes
         continue
       }

@@ -2,7 +2,7 @@ import { Tally } from '@ringset/base/collections/tally.ts'
 import { restMs, type Ticking } from '@ringset/base/collections/tick-list.ts'
 import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
-import { TimerWheel, type WheelEntry } from '@ringset/base/timer-wheel.ts'
+import { TimerWheel, unscheduled, type WheelEntry } from '@ringset/base/timer-wheel.ts'
 import type { ClientLinks } from '@ringset/protocol/client-links.ts'
 import { type EndpointId, isFrom, isHttpEndpoint } from '@ringset/protocol/endpoint.ts'
 import {
@@ -261,7 +261,7 @@ export class HandlerRequests implements Ticking {
       sentAtMs: 0,
       isLookUp: false,
       wakeAtMs: 0,
-      wakeTick: -1
+      wakeTick: unscheduled
     }
     this.#env.metrics.count('handler_requests_total')
     const refusal = this.#refusalOf(pending) ?? this.#admit(pending)

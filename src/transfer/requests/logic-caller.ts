@@ -18,6 +18,7 @@ import { type ErrorCode, errorCodeOf, errorCodes } from '@ringset/base/error-cod
 import { RingsetError } from '@ringset/base/errors.ts'
 import { type PendingEntry, PendingTable } from '@ringset/base/pending-table.ts'
 import { backoffMs, withJitter } from '@ringset/base/retry/backoff.ts'
+import { unscheduled } from '@ringset/base/timer-wheel.ts'
 import { type Sender, SetLoad } from '@ringset/limits'
 import type { EndpointId } from '@ringset/protocol/endpoint.ts'
 import { answerTo, type PayloadOf, type RequestWith } from '@ringset/protocol/packets/kinds.ts'
@@ -83,7 +84,7 @@ interface SetCalls {
 /** One entry of the retry queue. */
 class Call implements PendingEntry {
   wakeAtMs = 0
-  wakeTick = -1
+  wakeTick = unscheduled
   readonly sequence: number
   readonly set: SetCalls
   readonly kind: LogicRequest

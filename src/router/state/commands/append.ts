@@ -60,7 +60,7 @@ import {
 import { logRecall } from '../../messaging/revocations/state/session-revocations.ts'
 import { contentRefusal } from '../../messaging/threads/state/thread-rules.ts'
 import type { RouterState } from '../router-state.ts'
-import { backEndSender } from '../sessions/dedup.ts'
+import { backEndSender, type EarlierAttempt } from '../sessions/dedup.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
 import { advanceStream, orderRefusal } from '../sessions/streams.ts'
 import {
@@ -98,9 +98,9 @@ export const append: Handler = {
 
 function planAppend(planning: Planning, sent: Append): void {
   const { slot, session, localMembers } = sent
-  const isPlain = sent.headerEnd === sent.kindStart
+  const isPlain = headerBytesOf(sent) === 0
   if (isPlain && planning.state.sessions.isWarm(session)) return
-  const header = isPlain ? undefined : messageIn(layTimelineRow(0, 0, 0, sent)).header
+  const header = isPlain ? undefined : decoded(sent).header
   const from = (): string => uidOf(sent)
   const senders = (): string[] => sendersOf(sent)
   const isKeyed = sent.clientMsgId >= firstKeyId
@@ -294,58 +294,65 @@ function sendersOf({
   return [sender, order?.connSeq === backEndConnSeq ? backEndSender(order.stream) : device]
 }
 
+/**
+ * Checks a message, and stores it. The order of the checks decides which error a sender gets, and
+ * must be the same on replicas of all versions.
+ * @param archived the target of an amendment, if it is only in the archive.
+ * @param keysMax the most keys that the sender may have in `KeptKeys`, if this one goes there.
+ */
 function executeAppend(
   state: RouterState,
   reader: ByteReader,
   entry: AppliedEntry,
   archived?: ArchivedTarget,
-  keysMax = 0
+  keysMax?: number
 ): AppendResult | CommandError {
   const { data, rows, wallMs } = entry
   const sent = readAppend(reader, data)
-  const { slot, localMembers, targetSets, session, clientMsgId, order } = sent
-  const name = entry.space.splits && routingKeyOf(session)
-  const refusal = state.ownership.refusal(rows, slot, sent.slotEpoch, name)
-  if (refusal !== undefined) return commandError(refusal)
+  const { slot, localMembers, targetSets, session, clientMsgId, order, kind } = sent
+  // The key is needed only to see whether a split has given the session another slot.
+  const routingKey = entry.space.splits === undefined ? undefined : routingKeyOf(session)
+  const notOwner = state.ownership.refusal(rows, slot, sent.slotEpoch, routingKey)
+  if (notOwner !== undefined) return commandError(notOwner)
 
   const row = state.sessions.get(rows, slot, session)
   const { 0: sender, 1: streamOwner } = sendersOf(sent)
   const seen = state.dedup.get(rows, row, sender)
-  const before =
-    state.dedup.find(seen, clientMsgId) ||
-    (keysMax && state.keptKeys.find(rows, row, uidOf(sent), clientMsgId))
-  if (before < 0) return commandError('DUPLICATE_EXPIRED')
-  const streams = order && streamOwner !== sender ? state.dedup.get(rows, row, streamOwner) : seen
-  const outOfTurn = order && orderRefusal(streams, order, wallMs)
-  if (before > 0) {
+  const keepsKey = keysMax !== undefined && keysMax > 0
+  const earlier: EarlierAttempt =
+    state.dedup.find(seen, clientMsgId) ??
+    (keepsKey ? state.keptKeys.find(rows, row, uidOf(sent), clientMsgId) : undefined)
+  if (earlier === 'expired') return commandError('DUPLICATE_EXPIRED')
+  const streams = streamOwner === sender || !order ? seen : state.dedup.get(rows, row, streamOwner)
+  const outOfTurn = order === undefined ? undefined : orderRefusal(streams, order, wallMs)
+  if (earlier !== undefined) {
     // The message is a duplicate, possibly stored by another stream. Advance this stream too, so
     // that its next message is accepted.
-    if (order && !outOfTurn) {
+    if (order !== undefined && outOfTurn === undefined) {
       advanceStream(streams, order, wallMs)
       state.dedup.save(streams)
     }
-    return duplicateResult(rows, slot, session, before, sent)
+    return duplicateResult(rows, slot, session, earlier, sent)
   }
-  const { kind } = sent
+
   const refused = isGroup(session) ? groupRefusal(state, entry, row, sent) : undefined
   if (refused !== undefined) return commandError(refused)
-  if (outOfTurn) return commandError(outOfTurn)
+  if (outOfTurn !== undefined) return commandError(outOfTurn)
   const verdict = judge(state, entry, row, sent, archived)
   if (typeof verdict === 'string') return commandError(verdict)
-  const isFull = keysMax > 0 && state.keptKeys.count(rows, row, uidOf(sent)) >= keysMax
-  if (isFull && kind !== messageKinds.recall) return commandError('TOO_MANY_KEYS')
-  const permit = sent.headerEnd - sent.kindStart >= permitHeaderBytes ? permitOf(sent) : undefined
+  const hasAllKeys = keepsKey && state.keptKeys.count(rows, row, uidOf(sent)) >= keysMax
+  if (hasAllKeys && kind !== messageKinds.recall) return commandError('TOO_MANY_KEYS')
+  const permit = permitOf(sent)
   if (permit !== undefined && !state.permits.isOpen(rows, row, permit, uidOf(sent))) {
     return commandError('DUPLICATE_EXPIRED')
   }
-  const mayHaveFiles = sent.headerEnd - sent.kindStart >= fileLimits.idBytes
-  const attach = mayHaveFiles ? attachment(state, entry, row, sent) : undefined
-  if (attach === false) return commandError('FILE_NOT_ATTACHABLE')
-
+  const attach = attachment(state, entry, row, sent)
+  if (typeof attach === 'string') return commandError(attach)
   if (state.members.leaving(rows, row, localMembers, entry.space)) {
     return commandError('SLOT_SEALED')
   }
   if (!beginEra(state, entry, row, targetSets)) return commandError('SLOT_SEALED')
+
   const msgid = row.latest + 1
   const ordinal = row.state.ordinal + Number(kind === messageKinds.content)
   const laid = layTimelineRow(msgid, wallMs, ordinal, sent)
@@ -359,14 +366,20 @@ function executeAppend(
     state.dailyCounts.addMessage(entry, session, () => uidOf(sent))
   }
   state.dedup.add(seen, clientMsgId, msgid, order?.window ?? defaultWindow)
-  if (keysMax > 0 && !isFull)
+  if (keepsKey && !hasAllKeys)
     state.keptKeys.add(rows, row, uidOf(sent), { id: clientMsgId, msgid, atMs: wallMs })
-  if (order) advanceStream(streams, order, wallMs)
+  if (order !== undefined) advanceStream(streams, order, wallMs)
   state.dedup.save(seen)
   if (streams !== seen) state.dedup.save(streams)
   announce(state, entry, row, stored, targetSets, kind === messageKinds.content)
   return { msgid, duplicate: false, atMs: wallMs }
 }
+
+/** The size of the header's fields after the ordinal. It is 0 for a plain message. */
+const headerBytesOf = ({ kindStart, headerEnd }: Append): number => headerEnd - kindStart
+
+/** Decodes a message that has no msgid yet. The usual message is stored without this. */
+const decoded = (sent: Append, atMs = 0): Message => messageIn(layTimelineRow(0, atMs, 0, sent))
 
 /** Why the rules of a group forbid this message; undefined if they allow it. */
 function groupRefusal(
@@ -391,29 +404,31 @@ function groupRefusal(
 const permitHeaderBytes = 20
 
 function permitOf(sent: Append): number | undefined {
-  return messageIn(layTimelineRow(0, 0, 0, sent)).header?.permit
+  return headerBytesOf(sent) < permitHeaderBytes ? undefined : decoded(sent).header?.permit
 }
 
 function isMarkedRecall(sent: Append): boolean {
-  const { header } = messageIn(layTimelineRow(0, 0, 0, sent))
+  const { header } = decoded(sent)
   return header?.kind === messageKinds.recall && header.notice === true
 }
 
 /**
- * Returns a function that binds the attachments of a message to its msgid. Returns false if the
- * attachments are not allowed, and undefined if there are none.
+ * Returns a function that binds the attachments of a message to its msgid. Returns an error code if
+ * the attachments are not allowed, and undefined if there are none.
  */
 function attachment(
   state: RouterState,
   entry: AppliedEntry,
   row: SessionRow,
   sent: Append
-): ((msgid: number) => void) | false | undefined {
-  const { from, header } = messageIn(layTimelineRow(0, 0, 0, sent))
+): ((msgid: number) => void) | ErrorCode | undefined {
+  if (headerBytesOf(sent) < fileLimits.idBytes) return undefined
+  const { from, header } = decoded(sent)
   const ids = header?.files
   if (ids === undefined) return undefined
   const files = new MessageAttachments(state, entry, row)
-  return files.areAttachable(ids, from) && (msgid => files.attach(ids, msgid))
+  if (!files.areAttachable(ids, from)) return 'FILE_NOT_ATTACHABLE'
+  return msgid => files.attach(ids, msgid)
 }
 
 /**
@@ -453,15 +468,16 @@ function judge(
   if ((flags & blocksPeerFlag) !== 0 && kind !== messageKinds.recall) return 'USER_BLOCKED'
   if ((flags & toDeactivatedFlag) !== 0) return 'USER_DEACTIVATED'
   if ((flags & overQuotaFlag) !== 0) return 'STORAGE_QUOTA_EXCEEDED'
-  if (!isAmendment(kind) && sent.headerEnd === sent.kindStart) return undefined
-  const message = messageIn(layTimelineRow(0, wallMs, 0, sent))
+  if (!isAmendment(kind) && headerBytesOf(sent) === 0) return undefined
+  const message = decoded(sent, wallMs)
   const isBackEnd = (flags & backEndFlag) !== 0
   if (isAmendment(kind)) {
     return judgeAmendment(state, rows, row, message, { isBackEnd, editWindowMs }, archived)
   }
   const at = { groups: state.groups, rows, group: row }
   if (!isGroup(row.session)) {
-    return message.header?.thread && contentRefusal(at, message, isBackEnd, archived?.target)
+    if (message.header?.thread === undefined) return undefined
+    return contentRefusal(at, message, isBackEnd, archived?.target)
   }
   const { onBehalfOf } = message.header!
   const refusal =

@@ -15,6 +15,12 @@ import type { SessionRow, Sessions } from './sessions.ts'
 import { readStreams, type Streams, writeStreams } from './streams.ts'
 import type { SessionRef } from './timelines.ts'
 
+/**
+ * The msgid that an earlier attempt with the same id got, or undefined if there was none. An id
+ * below the deduplication window is `expired`: whether it was stored is no longer known.
+ */
+export type EarlierAttempt = number | 'expired' | undefined
+
 /** The number of idempotency keys remembered per user and session. */
 export const keyWindow = 255
 /** A sender with more ids or streams than this has a row of its own. */
@@ -129,14 +135,15 @@ export class Dedup extends SlotTable<DedupRow> {
     if (isExpired) this.#overwrite(session, sender, blankState())
   }
 
-  /** Returns the msgid stored for an id, 0 if the id is new, or −1 if it is below the window. */
-  find(row: SenderRecord, clientMsgId: number): number {
+  /** Looks for an earlier attempt with this id. */
+  find(row: SenderRecord, clientMsgId: number): EarlierAttempt {
     const ids = row.clientMsgIds
     const count = ids.length
-    if (count === 0 || clientMsgId > ids[count - 1]!) return 0
+    if (count === 0 || clientMsgId > ids[count - 1]!) return undefined
     const at = placeOf(ids, clientMsgId)
-    if (ids[at] === clientMsgId) return row.msgids[at]!
-    return at === 0 && row.wasFull && clientMsgId < firstKeyId ? -1 : 0
+    // A group change that had no effect on an empty group has the msgid 0, and may run again.
+    if (ids[at] === clientMsgId) return row.msgids[at] || undefined
+    return at === 0 && row.wasFull && clientMsgId < firstKeyId ? 'expired' : undefined
   }
 
   /**

@@ -75,9 +75,9 @@ export class KeptKeys {
     return this.#buckets.ofSlot(rows, at.slot, rootOf(at, uid)).count
   }
 
-  /** The msgid of the message with this key; 0 if the key is unknown. */
-  find(rows: RowReader, at: SessionRef, uid: string, id: number): number {
-    return this.get(rows, at, uid, id)?.msgid ?? 0
+  /** The msgid of the message with this key; undefined if the key is unknown. */
+  find(rows: RowReader, at: SessionRef, uid: string, id: number): number | undefined {
+    return this.get(rows, at, uid, id)?.msgid
   }
 
   get(rows: RowReader, at: SessionRef, uid: string, id: number): KeptKey | undefined {

@@ -17,7 +17,7 @@ import { SmallMap } from '@ringset/base/collections/small-map.ts'
 import { type ErrorCode, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { backoffMs } from '@ringset/base/retry/backoff.ts'
-import { TimerWheel, type WheelEntry } from '@ringset/base/timer-wheel.ts'
+import { TimerWheel, unscheduled, type WheelEntry } from '@ringset/base/timer-wheel.ts'
 import type { MessageOrder } from '@ringset/protocol/message-order.ts'
 import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import { hardLimits } from '@ringset/protocol/packets/layouts.ts'
@@ -67,7 +67,7 @@ type OnDone = (result: SendResult, item: Outgoing) => void
 
 export class Outgoing extends OrderedMessage implements WheelEntry {
   wakeAtMs = 0
-  wakeTick = -1
+  wakeTick = unscheduled
   readonly waitingLink: Link<Outgoing> = new Link(this)
   readonly recentLink: Link<Outgoing> = new Link(this)
   readonly session: string

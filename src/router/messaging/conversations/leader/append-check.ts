@@ -62,11 +62,11 @@ export function checkAppend(
   const { machine, rows, env } = parts
   const { session, uid, clientMsgId, header } = sent
   const row = machine.sessions.get(rows, route.slot, session)
-  const msgid =
-    machine.dedup.find(machine.dedup.get(rows, row, senderOf(sent)), clientMsgId) ||
-    (keepsKey(parts, sent) ? machine.keptKeys.find(rows, row, uid, clientMsgId) : 0)
-  if (msgid < 0) return 'DUPLICATE_EXPIRED'
-  if (msgid > 0) return retry(msgid, readMessage(rows, row, msgid), sent)
+  const earlier =
+    machine.dedup.find(machine.dedup.get(rows, row, senderOf(sent)), clientMsgId) ??
+    (keepsKey(parts, sent) ? machine.keptKeys.find(rows, row, uid, clientMsgId) : undefined)
+  if (earlier === 'expired') return 'DUPLICATE_EXPIRED'
+  if (earlier !== undefined) return retry(earlier, readMessage(rows, row, earlier), sent)
 
   const kind = header?.kind ?? messageKinds.content
   const atMs = env.wallMs()
@@ -78,8 +78,8 @@ export function checkAppend(
   if (kind !== messageKinds.recall && hasDeactivated(parts, route.members))
     return 'USER_DEACTIVATED'
   const message = { ...sent, msgid: 0, from: uid, atMs }
-  if (!isAmendment(kind))
-    return (header && contentRefusal(at, message, false, archived?.target)) ?? {}
+  if (header === undefined) return {}
+  if (!isAmendment(kind)) return contentRefusal(at, message, false, archived?.target) ?? {}
   const verdict = judgeAmendment(
     machine,
     rows,

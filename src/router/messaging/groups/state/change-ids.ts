@@ -1,3 +1,4 @@
+import { assert } from '@ringset/base/errors.ts'
 import { firstKeyId } from '@ringset/protocol/message-key.ts'
 import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import type { AppliedEntry } from '#state/commands/command.ts'
@@ -42,7 +43,9 @@ export class ChangeIds {
     const recent = this.#recent()
     // Also look for the bare key, because version 3.0 clients and clusters store keys without a
     // digest.
-    return dedup.find(recent, this.#recentId()) || dedup.find(recent, firstKeyId + id)
+    const earlier = dedup.find(recent, this.#recentId()) ?? dedup.find(recent, firstKeyId + id)
+    assert(earlier !== 'expired', 'only sequential ids expire')
+    return earlier ?? 0
   }
 
   /** Whether the change has an idempotency key, and its sender has reached the key limit. */

@@ -1,6 +1,6 @@
 import { restMs } from '@ringset/base/collections/tick-list.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
-import { TimerWheel, type WheelEntry } from '@ringset/base/timer-wheel.ts'
+import { TimerWheel, unscheduled, type WheelEntry } from '@ringset/base/timer-wheel.ts'
 import { callStepOf } from '@ringset/protocol/calls/call-messages.ts'
 import type { EndpointId } from '@ringset/protocol/endpoint.ts'
 import { isFrom } from '@ringset/protocol/endpoint.ts'
@@ -186,7 +186,7 @@ export class Notifier {
       if (room-- === 0) break
       this.#due.delete(watch)
       this.#examine(watch, this.#options)
-      if (watch.wakeTick >= 0) continue
+      if (watch.wakeTick !== unscheduled) continue
       if (watch.notified.size > 0) this.#idle.add(watch)
       else this.#watches.delete(keyOf(watch))
     }
@@ -259,7 +259,7 @@ export class Notifier {
       recheckAtMs: 0,
       pausedUntilMs: 0,
       wakeAtMs: 0,
-      wakeTick: -1
+      wakeTick: unscheduled
     }
     this.#watches.set(keyOf(watch), watch)
     return watch
@@ -267,7 +267,7 @@ export class Notifier {
 
   /** Sets a watch's timer, unless it is already due earlier. */
   #schedule(watch: Watch, atMs: number): void {
-    if (this.#due.has(watch) || (watch.wakeTick >= 0 && watch.wakeAtMs <= atMs)) return
+    if (this.#due.has(watch) || (watch.wakeTick !== unscheduled && watch.wakeAtMs <= atMs)) return
     this.#idle.delete(watch)
     this.#wheel ??= new TimerWheel(this.#ports.parts.env.nowMs(), 50)
     this.#wheel.schedule(watch, atMs)
