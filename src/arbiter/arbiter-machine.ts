@@ -172,6 +172,9 @@ export class ArbiterMachine implements StateMachine {
       if (typeof outcome === 'string') {
         results.push(outcome)
       } else {
+        // A recovery brings its own table, and input must not stop a replica.
+        const leastLevel = command.type === 'recover' ? 0 : (table?.level ?? 0)
+        assert(outcome.level >= leastLevel, 'the feature level never falls')
         table = this.#checked(outcome)
         results.push('done')
       }

@@ -18,6 +18,7 @@
 import { ByteWriter } from '@ringset/base/bytes.ts'
 import { Queue } from '@ringset/base/collections/queue.ts'
 import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
+import { assert } from '@ringset/base/errors.ts'
 import type { EndpointId } from '@ringset/protocol/endpoint.ts'
 import type { Packet } from '@ringset/protocol/packets/packet.ts'
 import type { RoleEnv } from '@ringset/protocol/role.ts'
@@ -311,6 +312,8 @@ export class Proposals {
     const { commands, data } = entry
     this.#pendingCommands -= commands.length
     this.#pendingBytes -= data!.length
+    assert(results.length === commands.length, 'each command has one result')
+    assert(this.#pendingCommands >= 0 && this.#pendingBytes >= 0, 'an entry is settled once')
     for (let i = 0; i < commands.length; i++) {
       work.begin(workBytes[i] ?? 0)
       this.#settle(commands[i]!, results[i])

@@ -6,7 +6,7 @@ import { ConnectionTable } from './connection-table.ts'
 it('counts the open connections by partition, also those from before a split, but no probes', () => {
   const table = new ConnectionTable()
   const [, , eve] = ['ann', 'acme-eve', 'acme-eve', '', `${probePrefix}1`].map((uid, connId) => {
-    const connection = { uid, connId, phase: 'new' } as Connection
+    const connection = { uid, connId, phase: 'opening' } as Connection
     table.add(connection)
     if (uid !== '') table.open(connection)
     return connection

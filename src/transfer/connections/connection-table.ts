@@ -1,3 +1,4 @@
+import { assert } from '@ringset/base/errors.ts'
 import { probePrefix } from '@ringset/protocol/records/directory-records.ts'
 import { type PartitionConnections, partitionOf } from '@ringset/protocol/statistics/set-stats.ts'
 import type { SlotSpace } from '@ringset/routing-table/slot-of.ts'
@@ -58,6 +59,7 @@ export class ConnectionTable {
 
   /** Moves a connection from `opening` to `open`, making it its device's current connection. */
   open(connection: Connection): void {
+    assert(connection.phase === 'opening', 'a connection opens once, after its registration')
     connection.phase = 'open'
     this.#byDevice.set(keyOf(connection), connection)
     this.#countUser(connection.uid, 1)
@@ -89,6 +91,7 @@ export class ConnectionTable {
 
 function add(counts: Map<string, number>, key: string, change: number): void {
   const count = (counts.get(key) ?? 0) + change
+  assert(count >= 0, 'only counted connections are removed')
   if (count > 0) counts.set(key, count)
   else counts.delete(key)
 }

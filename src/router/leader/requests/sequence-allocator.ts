@@ -1,4 +1,5 @@
 import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
+import { assert } from '@ringset/base/errors.ts'
 import type { EndpointId } from '@ringset/protocol/endpoint.ts'
 import type { Packet } from '@ringset/protocol/packets/packet.ts'
 import { type CommandError, isCommandError } from '../../state/commands/command.ts'
@@ -174,6 +175,7 @@ export class SequenceAllocator {
     const { count } = request.payload
     const first = allocation.next
     allocation.next += count
+    assert(allocation.next - 1 <= allocation.last, 'only committed numbers are handed out')
     this.#ports.replies.ok(from, request, 'SEQUENCE_OK', { first, count })
   }
 

@@ -209,6 +209,7 @@ export class RowCatalog {
   }
 
   #rotate(): void {
+    assert(this.#changed.size === 0, 'changed rows are flushed before they leave the cache')
     this.#youngBytes = 0
     for (const cache of this.#caches) cache.rotate?.()
   }

@@ -1,4 +1,5 @@
 import { ByteReader, ByteWriter } from '@ringset/base/bytes.ts'
+import { assert } from '@ringset/base/errors.ts'
 import { prices } from '@ringset/protocol/work/work.ts'
 import type { Rows } from '@ringset/raft'
 import { rowContent } from '@ringset/raft'
@@ -93,6 +94,7 @@ abstract class RowTable<T extends Row> implements RowCache {
 
   touch(row: T): void {
     if (row.dirty) return
+    assert(row.live !== undefined, 'a changed row comes from the cache, not from `peek`')
     row.dirty = true
     const live = row.live as TableRow<T>
     this.#work.bytes += prices.writtenRow + live.sizeBytes * prices.convertedByte

@@ -1,3 +1,4 @@
+import { assert } from '@ringset/base/errors.ts'
 import { decodeMessage } from '@ringset/protocol/content/stored-message.ts'
 import type { Message } from '@ringset/protocol/packets/layouts.ts'
 import { isContent, isUncounted } from '@ringset/protocol/packets/message-header.ts'
@@ -33,6 +34,7 @@ export function senderIndex(session: string, { from, header }: Message): number 
  */
 export function advanceCursor(rows: Rows, row: SessionRow, position: number, msgid: number): void {
   const member = row.state.members[position]!
+  assert(member.readTo < msgid && msgid <= row.latest, 'a cursor advances to an existing message')
   const { sent } = row.state.members[1 - position]!
   const above = row.latest - msgid
   if (above <= examinedMax && above < msgid - member.readTo) {
