@@ -30,7 +30,7 @@ class Walk {
     this.#plan = plan
     this.#random = new Prng(seed, 'walk')
     this.#cluster = new Cluster({ seed, encode: true })
-    // RAFT_TRACE=1 RAFT_FIRST_SEED=617 RAFT_SEEDS=1 shows how a seed fails.
+    // RAFT_TRACE=1 RINGSET_SEED=617 RAFT_SEEDS=1 shows how a seed fails.
     if (process.env.RAFT_TRACE === '1') this.#cluster.trace = line => this.#trace.push(line)
     const voters = Array.from({ length: plan.replicas }, (_, i) => i + 1)
     const spare = plan.changes ? [plan.replicas + 1, plan.replicas + 2] : []

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { RaftScript } from './raft-script.ts'
 
-const folder = new URL('./raft/', import.meta.url)
+const folder = new URL('./scripts/', import.meta.url)
 const update = process.env.UPDATE_GOLDEN === '1'
 
 interface Block {

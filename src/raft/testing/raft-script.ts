@@ -5,7 +5,7 @@ import { type Command, ids, parse } from './raft-command.ts'
 import type { Node } from './raft-node.ts'
 import { printEntries, printEntry, printMessage, printReady, printStatus } from './raft-print.ts'
 
-/** Runs the command language of `scripts/*.txt`; see `docs/internals/testing.md`. */
+/** Runs the command language of `scripts/*.txt`; `#handlers` lists the commands. */
 export class RaftScript {
   readonly #cluster = new Cluster({ seed: 1, encode: true })
   #held: RaftMessage[] = []
