@@ -3,6 +3,19 @@ import { describe, expect, it } from 'vitest'
 import { Inflight, Progress } from './progress.ts'
 
 describe('inflight window (86)', () => {
+  it('refuses an append that does not follow the newest one in flight', () => {
+    const inflight = new Inflight(2, 100)
+    inflight.add(3, 1)
+    inflight.add(5, 1)
+    inflight.freeTo(3)
+    // The newest append is now in the last position of the ring.
+    expect(() => inflight.add(4, 1)).toThrow('index order')
+    expect(() => inflight.add(5, 1)).toThrow('index order')
+    inflight.clear()
+    inflight.add(4, 1)
+    expect(inflight.count).toBe(1)
+  })
+
   it('behaves like a plain list', () => {
     const action = fc.oneof(
       fc.record({ add: fc.integer({ min: 1, max: 5 }), bytes: fc.nat(50) }),

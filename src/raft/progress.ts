@@ -45,10 +45,15 @@ export class Inflight {
   /**
    * Records an append that ends at `lastIndex`. The caller must have checked `full`, because an
    * additional append would overwrite the oldest one in the ring, and must add appends in index
-   * order.
+   * order, because `freeTo` stops at the first append that is not acknowledged.
    */
   add(lastIndex: number, sizeBytes: number): void {
     assert(!this.full(), 'an append is sent only while the window has room')
+    const newest = (this.#start + this.#count - 1) % this.#limitMessages
+    assert(
+      this.#count === 0 || this.#indexes[newest]! < lastIndex,
+      'appends are added in index order'
+    )
     const at = (this.#start + this.#count) % this.#limitMessages
     this.#indexes[at] = lastIndex
     this.#sizes[at] = sizeBytes
