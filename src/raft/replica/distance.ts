@@ -36,7 +36,7 @@ export class Distance {
 
   /**
    * Recomputes `factor`. The replica calls this once `checkAtMs` is reached.
-   * @param queueMs the links' queueing delay: see `LinkWindow.queueMs`.
+   * @param queueMs the links' queueing delay: see `ReplicaOptions.queueMs`.
    */
   check(nowMs: number, voters: readonly ReplicaId[], queueMs = 0): void {
     this.checkAtMs = nowMs + checkEveryMs

@@ -16,6 +16,7 @@ export type ProposeOutcome = { readonly results: readonly unknown[] } | 'lost'
 
 export interface ReplicaOptions {
   readonly config: RaftConfig
+  /** The length of a tick, which is the unit of the timeouts in `config`. */
   readonly tickMs: number
   readonly store: ReplicaStore
   readonly machine: StateMachine
@@ -29,6 +30,7 @@ export interface ReplicaOptions {
   readonly clock: Clock
   /** Like `clock.nowMs`, but it also advances during a call. Default: `clock.nowMs`. */
   runningMs?(): number
+  /** It must be seeded differently at each start, because it also generates ids and nonces. */
   readonly random: Random
   readonly log: Log
   readonly metrics: Metrics
@@ -37,7 +39,10 @@ export interface ReplicaOptions {
   readonly snapshotChunkBytes?: number
   /** Whether this replica should avoid leadership for now; called in every tick. */
   reluctant?(): boolean
-  /** Whether a replica is in a drained zone; called in every tick. Default: none is. */
+  /**
+   * Whether a replica is drained: it should not lead, for example because its zone is being taken
+   * out of service. Called in every tick. Default: none is.
+   */
   readonly isDrained?: (id: ReplicaId) => boolean
   /**
    * The round trip to another replica; undefined if it is unknown. The replica calls this twice a
@@ -45,22 +50,23 @@ export interface ReplicaOptions {
    */
   roundTripMs?(id: ReplicaId): number | undefined
   /**
-   * How long data waits on the link to another replica: see `LinkWindow.queueMs`. The replica calls
-   * this twice a second.
+   * How long data waits in the queues of the link to another replica. The replica calls this twice
+   * a second.
    */
   queueMs?(id: ReplicaId): number
   /**
-   * The bytes that may be in flight to another replica: see `RoleEnv.windowBytes`. A leader calls
-   * this in every tick. Default: no limit.
+   * The bytes that may be in flight to another replica, for a host that measures its links. A
+   * leader calls this in every tick. Default: no limit.
    */
   readonly windowBytes?: (id: ReplicaId) => number
   /** Whether any of the replica's database files are damaged; called in every tick. */
   damaged?(): boolean
   /** Returns the usable disk space in bytes, excluding the reserve. Default: unlimited. */
   spareBytes?(): number
+  /** Sends a message to `message.to`, or drops it. It must not call back into this replica. */
   send(message: RaftMessage): void
   /**
-   * Asks the role to flush soon because of an asynchronous event, such as a completed disk write.
+   * Asks the host to flush soon because of an asynchronous event, such as a completed disk write.
    */
   wake(): void
   /** Called when the replica starts or stops serving as leader (see `leading`). */
@@ -77,8 +83,8 @@ export interface LineageStatus extends LogLineage {
 
 /**
  * One replica of a replicated state machine: Raft core, store and state machine, driven
- * synchronously. A role owns it and calls `step`, `tick` and `flush`. `flush` writes to the store,
- * sends messages, applies entries and runs callbacks.
+ * synchronously. Its host owns it and calls `step`, `tick` and `flush`. `flush` writes to the
+ * store, sends messages, applies entries and runs callbacks.
  */
 export interface ReplicaApi {
   /**
@@ -96,12 +102,12 @@ export interface ReplicaApi {
   getRow(key: string): Buffer | undefined
   /**
    * Reads a page of rows that reflects all entries applied before the call. `done` runs in a later
-   * turn, after which the role is flushed.
+   * turn, after which `wake` is called.
    */
   readRows(range: RowRange, done: (page: RowPage) => void): void
   /**
-   * Reads the rows of a plan off the event loop, so that `getRow` does not wait for the disk. The
-   * role is flushed when the result has become ready.
+   * Reads the rows of a plan off the event loop, so that `getRow` does not wait for the disk.
+   * `wake` is called when the result has become ready.
    */
   readAhead(plan: ReadPlan): Readiness
   /** Like `readAhead`, for a command being proposed. Its entry is applied only after the reads. */
@@ -125,7 +131,7 @@ export interface ReplicaApi {
   read(done: (confirmed: boolean) => void): Refusal | undefined
   /**
    * Whether this replica is writing an append to disk. A proposal made now would wait for it, so a
-   * role can collect more commands first. The role is flushed again when the write is done.
+   * host can collect more commands first. `wake` is called when the write is done.
    */
   appending(): boolean
   /** The round trip to the farthest voter; 0 while it is unknown. */

@@ -1,6 +1,6 @@
 /*
- * One replica of a replicated state machine. Routers and arbiters each own one, and use it through
- * `ReplicaApi` (replica-api.ts).
+ * One replica of a replicated state machine. The application that owns it, its *host*, uses it
+ * through `ReplicaApi` (replica-api.ts).
  *
  * The Raft core (../raft.ts) only decides what to write, send and apply. This file carries those
  * decisions out without waiting for writes. `step`, `tick` and `propose` feed the core. `flush`

@@ -74,7 +74,7 @@ export interface DatabaseOptions {
   readonly spareDescriptors?: number
   /**
    * Fails with DATA_GONE when the directory is deleted, replaced or unmounted. `isOnlyCopy` means
-   * that no other replica has its messages.
+   * that no other replica has its data.
    */
   readonly guard?: { readonly isOnlyCopy: boolean }
   /** Injects disk faults. */

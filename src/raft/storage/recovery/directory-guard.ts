@@ -35,7 +35,7 @@ const deletedSuffix = ' (deleted)'
 const markerOf = (directory: string): string => `${directory}.gone`
 
 /**
- * Throws DATA_GONE instead of letting the only replica of a set start with the wrong data.
+ * Throws DATA_GONE instead of letting the only replica of a group start with the wrong data.
  * @param hasRun whether the node is known to have had a database.
  */
 export function refuseGoneDirectory(directory: string, hasRun: boolean): void {
