@@ -28,6 +28,7 @@ const layers = {
   protocol: ['base', 'routing-table'],
   limits: ['base', 'routing-table'],
   raft: ['base'],
+  'raft/example': ['base', 'raft', 'raft/storage'],
   'raft/storage': ['base', 'raft'],
   'raft/testing': ['base', 'raft', 'raft/storage'],
   net: ['base', 'routing-table', 'protocol'],

@@ -28,7 +28,7 @@ const imports = folders.flatMap(folder =>
     )
 )
 const isShipped = ({ path }: { path: string }): boolean =>
-  !/\.(test|fixture)\.ts$|^test\/|^cmd\/packaging\//.test(path)
+  !/\.(test|fixture)\.ts$|^test\/|^cmd\/packaging\/|^src\/raft\/example\//.test(path)
 const packageOf = (specifier: string): string | undefined =>
   /^(?:@[\w-]+\/)?\w[\w.-]*(?=\/|$)/.exec(specifier)?.[0]
 
