@@ -32,6 +32,6 @@ export const guestKinds = {
     56,
     struct({ uid, sessions, uids }),
     struct({ isGuest: bool(), readable: sessions, writable: sessions, visible: uids }),
-    { clients: false, gateways: true, users: false, waits: true }
+    { clients: false, gateways: true, users: false, waits: true, effect: 'none', routing: 'user' }
   )
 } as const

@@ -64,7 +64,7 @@ export const conversationKinds = {
     160,
     struct({ uid, session, version: uint(), patch: conversationPatch }),
     readState,
-    { ...fromUsers, clients: false }
+    { ...fromUsers, clients: false, effect: 'data', routing: 'user' }
   ),
   /**
    * Reads the privacy settings, and updates any that are specified. `version` works as in SETTINGS.
@@ -80,7 +80,12 @@ export const conversationKinds = {
       notify: added(optional(notifyLevel), undefined)
     }),
     privacy,
-    fromUsers
+    {
+      ...fromUsers,
+      effect: ({ firstMessage, groupAdds, notify }) =>
+        (firstMessage ?? groupAdds ?? notify) === undefined ? 'none' : 'data',
+      routing: 'user'
+    }
   ),
   /**
    * Lists the pinned messages as of msgid `asOf`, in ascending order. `messages` contains as many
@@ -95,7 +100,7 @@ export const conversationKinds = {
       msgids: list(uint(), conversationLimits.pins),
       messages: list(message, conversationLimits.pins)
     }),
-    fromUsers
+    { ...fromUsers, effect: 'none', routing: 'memberOrVisitor' }
   ),
   /** Lists the users who reacted to a message with the given emoji, earliest first. */
   ...request(
@@ -103,7 +108,7 @@ export const conversationKinds = {
     166,
     struct({ uid, session, msgid: uint(), emoji }),
     struct({ uids: list(uid, conversationLimits.reactions) }),
-    fromUsers
+    { ...fromUsers, effect: 'none', routing: 'memberOrVisitor' }
   ),
   /**
    * Returns a thread's root and replies in ascending order. The page starts at `msgid` or, with
@@ -115,7 +120,7 @@ export const conversationKinds = {
     122,
     struct({ uid, session, root: uint(), msgid: uint(), backward: bool(), limit: uint() }),
     struct({ page: historyPage, hasOlder: bool(), state: threadState }),
-    fromUsers
+    { ...fromUsers, effect: 'none', routing: 'memberOrVisitor' }
   ),
   /** Advances a thread's read cursor. Changing `following` requires the current `version`. */
   ...request(
@@ -130,7 +135,7 @@ export const conversationKinds = {
       following: optional(bool())
     }),
     threadState,
-    fromUsers
+    { ...fromUsers, effect: 'data', routing: 'user' }
   ),
   /**
    * Lists the threads that the user follows in a session, or in all sessions if `session` is empty.
@@ -144,7 +149,7 @@ export const conversationKinds = {
       threads: list(threadState, conversationLimits.listedThreads),
       examined: uint()
     }),
-    fromUsers
+    { ...fromUsers, effect: 'none', routing: 'user' }
   ),
   /**
    * Lists the messages that mention the user, newest first. `next` is the `skip` value for the next
@@ -155,7 +160,7 @@ export const conversationKinds = {
     176,
     struct({ uid, skip: uint() }),
     struct({ results: list(record({ session, message }), 100), next: uint() }),
-    fromUsers
+    { ...fromUsers, effect: 'none', routing: 'user' }
   ),
   /**
    * Copies `uid`'s settings to the slot that needs them: the other member's slot, or the group's
@@ -166,13 +171,18 @@ export const conversationKinds = {
     168,
     struct({ uid, session, version: uint(), blocked: bool(), clearedTo: uint() }),
     empty,
-    fromLogics
+    { ...fromLogics, effect: 'data', routing: 'explicit' }
   ),
   /**
    * Counts one new conversation or group against the user's hourly limit, or refuses it. If
-   * `newPeers` is present, it atomically counts one conversation for each listed user instead.
+   * `newPeers` is present, it atomically counts one conversation for each listed user instead. Like
+   * SEQUENCE, it counts as having no effect.
    */
-  ...request('QUOTA', 170, struct({ uid, session, newPeers: addedUsers }), empty, fromLogics),
+  ...request('QUOTA', 170, struct({ uid, session, newPeers: addedUsers }), empty, {
+    ...fromLogics,
+    effect: 'none',
+    routing: 'user'
+  }),
   /**
    * Checks whether `by` may add `uids`, which belong to one set, to a group. The response lists the
    * users whose settings forbid it (`refused`), who have no conversation with `by` (`newPeers`),
@@ -184,7 +194,7 @@ export const conversationKinds = {
     172,
     struct({ by: uid, uids: users, isCall: optional(bool()) }),
     struct({ refused: users, newPeers: addedUsers, unknown: addedUsers }),
-    fromLogics
+    { ...fromLogics, effect: 'none', routing: 'explicit' }
   ),
   /** Router → gateway: these connections must not see the presence of `uid` any more. */
   UNWATCH: kind(174, struct({ transferBootId: id48(), connIds: list(uint(), 1_000), uid }))

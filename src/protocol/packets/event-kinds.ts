@@ -178,7 +178,7 @@ export const eventKinds = {
       warning: optional(text(eventLimits.errorBytes))
     }),
     struct({ granted: bool() }),
-    fromNodes
+    { ...fromNodes, effect: 'data', routing: 'explicit' }
   ),
   /**
    * Commits `delivered`, which is the previous response's `progress`. Returns the next events from
@@ -196,7 +196,7 @@ export const eventKinds = {
       outcomes: optional(list(eventOutcome, eventLimits.pageEvents))
     }),
     struct({ events, progress, resent: optional(positions) }),
-    fromNodes
+    { ...fromNodes, effect: 'data', routing: 'explicit' }
   ),
   /**
    * Returns the events after the given positions in time order, skipping any before `fromMs`.
@@ -208,7 +208,7 @@ export const eventKinds = {
     224,
     struct({ fromMs: uint(), after: positions, limit }),
     struct({ events, more: bool() }),
-    fromNodes
+    { ...fromNodes, effect: 'none', routing: 'explicit' }
   ),
   /**
    * Seeks a sink to the given position in each slot. Position 0 means the first event at or after
@@ -219,7 +219,7 @@ export const eventKinds = {
     226,
     struct({ sink: name, fromMs: uint(), from: positions }),
     struct({ slots: list(u16(), eventLimits.slots) }),
-    fromNodes
+    { ...fromNodes, effect: 'data', routing: 'explicit' }
   ),
   /**
    * Acts on the dead-lettered events at these positions; 0 means all events in a slot. The response
@@ -234,6 +234,6 @@ export const eventKinds = {
       count: uint(),
       events: list(deadLetter, eventLimits.pageEvents)
     }),
-    fromNodes
+    { ...fromNodes, effect: 'data', routing: 'explicit' }
   )
 } as const

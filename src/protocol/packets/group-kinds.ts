@@ -41,7 +41,7 @@ export const groupKinds = {
       digest: added(optional(id48()), undefined)
     }),
     struct({ msgid: uint(), changed: bool() }),
-    fromUsers
+    { ...fromUsers, effect: 'data', routing: 'session' }
   ),
   /**
    * Describes a group. `invite` lets a non-member see a closed group. Gateways set `isGuest` for
@@ -52,7 +52,7 @@ export const groupKinds = {
     130,
     struct({ uid, session, invite: inviteCode, isGuest: added(optional(bool()), undefined) }),
     groupInfo,
-    fromUsers
+    { ...fromUsers, effect: 'none', routing: 'session' }
   ),
   /**
    * Lists the members in no particular order. `after` is 0 for the first page, and `next` is 0 on
@@ -69,7 +69,7 @@ export const groupKinds = {
       enough: added(optional(uint()), undefined)
     }),
     struct({ members: list(groupMember, groupLimits.listedMembers), next: uint() }),
-    fromUsers
+    { ...fromUsers, effect: 'none', routing: 'session' }
   ),
   /** Lists which recipients of a message have read it. A logic answers it using GROUP_READERS. */
   ...request(
@@ -77,7 +77,7 @@ export const groupKinds = {
     134,
     struct({ uid, session, msgid: uint() }),
     struct({ read: fewUsers, unread: fewUsers }),
-    fromUsers
+    { ...fromUsers, effect: 'none', routing: 'session' }
   ),
   /** The same query for a subset of members, all in one set. */
   ...request(
@@ -85,7 +85,7 @@ export const groupKinds = {
     136,
     struct({ session, msgid: uint(), uids: fewUsers }),
     struct({ read: fewUsers, unread: fewUsers }),
-    fromClients
+    { ...fromClients, effect: 'none', routing: 'explicit' }
   )
 } as const
 

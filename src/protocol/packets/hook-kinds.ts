@@ -26,13 +26,13 @@ export const hookKinds = {
     struct({
       stored: optional(record({ msgid: uint(), atMs: uint(), rewritten: optional(rewrittenBody) }))
     }),
-    fromLogics
+    { ...fromLogics, effect: 'none', routing: 'session' }
   ),
   ...request(
     'ROOM_CHECK',
     240,
     struct(roomPublication),
     struct({ stored: optional(record({ id: uint(), atMs: uint() })) }),
-    fromLogics
+    { ...fromLogics, effect: 'none', routing: 'room' }
   )
 } as const

@@ -19,14 +19,16 @@ import { guestKinds } from '../guests/guest-kinds.ts'
 import { handlerKinds } from '../handlers/handler-kinds.ts'
 import { messageOrder } from '../message-order.ts'
 import { notificationKinds } from '../push/notification-kinds.ts'
+import { routingKeyOf } from '../session.ts'
 import { shareMax } from '../share.ts'
 import { senderMark, witnessKinds } from '../witnesses/set-marks.ts'
+import type { Effect } from '../work/work.ts'
 import { conversationKinds } from './conversation-kinds.ts'
 import { eventKinds } from './event-kinds.ts'
 import { groupKinds } from './group-kinds.ts'
 import { groupLimits, interest } from './group-layouts.ts'
 import { hookKinds } from './hook-kinds.ts'
-import { type Kind, kind, type RequestRules } from './kind.ts'
+import { type Kind, kind, type RequestRules, type Routings } from './kind.ts'
 import {
   base,
   batchSlots,
@@ -475,10 +477,18 @@ export type KindName = keyof typeof kinds
 export type RequestKind = {
   [K in KindName]: (typeof kinds)[K] extends { readonly rules: RequestRules } ? K : never
 }[KindName]
+export type RulesOf<K extends RequestKind> = (typeof kinds)[K]['rules']
+type Flag = 'clients' | 'gateways' | 'users' | 'waits'
 /** The requests to router groups with the given rule. */
-export type RequestWith<R extends keyof RequestRules> = {
-  [K in RequestKind]: (typeof kinds)[K]['rules'][R] extends true ? K : never
+export type RequestWith<R extends Flag> = {
+  [K in RequestKind]: RulesOf<K>[R] extends true ? K : never
 }[RequestKind]
+/** The requests with one of the given routings. */
+export type RequestRouted<R extends keyof Routings> = {
+  [K in RequestKind]: RulesOf<K>['routing'] extends R ? K : never
+}[RequestKind]
+/** The requests whose payload determines their set. */
+export type KeyedRequest = Exclude<RequestKind, RequestRouted<'explicit'>>
 export type AnswerKind<K extends RequestKind> = Extract<`${K}_OK`, KindName>
 export type PayloadOf<K extends KindName> = ValueOf<(typeof kinds)[K]['payload']>
 
@@ -492,6 +502,52 @@ export const answerTo = Object.fromEntries(
 ) as Readonly<Record<RequestKind, KindName>>
 
 /** Lists the names of the request kinds with the given rule. */
-export function requestsWith(rule: keyof RequestRules): ReadonlySet<KindName> {
+export function requestsWith(rule: Flag): ReadonlySet<KindName> {
   return new Set(requestNames.filter(name => kinds[name].rules[rule]))
+}
+
+/** What a request changes if it succeeds. */
+export function effectOf<K extends RequestKind>(kind: K, payload: PayloadOf<K>): Effect | 'none' {
+  const { effect }: RequestRules = kinds[kind].rules
+  return typeof effect === 'string' ? effect : effect(payload as never)
+}
+
+/** Whether a packet is a request to a router group. */
+export function isRequest<P extends { readonly kind: KindName }>(
+  packet: P
+): packet is Extract<P, { readonly kind: RequestKind }> {
+  return packet.kind in answerTo
+}
+
+/** Whether a request's kind is declared with this routing. */
+export function hasRouting<P extends { readonly kind: RequestKind }, R extends keyof Routings>(
+  request: P,
+  routing: R
+): request is Extract<P, { readonly kind: RequestRouted<R> }> {
+  return kinds[request.kind].rules.routing === routing
+}
+
+/**
+ * Returns the routing key of a request, which determines its slot and therefore its set. Undefined
+ * if the key is that of a malformed session.
+ */
+export function routingKeyFor<K extends KeyedRequest>(
+  kind: K,
+  payload: PayloadOf<K>
+): string | undefined {
+  const routing: RulesOf<KeyedRequest>['routing'] = kinds[kind].rules.routing
+  switch (routing) {
+    case 'user':
+    case 'memberOrVisitor':
+    case 'homeOrCopy':
+      return (payload as Routings['user']).uid
+    case 'session':
+      return routingKeyOf((payload as Routings['session']).session)
+    case 'room':
+      return (payload as Routings['room']).room
+    case 'firstSession': {
+      const { uid, sessions } = payload as Routings['firstSession']
+      return sessions.length === 0 ? uid : routingKeyOf(sessions[0]!)
+    }
+  }
 }

@@ -114,7 +114,7 @@ export const recordKinds = {
     138,
     struct({ owner: recordOwner, key, after: key, limit }),
     struct({ records, more: bool() }),
-    fromServices
+    { ...fromServices, effect: 'none', routing: 'explicit' }
   ),
   /**
    * Lists records like RECORDS_READ, but across all owners in a set. Works only for keys that
@@ -125,10 +125,7 @@ export const recordKinds = {
     236,
     struct({ key, after: key, limit }),
     struct({ records, next: key }),
-    {
-      ...fromServices,
-      clients: false
-    }
+    { ...fromServices, clients: false, effect: 'none', routing: 'explicit' }
   ),
   /**
    * Applies all changes atomically, or none if any version check fails. `isHousekeeping` marks a
@@ -139,7 +136,7 @@ export const recordKinds = {
     140,
     struct({ ...recordWrite, isHousekeeping: added(optional(bool()), undefined) }),
     struct({ isApplied: bool() }),
-    fromServices
+    { ...fromServices, effect: 'records', routing: 'explicit' }
   ),
   /**
    * Scans the next batch of a set's records, and returns those with the prefix `key`, whatever
@@ -150,7 +147,7 @@ export const recordKinds = {
     234,
     struct({ key, after: text(hardLimits.rowKeyBytes) }),
     struct({ records, next: text(hardLimits.rowKeyBytes) }),
-    { ...fromServices, clients: false }
+    { ...fromServices, clients: false, effect: 'none', routing: 'explicit' }
   ),
   /**
    * Lists a set's due records, earliest first. `wallMs` is the caller's clock. Pass `next` as
@@ -161,7 +158,7 @@ export const recordKinds = {
     142,
     struct({ after: text(hardLimits.rowKeyBytes), wallMs: added(optional(uint()), undefined) }),
     struct({ records, next: text(hardLimits.rowKeyBytes) }),
-    { ...fromServices, clients: false }
+    { ...fromServices, clients: false, effect: 'data', routing: 'explicit' }
   ),
   /**
    * Stores messages with their original timestamps, and writes records of the session's routing
@@ -178,6 +175,13 @@ export const recordKinds = {
       latest: uint(),
       refused: list(record({ msgid: uint(), code: text(64) }), hardLimits.listItems)
     }),
-    { clients: false, gateways: false, users: false, waits: true }
+    {
+      clients: false,
+      gateways: false,
+      users: false,
+      waits: true,
+      effect: 'data',
+      routing: 'session'
+    }
   )
 } as const

@@ -1,8 +1,8 @@
 /*
  * Declares the basic requests to routers. Each `request` gives the name, the number on the wire,
- * the layouts of the request and its response, and who may send it: logic clients (back ends),
- * gateways, or users directly. Types, codecs and the forwarding in gateways and logics are derived
- * from these declarations; see docs/internals/extending.md.
+ * the layouts of the request and its response, and its `RequestRules`: who may send it, what it
+ * changes, and which set serves it. Types, codecs and the forwarding in gateways and logics are
+ * derived from these declarations; see docs/internals/extending.md.
  *
  * Older versions must keep working: numbers never change, and new fields go last, as `added`.
  */
@@ -165,7 +165,11 @@ const syncAnswer = struct({
 export const requestKinds = {
   // Client → gateway → logic → router
   /** Advances a user's read cursor. The response contains the resulting cursor. */
-  ...request('READ', 46, struct({ uid, session, msgid: uint() }), readState, fromUsers),
+  ...request('READ', 46, struct({ uid, session, msgid: uint() }), readState, {
+    ...fromUsers,
+    effect: 'data',
+    routing: 'user'
+  }),
   /**
    * Lists a user's sessions, most recently active first. `after` is empty for the first page, and
    * `next` is empty on the last. `total` is the user's number of sessions.
@@ -183,44 +187,65 @@ export const requestKinds = {
       sessions: added(optional(list(session, conversationLimits.listedAtOnce)), undefined)
     }),
     struct({ conversations: list(conversation, hardLimits.listItems), next: place, total: uint() }),
-    fromUsers
+    { ...fromUsers, effect: 'none', routing: 'user' }
   ),
   /**
    * Changes whether contacts see the user online. Has no effect if `changes` does not match the
    * current change count. The response contains the resulting state.
    */
-  ...request(
-    'VISIBILITY',
-    52,
-    struct({ uid, visible: bool(), changes: uint() }),
-    visibility,
-    fromUsers
-  ),
+  ...request('VISIBILITY', 52, struct({ uid, visible: bool(), changes: uint() }), visibility, {
+    ...fromUsers,
+    effect: 'data',
+    routing: 'user'
+  }),
 
   // Gateway → logic → router. Logic clients send the same to routers.
-  ...request('APPEND', 64, append, appended, fromGateways),
-  ...request('REGISTER', 66, registration, registered, fromGateways),
-  ...request('UNREGISTER', 68, connection, struct({ removed: bool() }), fromGateways),
+  ...request('APPEND', 64, append, appended, {
+    ...fromGateways,
+    effect: 'data',
+    routing: 'session'
+  }),
+  ...request('REGISTER', 66, registration, registered, {
+    ...fromGateways,
+    effect: 'data',
+    routing: 'user'
+  }),
+  ...request('UNREGISTER', 68, connection, struct({ removed: bool() }), {
+    ...fromGateways,
+    effect: 'data',
+    routing: 'user'
+  }),
   /**
    * `bannedSinceMs` is a wall-clock time, or 0 if the user is not banned. `changes` counts how many
    * times operators have changed the user's access.
    */
-  ...request('LOOKUP', 70, struct({ uids: list(uid, 1_000) }), struct({ users }), fromClients),
-  ...request(
-    'LATEST',
-    72,
-    struct({ sessions: list(session, 1_000) }),
-    struct({ cursors }),
-    fromClients
-  ),
-  ...request('HISTORY_READ', 74, historyRange, routerPage, fromGateways),
-  ...request('SYNC', 76, syncRequest, syncAnswer, fromGateways),
+  ...request('LOOKUP', 70, struct({ uids: list(uid, 1_000) }), struct({ users }), {
+    ...fromClients,
+    effect: 'none',
+    routing: 'explicit'
+  }),
+  ...request('LATEST', 72, struct({ sessions: list(session, 1_000) }), struct({ cursors }), {
+    ...fromClients,
+    effect: 'none',
+    routing: 'explicit'
+  }),
+  ...request('HISTORY_READ', 74, historyRange, routerPage, {
+    ...fromGateways,
+    effect: 'none',
+    routing: 'homeOrCopy'
+  }),
+  ...request('SYNC', 76, syncRequest, syncAnswer, {
+    ...fromGateways,
+    effect: 'none',
+    routing: 'user'
+  }),
+  /** Counts as having no effect: it only prepares a message, whose retry uses the result. */
   ...request(
     'SEQUENCE',
     78,
     struct({ name, count: uint() }),
     struct({ first: uint(), count: uint() }),
-    fromClients
+    { ...fromClients, effect: 'none', routing: 'explicit' }
   ),
   /**
    * `contacts` lists the `uids` who have ever written to the user. `excluded` lists those who have
@@ -237,7 +262,7 @@ export const requestKinds = {
       changes: uint(),
       excluded: optional(watched)
     }),
-    fromGateways
+    { ...fromGateways, effect: 'none', routing: 'user' }
   ),
   /**
    * Returns which of `uid` and `others` are online and visible to their contacts. All must belong
@@ -248,7 +273,7 @@ export const requestKinds = {
     86,
     struct({ uid, others: list(uid, hardLimits.onlineUsers - 1) }),
     struct({ online: list(uid, hardLimits.onlineUsers) }),
-    fromGateways
+    { ...fromGateways, effect: 'none', routing: 'user' }
   ),
   /**
    * Changes a user's access. `changed` is false if it was already as requested. `connections` is
@@ -259,7 +284,7 @@ export const requestKinds = {
     82,
     struct({ uid, change: oneOf(allUserChanges), after: uint() }),
     struct({ changed: bool(), connections: uint() }),
-    fromClients
+    { ...fromClients, effect: 'data', routing: 'user' }
   ),
   /** Revokes these sign-ins and all before `beforeMs`, and closes their connections. */
   ...request(
@@ -267,7 +292,7 @@ export const requestKinds = {
     146,
     struct({ uid, ids: signInIds, beforeMs: added(optional(uint()), undefined) }),
     struct({ connections: uint() }),
-    fromClients
+    { ...fromClients, effect: 'data', routing: 'user' }
   ),
   /**
    * Renews a gateway's lease, which the leader keeps in memory rather than in the log. `partitions`
@@ -284,6 +309,13 @@ export const requestKinds = {
       registrations
     }),
     struct({ leaseMs: uint() }),
-    { clients: false, gateways: false, users: false, waits: false }
+    {
+      clients: false,
+      gateways: false,
+      users: false,
+      waits: false,
+      effect: 'data',
+      routing: 'explicit'
+    }
   )
 } as const

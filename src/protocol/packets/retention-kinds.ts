@@ -78,7 +78,11 @@ export const retentionKinds = {
     230,
     struct({ uid, session, version: uint(), policy: optional(retentionPolicy) }),
     struct({ version: uint(), policy: retentionPolicy, inherited: retentionPolicy }),
-    fromAll
+    {
+      ...fromAll,
+      effect: ({ policy }) => (policy === undefined ? 'none' : 'data'),
+      routing: 'session'
+    }
   ),
   /** Before a leader deletes messages by age, it asks another replica in its set for the time. */
   CLOCK: kind(154, struct({})),
@@ -87,15 +91,17 @@ export const retentionKinds = {
    * Asks which messages a session's home stores. It has all messages from `first` to `sharedTo`,
    * the last msgid before a break. Those before `first` have expired.
    */
-  ...request('EXTENT', 212, struct({ session }), sessionExtent, fromNodes),
+  ...request('EXTENT', 212, struct({ session }), sessionExtent, {
+    ...fromNodes,
+    effect: 'none',
+    routing: 'session'
+  }),
   /** Returns the size of a user's stored messages, and the user's limit (0 if unlimited). */
-  ...request(
-    'STORAGE',
-    232,
-    struct({ uid }),
-    struct({ usedBytes: uint(), quotaBytes: uint() }),
-    fromAll
-  ),
+  ...request('STORAGE', 232, struct({ uid }), struct({ usedBytes: uint(), quotaBytes: uint() }), {
+    ...fromAll,
+    effect: 'none',
+    routing: 'user'
+  }),
   /** Asks another router how much data its set stores for the tenant with this prefix. */
   TENANT_STORAGE: kind(242, struct({ prefix: uid })),
   TENANT_STORAGE_OK: kind(243, struct({ usedBytes: uint() }))

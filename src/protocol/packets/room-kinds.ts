@@ -101,20 +101,26 @@ export const roomKinds = {
     188,
     struct({ room: roomName, listeners: uint(), settingsId: uint(), after: uint() }),
     struct({ leaseId: id48(), listeners: uint(), settings: optional(roomSettings), messages }),
-    { ...fromBackends, clients: false }
+    { ...fromBackends, clients: false, effect: 'data', routing: 'room' }
   ),
 
   // Gateway → logic → router, and logic client → router
   ...request('ROOM_PUBLISH', 190, struct(roomPublication), published, {
     ...fromBackends,
-    gateways: true
+    gateways: true,
+    effect: 'data',
+    routing: 'room'
   }),
-  ...request('ROOM_CHANGE', 192, struct(roomChange), roomSettings, fromBackends),
+  ...request('ROOM_CHANGE', 192, struct(roomChange), roomSettings, {
+    ...fromBackends,
+    effect: 'data',
+    routing: 'room'
+  }),
   ...request(
     'ROOM_READ',
     194,
     room,
     struct({ listeners: uint(), gateways: uint(), settings: roomSettings, messages }),
-    fromBackends
+    { ...fromBackends, effect: 'none', routing: 'room' }
   )
 } as const

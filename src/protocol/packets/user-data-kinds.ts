@@ -86,7 +86,7 @@ export const userDataKinds = {
       isPartial: bool(),
       costBytes: uint()
     }),
-    fromUsers
+    { ...fromUsers, effect: 'none', routing: 'user' }
   ),
   /**
    * Like SEARCH, over the listed groups that are homed in one set and whose history the user could
@@ -111,7 +111,7 @@ export const userDataKinds = {
       costBytes: uint(),
       others: list(session, searchLimits.openGroups)
     }),
-    fromUsers
+    { ...fromUsers, effect: 'none', routing: 'firstSession' }
   ),
   /**
    * Returns a user's settings, and a page of either groups or other conversations, in a stable
@@ -130,7 +130,7 @@ export const userDataKinds = {
         userDataPage
       )
     }),
-    fromBackEnds
+    { ...fromBackEnds, effect: 'none', routing: 'user' }
   ),
   /**
    * Without a session, bans the user and starts the erasure. `from` then works like `after` in
@@ -145,7 +145,7 @@ export const userDataKinds = {
     250,
     struct({ uid, session, from: uint(), inArchive: bool() }),
     struct({ next: uint(), latest: uint() }),
-    fromBackEnds
+    { ...fromBackEnds, effect: 'data', routing: 'explicit' }
   ),
   /** Finds or erases a user's messages in a slot's rooms. */
   ...request(
@@ -157,7 +157,7 @@ export const userDataKinds = {
       next: rowKey,
       scanned
     }),
-    fromBackEnds
+    { ...fromBackEnds, effect: 'none', routing: 'explicit' }
   ),
   /** Lists a page of a slot's users or groups. `next` is empty on the last page. */
   ...request(
@@ -165,6 +165,6 @@ export const userDataKinds = {
     244,
     struct({ slot: u16(), groups: bool(), after: rowKey, scansAhead }),
     struct({ names: list(uid, namesPage), next: rowKey, scanned }),
-    { ...fromBackEnds, clients: false }
+    { ...fromBackEnds, clients: false, effect: 'none', routing: 'explicit' }
   )
 } as const

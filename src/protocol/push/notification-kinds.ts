@@ -68,7 +68,7 @@ export const notificationKinds = {
     204,
     notificationRef,
     struct({ notification: optional(notification) }),
-    { clients: false, gateways: false, users: false, waits: true }
+    { clients: false, gateways: false, users: false, waits: true, effect: 'data', routing: 'user' }
   ),
   /** Sent by a gateway when these devices have not acknowledged the messages from `msgid` on. */
   UNACKNOWLEDGED: kind(
