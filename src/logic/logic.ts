@@ -17,7 +17,13 @@ import { checkMessage } from '@ringset/protocol/content/message-check.ts'
 import type { EndpointId } from '@ringset/protocol/endpoint.ts'
 import { isFrom } from '@ringset/protocol/endpoint.ts'
 import type { Hook } from '@ringset/protocol/hook.ts'
-import { type PayloadOf, type RequestWith, requestsWith } from '@ringset/protocol/packets/kinds.ts'
+import {
+  hasRouting,
+  type PayloadOf,
+  type RequestRouted,
+  type RequestWith,
+  requestsWith
+} from '@ringset/protocol/packets/kinds.ts'
 import { plainHeader } from '@ringset/protocol/packets/message-header.ts'
 import { answer, errorPayload, type Packet, packet } from '@ringset/protocol/packets/packet.ts'
 import type { Role, RoleEnv } from '@ringset/protocol/role.ts'
@@ -130,11 +136,7 @@ export class Logic implements Role {
       else if (request.kind === 'READ_BY') this.#findReaders(from, request)
       else if (request.kind === 'GROUP_INFO' || request.kind === 'GROUP_MEMBERS') {
         this.#readGroup(from, request)
-      } else if (
-        request.kind === 'THREAD' ||
-        request.kind === 'PINS' ||
-        request.kind === 'REACTIONS'
-      ) {
+      } else if (hasRouting(request, 'memberOrVisitor')) {
         this.#readAsMemberOrVisitor(from, request)
       } else if (request.kind === 'SETTINGS') {
         changeSettings(this.#compound(this.#answering(from, request)), request.payload)
@@ -145,9 +147,11 @@ export class Logic implements Role {
       } else if (request.kind === 'ROOM_PUBLISH' && this.#hooked !== undefined) {
         this.#hooked.publish(this.#compound(this.#answering(from, request)), request.payload)
       } else {
-        const key = this.#checkedKey(request)
+        // Nothing else is validated here. In particular, a SYNC may have thousands of sessions, and
+        // the router ignores cursors for the sessions of other users.
+        if (request.kind === 'REGISTER') this.#checkOwnUser(request.payload.uid)
         const options = this.#answering<ForwardedKind>(from, request)
-        this.#route.request({ key }, request.kind, request.payload, options)
+        this.#route.forward(request.kind, request.payload, options)
       }
     } catch (error) {
       if (!(error instanceof RingsetError) || error.code === 'INTERNAL') throw error
@@ -155,25 +159,10 @@ export class Logic implements Role {
     }
   }
 
-  /** Validates a request and returns its routing key. Throws if the request is invalid. */
-  #checkedKey(request: Packet<ForwardedKind>): string {
-    switch (request.kind) {
-      case 'ROOM_PUBLISH':
-        return request.payload.room
-      case 'RETENTION':
-        return parseSession(request.payload.session).routingKey
-      case 'REGISTER': {
-        const { uid } = request.payload
-        const view = this.#env.table()
-        // A gateway serves only its own set's users, so a mismatch means that our tables differ.
-        if (view.owner(view.slotOf(uid))?.setId === this.#options.setId) return uid
-        throw new RingsetError('MOVED')
-      }
-      default:
-        // The sessions in a SYNC are not validated here, because there may be thousands. The router
-        // ignores cursors for the sessions of other users.
-        return request.payload.uid
-    }
+  /** A gateway serves only its own set's users, so a mismatch means that our tables differ. */
+  #checkOwnUser(uid: string): void {
+    const view = this.#env.table()
+    if (view.owner(view.slotOf(uid))?.setId !== this.#options.setId) throw new RingsetError('MOVED')
   }
 
   #append(from: EndpointId, request: Packet<'APPEND'>): void {
@@ -265,11 +254,14 @@ export class Logic implements Role {
    * Asks the user's own set, which has a copy for members. After NOT_MEMBER it asks the group's
    * home, which alone can admit a *visitor*: a user who reads an open group without joining.
    */
-  #readAsMemberOrVisitor(from: EndpointId, request: Packet<'THREAD' | 'PINS' | 'REACTIONS'>): void {
+  #readAsMemberOrVisitor(
+    from: EndpointId,
+    request: Packet<RequestRouted<'memberOrVisitor'>>
+  ): void {
     const { kind, payload } = request
     const options = this.#answering<typeof kind>(from, request)
     const deadlineAtMs = this.#env.nowMs() + options.deadlineMs
-    this.#route.request({ key: payload.uid }, kind, payload, {
+    this.#route.forward(kind, payload, {
       ...options,
       onDone: result => {
         const isOutsider = result instanceof RingsetError && result.code === 'NOT_MEMBER'

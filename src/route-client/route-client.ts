@@ -28,7 +28,13 @@ import { PendingTable } from '@ringset/base/pending-table.ts'
 import { backoffMs, withJitter } from '@ringset/base/retry/backoff.ts'
 import type { EndpointId } from '@ringset/protocol/endpoint.ts'
 import { isFrom } from '@ringset/protocol/endpoint.ts'
-import { answerTo, type PayloadOf, type RequestKind } from '@ringset/protocol/packets/kinds.ts'
+import {
+  answerTo,
+  type KeyedRequest,
+  type PayloadOf,
+  type RequestKind,
+  routingKeyFor
+} from '@ringset/protocol/packets/kinds.ts'
 import type { LeaderHint } from '@ringset/protocol/packets/layouts.ts'
 import { type Packet, workOf } from '@ringset/protocol/packets/packet.ts'
 import { noteEffect } from '@ringset/protocol/work/effects.ts'
@@ -166,6 +172,17 @@ export class RouteClient {
     this.#attempt(pending, nowMs)
   }
 
+  /** Like `request`, with the routing key that the kind declares. Also throws BAD_SESSION. */
+  forward<K extends KeyedRequest>(
+    kind: K,
+    payload: PayloadOf<K>,
+    options: RequestOptions<K>
+  ): void {
+    const key = routingKeyFor(kind, payload)
+    if (key === undefined) throw new RingsetError('BAD_SESSION')
+    this.request({ key }, kind, payload, options)
+  }
+
   /** Handles a response, or a WELCOME with leader hints. Returns false for unrelated packets. */
   onPacket(from: EndpointId, received: Packet): boolean {
     if (received.kind === 'WELCOME') {
@@ -179,7 +196,8 @@ export class RouteClient {
     if (meter !== undefined) meter.bytes += prices.request + workOf(received)
     if (received.kind === 'ERROR') this.#onError(pending, from, received)
     else if (received.kind === answerTo[pending.kind]) {
-      if (meter !== undefined) noteEffect(meter, pending.kind, pending.payload)
+      if (meter !== undefined)
+        noteEffect(meter, pending.kind, pending.payload as PayloadOf<RequestKind>)
       this.#onAnswer(pending, from, received)
     } else return false
     if (flow !== undefined) this.#pump(flow)
