@@ -2,7 +2,7 @@ import { RingsetError } from '@ringset/base/errors.ts'
 import { withDefaults } from '@ringset/base/live-options.ts'
 import { Announcer, arbitersOf } from '@ringset/protocol/announcer.ts'
 import { actorOf, type EndpointId, isFrom, routerEndpoint } from '@ringset/protocol/endpoint.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import { isRequest, type PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import { type Packet, packet, priorities } from '@ringset/protocol/packets/packet.ts'
 import type { Role, RoleEnv } from '@ringset/protocol/role.ts'
 import type { SetStats } from '@ringset/protocol/statistics/set-stats.ts'
@@ -23,6 +23,12 @@ import {
 import { Listing } from './leader/listing.ts'
 import { isAnswer, Replies } from './leader/replies.ts'
 import { ElectionQueue } from './leader/requests/election-queue.ts'
+import {
+  type HandledKind,
+  type HandlerTable,
+  handlerFor,
+  isWrite
+} from './leader/requests/handler.ts'
 import { SetCalls } from './leader/set-calls.ts'
 import { defaultRouterLimits } from './limits.ts'
 import type { SinkStatus } from './messaging/journal/leader/event-source.ts'
@@ -61,6 +67,7 @@ export class Router implements Role {
   readonly #leader: LeaderParts
   /** The parts of `#leader`, in the order in which they are called. */
   readonly #leaderParts: readonly LeaderPart[]
+  readonly #handlers: HandlerTable
   readonly #steps: TurnSteps
   readonly #announcer: Announcer
   readonly #warmUp: WarmUp
@@ -124,7 +131,7 @@ export class Router implements Role {
     this.#elections = new ElectionQueue(env, admission)
     this.#replies = new Replies(env, () => replica.term(), work)
     this.#warmUp = new WarmUp(limits.witnessWaitMs)
-    this.#leader = createLeaderParts({
+    const { leader, handlers } = createLeaderParts({
       warmUp: this.#warmUp,
       parts,
       admission,
@@ -137,7 +144,9 @@ export class Router implements Role {
       arbiterReachable: () => this.#announcer.heard,
       survives: () => this.#listing.survivor && replica.abandon()
     })
-    this.#leaderParts = Object.values(this.#leader)
+    this.#leader = leader
+    this.#handlers = handlers
+    this.#leaderParts = Object.values(leader)
     this.#steps = turnStepsOf(this.#leaderParts)
     const announcement = () =>
       announcementOf(options, env.bootId, this.#stoppingSinceMs !== undefined)
@@ -429,7 +438,7 @@ export class Router implements Role {
   #dispatch(from: EndpointId, received: Packet): void {
     if (actorOf(from) === undefined) throw new RingsetError('FORBIDDEN', 'unknown sender')
     if (received.hop > hopsMax) throw new RingsetError('BAD_PACKET', 'too many hops')
-    const { requests, reads, fence } = this.#leader
+    const { requests, fence } = this.#leader
     if (fence.state !== 'open' && needsOpenSet(received))
       throw closedError(this.#options, fence.state)
     switch (received.kind) {
@@ -437,7 +446,7 @@ export class Router implements Role {
         this.#onRaft(from, received)
         break
       case 'APPEND':
-        requests.take(from, received)
+        requests.onAppend(from, received)
         break
       case 'CHANNEL':
         this.#leader.receiver.onChannel(from, received)
@@ -457,36 +466,28 @@ export class Router implements Role {
       case 'INTEREST':
         this.#leader.delivery.takeInterests(from, received.payload)
         break
-      case 'RENEW':
-        this.#leader.leases.onRenew(from, received)
-        break
-      case 'ERASE':
-      case 'USER_ROOMS':
-        this.#leader.erasureRequests.take(from, received)
-        break
-      case 'RECORDS_WRITE':
-      case 'RECORDS_DUE':
-        this.#leader.records.take(from, received)
+      case 'UNACKNOWLEDGED':
+        this.#leader.notifier.onUnacknowledged(from, received)
         break
       case 'CLOCK':
       case 'CLOCK_OK':
         this.#leader.clock.take(from, received)
         break
-      case 'RECORDS_SCAN':
-        this.#leader.records.scan(from, received)
-        break
       case 'SLOT_READ':
         this.#leader.mover.source.onRead(from, received)
         break
       default:
-        if (isAnswer(received)) this.#onAnswer(from, received)
-        else if (this.#leader.rooms.take(from, received)) break
-        else if (this.#leader.events.take(from, received)) break
-        else if (this.#leader.notifier.take(from, received)) break
-        else if (!requests.take(from, received) && !reads.take(from, received)) {
-          this.#replies.error(from, received, 'UNKNOWN_KIND')
-        }
+        if (isRequest(received)) this.#onRequest(from, received)
+        else if (isAnswer(received)) this.#onAnswer(from, received)
+        else this.#replies.error(from, received, 'UNKNOWN_KIND')
     }
+  }
+
+  #onRequest(from: EndpointId, request: Packet<HandledKind>): void {
+    const handler = handlerFor(this.#handlers, request)
+    if ('take' in handler) handler.take(request, from)
+    else if (isWrite(handler)) this.#leader.requests.take(from, request, handler)
+    else this.#leader.reads.take(from, request, handler)
   }
 
   #onRaft(from: EndpointId, received: Packet<'RAFT'>): void {

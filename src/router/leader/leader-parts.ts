@@ -48,6 +48,8 @@ import { Leases } from './leases.ts'
 import { Proposals } from './proposals.ts'
 import { Proposer } from './proposer.ts'
 import type { Replies } from './replies.ts'
+import type { HandlerTable } from './requests/handler.ts'
+import { createHandlerTable } from './requests/handler-table.ts'
 import { MessagePlans } from './requests/message-plans.ts'
 import { Reads } from './requests/reads.ts'
 import { Requests } from './requests/requests.ts'
@@ -102,11 +104,11 @@ export interface LeaderPorts {
   survives(): boolean
 }
 
-export type LeaderParts = ReturnType<typeof createLeaderParts>
+export type LeaderParts = ReturnType<typeof createLeaderParts>['leader']
 
 /**
- * Constructs the parts. The router calls each method on all parts, in the order in which they are
- * returned.
+ * Constructs the parts, and the request handlers that use them. The router calls each method on all
+ * parts, in their order in `leader`.
  */
 export function createLeaderParts(ports: LeaderPorts) {
   const { parts, limits, admission, replies, survives, arbiterReachable } = ports
@@ -132,18 +134,16 @@ export function createLeaderParts(ports: LeaderPorts) {
   const sequences = new SequenceAllocator(shared)
   const groups = new GroupRequests(parts, proposals, limits)
   const quotaParts = createQuotas(shared)
-  const { storage, tenantQuota } = quotaParts
+  const { tenantQuota } = quotaParts
   const notifier = new Notifier(shared, ports.transferLeaseMs)
   const plans = new MessagePlans(shared, notifier)
-  const handlers = { leases, sequences, groups, ...quotaParts, plans }
-  const requests = new Requests({ ...shared, ...handlers })
+  const requests = new Requests({ ...shared, ...quotaParts, groups, plans }, () => handlers)
   const puller = new GapPuller(parts, routes, proposals)
   const eraser = new Eraser(parts, proposals)
   const indexes = createIndexes(shared)
-  const activeUsers = new ActiveUsers(parts)
   const online = new OnlineUsers(parts)
   const fencing = createFencing(shared, ports)
-  return {
+  const leader = {
     plans,
     // Fills the entry that `proposals` submits.
     requests,
@@ -153,10 +153,10 @@ export function createLeaderParts(ports: LeaderPorts) {
     revocationStart: new RevocationStart(shared),
     groups,
     online,
-    activeUsers,
+    activeUsers: new ActiveUsers(parts),
     rosters: new RosterMaintenance(shared, groups),
     ...indexes,
-    reads: new Reads({ ...shared, ...indexes, activeUsers, receipts, storage }),
+    reads: new Reads(shared),
     // Comes before `notices`, so that messages are sent before the notices that refer to them.
     delivery: new Delivery(parts, routes, limits, online),
     notices,
@@ -184,6 +184,8 @@ export function createLeaderParts(ports: LeaderPorts) {
     balancer: new LeaderBalancer(parts, ports.balance),
     ...createMoves({ ...shared, ...fencing, survives, arbiterReachable }, puller, ports.arbiters)
   } satisfies Record<string, LeaderPart>
+  const handlers: HandlerTable = createHandlerTable({ ...shared, ...leader })
+  return { leader, handlers }
 }
 
 function createExpiry(shared: SharedPorts, groups: GroupRequests) {

@@ -1,6 +1,8 @@
-import { isGroup, parseSession, readSession } from '@ringset/protocol/session.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { checkUid, isGroup, parseSession, readSession } from '@ringset/protocol/session.ts'
 import { introductionOf } from '../messaging/groups/state/group-copies.ts'
 import type { AppendRouting } from '../state/commands/append.ts'
+import { rulesOf } from '../state/participants/session-rules.ts'
 import type { SessionRow } from '../state/sessions/sessions.ts'
 import type { RouterParts } from './admission.ts'
 
@@ -50,6 +52,18 @@ export class SessionRoutes {
   /** Like `route`, but it reads no row: for a group, `localMembers` is 0. */
   byTable(session: string): SessionRoute {
     return this.#ofPair(session, undefined) ?? this.#routeOf(parseSession(session).routingKey, [])
+  }
+
+  /**
+   * Like `byTable`, for a session that a user specified. Throws BAD_SESSION, or FORBIDDEN if the
+   * session is between two other users.
+   */
+  forUser(session: string, uid: string): SessionRoute {
+    const route = this.byTable(session)
+    if (route.members.includes(uid)) return route
+    checkUid(uid)
+    if (rulesOf(session).mayInclude(session, uid)) return route
+    throw new RingsetError('FORBIDDEN')
   }
 
   /** Like `route`, but for a channel item. An introduction has only one member. */

@@ -16,11 +16,11 @@ import {
 import type { UserRef } from '../../messaging/conversations/state/user-settings.ts'
 import { placeholderFor } from '../../messaging/groups/state/member.ts'
 import { readPage } from '../../messaging/records/leader/record-reads.ts'
-import type { Wait } from '../../messaging/search/leader/searched-session.ts'
 import type { SessionRow } from '../../state/sessions/sessions.ts'
 import { firstMessage } from '../../state/sessions/timelines.ts'
 import { type ListPosition, positionIn, positionsAfter } from '../../state/users/stored-orders.ts'
 import type { RouterParts } from '../admission.ts'
+import type { Wait } from './handler.ts'
 
 type Answer = PayloadOf<'CONVERSATIONS_OK'>
 

@@ -5,13 +5,13 @@ import type { RouterLimits } from '../../limits.ts'
 import { isVisitor, participantOf } from '../../messaging/conversations/leader/user-views.ts'
 import { withArchive } from '../../messaging/retention/leader/archived-history.ts'
 import { isPiece } from '../../messaging/retention/state/bases.ts'
-import type { Wait } from '../../messaging/search/leader/searched-session.ts'
 import { allMessages } from '../../state/participants/pair-participant.ts'
 import type { RouterParts } from '../admission.ts'
 import { readBase } from '../channels/base-pieces.ts'
 import type { SessionRoutes } from '../session-routes.ts'
 import type { SharedPorts } from '../shared-ports.ts'
 import type { MessagePages } from '../sync/message-pages.ts'
+import type { Answer, Wait } from './handler.ts'
 
 /** Serves HISTORY_READ incrementally, from the local rows and from the archive. */
 export class HistoryAnswers {
@@ -30,12 +30,12 @@ export class HistoryAnswers {
   *answer(
     from: EndpointId,
     request: PayloadOf<'HISTORY_READ'>
-  ): Generator<Wait | undefined, object | ErrorCode> {
+  ): Generator<Wait | undefined, Answer<'HISTORY_READ'>> {
     const stored = yield* this.#stored(from, request)
     if (typeof stored === 'string' || isFrom(from, 'router')) return stored
     const limit = Math.min(request.limit, this.#limits.pageMessages)
     const wanted = { ...request, limit, limitBytes: this.#limits.pageBytes }
-    let answer: object | ErrorCode | undefined
+    let answer: Answer<'HISTORY_READ'> | undefined
     let resume: (() => void) | undefined
     withArchive(this.#parts, wanted, stored, page => {
       answer = page ?? 'ARCHIVE_UNAVAILABLE'

@@ -7,11 +7,11 @@ import { isRetired } from '../../messaging/erasure/leader/retired-uids.ts'
 import { groupInfoRows } from '../../messaging/groups/state/groups.ts'
 import { readPage } from '../../messaging/records/leader/record-reads.ts'
 import { recordRows, recordSeparator } from '../../messaging/records/state/records.ts'
-import type { Wait } from '../../messaging/search/leader/searched-session.ts'
 import { scanAhead } from '../../moves/batches/slot-scan.ts'
 import { type SlotRowName, slotRowKey, slotRowName } from '../../state/rows/row-keys.ts'
 import { userRows } from '../../state/users/user-index.ts'
 import type { RouterParts } from '../admission.ts'
+import type { Wait } from './handler.ts'
 
 const pageBytes = 64 * 1024
 

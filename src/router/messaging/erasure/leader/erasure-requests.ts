@@ -58,15 +58,9 @@ export class ErasureRequests {
   /** Does nothing, because no state outlives a request. */
   onLeadership(): void {}
 
-  /** Handles ERASE or USER_ROOMS. Throws RingsetError for malformed input. */
-  take(from: EndpointId, request: Request): void {
-    checkUid(request.payload.uid)
+  /** Throws RingsetError for malformed input. */
+  onErase(from: EndpointId, request: Packet<'ERASE'>): void {
     if (!this.#admit(from, request, this.#slotOf(from, request))) return
-    if (request.kind === 'USER_ROOMS') this.#onUserRooms(from, request)
-    else this.#onErase(from, request)
-  }
-
-  #onErase(from: EndpointId, request: Packet<'ERASE'>): void {
     const mode = modeOf(request.payload)
     if (mode === 'begin') this.#begin(from, request)
     else if (mode === 'archived') this.#eraseArchived(from, request)
@@ -76,7 +70,9 @@ export class ErasureRequests {
     }
   }
 
-  #onUserRooms(from: EndpointId, request: Packet<'USER_ROOMS'>): void {
+  /** Throws RingsetError for malformed input. */
+  onUserRooms(from: EndpointId, request: Packet<'USER_ROOMS'>): void {
+    if (!this.#admit(from, request, this.#slotOf(from, request))) return
     const { parts, admission, proposer } = this.#ports
     // Confirm the leadership first: a deposed leader must not report that a slot has no messages.
     const refusal = parts.replica.read(confirmed => {
@@ -90,11 +86,12 @@ export class ErasureRequests {
   }
 
   /**
-   * Authorizes the sender and returns the request's slot. Only a router's eraser may request
-   * individual steps.
+   * Validates the uid, authorizes the sender and returns the request's slot. Only a router's eraser
+   * may request individual steps.
    */
   #slotOf(from: EndpointId, request: Request): number {
     const { parts, routes } = this.#ports
+    checkUid(request.payload.uid)
     const isStep =
       request.kind === 'ERASE' ? modeOf(request.payload) !== 'begin' : request.payload.erases
     if (isStep && !isFrom(from, 'router')) throw new RingsetError('FORBIDDEN')

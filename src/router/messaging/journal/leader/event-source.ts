@@ -1,6 +1,5 @@
 import type { ByteWriter } from '@ringset/base/bytes.ts'
 import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
 import type { EndpointId } from '@ringset/protocol/endpoint.ts'
 import { eventLimits, type SinkProgress } from '@ringset/protocol/packets/event-kinds.ts'
 import type { Packet } from '@ringset/protocol/packets/packet.ts'
@@ -23,14 +22,6 @@ const scanMs = 100
 /** Maximum dead-lettered events listed in a response. */
 const listedMax = 500
 
-const kinds = new Set([
-  'EVENTS_LEASE',
-  'EVENTS_PULL',
-  'EVENTS_READ',
-  'EVENTS_REPLAY',
-  'EVENTS_ASIDE'
-] as const)
-type EventRequest = Packet<typeof kinds extends Set<infer K> ? K : never>
 type Pull = Packet<'EVENTS_PULL'>
 type Scan = SinkProgress & { readonly scanAfter: string }
 
@@ -65,7 +56,8 @@ export interface SinkStatus {
 
 /**
  * Serves the events of this set to exporters and readers. It keeps no per-batch state: an exporter
- * that fails, or a new leader, continues at the stored cursors.
+ * that fails, or a new leader, continues at the stored cursors. The methods that take a request
+ * trust that `journalHandlers` has admitted it.
  */
 export class EventSource {
   readonly #ports: SharedPorts
@@ -78,23 +70,6 @@ export class EventSource {
 
   onLeadership(): void {
     this.#sinks.clear()
-  }
-
-  /**
-   * Handles a request from an exporter or a reader.
-   * @returns false for a packet of another kind.
-   */
-  take(from: EndpointId, received: Packet): boolean {
-    if (!kinds.has(received.kind as EventRequest['kind'])) return false
-    const request = received as EventRequest
-    const refusal = this.#refusal(request)
-    if (refusal !== undefined) this.#ports.proposer.refuse(from, request, refusal)
-    else if (request.kind === 'EVENTS_LEASE') this.#lease(from, request)
-    else if (request.kind === 'EVENTS_PULL') this.#pull(from, request)
-    else if (request.kind === 'EVENTS_READ') this.#read(from, request)
-    else if (request.kind === 'EVENTS_ASIDE') this.#actOnDeadLetters(from, request)
-    else this.#replay(from, request)
-    return true
   }
 
   /** Returns each sink's state. Visits every slot, so use it only for status. Leader only. */
@@ -121,18 +96,6 @@ export class EventSource {
     })
   }
 
-  #refusal({ payload }: EventRequest): ErrorCode | undefined {
-    const { parts, admission } = this.#ports
-    const leadership = admission.leadership()
-    if (leadership !== undefined) return leadership
-    const { enabled, sinks } = parts.machine.journal.settings.ofGroup(parts.rows)
-    if (!enabled) return 'JOURNAL_OFF'
-    if ('sink' in payload && !sinks.some(({ id }) => id === payload.sink)) return 'SINK_UNKNOWN'
-    const isBadLane =
-      'lane' in payload && payload.lane >= Math.min(payload.lanes, eventLimits.lanes)
-    return isBadLane ? 'BAD_PACKET' : undefined
-  }
-
   #stateOf(sink: string): SinkState {
     const { machine, rows } = this.#ports.parts
     const { ownership, journal } = machine
@@ -152,7 +115,7 @@ export class EventSource {
    * exporters would not lose or reorder events. An exporter in a drained zone loses the lease to
    * any other exporter.
    */
-  #lease(from: EndpointId, request: Packet<'EVENTS_LEASE'>): void {
+  lease(from: EndpointId, request: Packet<'EVENTS_LEASE'>): void {
     const { sink, bootId, error, warning = '' } = request.payload
     const nowMs = this.#ports.parts.env.nowMs()
     const state = this.#stateOf(sink)
@@ -167,7 +130,7 @@ export class EventSource {
     this.#ports.replies.ok(from, request, 'EVENTS_LEASE_OK', { granted })
   }
 
-  #pull(from: EndpointId, request: Pull): void {
+  pull(from: EndpointId, request: Pull): void {
     const { sink, delivered, outcomes = [] } = request.payload
     if (delivered.length === 0) {
       this.#nextBatch(from, request)
@@ -264,7 +227,7 @@ export class EventSource {
     })
   }
 
-  #read(from: EndpointId, request: Packet<'EVENTS_READ'>): void {
+  read(from: EndpointId, request: Packet<'EVENTS_READ'>): void {
     const { parts, replies } = this.#ports
     const { fromMs, after, limit } = request.payload
     const { ownership } = parts.machine
@@ -276,7 +239,7 @@ export class EventSource {
     })
   }
 
-  #replay(from: EndpointId, request: Packet<'EVENTS_REPLAY'>): void {
+  replay(from: EndpointId, request: Packet<'EVENTS_REPLAY'>): void {
     const { parts, replies } = this.#ports
     const { journal, ownership } = parts.machine
     const { sink, fromMs, from: starts } = request.payload
@@ -294,7 +257,7 @@ export class EventSource {
     )
   }
 
-  #actOnDeadLetters(from: EndpointId, request: Packet<'EVENTS_ASIDE'>): void {
+  actOnDeadLetters(from: EndpointId, request: Packet<'EVENTS_ASIDE'>): void {
     const { parts, replies } = this.#ports
     const { journal, ownership } = parts.machine
     const { sink, action, positions } = request.payload

@@ -16,7 +16,7 @@ import type { SessionRow } from '#state/sessions/sessions.ts'
 import { userOf } from '../../conversations/leader/user-views.ts'
 import type { RecordOwner } from '../../records/state/records.ts'
 import { NotificationOutput } from './notification-output.ts'
-import { currentNotification, NotificationView } from './notification-view.ts'
+import { NotificationView } from './notification-view.ts'
 import { RecentMessages } from './recent-messages.ts'
 import { GroupRounds, Subscribers, subscriptionsOf } from './subscribers.ts'
 
@@ -163,15 +163,11 @@ export class Notifier {
     if (isList) this.groups.subscriptionsChanged(slot, owner)
   }
 
-  /** Handles a packet about notifications. @returns false for a packet of another kind. */
-  take(from: EndpointId, received: Packet): boolean {
-    if (received.kind === 'NOTIFICATION_READ') this.#read(from, received)
-    else if (received.kind !== 'UNACKNOWLEDGED') return false
-    else if (!isFrom(from, 'transfer')) throw new RingsetError('FORBIDDEN')
-    else if (this.#options?.enabled && this.#ports.parts.replica.leading()) {
-      for (const item of received.payload.items) this.#unacknowledged(item)
+  onUnacknowledged(from: EndpointId, { payload }: Packet<'UNACKNOWLEDGED'>): void {
+    if (!isFrom(from, 'transfer')) throw new RingsetError('FORBIDDEN')
+    if (this.#options?.enabled && this.#ports.parts.replica.leading()) {
+      for (const item of payload.items) this.#unacknowledged(item)
     }
-    return true
   }
 
   tick(): number {
@@ -212,17 +208,6 @@ export class Notifier {
     if (!mayBeMember || !this.#subscribers.has(uid)) return
     const watch = this.#watch(uid, session, msgid, 0)
     if (watch?.silent.includes(deviceId) === false) watch.silent = [...watch.silent, deviceId]
-  }
-
-  #read(from: EndpointId, request: Packet<'NOTIFICATION_READ'>): void {
-    const { parts, admission, replies } = this.#ports
-    const { slot } = userOf(parts, request.payload.uid)
-    const code = admission.refusal(request, slot)
-    if (code !== undefined) replies.error(from, request, code, admission.hint(code, slot))
-    else {
-      const notification = currentNotification(parts, request.payload)
-      replies.ok(from, request, 'NOTIFICATION_READ_OK', { notification })
-    }
   }
 
   /**

@@ -5,7 +5,7 @@ import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import { withoutSecrets } from '@ringset/protocol/records/collections.ts'
 import type { RowPage } from '@ringset/raft'
 import type { RouterParts } from '#leader/admission.ts'
-import type { Wait } from '../../search/leader/searched-session.ts'
+import type { Wait } from '#leader/requests/handler.ts'
 import { decodeRecord, localPrefix, recordRowPrefix, recordSeparator } from '../state/records.ts'
 
 /** Estimated bytes to read per requested record. */

@@ -81,13 +81,6 @@ export class RecordRequests {
     this.#earliestMs = Math.min(this.#earliestMs, dueAtMs)
   }
 
-  /** Handles RECORDS_WRITE or RECORDS_DUE. Throws RingsetError for malformed input. */
-  take(from: EndpointId, request: Write | Due): void {
-    const refusal =
-      request.kind === 'RECORDS_WRITE' ? this.#write(from, request) : this.#findDue(from, request)
-    if (refusal !== undefined) this.#ports.proposer.refuse(from, request, refusal)
-  }
-
   /** Answers RECORDS_SCAN with one page of rows. */
   scan(from: EndpointId, request: Packet<'RECORDS_SCAN'>): void {
     const { admission, parts, replies } = this.#ports
@@ -114,7 +107,8 @@ export class RecordRequests {
     })
   }
 
-  #write(from: EndpointId, request: Write): ErrorCode | undefined {
+  /** Answers RECORDS_WRITE, or returns its refusal. Throws RingsetError for malformed input. */
+  write(from: EndpointId, request: Write): ErrorCode | undefined {
     const { admission, parts, proposer, replies } = this.#ports
     const { slot, slotEpoch, payload } = request
     const { owner, id, changes } = payload
@@ -164,8 +158,9 @@ export class RecordRequests {
   /**
    * Answers RECORDS_DUE without confirming the leadership. That is safe, because the caller does a
    * version-checked update of each record before it acts.
+   * @returns the refusal, if any.
    */
-  #findDue(from: EndpointId, request: Due): ErrorCode | undefined {
+  findDue(from: EndpointId, request: Due): ErrorCode | undefined {
     const { admission, parts, replies } = this.#ports
     const refusal = parts.env.table().epoch === 0 ? 'NO_TABLE' : admission.leadership()
     if (refusal !== undefined) return refusal

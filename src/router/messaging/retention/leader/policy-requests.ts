@@ -10,11 +10,6 @@ import { sessionRowOf } from '../../conversations/leader/user-views.ts'
 import { isLimited } from '../state/retention.ts'
 import { inheritedPolicy } from './slot-policies.ts'
 
-/*
- * The steps of a RETENTION request. `Reads` handles the request if it contains no policy, and
- * `Requests` handles it otherwise.
- */
-
 /** Validates a RETENTION request. Throws if it is invalid. */
 export function checkRetention({ uid, session, policy }: PayloadOf<'RETENTION'>): void {
   const parts = parseSession(session)

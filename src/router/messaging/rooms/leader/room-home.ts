@@ -7,7 +7,7 @@ import type { EndpointId } from '@ringset/protocol/endpoint.ts'
 import { isBackEnd, isFrom } from '@ringset/protocol/endpoint.ts'
 import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
 import type { RoomMessage, RoomSettings } from '@ringset/protocol/packets/room-kinds.ts'
-import { checkRoom, checkRoomMessage, leastCostBytes } from '@ringset/protocol/room.ts'
+import { checkRoomMessage, leastCostBytes } from '@ringset/protocol/room.ts'
 import { checkUid } from '@ringset/protocol/session.ts'
 import { workOfValue } from '@ringset/protocol/work/work.ts'
 import type { SharedPorts } from '#leader/shared-ports.ts'
@@ -24,15 +24,6 @@ const roomBytesPerSecond = 100 * 1024
 /** Listener count changes are sent at this interval. */
 const recountMs = 1_000
 
-const kinds = new Set([
-  'ROOM_PUBLISH',
-  'ROOM_CHECK',
-  'ROOM_CHANGE',
-  'ROOM_LEASE',
-  'ROOM_READ'
-] as const)
-type RoomRequest = Packet<typeof kinds extends Set<infer K> ? K : never>
-
 interface News {
   readonly messages: RoomMessage[]
   banned: string[]
@@ -40,7 +31,8 @@ interface News {
 
 /**
  * Serves the rooms in the leader's slots. The log orders and deduplicates the messages. The leader
- * that has proposed a message sends it once to each subscribed gateway, and never again.
+ * that has proposed a message sends it once to each subscribed gateway, and never again. The
+ * methods that take a request trust that `roomHandlers` has admitted it.
  */
 export class RoomHome {
   hasWork = false
@@ -56,26 +48,6 @@ export class RoomHome {
     this.#ports = ports
     this.#rates = new Limiter('roomBytes', ports.parts.env, roomBytesPerSecond)
     this.#subscriptions = new Subscriptions(ports.parts.env)
-  }
-
-  /**
-   * Handles a packet about a room. Throws RingsetError for malformed input.
-   * @returns false for a packet of another kind.
-   */
-  take(from: EndpointId, received: Packet): boolean {
-    if (!kinds.has(received.kind as RoomRequest['kind'])) return false
-    const request = received as RoomRequest
-    const { parts, admission } = this.#ports
-    const { room } = request.payload
-    checkRoom(room)
-    const refusal = admission.refusal(request, parts.env.table().slotOf(room))
-    if (refusal !== undefined) this.#ports.proposer.refuse(from, request, refusal)
-    else if (request.kind === 'ROOM_PUBLISH') this.#publish(from, request)
-    else if (request.kind === 'ROOM_CHECK') this.#check(from, request)
-    else if (request.kind === 'ROOM_CHANGE') this.#change(from, request)
-    else if (request.kind === 'ROOM_LEASE') this.#lease(from, request)
-    else this.#read(from, request)
-    return true
   }
 
   onLeadership(): void {
@@ -109,7 +81,7 @@ export class RoomHome {
     this.#news.clear()
   }
 
-  #publish(from: EndpointId, request: Packet<'ROOM_PUBLISH'>): void {
+  publish(from: EndpointId, request: Packet<'ROOM_PUBLISH'>): void {
     const { parts, replies } = this.#ports
     const { slot, slotEpoch, payload } = request
     const { room, uid, type, body } = payload
@@ -136,7 +108,7 @@ export class RoomHome {
     })
   }
 
-  #check(from: EndpointId, request: Packet<'ROOM_CHECK'>): void {
+  check(from: EndpointId, request: Packet<'ROOM_CHECK'>): void {
     const { parts, replies } = this.#ports
     const { slot, payload } = request
     checkUid(payload.uid)
@@ -175,7 +147,7 @@ export class RoomHome {
     return undefined
   }
 
-  #change(from: EndpointId, request: Packet<'ROOM_CHANGE'>): void {
+  change(from: EndpointId, request: Packet<'ROOM_CHANGE'>): void {
     const { slot, slotEpoch, payload } = request
     for (const uid of payload.ban) checkUid(uid)
     const mayGrow = payload.ban.length > 0 || payload.keep || payload.readOnly
@@ -191,7 +163,7 @@ export class RoomHome {
     })
   }
 
-  #lease(from: EndpointId, request: Packet<'ROOM_LEASE'>): void {
+  lease(from: EndpointId, request: Packet<'ROOM_LEASE'>): void {
     if (!isFrom(from, 'transfer')) throw new RingsetError('FORBIDDEN')
     const leaseId = this.#subscriptions.report(from, request)
     if (leaseId === undefined) {
@@ -210,7 +182,7 @@ export class RoomHome {
     })
   }
 
-  #read(from: EndpointId, request: Packet<'ROOM_READ'>): void {
+  read(from: EndpointId, request: Packet<'ROOM_READ'>): void {
     const { machine, rows } = this.#ports.parts
     const { room } = request.payload
     const audience = this.#subscriptions.of(room)

@@ -11,6 +11,7 @@ import {
 import { SearchQuery } from '@ringset/protocol/search/words.ts'
 import { isGroup, namesOfSession, parseSession } from '@ringset/protocol/session.ts'
 import type { RouterParts } from '#leader/admission.ts'
+import type { Wait } from '#leader/requests/handler.ts'
 import type { RowWork } from '#state/rows/row-work.ts'
 import { mayVisit } from '../../conversations/leader/access.ts'
 import { sessionRowOf, userOf } from '../../conversations/leader/user-views.ts'
@@ -18,7 +19,7 @@ import { unlessWithheld } from '../../conversations/state/message-view.ts'
 import { newcomer } from '../../groups/state/member.ts'
 import type { Candidates } from '../../retention/leader/archive.ts'
 import { archiveAnswer, lacksErasure } from '../../retention/leader/archived-messages.ts'
-import { SearchedSession, type Wait } from './searched-session.ts'
+import { SearchedSession } from './searched-session.ts'
 
 type Request = PayloadOf<'SEARCH'>
 type OpenRequest = PayloadOf<'SEARCH_OPEN'>

@@ -3,6 +3,7 @@ import type { MsgidRange } from '@ringset/protocol/packets/group-layouts.ts'
 import type { Message } from '@ringset/protocol/packets/layouts.ts'
 import { compare, type SearchPosition } from '@ringset/protocol/search/position.ts'
 import type { RouterParts } from '#leader/admission.ts'
+import type { Wait } from '#leader/requests/handler.ts'
 import type { SessionRow } from '#state/sessions/sessions.ts'
 import { firstMessage, readMessage } from '#state/sessions/timelines.ts'
 import {
@@ -18,9 +19,6 @@ import {
   mayLackAmendment,
   readOneArchived
 } from '../../retention/leader/archived-messages.ts'
-
-/** Yielded by a long read to wait for an event. Must call `resume` once, in a later turn. */
-export type Wait = (resume: () => void) => void
 
 /** A session as visible to the searching user. Messages are read newest first. */
 export class SearchedSession {

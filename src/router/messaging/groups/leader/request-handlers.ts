@@ -1,0 +1,105 @@
+import { RingsetError } from '@ringset/base/errors.ts'
+import { type EndpointId, isBackEnd } from '@ringset/protocol/endpoint.ts'
+import type { Packet } from '@ringset/protocol/packets/packet.ts'
+import { isGroup } from '@ringset/protocol/session.ts'
+import { atAllKeys, atHome, slotOf } from '#leader/requests/admit.ts'
+import type { HandlerTable, Verdict } from '#leader/requests/handler.ts'
+import type { SharedPorts } from '#leader/shared-ports.ts'
+import type { StorageQuota } from '../../retention/leader/storage-quota.ts'
+import type { TenantQuota } from '../../retention/leader/tenant-quota.ts'
+import { ChangeBudget } from './change-budget.ts'
+import { GroupReads } from './group-reads.ts'
+import {
+  checkChange,
+  checkDeactivated,
+  checkSettingLevels,
+  type GroupRequests
+} from './group-requests.ts'
+
+interface Ports extends SharedPorts {
+  readonly groups: GroupRequests
+  readonly storage: StorageQuota
+  readonly tenantQuota: TenantQuota
+}
+
+export function groupHandlers(ports: Ports) {
+  const { parts, limits, routes, replies } = ports
+  const reads = new GroupReads(parts, routes)
+  const budget = new ChangeBudget(parts, limits, ports.storage, ports.tenantQuota)
+  return {
+    GROUP_CHANGE: {
+      admit(request) {
+        if (!isGroup(request.payload.session)) throw new RingsetError('BAD_SESSION')
+        checkChange(request.payload)
+        return atHome(ports, request)
+      },
+      // `changeGroup` checks the ban, because two of its own checks take precedence.
+      skipsBanCheck: true,
+      execute: (request, from, settle) => changeGroup(ports, budget, request, from, settle)
+    },
+    GROUP_INFO: {
+      admit: request => atHomeOrCopy(ports, reads, request),
+      read: ({ payload }) => reads.info(payload)
+    },
+    GROUP_MEMBERS: {
+      admit: request => atHomeOrCopy(ports, reads, request),
+      steps: ({ payload }) => reads.members(payload)
+    },
+    GROUP_READERS: {
+      admit(request) {
+        homeOfGroup(ports, request.payload.session)
+        return atAllKeys(ports, request, request.payload.uids)
+      },
+      read: ({ payload }) => reads.readers(payload)
+    },
+    // No single set can answer READ_BY. Its sender splits it up: see `findReaders`.
+    READ_BY: { take: (request, from) => replies.error(from, request, 'UNKNOWN_KIND') }
+  } satisfies Partial<HandlerTable>
+}
+
+/** Returns a group's home slot. Throws BAD_SESSION for any other session. */
+function homeOfGroup({ routes }: Ports, session: string): number {
+  const home = routes.homeSlot(session)
+  if (!isGroup(session)) throw new RingsetError('BAD_SESSION')
+  return home
+}
+
+/** A member can also read from the copy, by routing the packet to the member's own slot. */
+function atHomeOrCopy(
+  ports: Ports,
+  reads: GroupReads,
+  request: Packet<'GROUP_INFO' | 'GROUP_MEMBERS'>
+): Verdict {
+  const { uid, session } = request.payload
+  const home = homeOfGroup(ports, session)
+  const slot = ports.admission.homeOrOwn(request, home, slotOf(ports, uid))
+  const code = ports.admission.refusal(request, slot)
+  const isOutsider = !code && slot !== home && !reads.hasMember(session, uid)
+  return { code: isOutsider ? 'NOT_MEMBER' : code, slot }
+}
+
+function changeGroup(
+  { parts, admission, groups, replies }: Ports,
+  budget: ChangeBudget,
+  request: Packet<'GROUP_CHANGE'>,
+  from: EndpointId,
+  settle: (result: unknown) => void
+): void {
+  const { payload } = request
+  checkSettingLevels(parts, payload.change.settings)
+  const refusal = admission.isBanned(from, payload.uid) ? 'BANNED' : admission.room()
+  const isUser = !isBackEnd(from)
+  checkDeactivated(parts, payload.change, isUser)
+  const charge =
+    refusal ??
+    budget.tenantRefusal(payload) ??
+    (isUser ? budget.take(payload, groups.isSettled(payload.session)) : undefined)
+  if (typeof charge === 'string') {
+    replies.error(from, request, charge)
+    return
+  }
+  groups.propose(request, (result, changed) => {
+    if (!changed) charge?.giveBack()
+    settle(result)
+  })
+}
