@@ -1,5 +1,6 @@
 import { FairQueue } from '@ringset/base/collections/fair-queue.ts'
 import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
+import { assert } from '@ringset/base/errors.ts'
 import { type EndpointId, isFrom } from '@ringset/protocol/endpoint.ts'
 import { answerTo } from '@ringset/protocol/packets/kinds.ts'
 import type { Packet } from '@ringset/protocol/packets/packet.ts'
@@ -249,7 +250,10 @@ export class Reads {
   /** The read stays pending until the returned function is called. */
   #answerLater(from: EndpointId, request: ReadPacket): (result: Answer) => void {
     this.#pending++
+    let isAnswered = false
     return result => {
+      assert(!isAnswered, 'a read is answered once', { kind: request.kind })
+      isAnswered = true
       this.#pending--
       this.#answer(from, request, result)
     }
