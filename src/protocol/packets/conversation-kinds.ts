@@ -64,7 +64,7 @@ export const conversationKinds = {
     160,
     struct({ uid, session, version: uint(), patch: conversationPatch }),
     readState,
-    { ...fromUsers, clients: false, effect: 'data', routing: 'user' }
+    { ...fromUsers, clients: false, effect: 'data', routing: 'user', spansSets: true }
   ),
   /**
    * Reads the privacy settings, and updates any that are specified. `version` works as in SETTINGS.

@@ -41,7 +41,7 @@ export const groupKinds = {
       digest: added(optional(id48()), undefined)
     }),
     struct({ msgid: uint(), changed: bool() }),
-    { ...fromUsers, effect: 'data', routing: 'session' }
+    { ...fromUsers, effect: 'data', routing: 'session', spansSets: true }
   ),
   /**
    * Describes a group. `invite` lets a non-member see a closed group. Gateways set `isGuest` for
@@ -77,7 +77,7 @@ export const groupKinds = {
     134,
     struct({ uid, session, msgid: uint() }),
     struct({ read: fewUsers, unread: fewUsers }),
-    { ...fromUsers, effect: 'none', routing: 'session' }
+    { ...fromUsers, effect: 'none', routing: 'session', spansSets: true }
   ),
   /** The same query for a subset of members, all in one set. */
   ...request(

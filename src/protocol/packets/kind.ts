@@ -59,6 +59,11 @@ export interface RequestRules<T = never> {
   readonly effect: Effect | 'none' | ((payload: T) => Effect | 'none')
   /** Which set serves the request. */
   readonly routing: RoutingFor<T>
+  /**
+   * Set if a logic may also ask sets that the routing does not name, such as those of a group's
+   * members. A gateway then cannot tell which set has caused a failure.
+   */
+  readonly spansSets?: true
 }
 
 export interface RoutedKind<T, R extends RequestRules> extends Kind<T> {

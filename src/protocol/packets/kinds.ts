@@ -506,9 +506,13 @@ export function requestsWith(rule: Flag): ReadonlySet<KindName> {
   return new Set(requestNames.filter(name => kinds[name].rules[rule]))
 }
 
+export function rulesOfRequest(kind: RequestKind): RequestRules {
+  return kinds[kind].rules
+}
+
 /** What a request changes if it succeeds. */
 export function effectOf<K extends RequestKind>(kind: K, payload: PayloadOf<K>): Effect | 'none' {
-  const { effect }: RequestRules = kinds[kind].rules
+  const { effect } = rulesOfRequest(kind)
   return typeof effect === 'string' ? effect : effect(payload as never)
 }
 

@@ -21,7 +21,14 @@ import { backoffMs, withJitter } from '@ringset/base/retry/backoff.ts'
 import { unscheduled } from '@ringset/base/timer-wheel.ts'
 import { type Sender, SetLoad } from '@ringset/limits'
 import type { EndpointId } from '@ringset/protocol/endpoint.ts'
-import { answerTo, type PayloadOf, type RequestWith } from '@ringset/protocol/packets/kinds.ts'
+import type { Routings } from '@ringset/protocol/packets/kind.ts'
+import {
+  answerTo,
+  type PayloadOf,
+  type RequestWith,
+  routingKeyFor,
+  rulesOfRequest
+} from '@ringset/protocol/packets/kinds.ts'
 import { messageBytes } from '@ringset/protocol/packets/message-header.ts'
 import { type Packet, packet, workOf } from '@ringset/protocol/packets/packet.ts'
 import type { RoleEnv } from '@ringset/protocol/role.ts'
@@ -110,7 +117,7 @@ class Call implements PendingEntry {
   maybeDone = false
   /**
    * When `ServiceMeter` counts the request as not served. Undefined once it is counted, and for
-   * requests to other sets.
+   * requests that may need another set.
    */
   lateAtMs: number | undefined = undefined
   code: ErrorCode = 'UNREACHABLE'
@@ -199,7 +206,8 @@ export class LogicCaller {
       onDone as Done<LogicRequest>
     )
     // Meter only the local set, so that another set's failure does not count against it.
-    if (set === this.#sets.get(this.#options.setId)) call.lateAtMs = nowMs + servedWithinMs
+    const isLocal = set === this.#sets.get(this.#options.setId)
+    if (isLocal && !this.#mayNeedOtherSet(kind, payload)) call.lateAtMs = nowMs + servedWithinMs
     this.#calls.add(call)
     quota.pending++
     call.sizeBytes = bytes
@@ -446,24 +454,31 @@ export class LogicCaller {
    * unavailable set delays only its own requests.
    */
   #homeSet(kind: LogicRequest, payload: PayloadOf<LogicRequest>): string {
-    if (kind === 'APPEND' || kind.startsWith('GROUP_')) {
-      return this.#setOfSession((payload as PayloadOf<'APPEND'>).session)
-    }
-    const view = this.#env.table()
-    if (kind === 'ROOM_PUBLISH') {
-      return view.owner(view.slotOf((payload as PayloadOf<'ROOM_PUBLISH'>).room))?.setId ?? ''
-    }
-    if (kind === 'ONLINE') return view.owner(view.slotOf(payload.uid))?.setId ?? ''
-    return this.#options.setId
+    // Shortcuts for the two most frequent kinds. Only the users of this set send heartbeats here.
+    if (kind === 'APPEND') return this.#setOfSession((payload as PayloadOf<'APPEND'>).session)
+    if (kind === 'SYNC') return this.#options.setId
+    return this.#setOfKey(routingKeyFor(kind, payload))
+  }
+
+  /** Whether a request for the local set may also have to wait for another set. */
+  #mayNeedOtherSet(kind: LogicRequest, payload: PayloadOf<LogicRequest>): boolean {
+    const { routing, spansSets = false } = rulesOfRequest(kind)
+    if (routing !== 'memberOrVisitor' && routing !== 'homeOrCopy') return spansSets
+    const { session } = payload as Routings[typeof routing]
+    return spansSets || this.#setOfSession(session) !== this.#options.setId
   }
 
   /** Returns a session's home set. Empty for a malformed session, which the logic will refuse. */
   #setOfSession(session: string): string {
     if (session === this.#session) return this.#sessionSet
-    const view = this.#env.table()
-    const key = view.epoch === 0 ? undefined : routingKeyOf(session)
     this.#session = session
-    this.#sessionSet = (key && view.owner(view.slotOf(key))?.setId) ?? ''
+    this.#sessionSet = this.#setOfKey(routingKeyOf(session))
     return this.#sessionSet
+  }
+
+  #setOfKey(key: string | undefined): string {
+    const view = this.#env.table()
+    if (key === undefined || view.epoch === 0) return ''
+    return view.owner(view.slotOf(key))?.setId ?? ''
   }
 }
