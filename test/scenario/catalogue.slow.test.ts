@@ -6,8 +6,8 @@ import { isLongRun, sample } from '../support/sample.ts'
 
 /**
  * A known bug from other Raft implementations that takes a whole cluster to reproduce. The numbers
- * continue those of the scripts in `src/raft/testing/scripts/`. In these worlds the situation occurs, and
- * all checks pass.
+ * continue those of the scripts in `src/raft/testing/scripts/`. In these worlds the situation
+ * occurs, and all checks pass.
  */
 interface Scenario {
   readonly name: string
