@@ -34,7 +34,11 @@ export const featureLevels = {
   /** Tenants can be suspended, and routers distinguish their bans from those of the operator. */
   tenantControl: 9,
   /** Routers and arbiters record each revocation, so that a recovery can replay it. */
-  revocationLog: 9
+  revocationLog: 9,
+
+  // Version 4.1.0.
+  /** What an API key creates names that key, and stops working if the key is declared leaked. */
+  leakedKeys: 10
 } as const
 
 /** The highest feature level that this program knows. */
@@ -43,7 +47,8 @@ export const highestLevel: number = Math.max(...Object.values(featureLevels))
 /** The release that introduced each level. */
 const clusterVersions: Readonly<Record<number, string>> = {
   8: '3.0',
-  9: '4.0'
+  9: '4.0',
+  10: '4.1'
 }
 
 /**

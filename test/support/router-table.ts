@@ -19,7 +19,7 @@ export function routerTable(
     moves: [],
     grey: [],
     tenants: [],
-    level: 9,
+    level: 10,
     pins: [],
     sets: setIds.map(id => ({
       id,
