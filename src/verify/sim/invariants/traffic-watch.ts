@@ -239,7 +239,9 @@ export class TrafficWatch {
     dedup.find = (row, clientMsgId) => {
       const msgid = find(row, clientMsgId)
       const firstTerm =
-        msgid > 0 ? this.#used.get(`${row.session.key} ${row.sender} ${clientMsgId}`) : undefined
+        typeof msgid === 'number'
+          ? this.#used.get(`${row.session.key} ${row.sender} ${clientMsgId}`)
+          : undefined
       if (firstTerm !== undefined && api().leading() && api().term() > firstTerm) {
         this.#world.marks.hit('duplicate answered after a leader change')
       }
