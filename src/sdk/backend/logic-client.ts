@@ -110,7 +110,7 @@ export class BackendCalls {
   readonly #identity = new AppendIdentity()
   readonly #appends: OrderedAppends
   readonly #closing = new AbortController()
-  /** Record access for this package's services, which store their data in records. */
+  /** @internal Record access for this package's services, which store their data in records. */
   readonly recordPort: Pick<UserDataCalls, 'call'> & { wallMs(): number } = {
     call: (...request) => this.path.run('records', undefined, call => call.request(...request)),
     wallMs: Date.now
