@@ -217,6 +217,11 @@ const coreCommands: readonly ListedCommand[] = [
     load: async () => (await import('./commands/cluster/key.ts')).configureKey
   },
   {
+    name: 'app audit',
+    summary: 'show who changed what, newest first',
+    load: async () => (await import('./commands/cluster/audit.ts')).configureAudit
+  },
+  {
     name: 'app events',
     summary: 'print the event journal, or manage its sinks',
     load: async () => (await import('./commands/cluster/events.ts')).configureEvents

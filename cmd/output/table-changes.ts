@@ -55,6 +55,7 @@ function parts(table: RoutingTable): Map<string, Fields> {
     found.set(`setting ${name}`, { value: json })
   }
   for (const { name, scopes } of table.apiKeys ?? []) found.set(`API key ${name}`, { scopes })
+  for (const { id, sinceMs } of table.leakedKeys ?? []) found.set(`leaked key ${id}`, { sinceMs })
   found.set('cluster', { version: clusterVersionOf(table.level) })
   return found
 }

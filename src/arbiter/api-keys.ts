@@ -1,3 +1,9 @@
+import {
+  isKeyId,
+  keyIdOf,
+  type LeakedKey,
+  leakedKeysMax
+} from '@ringset/routing-table/access/leaked-keys.ts'
 import { type ApiKey, apiKeyLimits, validApiKey } from '@ringset/routing-table/api-keys.ts'
 import type { RoutingTable } from '@ringset/routing-table/table.ts'
 
@@ -25,6 +31,22 @@ export function withoutKey(table: RoutingTable, hash: string): RoutingTable {
   const others = apiKeys.filter(key => key.hash !== hash)
   if (others.length === apiKeys.length) return table
   return { ...table, apiKeys: others.length === 0 ? undefined : others }
+}
+
+/** Revokes a key if the table has it, and lists it as leaked. A leak is never dated later. */
+export function withLeak(
+  table: RoutingTable,
+  { id, sinceMs }: LeakedKey
+): RoutingTable | KeyRefusal {
+  const { leakedKeys = [], apiKeys = [] } = table
+  if (!isKeyId(id)) return 'malformed'
+  const hash = apiKeys.find(key => keyIdOf(key.hash) === id)?.hash
+  const revoked = hash === undefined ? table : withoutKey(table, hash)
+  if (leakedKeys.some(one => one.id === id && one.sinceMs <= sinceMs)) return revoked
+  const others = leakedKeys.filter(one => one.id !== id)
+  if (others.length >= leakedKeysMax) return 'tooManyKeys'
+  const sorted = [...others, { id, sinceMs }].sort((a, b) => (a.id < b.id ? -1 : 1))
+  return { ...revoked, leakedKeys: sorted }
 }
 
 /** Replaces the scopes of a key. It has no effect if the key was revoked. */

@@ -14,6 +14,7 @@ import {
   variant
 } from '@ringset/base/fields.ts'
 import { setMark } from '@ringset/protocol/witnesses/set-marks.ts'
+import { leakedKeyField } from '@ringset/routing-table/access/leaked-keys.ts'
 import { apiKeyField, apiKeyLimits } from '@ringset/routing-table/api-keys.ts'
 import { featureLevels } from '@ringset/routing-table/feature-level.ts'
 import { stableChanges } from '@ringset/routing-table/handlers/stable-changes.ts'
@@ -130,7 +131,8 @@ const layouts = {
   logRevocations: struct({ logged: loggedRevocations }),
   /** Stores the records of another history, which a recovery has replayed or declined. */
   copyRevocations: struct({ logged: loggedRevocations }),
-  lease: leaseChange
+  lease: leaseChange,
+  leak: leakedKeyField
 }
 const numbers = {
   settings: 40,
@@ -151,7 +153,8 @@ const numbers = {
   logRevocations: 100,
   copyRevocations: 101,
   suspend: 102,
-  lease: 103
+  lease: 103,
+  leak: 120
 }
 const commands = list(variant(layouts, numbers))
 export const commandTypes = Object.keys(layouts)
@@ -162,7 +165,8 @@ export const commandLevels: Partial<Record<ArbiterCommand['type'], number>> = {
   logRevocations: featureLevels.revocationLog,
   copyRevocations: featureLevels.revocationLog,
   suspend: featureLevels.tenantControl,
-  lease: featureLevels.maintenanceLease
+  lease: featureLevels.maintenanceLease,
+  leak: featureLevels.leakedKeys
 }
 
 /** First byte of every entry. */

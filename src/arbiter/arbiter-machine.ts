@@ -37,7 +37,7 @@ import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import { decodeTable, encodeTable, hasSameContent } from '@ringset/routing-table/table-codec.ts'
 import { closedForTakeover, withAccessCommand, withSuspension } from './access/access-commands.ts'
 import { appendRevocations } from './access/table-revocations.ts'
-import { type KeyRefusal, withKey, withoutKey, withScopes } from './api-keys.ts'
+import { type KeyRefusal, withKey, withLeak, withoutKey, withScopes } from './api-keys.ts'
 import {
   type AnnouncedProcess,
   type ArbiterCommand,
@@ -230,6 +230,7 @@ function applyCommand(
   if (command.type === 'settings') return applySettings(table, command.revision, rows)
   if (command.type === 'addKey') return withKey(table, command.key)
   if (command.type === 'revokeKey') return withoutKey(table, command.hash)
+  if (command.type === 'leak') return withLeak(table, command)
   if (command.type === 'keyScopes') return withScopes(table, command)
   if (command.type === 'zone') return withZoneChange(table, command.change)
   if (command.type === 'stable') return withStableChanges(table, command.changes)

@@ -3,6 +3,7 @@ import type { EndpointId } from '@ringset/protocol/endpoint.ts'
 import { isFrom } from '@ringset/protocol/endpoint.ts'
 import type { Packet } from '@ringset/protocol/packets/packet.ts'
 import type { AccessChange, RevocationRecord } from '@ringset/protocol/revocations/revocations.ts'
+import type { LeakedKey } from '@ringset/routing-table/access/leaked-keys.ts'
 import type { ApiKey } from '@ringset/routing-table/api-keys.ts'
 import { type Rejection, withRejection } from '@ringset/routing-table/handlers/rejected-versions.ts'
 import type { StableChange } from '@ringset/routing-table/handlers/stable-changes.ts'
@@ -21,8 +22,13 @@ import {
   withAccessCommand,
   withSuspension
 } from './access/access-commands.ts'
-import { keyChanges, signOutChanges, suspensionChange } from './access/table-revocations.ts'
-import { withKey, withoutKey, withScopes } from './api-keys.ts'
+import {
+  keyChanges,
+  leakChanges,
+  signOutChanges,
+  suspensionChange
+} from './access/table-revocations.ts'
+import { withKey, withLeak, withoutKey, withScopes } from './api-keys.ts'
 import type { PlacedReplica, SetChange } from './arbiter-commands.ts'
 import { type GetRow, judgePlace } from './arbiter-machine.ts'
 import {
@@ -187,6 +193,14 @@ export class OperatorChanges {
     const accessChanges = (table: RoutingTable) => keyChanges(table, hash)
     const change = { subject: `revoke-key/${hash}`, command, accessChanges, caller: done }
     this.#submit(change, table => withoutKey(table, hash))
+  }
+
+  /** @param name the name that the key has or had, for the revocation log. */
+  revokeLeakedKey(name: string, { id, sinceMs }: LeakedKey, done: Done): void {
+    const command = { type: 'leak', id, sinceMs } as const
+    const accessChanges = (table: RoutingTable) => leakChanges(table, name, command)
+    const change = { subject: `leak/${id}/${sinceMs}`, command, accessChanges, caller: done }
+    this.#submit(change, table => withLeak(table, command))
   }
 
   /** Stores revocation records from another history. */

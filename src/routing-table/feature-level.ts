@@ -37,6 +37,8 @@ export const featureLevels = {
   revocationLog: 9,
 
   // Version 4.1.0.
+  /** Routers merge the revocation records of a name that has very many. */
+  boundedRevocationLog: 10,
   /** What an API key creates names that key, and stops working if the key is declared leaked. */
   leakedKeys: 10
 } as const

@@ -34,6 +34,7 @@ import {
   type ValueOf
 } from '@ringset/base/fields.ts'
 import { closureField, cutoffsField, suspendedField } from './access/access-rules.ts'
+import { leakedKeysField } from './access/leaked-keys.ts'
 import { apiKeyField, apiKeyLimits } from './api-keys.ts'
 import { featureLevels, highestLevel, tableLevels } from './feature-level.ts'
 import { incarnationsField, lineageField, replacedAtField, resumptionsField } from './lineage.ts'
@@ -408,6 +409,9 @@ function write(table: RoutingTable, pool = new StringPool()): ByteWriter {
   if (table.level >= featureLevels.tenantControl) {
     suspendedField.write(writer, table.suspended && [...table.suspended])
   }
+  if (table.level >= featureLevels.leakedKeys) {
+    leakedKeysField.write(writer, table.leakedKeys && [...table.leakedKeys])
+  }
   return writer
 }
 
@@ -439,6 +443,7 @@ function read(reader: ByteReader, pool: StringPool): RoutingTable {
   const incarnations =
     level >= featureLevels.setIncarnations ? incarnationsField.read(reader) : undefined
   const suspended = level >= featureLevels.tenantControl ? suspendedField.read(reader) : undefined
+  const leakedKeys = level >= featureLevels.leakedKeys ? leakedKeysField.read(reader) : undefined
   const moves = [...table.moves, ...further]
   return {
     ...table,
@@ -450,6 +455,7 @@ function read(reader: ByteReader, pool: StringPool): RoutingTable {
     ...(incarnations && { incarnations }),
     ...(closure && { closure }),
     ...(suspended && { suspended }),
+    ...(leakedKeys && { leakedKeys }),
     ...(cutoffs && { cutoffs }),
     ...(resumptions && { resumptions })
   }

@@ -21,6 +21,7 @@
  * docs/internals/routing-table.md, and those named I-1 to I-10 in docs/architecture.md.
  */
 
+import type { LeakedKey } from './access/leaked-keys.ts'
 import type { ApiKey } from './api-keys.ts'
 
 /** One version of the routing table. */
@@ -84,6 +85,8 @@ export interface RoutingTable {
   readonly closure?: Closure | undefined
   /** Bulk sign-outs, which invalidate earlier sign-ins; missing if there are none. */
   readonly cutoffs?: readonly Cutoff[] | undefined
+  /** The API keys that were revoked as leaked, sorted by id; missing if there are none. */
+  readonly leakedKeys?: readonly LeakedKey[] | undefined
   /** The suspended tenants; missing if there are none. */
   readonly suspended?: readonly Pick<Tenant, 'id' | 'prefix'>[] | undefined
   /** The rejected handler versions, oldest first; missing if there are none. */

@@ -286,8 +286,8 @@ export class Transfer implements TransferRole {
     this.#splitCount = splitCount
     for (const connection of this.#connections.all()) {
       if (connection.phase === 'new' || connection.phase === 'forwarded') continue
-      const credential = { uid: connection.uid, issuedAtMs: connection.tokenIssuedAtMs }
-      const refusal = credentialRefusal(credential, view.table)
+      const { uid, tokenIssuedAtMs: issuedAtMs, keyStamp } = connection
+      const refusal = credentialRefusal({ uid, issuedAtMs, keyStamp }, view.table)
       if (refusal !== undefined) {
         this.#end(connection, refusal === 'TOKEN_REVOKED' ? 'SIGNED_OUT' : refusal)
         continue
@@ -375,7 +375,7 @@ export class Transfer implements TransferRole {
       this.#end(connection, admission)
       return
     }
-    const { uid, expiresAtMs, issuedAtMs } = admission
+    const { uid, issuedAtMs } = admission
     const view = this.#env.table()
     if (view.epoch === 0) {
       this.#end(connection, 'NO_TABLE')
@@ -389,7 +389,7 @@ export class Transfer implements TransferRole {
     connection.uid = uid
     connection.accountId = admission.accountId
     connection.tokenIssuedAtMs = issuedAtMs
-    this.#tokens.begin(connection, expiresAtMs)
+    this.#tokens.begin(connection, admission)
     connection.slot = view.slotOf(uid)
     connection.route = routeOf(admission, {
       transferId: this.#options.id,

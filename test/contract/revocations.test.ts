@@ -15,6 +15,7 @@ const tableFields: Record<keyof RoutingTable, boolean> = {
   closure: true,
   cutoffs: true,
   suspended: true,
+  leakedKeys: true,
   clusterId: false,
   epoch: false,
   level: false,
@@ -69,7 +70,7 @@ const withoutGrant = {
     ...records(`profile-picture profile-change wanted-handle handle person group-name
       file-usage file-store saved-message quiet-hours local-entry index-change audit
       audit-api local-audit audit-head open-alert past-alert stopped-task
-      counted-files revocation`)
+      counted-files revocation revocation-count`)
   ]
 }
 

@@ -780,7 +780,9 @@ routerScript.push(
     largeAbove: 8,
     digest: 77,
     keysMax: 300
-  })
+  }),
+  step('boundRevocationLog', {}),
+  writeAccount(503, { createdAtMs: 1, role: 'none', passwordHash: 'c' })
 )
 
 const node = { nodeId: 'n7', address: '10.0.0.7:7000' }
@@ -887,7 +889,9 @@ const arbiterScript: readonly ArbiterCommand[] = [
   { type: 'copyRevocations', logged: { atMs: 8e9, records: ['[]'] } },
   { type: 'level', level: 9 },
   { type: 'suspend', tenant: { id: 'acme', prefix: 'acme-' }, isSuspended: true },
-  { type: 'lease', holder: { id: 'a', description: 'b', process: 'c' }, isRelease: false }
+  { type: 'lease', holder: { id: 'a', description: 'b', process: 'c' }, isRelease: false },
+  { type: 'level', level: 10 },
+  { type: 'leak', id: 'abcdef012345', sinceMs: 9_000 }
 ]
 
 /**

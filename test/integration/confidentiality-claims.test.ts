@@ -22,8 +22,16 @@ function useSite(settings: Parameters<typeof ProviderSite.start>[0]): void {
 const invite = (name: string) =>
   site.api.inviteGuest({ uid: verified(name).email, groups: ['project'] })
 
+describe('if any account at the provider is a member', () => {
+  useSite({ scopes, admission: { values: ['*'] }, roles: { member: ['*'] } })
+
+  it('refuses guest invitations, because a second account would be a member', async () => {
+    await expect(invite('ida')).rejects.toMatchObject({ code: 'CONFIG_INVALID' })
+  })
+})
+
 describe('if all users of the provider are members unless invited as guests', () => {
-  useSite({ scopes, roles: { member: ['*'] } })
+  useSite({ scopes, admission: { claim: 'aud', values: ['ringset'] }, roles: { member: ['*'] } })
 
   it('needs no address as long as no role depends on it', async () => {
     expect(await site.visit('ann', {})).toBe(asMember)

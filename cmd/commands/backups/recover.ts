@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { RingsetError } from '@ringset/base/errors.ts'
-import { savedReplayIn } from '@ringset/operations/backup/revocations/revocations.ts'
+import { savedReplayIn } from '@ringset/operations/backup/revocations/saved-replay.ts'
 import { isConfirmed, withYes } from '@ringset/operations/cli/confirm.ts'
 import { withCluster, withPace } from '@ringset/operations/cli/options.ts'
 import { ProgressLine } from '@ringset/operations/cli/progress-line.ts'

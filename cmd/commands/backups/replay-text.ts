@@ -2,11 +2,8 @@
 
 import { getOrInsert } from '@ringset/base/collections/lookup.ts'
 import { isDeletion } from '@ringset/operations/backup/revocations/missed-revocations.ts'
-import {
-  holderOf,
-  type ReplayPlan,
-  ruleOf
-} from '@ringset/operations/backup/revocations/replay-plan.ts'
+import { holderOf, ruleOf } from '@ringset/operations/backup/revocations/remaining-access.ts'
+import type { ReplayPlan } from '@ringset/operations/backup/revocations/replay-plan.ts'
 import type { RevocationReplay } from '@ringset/operations/backup/revocations/revocations.ts'
 import { userRoles } from '@ringset/protocol/records/account-records.ts'
 import {
@@ -24,6 +21,7 @@ const shownItemsMax = 30
 const descriptions: Record<RevocationKind, (change: AccessChange) => [string, string]> = {
   apiKey: ({ name }) => ['API keys', name],
   keyScope: ({ name, subject }) => ['API key scopes', `${subject.split(' ')[1]} of ${name}`],
+  leakedKey: ({ name }) => ['leaked API keys, with what they created', name],
   listed: ({ name, subject }) => [name, subject],
   cutoff: ({ name }) => ['sign-outs', name === '' ? 'all users' : `all users with prefix ${name}`],
   suspension: ({ name }) => ['suspended tenants', name],
@@ -65,6 +63,7 @@ export function replayReport({ sources, ignored, choices }: RevocationReplay, pl
     ignored: [...new Set(ignored)],
     choices,
     gap,
+    isBlind: plan.isBlind,
     voidsSignIns,
     affectsAll: plan.affectsAll,
     revocations: listsOf(effective.filter(change => !isDeletion(change))),
@@ -99,6 +98,7 @@ const paragraph = (isShown: boolean, text: string): string[] => (isShown ? ['', 
 export function replayLines(report: ReplayReport, linksFile: string | undefined): string[] {
   const { choices, gap, sources } = report
   const since = gap?.sinceMs === undefined ? '' : ` after ${new Date(gap.sinceMs).toISOString()}`
+  const resetsAll = (choices.resetPasswords ?? (report.isBlind && 'all')) === 'all'
   const deletions = {
     replay: 'Deletions to replay. They are permanent:',
     skip: 'Deletions to skip:',
@@ -116,7 +116,11 @@ export function replayLines(report: ReplayReport, linksFile: string | undefined)
     ...section('Not replayed, because of the cut-off or an earlier choice:', report.declined),
     ...paragraph(
       gap !== null,
-      `Revocations${since} may be missing, because ${gap?.reason}. If data directories or a later backup survive elsewhere, pass them with --newer.${choices.resetPasswords ? '' : ' Passwords that were changed in that period work again, unless you add --reset-passwords.'}`
+      `Revocations${since} may be missing, because ${gap?.reason}. If data directories or a later backup survive elsewhere, pass them with --newer.${resetsAll ? '' : ' Passwords that were changed in that period work again, unless you add --reset-passwords all.'}`
+    ),
+    ...paragraph(
+      report.isBlind,
+      `The sources do not cover all the time since the backup, so any credential may have been revoked in response to the intruder. All keys, webhooks and links are therefore revoked${resetsAll ? ', and all passwords are deleted. To keep the passwords of users without a role, add `--reset-passwords administrators`' : ''}.`
     ),
     ...section('Revoked as a precaution:', report.precautions),
     ...paragraph(
@@ -127,6 +131,10 @@ export function replayLines(report: ReplayReport, linksFile: string | undefined)
       'The following will have access, in addition to those in the configuration file. Revoke ' +
         'any that should not:',
       report.remaining
+    ),
+    ...paragraph(
+      !report.voidsSignIns,
+      'Tokens that were valid in the chosen data work until they expire, unless their user or their key was revoked since.'
     ),
     ...followUpLines(report, linksFile),
     '',

@@ -13,13 +13,14 @@ import {
 import { nodeFoldersIn } from '@ringset/operations/backup/revocations/sources.ts'
 import { askYesOrNo, isInteractive } from '@ringset/operations/cli/confirm.ts'
 import type { ClusterOptions } from '@ringset/operations/cli/options.ts'
+import { isoTimeMs } from '@ringset/operations/cli/options.ts'
 import { openTarget } from '@ringset/operations/cli/target.ts'
 import { clean, note, noteJson, printText } from '@ringset/operations/cli/terminal.ts'
 import { type AccessChange, permissionOf } from '@ringset/protocol/revocations/revocations.ts'
 import { textOf } from '@ringset/server/config/text-of.ts'
 import { cachedTableIn } from '@ringset/server/node/table-cache.ts'
 import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
-import { type Command, InvalidArgumentError, Option } from 'commander'
+import { type Command, Option } from 'commander'
 import { pageOf } from '../users/user-accounts.ts'
 import {
   followUpLines,
@@ -73,18 +74,12 @@ export function withReplayOptions(command: Command): Command {
     .option(
       '--until <time>',
       'ignore revocations made after this time, such as 2027-01-31T14:00Z',
-      parseTime
+      isoTimeMs
     )
     .addOption(deletions.choices(['replay', 'skip']))
     .addOption(reset.choices(['administrators', 'all']))
     .option('--links <file>', 'write a link for each user who needs one to this CSV file')
     .option('--skip-refused', 'admit users even if some revocations cannot be replayed')
-}
-
-function parseTime(text: string): number {
-  const atMs = /^\d{4}-\d\d-\d\dT.+(Z|[+-]\d\d:\d\d)$/.test(text) ? Date.parse(text) : Number.NaN
-  if (atMs >= 0) return atMs
-  throw new InvalidArgumentError('It must be a time with a time zone, such as 2027-01-31T14:00Z.')
 }
 
 /**
@@ -130,7 +125,8 @@ export async function planReplay(
     if (links !== undefined) await writeLinks(control, done.needLinks, links)
     replay.forget()
     Object.assign(report, replayReport(replay, done))
-    const lines = done.gap && !plan.gap ? replayLines(report, links) : followUpLines(done, links)
+    const isStricter = (done.gap && !plan.gap) || (done.isBlind && !plan.isBlind)
+    const lines = isStricter ? replayLines(report, links) : followUpLines(done, links)
     if (!json) for (const line of lines) printText(clean(line))
   }
   return { lines: replayLines(report, links).map(clean), report, confirm: () => confirm(plan), run }

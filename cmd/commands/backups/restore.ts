@@ -114,8 +114,7 @@ export function configureRestore(command: Command): void {
       return withBackupFolder(backup, options, folder => restoreStores(folder, options))
     }
     if (backup === undefined) throw new RingsetError('USAGE', `specify a backup: ${backupArgument}`)
-    const defaults = options.breakIn && { resetPasswords: 'administrators' as const }
-    return restore(backup, { ...defaults, ...options, data: folderOf(command, options) })
+    return restore(backup, { ...options, data: folderOf(command, options) })
   })
 }
 

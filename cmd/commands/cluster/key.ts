@@ -1,14 +1,16 @@
 import { RingsetError } from '@ringset/base/errors.ts'
-import { destructive } from '@ringset/operations/cli/confirm.ts'
+import { mustConfirm, withYes } from '@ringset/operations/cli/confirm.ts'
 import {
   type ClusterOptions,
   durationMs,
+  isoTimeMs,
   wholeNumber,
   withCluster
 } from '@ringset/operations/cli/options.ts'
 import { withControl } from '@ringset/operations/cli/target.ts'
 import { note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
 import { type KeyChange, KeyOperator } from '@ringset/operations/operators/key-operator.ts'
+import { keyIdOf } from '@ringset/routing-table/access/leaked-keys.ts'
 import {
   type ApiKey,
   apiScopes,
@@ -17,6 +19,7 @@ import {
   usualScopes
 } from '@ringset/routing-table/api-keys.ts'
 import { type Command, InvalidArgumentError } from 'commander'
+import type { LeakOptions } from './leaked-key.ts'
 
 interface CreateOptions extends ClusterOptions {
   readonly scope: readonly string[]
@@ -49,12 +52,19 @@ export function configureKey(command: Command): void {
   withCluster(command.command('list').description('list the keys'), 'ringset app key list').action(
     list
   )
+  const revoking = command
+    .command('revoke <name>')
+    .description('revoke a key on all nodes')
+    .option(
+      '--leaked',
+      'also disable the tokens, bots, webhooks, accounts and links that it created'
+    )
+    .option('--since <time>', 'with --leaked: keep what it created before this time', isoTimeMs)
+    .option('--dry-run', 'with --leaked: list what it created, and change nothing')
   withCluster(
-    destructive(
-      command.command('revoke <name>').description('revoke a key on all nodes'),
-      name => `This revokes the key ${name}: back ends that use it are refused at once.`
-    ),
-    'ringset app key revoke shop'
+    withYes(revoking),
+    'ringset app key revoke shop',
+    'ringset app key revoke shop --leaked --since 2027-01-31T14:00Z'
   ).action(revoke)
 }
 
@@ -73,7 +83,7 @@ function shown({ name, scopes, tenant, createdAtMs, expiresAtMs, callsPerSecond 
   return { name, scopes, ...limits, created: timeText(createdAtMs), expires }
 }
 
-function notePending({ pending }: KeyChange): void {
+function notePending({ pending }: Pick<KeyChange, 'pending'>): void {
   if (pending.length === 0) return
   note(
     `not confirmed by ${pending.join(', ')}: a node applies the change when it rejoins the cluster`
@@ -110,12 +120,23 @@ async function list(options: ClusterOptions): Promise<void> {
   for (const line of tableLines(['name', 'tenant', 'expires', 'rate', 'scopes'], rows)) print(line)
 }
 
-async function revoke(name: string, options: ClusterOptions): Promise<void> {
+async function revoke(name: string, options: LeakOptions & { leaked?: true }): Promise<void> {
+  if (options.leaked) {
+    const { revokeLeaked } = await import('./leaked-key.ts')
+    const pending = await revokeLeaked(name, options)
+    return options.json ? undefined : notePending({ pending })
+  }
+  if (options.since !== undefined || options.dryRun)
+    throw new RingsetError('USAGE', '--since and --dry-run require --leaked')
+  await mustConfirm(
+    options,
+    `This revokes the key ${name}: back ends that use it are refused at once.`
+  )
   const revoked = await withControl(options, control => new KeyOperator(control).revoke(name))
   if (options.json) return printJson({ name, pending: revoked.pending })
   print(`revoked the key ${name}`)
   note(
-    'Tokens, bots and accounts that it created stay valid. If the key has leaked, run `ringset user sign-out --all`, and review `ringset app bot list` and `ringset user list`.'
+    `Tokens, bots and accounts that it created stay valid. If the key has leaked, run \`ringset app key revoke ${keyIdOf(revoked.key.hash)} --leaked\`.`
   )
   notePending(revoked)
 }

@@ -2,7 +2,7 @@ import { counted } from '@ringset/base/counted.ts'
 import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
 import { exitCodes } from '@ringset/operations/cli/failure.ts'
 import { withEntry } from '@ringset/operations/cli/im-session.ts'
-import { listPages } from '@ringset/operations/cli/list-pages.ts'
+import { listPages, notePartial } from '@ringset/operations/cli/list-pages.ts'
 import {
   type ClusterOptions,
   wholeNumber,
@@ -59,8 +59,10 @@ export function addAccountCommands(command: Command): void {
 
   const list = command.command('list').description('list the accounts, with their roles')
   list.option('--all', 'list the users with a profile or a conversation instead')
-  withCluster(list, 'ringset user list').action((options: ClusterOptions & { all?: true }) =>
-    options.all ? listUsers(options) : listAccounts(options)
+  list.addOption(new Option('--banned', 'list the banned users instead').conflicts('all'))
+  withCluster(list, 'ringset user list').action(
+    ({ all, banned, ...options }: ClusterOptions & { all?: true; banned?: true }) =>
+      (banned ? listBanned : all ? listUsers : listAccounts)(options)
   )
 
   const reset = command
@@ -188,6 +190,17 @@ async function listUsers(options: ClusterOptions): Promise<void> {
   if (options.json) return printJson({ users })
   const rows = users.map(({ uid, state }) => [plain(uid), state])
   for (const line of tableLines(['uid', 'state'], rows)) print(line)
+}
+
+async function listBanned(options: ClusterOptions): Promise<void> {
+  const { readBans } = await import('@ringset/operations/operators/access-lists.ts')
+  const { bans, isPartial } = await withControl(options, readBans)
+  const users = bans.map(({ uid, sinceMs }) => ({ uid, since: new Date(sinceMs).toISOString() }))
+  if (isPartial) notePartial()
+  if (options.json) return printJson({ users })
+  if (users.length === 0) return print('no user is banned')
+  const rows = users.map(({ uid, since }) => [plain(uid), since])
+  for (const line of tableLines(['uid', 'banned since'], rows)) print(line)
 }
 
 async function showSignIns(uid: string, options: ClusterOptions & { end?: number }): Promise<void> {

@@ -12,6 +12,7 @@ import {
 } from '@ringset/protocol/revocations/revocations.ts'
 import type { Rows } from '@ringset/raft'
 import { decodeRow, encodeRow } from '@ringset/raft'
+import { keyIdOf, type LeakedKey } from '@ringset/routing-table/access/leaked-keys.ts'
 import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import type { AccessCommand, Suspension } from './access-commands.ts'
 
@@ -72,6 +73,16 @@ export function keyChanges(
   if (scopes === undefined) return [{ kind: 'apiKey', name: key.name, subject: hash, ...revoked }]
   const subjects = (all: readonly string[]): string[] => all.map(scope => `${hash} ${scope}`)
   return listChanges({ kind: 'keyScope', name: key.name }, subjects(key.scopes), subjects(scopes))
+}
+
+export function leakChanges(
+  table: RoutingTable,
+  name: string,
+  { id, sinceMs }: LeakedKey
+): AccessChange[] {
+  const hash = table.apiKeys?.find(key => keyIdOf(key.hash) === id)?.hash ?? ''
+  const leak = { kind: 'leakedKey', name, subject: `${id} ${sinceMs}`, ...revoked } as const
+  return [...keyChanges(table, hash), leak]
 }
 
 export function signOutChanges(

@@ -17,7 +17,7 @@ export const featureErrors = {
   ALREADY_SENT: entry(962, "not-done", false, "The reminder or scheduled message has already been sent.", "Edit or recall the message instead."),
   SCHEDULE_MISSED: entry(963, "not-done", false, "The message could not be sent within a day of its scheduled time.", "Reschedule or cancel the message."),
   SCHEDULE_RESTORED: entry(964, "not-done", false, "The scheduled message was restored from a backup or a recovered set, and may have been sent, changed or cancelled since.", "Edit the message to confirm it, or cancel it."),
-  SCHEDULE_SIGNED_OUT: entry(1012, "not-done", false, "The message was scheduled on a device that has since been signed out.", "Edit the message to confirm it, or cancel it."),
+  SCHEDULE_SIGNED_OUT: entry(1012, "not-done", false, "The message was scheduled on a device that has since been signed out, or with a leaked API key.", "Edit the message to confirm it, or cancel it."),
 } as const
 
 export const featureRouteStatuses = {

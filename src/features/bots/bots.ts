@@ -5,6 +5,7 @@ import { PublicHttpClient } from '@ringset/net/http-client.ts'
 import type { RecordChange } from '@ringset/protocol/packets/record-kinds.ts'
 import { botSuffix, isBotUid, isUid, p2pSession, parseSession } from '@ringset/protocol/session.ts'
 import { requireOpen } from '@ringset/routing-table/access/credentials.ts'
+import { isLeaked, type KeyStamp } from '@ringset/routing-table/access/leaked-keys.ts'
 import type { UserKeys } from '@ringset/server/services/foundation/callers/user-keys.ts'
 import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
 import type { UserCalls } from '@ringset/server/services/foundation/context/user-calls.ts'
@@ -32,6 +33,8 @@ export interface BotChange {
   /** An empty string removes the webhook. */
   readonly webhookUrl?: string | undefined
   readonly isTrusted: boolean
+  /** The stamp for the new key and the new webhook. */
+  readonly keyStamp?: KeyStamp | undefined
 }
 
 /** Bot accounts: see docs/build/bots.md. Methods also reject with router errors. */
@@ -48,13 +51,21 @@ export class Bots {
     this.#deliveries = context.records.collection(botRecords.delivery)
   }
 
-  /** Returns the bot, or undefined if it does not exist, is banned or is deactivated. */
+  /**
+   * Returns the bot, or undefined if it does not exist, is banned or is deactivated. A key or a
+   * webhook that a leaked API key has set is omitted.
+   */
   async active(uid: string): Promise<StoredBot | undefined> {
     requireOpen(this.#context.table().table, uid)
     const bot = await this.#bots.get(uid, uid)
-    return bot === undefined || (await this.#context.asBackend().isBanned(uid))
-      ? undefined
-      : bot.value
+    if (bot === undefined || (await this.#context.asBackend().isBanned(uid))) return undefined
+    const { table } = this.#context.table()
+    const { keyHash, keyStamp, webhook } = bot.value
+    return {
+      ...bot.value,
+      keyHash: isLeaked(table, keyStamp) ? '' : keyHash,
+      webhook: isLeaked(table, webhook?.keyStamp) ? undefined : webhook
+    }
   }
 
   /**
@@ -185,16 +196,16 @@ export class Bots {
   }
 
   async #write(uid: string, before: Item<StoredBot> | undefined, change: BotChange) {
-    const { newKey, webhookUrl: url, isTrusted } = change
+    const { newKey, webhookUrl: url, isTrusted, keyStamp } = change
     const nowMs = Math.floor(this.#context.clock.wallMs())
     const bot: StoredBot = { keyHash: '', createdAtMs: nowMs, ...before?.value }
     const keyParts = [Buffer.from(uid), randomBytes(32)].map(part => part.toString('base64url'))
     const key = newKey ? botKeyPrefix + keyParts.join('.') : undefined
-    if (key !== undefined) bot.keyHash = hashOfApiKey(key)
+    if (key !== undefined) Object.assign(bot, { keyHash: hashOfApiKey(key), keyStamp })
     const secret = `whsec_${randomBytes(32).toString('base64')}`
     const changes: RecordChange[] = []
     if (url) {
-      bot.webhook = { url, secret, isTrusted, sinceMs: bot.webhook?.sinceMs ?? nowMs }
+      bot.webhook = { url, secret, isTrusted, keyStamp, sinceMs: bot.webhook?.sinceMs ?? nowMs }
       changes.push(this.#deliveries.putting('', { holder: '' }, { dueAtMs: nowMs }))
     } else if (url === '') {
       bot.webhook = undefined

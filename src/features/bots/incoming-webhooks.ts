@@ -5,6 +5,7 @@ import { hashOfApiKey } from '@ringset/net/clients/token.ts'
 import { teamRecords } from '@ringset/protocol/records/team-records.ts'
 import { botSuffix, groupSession, isBotUid, isUid } from '@ringset/protocol/session.ts'
 import { requireOpen } from '@ringset/routing-table/access/credentials.ts'
+import { isLeaked, type KeyStamp } from '@ringset/routing-table/access/leaked-keys.ts'
 import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
 import { checkedName } from '@ringset/server/services/foundation/directory/names.ts'
 import type { Collection, Item } from '@ringset/server/services/foundation/records/collection.ts'
@@ -76,7 +77,12 @@ export class IncomingWebhooks {
   /**
    * Creates a webhook. The record is written first, so that an admin can clean up after a failure.
    */
-  async create(admin: string, group: string, given: string): Promise<{ id: string; path: string }> {
+  async create(
+    admin: string,
+    group: string,
+    given: string,
+    keyStamp?: KeyStamp
+  ): Promise<{ id: string; path: string }> {
     const { asBackend, asUser, clock, directory } = this.#context
     await this.#requireAdmin(admin, group)
     await asUser(admin).check(groupSession(group))
@@ -99,6 +105,7 @@ export class IncomingWebhooks {
       name,
       secretHash,
       createdBy: admin,
+      keyStamp,
       createdAtMs: Math.floor(clock.wallMs())
     })
     await directory.ensureBot({ uid, name, userName: `hook-${id.slice(0, 4)}` }, false)
@@ -141,7 +148,7 @@ export class IncomingWebhooks {
     if (manager === undefined) {
       throw new RingsetError(
         'FORBIDDEN',
-        'this webhook is suspended: the webhook or its creator was banned, erased or made a guest, or has left the group or tenant, or no admin can take ownership of the webhook'
+        'this webhook is suspended: the webhook or its creator was banned, erased or made a guest, or has left the group or tenant, or no admin can take ownership of the webhook, or it was created with a leaked API key'
       )
     }
     const session = groupSession(group)
@@ -196,6 +203,7 @@ export class IncomingWebhooks {
    * over. Returns undefined while the webhook is suspended. Any changes are saved to the record.
    */
   async #managerOf({ owner: group, key, value, version }: Item<StoredWebhook>) {
+    if (isLeaked(this.#context.table().table, value.keyStamp)) return undefined
     const { uid, createdBy, managedBy = createdBy, isBanned: wasBanned = false } = value
     const [role, ...states] = await Promise.all([
       this.#context.asUser(uid).roleIn(group),

@@ -49,7 +49,8 @@ const botMethods = {
       }
       return new Bots(call).create(uid, name, {
         webhookUrl,
-        isTrusted: call.caller.via === 'control'
+        isTrusted: call.caller.via === 'control',
+        keyStamp: call.keyStamp
       })
     }
   },
@@ -59,7 +60,8 @@ const botMethods = {
     names,
     run({ uid, ...change }, call) {
       requireIsolation(call)
-      return new Bots(call).update(uid, { ...change, isTrusted: call.caller.via === 'control' })
+      const isTrusted = call.caller.via === 'control'
+      return new Bots(call).update(uid, { ...change, isTrusted, keyStamp: call.keyStamp })
     }
   },
   deleteBot: {
@@ -146,9 +148,9 @@ export const botApi: ApiExtension<{ webhooks: IncomingWebhooks; commandReads: Li
       webhooks: await webhooks.list(uid, group)
     })),
     createWebhook: onBehalf(
-      async ({ uid, group, name, entryUrl }, { config }, { webhooks }) => {
+      async ({ uid, group, name, entryUrl }, { config, keyStamp }, { webhooks }) => {
         inRange('the length of name', name.length, 0, 1_024)
-        const { id, path } = await webhooks.create(uid, group, name)
+        const { id, path } = await webhooks.create(uid, group, name, keyStamp)
         return { id, url: (config.entry.publicUrl ?? entryUrl).replace(/(?<!\/)\/+$/, '') + path }
       },
       'Create an incoming webhook',

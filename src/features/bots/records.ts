@@ -6,10 +6,18 @@ export type BotCommand = z.output<typeof botCommand>
 
 const bot = z.looseObject({
   keyHash: z.string(),
+  /** Set if an API key created the bot's current key. */
+  keyStamp: z.string().optional(),
   createdAtMs: z.number(),
   /** `isTrusted` means that an operator supplied the URL, so it may point to a private address. */
   webhook: z
-    .object({ url: z.string(), secret: z.string(), sinceMs: z.number(), isTrusted: z.boolean() })
+    .object({
+      url: z.string(),
+      secret: z.string(),
+      sinceMs: z.number(),
+      isTrusted: z.boolean(),
+      keyStamp: z.string().optional()
+    })
     .optional()
 })
 export type StoredBot = z.output<typeof bot>
@@ -28,6 +36,7 @@ const incomingWebhook = z.looseObject({
   name: z.string(),
   secretHash: z.string(),
   createdBy: z.string(),
+  keyStamp: z.string().optional(),
   createdAtMs: z.number(),
   /** The admin who has taken the webhook over from its creator. */
   managedBy: z.string().optional(),
@@ -82,10 +91,11 @@ export const botRecords = {
     name: 'local-bot',
     credentials: {
       // This field changes only when the bot is deleted, so a restore deletes the record again.
-      createdAtMs: { title: 'deleted bots', deletes: 'record' },
-      keyHash: { title: 'bot keys', deletes: 'text', isListed: true },
-      'webhook.secret': { title: 'bot webhooks', deletes: 'field', isListed: true }
+      createdAtMs: { title: 'deleted bots', deletes: 'record', isMarker: true },
+      keyHash: { title: 'bot keys', deletes: 'text', isStandalone: true },
+      'webhook.secret': { title: 'bot webhooks', deletes: 'field', isStandalone: true }
     },
+    keyStamps: { keyStamp: 'bot keys', 'webhook.keyStamp': 'bot webhooks' },
     atQuota: 'rationed',
     schema: bot,
     erasure: 'owner',
@@ -117,7 +127,10 @@ export const botRecords = {
   /** One record for each webhook. The owner is the group's name. */
   incoming: collection({
     name: 'incoming-webhook',
-    credentials: { secretHash: { title: 'incoming webhooks', deletes: 'record', isListed: true } },
+    credentials: {
+      secretHash: { title: 'incoming webhooks', deletes: 'record', isStandalone: true }
+    },
+    keyStamps: { keyStamp: 'incoming webhooks' },
     quota: webhooksPerGroup,
     schema: incomingWebhook,
     erasure: 'kept',

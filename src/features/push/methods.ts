@@ -12,17 +12,21 @@ export const pushApi: ApiExtension<PushService> = {
   close: service => service.close(),
   methods: {
     getPushKey: onBehalf(async (_, __, service) => ({ key: await service.key() })),
-    subscribePush: onBehalf(({ uid, deviceId, ...target }, { caller, clock }, service) => {
-      inRange('the size of deviceId', Buffer.byteLength(deviceId), 1, hardLimits.deviceIdBytes)
-      // A subscription created with a key is treated like one created with a token issued now.
-      const signInId = caller.signInId ?? Math.floor(clock.wallMs())
-      return service.subscribe(
-        { uid, signInId },
-        deviceId,
-        target,
-        caller.key?.expiresAtMs || Infinity
-      )
-    }, 'Subscribe to push notifications'),
+    subscribePush: onBehalf(
+      ({ uid, deviceId, ...target }, { caller, clock, keyStamp }, service) => {
+        inRange('the size of deviceId', Buffer.byteLength(deviceId), 1, hardLimits.deviceIdBytes)
+        // A subscription created with a key is treated like one created with a token issued now.
+        const signInId = caller.signInId ?? Math.floor(clock.wallMs())
+        return service.subscribe(
+          { uid, signInId, keyStamp },
+          deviceId,
+          target,
+          caller.key?.expiresAtMs || Infinity
+        )
+      },
+      'Subscribe to push notifications',
+      'all'
+    ),
     unsubscribePush: onBehalf(async ({ uid, deviceId }, _, service) => {
       await service.unsubscribe(uid, one => one.deviceId === deviceId)
     }, 'End a push subscription'),

@@ -45,7 +45,8 @@ export function serviceOf(context: ServiceContext): PushService {
         (await asBackend().request(ref.uid, 'NOTIFICATION_READ', ref)).notification,
       async validSignIns(uid) {
         const [access] = (await asBackend().request(uid, 'LOOKUP', { uids: [uid] })).users
-        return issuedAtMs => !credentialRefusal({ uid, issuedAtMs }, table().table, access!)
+        return ({ signInId: issuedAtMs, keyStamp }) =>
+          !credentialRefusal({ uid, issuedAtMs, keyStamp }, table().table, access!)
       }
     })
   services.set(records, service)

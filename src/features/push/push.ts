@@ -67,8 +67,8 @@ export interface PushOptions
   extends Pick<SenderOptions, 'reread' | 'isProduction' | 'nameOf' | 'clock' | 'log' | 'metrics'> {
   readonly config: Pick<ClusterConfig, 'push' | 'cluster' | 'outbound' | 'events'>
   readonly records: Records
-  /** Resolves with a predicate for whether a sign-in of this user is still valid. */
-  validSignIns(uid: string): Promise<(signInId: number) => boolean>
+  /** Resolves with a predicate for whether the sign-in of a subscription is still valid. */
+  validSignIns(uid: string): Promise<(subscription: Subscription) => boolean>
 }
 
 /**
@@ -137,12 +137,17 @@ export class PushService {
    * Rejects with BAD_REQUEST, ADDRESS_FORBIDDEN and PUSH_DISABLED.
    * @param untilMs the latest allowed expiry, in ms since 1970.
    */
-  async subscribe({ uid, signInId }: Caller, deviceId: string, target: object, untilMs: number) {
+  async subscribe(
+    { uid, signInId, keyStamp }: Caller,
+    deviceId: string,
+    target: object,
+    untilMs: number
+  ) {
     const body = parse(newSubscription, target, 'subscription')
     const { config, clock } = this.#options
     this.#checkEnabled()
     const expiresAtMs = Math.min(Math.ceil(clock.wallMs() + subscriptionMs), untilMs)
-    const common = { deviceId, signInId, showsText: body.showsText, expiresAtMs }
+    const common = { deviceId, signInId, keyStamp, showsText: body.showsText, expiresAtMs }
     let subscription: Subscription
     if ('endpoint' in body) {
       this.#http.check(body.endpoint)
@@ -162,7 +167,7 @@ export class PushService {
   async #inForce(uid: string): Promise<Subscription[]> {
     const all = await this.#subscriptions.of(uid)
     const isValid = await this.#options.validSignIns(uid)
-    return all.filter(({ signInId }) => isValid(signInId))
+    return all.filter(isValid)
   }
 
   /** Sends a notification to each device of a user, bypassing the queue. */

@@ -31,7 +31,7 @@ export const errors = {
   ),
   SCHEDULE_SIGNED_OUT: refusal(
     1012,
-    'The message was scheduled on a device that has since been signed out.',
+    'The message was scheduled on a device that has since been signed out, or with a leaked API key.',
     'Edit the message to confirm it, or cancel it.'
   )
 }

@@ -50,7 +50,7 @@ export const scheduleMethods = {
       checkUid(from)
       const message = { session: sessionAt(from, request), body: oneOf<unknown>({ text, content }) }
       const draft = { ...message, atMs, localTime, timeZone, kind: 'message' } as const
-      return await new Schedule(call, call.caller.signInId).add(
+      return await new Schedule(call, call.caller.signInId, call.keyStamp).add(
         from,
         newId(call, request.id),
         draft
@@ -65,7 +65,10 @@ export const scheduleMethods = {
       checkUid(uid)
       const draft = { body, atMs, localTime, timeZone, kind: 'reminder' } as const
       const ref = about && { session: about.session, msgid: about.msgid }
-      return await new Schedule(call).add(uid, newId(call, id), { ...draft, about: ref })
+      return await new Schedule(call, undefined, call.keyStamp).add(uid, newId(call, id), {
+        ...draft,
+        about: ref
+      })
     }
   },
   listScheduled: {
@@ -89,7 +92,7 @@ export const scheduleMethods = {
     async run({ uid, id, text, content, atMs, localTime, timeZone }, call) {
       checkUid(uid)
       const body = (text ?? content) === undefined ? undefined : oneOf<unknown>({ text, content })
-      await new Schedule(call, call.caller.signInId).change(
+      await new Schedule(call, call.caller.signInId, call.keyStamp).change(
         uid,
         id,
         { body, atMs, localTime, timeZone },

@@ -14,6 +14,7 @@ import {
   refusalError,
   type UserAccess
 } from '@ringset/routing-table/access/credentials.ts'
+import { isLeaked } from '@ringset/routing-table/access/leaked-keys.ts'
 import { isProduction } from '@ringset/routing-table/lineage.ts'
 import type { TableView } from '@ringset/routing-table/table-view.ts'
 import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
@@ -65,7 +66,8 @@ function mayBeOutdated({ owner, value }: StoredItem, view: TableView): boolean {
 /**
  * Returns, for each of a user's items, the reason why it awaits the author's confirmation, if any.
  * A message is held if the sign-in that scheduled it was revoked, since that sign-in may have been
- * stolen. Rejects with SET_UNAVAILABLE while access is closed.
+ * stolen. Any item is held if it derives from a leaked API key. Rejects with SET_UNAVAILABLE
+ * while access is closed.
  */
 export async function holdsOf(
   context: ServiceContext,
@@ -77,6 +79,7 @@ export async function holdsOf(
   const view = context.table()
   return items.map((item, i) => {
     if (mayBeOutdated(item, view)) return 'SCHEDULE_RESTORED'
+    if (isLeaked(view.table, item.value.keyStamp)) return 'SCHEDULE_SIGNED_OUT'
     const issuedAtMs = signIns[i]
     if (issuedAtMs === undefined) return undefined
     const { accountId } = item.value
@@ -141,6 +144,7 @@ export class ScheduleTasks {
     else {
       const [content] = await this.#store.contents([item])
       if (content === undefined) await this.#pause(item)
+      else if (isLeaked(table, item.value.keyStamp)) await this.#fail(item, 'SCHEDULE_SIGNED_OUT')
       else if (item.value.kind === 'message') await this.#send(item, content)
       else await this.#notify(item, reminderContent(item.key, item.value, content))
     }

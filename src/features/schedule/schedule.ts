@@ -6,6 +6,7 @@ import type { MessageRef, Scheduled } from '@ringset/protocol/content/schedule-t
 import { fileRecords } from '@ringset/protocol/records/file-records.ts'
 import { type ScheduledRecord, scheduleLimits } from '@ringset/protocol/records/schedule-records.ts'
 import { p2pSession, parseSession } from '@ringset/protocol/session.ts'
+import type { KeyStamp } from '@ringset/routing-table/access/leaked-keys.ts'
 import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
 import {
   compareAndSet,
@@ -46,9 +47,11 @@ export class Schedule {
   readonly #context: ServiceContext
   readonly #store: ScheduleStore
   readonly #signInId: number | undefined
+  readonly #keyStamp: KeyStamp | undefined
 
   /** @param signInId the calling user's sign-in. Omitted for an API key or an operator. */
-  constructor(context: ServiceContext, signInId?: number) {
+  constructor(context: ServiceContext, signInId?: number, keyStamp?: KeyStamp) {
+    this.#keyStamp = keyStamp
     this.#signInId = signInId
     this.#context = context
     this.#store = new ScheduleStore(context.records)
@@ -208,6 +211,7 @@ export class Schedule {
     const confirmation = {
       ...confirmationOf(at.owner, this.#context.table()),
       signInId: this.#signInId,
+      keyStamp: this.#keyStamp,
       accountId: access?.accountId
     }
     const value = { ...fields, ...order, ...confirmation }

@@ -1,9 +1,14 @@
 import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
 import type { Clock } from '@ringset/base/ports.ts'
-import { isGuestOrigin, noAccountId } from '@ringset/routing-table/access/credentials.ts'
+import {
+  isGuestOrigin,
+  issuedGuestOrigin,
+  noAccountId
+} from '@ringset/routing-table/access/credentials.ts'
+import { anyKey, type KeyStamp, keyStampOf } from '@ringset/routing-table/access/leaked-keys.ts'
 import { familyOf } from '@ringset/routing-table/lineage.ts'
 import type { TableView } from '@ringset/routing-table/table-view.ts'
-import { createToken, type VerifiedToken, verifyToken } from './token.ts'
+import { apiOrigin, createToken, type VerifiedToken, verifyToken } from './token.ts'
 
 /** What a node needs to issue and verify the tokens of its cluster. */
 export interface TokenCluster {
@@ -30,6 +35,7 @@ interface NewToken {
   readonly issuedAtMs?: number
   readonly origin?: string | undefined
   readonly accountId?: string | undefined
+  readonly keyStamp?: KeyStamp | undefined
 }
 
 /**
@@ -38,7 +44,7 @@ interface NewToken {
  * original refuses them (ADR 411). Throws BAD_UID.
  */
 export function signToken(cluster: TokenCluster, token: NewToken): string {
-  const { uid, expiresAtMs, issuedAtMs, origin, accountId } = token
+  const { uid, expiresAtMs, issuedAtMs, origin, accountId, keyStamp } = token
   const { table } = cluster.table()
   const clusterId = table?.origin === undefined ? undefined : table.clusterId
   return createToken(
@@ -48,7 +54,8 @@ export function signToken(cluster: TokenCluster, token: NewToken): string {
     issuedAtMs,
     origin,
     clusterId,
-    accountId
+    accountId,
+    keyStamp
   )
 }
 
@@ -69,9 +76,7 @@ export function readToken(cluster: TokenCluster, token: string): VerifiedToken |
     cluster.ignoresExpiry
   )
   if (typeof verified === 'string') return verified
-  // A token for a built-in account is always bound to that account, even if it has no id.
-  const isOfAccount = verified.origin === 'accounts' || isGuestOrigin(verified.origin)
-  const claim = isOfAccount ? { accountId: noAccountId, ...verified } : verified
+  const claim = withDefaults(verified)
   if (table?.replacedAtMs === undefined) return claim
   const { origin, clusterId, issuedAtMs } = claim
   const isOfBackEnd = (origin ?? clusterId) === undefined && !cluster.isOnlyIssuer
@@ -79,4 +84,17 @@ export function readToken(cluster: TokenCluster, token: string): VerifiedToken |
   const replacedAtMs = table.replacedAtMs[clusterId === undefined ? 0 : family.indexOf(clusterId)]
   if (isOfBackEnd || issuedAtMs <= (replacedAtMs ?? Infinity)) return claim
   return cluster.ignoresExpiry ? { ...claim, expiresAtMs: 0 } : 'TOKEN_EXPIRED'
+}
+
+/** Adds the claims that tokens from earlier cluster versions lack. */
+function withDefaults(token: VerifiedToken): VerifiedToken {
+  const { origin, issuedAtMs } = token
+  // A token for a built-in account is always bound to that account, even if it has no id.
+  const isOfAccount = origin === 'accounts' || isGuestOrigin(origin)
+  const isOfApi = origin === apiOrigin || origin === issuedGuestOrigin
+  return {
+    ...(isOfAccount && { accountId: noAccountId }),
+    ...(isOfApi && { keyStamp: keyStampOf(anyKey, issuedAtMs) }),
+    ...token
+  }
 }

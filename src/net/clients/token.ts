@@ -2,6 +2,7 @@ import { createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypt
 import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
 import { checkUid } from '@ringset/protocol/session.ts'
 import { readUid, tokenLayout } from '@ringset/protocol/token-claim.ts'
+import type { KeyStamp } from '@ringset/routing-table/access/leaked-keys.ts'
 
 /** `rs2.<uid>.<issued>.<expiry>.<origin>.<mac>`. */
 const originLayout = 'rs2'
@@ -9,12 +10,15 @@ const originLayout = 'rs2'
 const clusterLayout = 'rs3'
 /** Like `rs3`, with the account id before the MAC. The cluster id may be empty. */
 const accountLayout = 'rs4'
+/** Like `rs4`, with the key stamp before the MAC. The account id may be empty. */
+const stampLayout = 'rs5'
 /** The token layouts, keyed by the number of parts before the MAC. */
 const layouts: Readonly<Record<number, string>> = {
   4: tokenLayout,
   5: originLayout,
   6: clusterLayout,
-  7: accountLayout
+  7: accountLayout,
+  8: stampLayout
 }
 /** How far ahead an issuer's clock may be. */
 const clockLeadMs = 30_000
@@ -34,6 +38,8 @@ export interface VerifiedToken {
   readonly clusterId?: string
   /** The account for which the token was issued. */
   readonly accountId?: string
+  /** Set if the token derives from an API key. */
+  readonly keyStamp?: KeyStamp
 }
 
 /**
@@ -44,6 +50,7 @@ export interface VerifiedToken {
  *   back end that signs its own tokens omits it.
  * @param clusterId limits the token to this cluster, and to those that are restored from it.
  * @param accountId limits the token to this account of the uid.
+ * @param keyStamp names the API key from which the token derives. It needs cluster version 4.1.
  */
 export function createToken(
   secret: Buffer | string,
@@ -52,12 +59,14 @@ export function createToken(
   issuedAtMs = Date.now(),
   origin?: string,
   clusterId?: string,
-  accountId?: string
+  accountId?: string,
+  keyStamp?: KeyStamp
 ): string {
   checkUid(uid)
   const uidPart = Buffer.from(uid, 'utf8').toString('base64url')
   const parts = [uidPart, Math.floor(issuedAtMs), Math.floor(expiresAtMs)]
-  if (accountId) parts.push(origin ?? '', clusterId ?? '', accountId)
+  if (keyStamp) parts.push(origin ?? '', clusterId ?? '', accountId ?? '', keyStamp)
+  else if (accountId) parts.push(origin ?? '', clusterId ?? '', accountId)
   else if (clusterId) parts.push(origin ?? '', clusterId)
   else if (origin) parts.push(origin)
   const claim = [layouts[parts.length + 1], ...parts].join('.')
@@ -83,8 +92,8 @@ export function verifyToken(
   if (token.length > 1_024) return 'BAD_TOKEN'
   const parts = token.split('.')
   const macPart = parts.pop()!
-  const [layout, uidPart = '', issuedPart = '', expiryPart = '', origin, clusterId, accountId] =
-    parts
+  const [layout, uidPart = '', issuedPart = '', expiryPart = '', ...optionalParts] = parts
+  const [origin, clusterId, accountId, keyStamp] = optionalParts
   if (layout === undefined || layout !== layouts[parts.length]) return 'BAD_TOKEN'
   if (!/^\d{1,15}$/.test(issuedPart) || !/^\d{1,16}$/.test(expiryPart)) return 'BAD_TOKEN'
   // Compare as strings: several encodings decode to the same bytes, but only one is valid.
@@ -110,7 +119,8 @@ export function verifyToken(
     expiresAtMs,
     ...(origin && { origin }),
     ...(clusterId && { clusterId }),
-    ...(accountId && { accountId })
+    ...(accountId && { accountId }),
+    ...(keyStamp && { keyStamp })
   }
 }
 

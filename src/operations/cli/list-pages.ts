@@ -16,7 +16,11 @@ export async function* listPages<Page extends ListPage>(
     isPartial ||= page.isPartial
     yield page
   }
-  if (!isPartial) return
+  if (isPartial) notePartial()
+}
+
+/** Reports that a list is incomplete, on stderr and in the exit code. */
+export function notePartial(): void {
   note('the list is partial, because a set is down; see `ringset status`')
   process.exitCode = exitCodes.degraded
 }

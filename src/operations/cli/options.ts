@@ -252,3 +252,10 @@ export function dayStartMs(text: string): number {
   if (day.toLocaleDateString('sv-SE') === text) return Math.max(day.getTime(), 0)
   throw new InvalidArgumentError('expected a date such as 2026-03-01')
 }
+
+/** Parses an ISO 8601 time with a time zone, and returns milliseconds since 1970. */
+export function isoTimeMs(text: string): number {
+  const atMs = /^\d{4}-\d\d-\d\dT.+(Z|[+-]\d\d:\d\d)$/.test(text) ? Date.parse(text) : Number.NaN
+  if (atMs >= 0) return atMs
+  throw new InvalidArgumentError('It must be a time with a time zone, such as 2027-01-31T14:00Z.')
+}

@@ -65,6 +65,8 @@ const account = z.looseObject({
    * may know the password.
    */
   isOfNarrowKey: z.boolean().optional(),
+  /** Set if the password was chosen with a link that an API key created. */
+  keyStamp: z.string().optional(),
   /** True if the uid had no conversations when it was first invited. */
   isOfNewUser: z.boolean().optional(),
   /** The name of the inviting administrator, kept until the invitation is accepted. */
@@ -81,6 +83,7 @@ const account = z.looseObject({
        */
       creatorUid: z.string().optional(),
       keyHash: z.string().optional(),
+      keyStamp: z.string().optional(),
       /** The team link that created this link. Revoking the team link also revokes this link. */
       teamLink: z.object({ owner: z.string(), id: z.string() }).optional()
     })
@@ -164,6 +167,7 @@ export const accountRecords = {
       'factorSecrets.recovery': { title: 'recovery codes' },
       'link.hash': { title: 'invitation and reset links' }
     },
+    keyStamps: { keyStamp: 'accounts', 'link.keyStamp': 'invitation and reset links' },
     access: { read: exporters, fields: ['name', 'role', 'provider', 'createdAtMs', 'factors'] },
     erasure: 'owner',
     export: {

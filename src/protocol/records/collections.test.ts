@@ -67,7 +67,8 @@ it('the stored keys of the collections do not change', () => {
     s/open-alert/
     s/past-alert/
     s/stopped-task/
-    s/revocation/"
+    s/revocation/
+    s/revocation-count/"
   `)
   expect(new Set(collections.map(({ name }) => name)).size).toBe(collections.length)
 })

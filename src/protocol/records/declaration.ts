@@ -36,8 +36,13 @@ export interface CredentialRule {
    * `text`. Accounts follow separate rules.
    */
   readonly deletes?: 'record' | 'field' | 'text'
-  /** If true, the plan lists the secrets that still work whenever revocations may be missing. */
-  readonly isListed?: boolean
+  /**
+   * True if the secret alone gives access, and no sign-out ends it. A restore after a break-in
+   * deletes it, unless it can rule out a revocation.
+   */
+  readonly isStandalone?: boolean
+  /** True for a field that is no secret, and only detects the deletion of its record. */
+  readonly isMarker?: boolean
 }
 
 /** All rules of a collection: see docs/internals/records.md. */
@@ -64,6 +69,11 @@ export interface Declaration<T> extends CollectionFormat<T> {
    * deletes such a secret is a revocation, which a restore or a recovery replays.
    */
   readonly credentials?: Readonly<Record<string, CredentialRule>>
+  /**
+   * The fields that hold a `KeyStamp`, by path, each with the plural name of what the key created.
+   * The service must check `isLeaked` at each use. `app key revoke --leaked` lists the records.
+   */
+  readonly keyStamps?: Readonly<Record<string, string>>
   /** The certificate roles, other than `node`, that may use the collection. Default: none. */
   readonly access?: {
     readonly read: readonly string[]

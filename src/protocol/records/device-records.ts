@@ -53,6 +53,7 @@ const subscription = z.object({
   showsText: z.boolean(),
   /** When the user was authenticated. A later sign-out or ban ends the subscription. */
   signInId: z.number(),
+  keyStamp: z.string().optional(),
   expiresAtMs: z.number()
 })
 export type Subscription = z.output<typeof subscription>
@@ -75,6 +76,7 @@ export const pushRecords = {
     name: 'push-subscription',
     schema: subscription,
     credentials: { address: { title: 'push subscriptions', deletes: 'record' } },
+    keyStamps: { keyStamp: 'push subscriptions' },
     erasure: 'owner',
     export: 'secret'
   })

@@ -2,11 +2,11 @@
 import type { Declaration } from './declaration.ts'
 
 export const featureCollections: readonly Omit<Declaration<unknown>, 'schema'>[] = [
-  {"quota":10000,"name":"local-bot","credentials":{"createdAtMs":{"title":"deleted bots","deletes":"record"},"keyHash":{"title":"bot keys","deletes":"text","isListed":true},"webhook.secret":{"title":"bot webhooks","deletes":"field","isListed":true}},"atQuota":"rationed","erasure":"owner","export":"secret","scope":"user"},
+  {"quota":10000,"name":"local-bot","credentials":{"createdAtMs":{"title":"deleted bots","deletes":"record","isMarker":true},"keyHash":{"title":"bot keys","deletes":"text","isStandalone":true},"webhook.secret":{"title":"bot webhooks","deletes":"field","isStandalone":true}},"keyStamps":{"keyStamp":"bot keys","webhook.keyStamp":"bot webhooks"},"atQuota":"rationed","erasure":"owner","export":"secret","scope":"user"},
   {"quota":10000,"name":"bot-commands","erasure":"owner","export":"operational","scope":"user"},
   {"quota":10000,"name":"bot-delivery","hasTasks":true,"erasure":"owner","export":"operational","scope":"user"},
   {"quota":0,"name":"bot-cursor","erasure":"owner","export":"operational","scope":"user"},
-  {"name":"incoming-webhook","credentials":{"secretHash":{"title":"incoming webhooks","deletes":"record","isListed":true}},"quota":20,"erasure":"kept","export":"secret","scope":"shared"},
+  {"name":"incoming-webhook","credentials":{"secretHash":{"title":"incoming webhooks","deletes":"record","isStandalone":true}},"keyStamps":{"keyStamp":"incoming webhooks"},"quota":20,"erasure":"kept","export":"secret","scope":"shared"},
   {"name":"stream","hasTasks":true,"erasure":"service","export":"operational","scope":"shared"},
   {"name":"stream-chunk","erasure":"service","export":"operational","scope":"shared"},
   {"name":"stream-digests","erasure":"service","export":"operational","scope":"shared"},

@@ -51,6 +51,8 @@ const item = z.looseObject({
   signInId: z.number().optional(),
   /** The account of that sign-in. */
   accountId: z.string().optional(),
+  /** Set if the item was last confirmed with an API key, or with what one has created. */
+  keyStamp: z.string().optional(),
   /**
    * The previous message with the same conversation and time, and how many such precede this one.
    */
@@ -91,6 +93,7 @@ export const scheduleRecords = {
     quota: scheduleLimits.items,
     atQuota: 'refused',
     schema: item,
+    keyStamps: { keyStamp: 'scheduled messages and reminders' },
     hasTasks: true,
     access: { read: exporters },
     erasure: 'owner',

@@ -18,6 +18,7 @@ const teamLink = z.looseObject({
   /** The link's creator. The link works only while its creator is still allowed to create it. */
   creatorUid: z.string().optional(),
   keyHash: z.string().optional(),
+  keyStamp: z.string().optional(),
   isOfNarrowKey: z.boolean().optional()
 })
 
@@ -30,7 +31,8 @@ export const teamRecords = {
     name: 'local-team-link',
     atQuota: 'rationed',
     schema: teamLink,
-    credentials: { hash: { title: 'team links', deletes: 'record', isListed: true } },
+    credentials: { hash: { title: 'team links', deletes: 'record', isStandalone: true } },
+    keyStamps: { keyStamp: 'team links' },
     erasure: 'kept',
     export: 'secret'
   }),
@@ -124,8 +126,9 @@ export const teamRecords = {
        */
       invitedTo: z.array(z.string()).optional(),
       /** Set with `invitedTo`. The invitation works only while its creator may still create it. */
-      creator: teamLink.pick({ creatorUid: true, keyHash: true }).strip().optional()
+      creator: teamLink.pick({ creatorUid: true, keyHash: true, keyStamp: true }).strip().optional()
     }),
+    keyStamps: { 'creator.keyStamp': 'guest invitations' },
     access: { read: exporters },
     erasure: 'owner',
     export: {

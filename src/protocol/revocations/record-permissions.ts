@@ -6,6 +6,7 @@
  * needs a feature level. Only the list of secrets may grow, because it is in the Raft log.
  */
 
+import type { KeyStamp } from '@ringset/routing-table/access/leaked-keys.ts'
 import { type Account, accountRecords, userRoles } from '../records/account-records.ts'
 import { collections } from '../records/collections.ts'
 import { teamRecords } from '../records/team-records.ts'
@@ -84,6 +85,14 @@ const levelsIn = new Map<string, Levels>([
     }
   ]
 ])
+
+/** The key stamps in a record, each with the plural name of what it marks. */
+export function keyStampsIn(collection: string, value: RecordFields): [string, KeyStamp][] {
+  const { keyStamps = {} } = collections.find(({ name }) => name === collection) ?? {}
+  return Object.entries(keyStamps).flatMap(([path, title]) =>
+    secretsAt(value, path).map((stamp): [string, KeyStamp] => [title, String(stamp)])
+  )
+}
 
 export const holdsPermissions = (collection: string, secrets = secretFields): boolean =>
   levelsIn.has(collection) || secrets.some(field => field.collection === collection)

@@ -29,11 +29,19 @@ export const revocationKeepMs = 90 * 24 * 3_600_000
  * |---|---|---|
  * | `apiKey` | the key | its hash |
  * | `keyScope` | the key | its hash, a space, and the scope |
+ * | `leakedKey` | the key | its id, a space, and the time since which it has leaked |
  * | `listed` | one of `accessLists` | the item |
  * | `cutoff` | a tenant's prefix; empty for all users | earlier sign-ins than this time |
  * | `suspension` | the tenant | its prefix |
  */
-export const tableKinds = ['apiKey', 'keyScope', 'listed', 'cutoff', 'suspension'] as const
+export const tableKinds = [
+  'apiKey',
+  'keyScope',
+  'leakedKey',
+  'listed',
+  'cutoff',
+  'suspension'
+] as const
 
 /**
  * The kinds whose records are stored in the slot that their name maps to, in replay order. Groups
@@ -116,6 +124,8 @@ export const revocationRecord = accessChange.extend({
   sequence: z.number(),
   /** A random id for each leader, so that records from different histories are distinct. */
   branch: z.number(),
+  /** Set for a summary that includes revocations: the time of the first, and the lowest level. */
+  merged: z.object({ firstAtMs: z.number(), lowest: z.number() }).optional(),
   /** True if a recovery copied the record, but the operator chose not to replay it. */
   isDeclined: z.boolean().optional()
 })
@@ -127,6 +137,13 @@ export const revocationRecords = {
   log: collection({
     name: 'revocation',
     schema: revocationRecord,
+    erasure: 'kept',
+    export: 'operational'
+  }),
+  /** How many changes of one kind the owner's log got in the current window, keyed by kind. */
+  count: collection({
+    name: 'revocation-count',
+    schema: z.object({ count: z.number() }),
     erasure: 'kept',
     export: 'operational'
   })
@@ -155,6 +172,10 @@ export const newestKeyOf = (change: AccessChange): string =>
 /** The key of a record that is not the newest. */
 export const ownKeyOf = (record: RevocationRecord): string =>
   `${newestKeyOf(record)}/${record.sequence}-${record.branch}`
+
+/** The key of a summary whose `newestKeyOf` belongs to another permission. */
+export const summaryKeyOf = (change: AccessChange): string =>
+  `${newestKeyOf(change)}/${change.subject.slice(0, 160)} ${change.createdAtMs ?? ''}`
 
 export const isOfTable = ({ kind }: AccessChange): boolean => tableKinds.some(one => one === kind)
 

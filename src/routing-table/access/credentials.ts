@@ -8,7 +8,8 @@
  * The facts come from two places. The user's set stores bans, sign-outs and the account id
  * (`UserAccess`). The routing table has the rules for many users at once (access-rules.ts): a
  * *closure* keeps users out after a restore, a *cutoff* revokes all sign-ins before some time, and
- * a *suspension* keeps a tenant out until the operator resumes it.
+ * a *suspension* keeps a tenant out until the operator resumes it. The table also lists the leaked
+ * API keys (leaked-keys.ts).
  *
  * Invariants:
  * - A credential that ringset has issued for an account is valid only for that account, never for
@@ -22,6 +23,7 @@ import { RingsetError } from '@ringset/base/errors.ts'
 import type { ApiKey } from '../api-keys.ts'
 import type { RoutingTable } from '../table.ts'
 import { type AccessRules, cutoffsOf, isClosed, isClosedTo, isSuspended } from './access-rules.ts'
+import { isLeaked, type KeyStamp } from './leaked-keys.ts'
 
 /** The claims in a token, a renewal secret or a stored sign-in. */
 export interface UserCredential {
@@ -32,6 +34,8 @@ export interface UserCredential {
   readonly accountId?: string | undefined
   /** How the token was obtained, such as `guestOrigin`: see `createToken`. */
   readonly origin?: string | undefined
+  /** Set if the credential derives from an API key. */
+  readonly keyStamp?: KeyStamp | undefined
 }
 
 /** What a user's set knows about that user's credentials. */
@@ -101,6 +105,8 @@ export function credentialRefusal(
   const isRevokedByCutoff = cutoffs.some(({ isVoid }) => !isVoid)
   if (isRevokedByCutoff) return 'TOKEN_REVOKED'
   if (cutoffs.length > 0) return 'TOKEN_EXPIRED'
+  // Most holders of such a token are real users, who keep their data and ask for a new token.
+  if (isLeaked(rules, credential.keyStamp)) return 'TOKEN_EXPIRED'
   if (access !== undefined && isOfOtherAccount(credential, access)) return 'TOKEN_EXPIRED'
   return isSuspended(rules, uid) ? 'TENANT_SUSPENDED' : undefined
 }

@@ -27,6 +27,20 @@ export function allowsEveryone(entries: readonly string[]): boolean {
   return entries.length === 0 || entries.includes(everyone)
 }
 
+/** Whether any account at the identity provider, such as a guest's second one, becomes a member. */
+export function makesEveryoneMember({ admission, roles }: ClusterConfig['entry']['oidc']): boolean {
+  return allowsEveryone(admission.values) && (roles.member?.includes(everyone) ?? true)
+}
+
+/** A warning if the configuration expects guests, but does not confine them. */
+export function guestWarnings({ entry: { signIn, oidc } }: ClusterConfig): Violation[] {
+  const expectsGuests = oidc.roles.guest.length > 0 || oidc.roles.member !== undefined
+  if (signIn !== 'oidc' || !expectsGuests || !makesEveryoneMember(oidc)) return []
+  const text =
+    'makes every account at the provider a member, so a guest can become one with a second account: list the claim values of your members'
+  return [{ path: ['entry', 'oidc', 'roles', 'member'], rule: 'guests-are-confined', text }]
+}
+
 /** A warning for each active allow list that implicitly allows everyone. */
 export function allowListWarnings(config: ClusterConfig): Violation[] {
   return allowLists()

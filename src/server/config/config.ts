@@ -1,4 +1,4 @@
-import { allowListWarnings } from './allow-lists.ts'
+import { allowListWarnings, guestWarnings } from './allow-lists.ts'
 import {
   accepted,
   type CheckedYaml,
@@ -76,7 +76,8 @@ export function checkConfigText(text: string): ConfigVerdict {
           ...removalWarnings(raw),
           ...zoneWarnings(config),
           ...fileWarnings(config),
-          ...allowListWarnings(config)
+          ...allowListWarnings(config),
+          ...guestWarnings(config)
         ]
   return {
     config,

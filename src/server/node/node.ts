@@ -574,7 +574,7 @@ export class Node implements RunningNode {
       source: nodeControlSource(
         this.#parts,
         this.#roles!,
-        { ...services, context },
+        { ...services, audit: administration.audit, context },
         report,
         steering
       )

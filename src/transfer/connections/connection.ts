@@ -5,6 +5,7 @@ import { unscheduled } from '@ringset/base/timer-wheel.ts'
 import type { Pause } from '@ringset/limits'
 import type { Page, Route } from '@ringset/protocol/packets/layouts.ts'
 import type { Packet } from '@ringset/protocol/packets/packet.ts'
+import type { KeyStamp } from '@ringset/routing-table/access/leaked-keys.ts'
 import type { RecentPushes } from './recent-pushes.ts'
 
 /** A user whose presence is watched by connections on this gateway. */
@@ -97,6 +98,8 @@ export class Connection implements WheelEntry {
   tokenAtMs = Number.NEGATIVE_INFINITY
   /** Identifies the sign-in of the newest token. */
   tokenIssuedAtMs = 0
+  /** Set if the newest token derives from an API key. */
+  keyStamp: KeyStamp | undefined
   /** The account id from the connection's first token, if any. */
   accountId: string | undefined
   /** The `AccessChecks` state: `due` for a new token, and `checking` while awaiting a response. */

@@ -2,6 +2,7 @@ import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
 import type { ClientLinks } from '@ringset/protocol/client-links.ts'
 import { answer, type Packet, packet } from '@ringset/protocol/packets/packet.ts'
 import type { RoleEnv } from '@ringset/protocol/role.ts'
+import { isLeaked } from '@ringset/routing-table/access/leaked-keys.ts'
 import type { TokenClaim, VerifyToken } from '../transfer-options.ts'
 import type { Connection } from './connection.ts'
 
@@ -28,8 +29,9 @@ export class TokenLifetimes {
     this.#verifyToken = verifyToken
   }
 
-  begin(connection: Connection, expiresAtMs: number): void {
+  begin(connection: Connection, { expiresAtMs, keyStamp }: TokenClaim): void {
     const leftMs = expiresAtMs - this.#env.wallMs()
+    connection.keyStamp = keyStamp
     connection.tokenExpiresAtMs = expiresAtMs
     connection.tokenNoticeMs = Math.min(noticeMs, leftMs / 2)
   }
@@ -61,13 +63,14 @@ export class TokenLifetimes {
     const verdict = this.#verifyToken(request.payload.token)
     if (typeof verdict === 'string') return verdict
     if (verdict.uid !== connection.uid) return 'BAD_TOKEN'
+    if (isLeaked(this.#env.table().table, verdict.keyStamp)) return 'TOKEN_EXPIRED'
     // Refuse a token for a different account, because the set checks the account only when a
     // connection opens.
     const { accountId = verdict.accountId } = connection
     if ((verdict.accountId ?? accountId) !== accountId) return 'TOKEN_EXPIRED'
     // Reject a token that does not extend the expiry, so that a caching app fetches a newer token.
     if (verdict.expiresAtMs <= connection.tokenExpiresAtMs) return 'TOKEN_EXPIRED'
-    this.begin(connection, verdict.expiresAtMs)
+    this.begin(connection, verdict)
     this.#links.send(connection.connId, answer(request, 'TOKEN_OK', {}))
     return verdict
   }

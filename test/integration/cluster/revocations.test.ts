@@ -64,11 +64,11 @@ const ways: Record<string, Way> = {
   async 'a restore with a cut-off'(former, model) {
     const [chosen, backup] = [model.now, await former.backUp()]
     const [covered, until] = [await model.live(former, busy), Date.now()]
-    await model.live(former, { ends: 1, reversals: 1 })
+    const last = await model.live(former, { ends: 1, reversals: 1 })
     await former.test.killAll()
     const [site, plan] = await former.restore(backup, { newer: [former.directory], until })
     expect(plan.gap).not.toBeNull()
-    await model.check(site, plan, { chosen, covered })
+    await model.check(site, plan, { chosen, covered, last })
     return await runAgain(site, model, former.directory)
   },
   async 'a fork'(site, model) {

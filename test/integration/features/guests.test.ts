@@ -358,7 +358,12 @@ it('with OpenID Connect, an invitation or a claim makes a guest', async () => {
     {
       ...config,
       directory: { defaultGroups: ['all'] },
-      entry: { oidc: { roles: { member: ['*'], guest: ['ext'] } } }
+      entry: {
+        oidc: {
+          admission: { claim: 'aud', values: ['ringset'] },
+          roles: { member: ['*'], guest: ['ext'] }
+        }
+      }
     },
     {
       kim: { email, email_verified: true },

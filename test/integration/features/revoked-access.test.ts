@@ -147,7 +147,12 @@ async function startWithProvider() {
   const { test, url, provider, close } = await startProviderCluster(
     {
       ...(await singleConsoleConfig()).config,
-      entry: { oidc: { roles: { member: ['*'], administrator: ['staff'] } } }
+      entry: {
+        oidc: {
+          admission: { claim: 'aud', values: ['ringset'] },
+          roles: { member: ['*'], administrator: ['staff'] }
+        }
+      }
     },
     {
       kim: { email, email_verified: true, groups: [] },

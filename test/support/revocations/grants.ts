@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { ignoring } from '@ringset/base/errors.ts'
 import { KeyOperator } from '@ringset/operations/operators/key-operator.ts'
+import { LeakOperator } from '@ringset/operations/operators/leak-operator.ts'
 import { SettingsOperator } from '@ringset/operations/operators/settings-operator.ts'
 import { TenantOperator } from '@ringset/operations/operators/tenant-operator.ts'
 import { TOTP } from 'otpauth'
@@ -33,6 +34,8 @@ export interface GrantKind {
   readonly inGap?: 'sign-in' | 'link' | 'listed'
   /** The operator observes it, which also works while the cluster is closed. */
   readonly isObserved?: true
+  /** Its revocation is replayed even if it came after the cut-off. */
+  readonly ignoresCutOff?: true
   /** Its removal is not recorded as a revocation, so it works again after a rollback. */
   readonly reverts?: true
   /**
@@ -536,6 +539,24 @@ const operatorKinds: Record<string, GrantKind> = {
         end: ({ control }) => new KeyOperator(control).revoke(name)
       }
     }
+  },
+  'bot-of-leaked-key': {
+    storedIn: ['table leakedKeys'],
+    inGap: 'listed',
+    async create(site, name) {
+      const permissions = { name, scopes: ['bots'], tenant: '', expiresAtMs: 0, callsPerSecond: 0 }
+      const { secret } = await new KeyOperator(site.control).create(permissions)
+      const { uid, key } = await site.callApi('create-bot', { uid: name }, secret)
+      return {
+        label: uid,
+        use: site => site.callApi('get-key', {}, key),
+        async end({ control }) {
+          const leaks = new LeakOperator(control)
+          await leaks.revoke(await leaks.plan(name))
+        }
+      }
+    },
+    ignoresCutOff: true
   },
   'bot-key': {
     storedIn: ['record local-bot'],

@@ -19,6 +19,8 @@ export interface Rollback {
   readonly chosen: Moment
   /** The abandoned history at the cut-off, or as far as it survives. Default: nothing survives. */
   readonly covered?: Moment
+  /** The end of the abandoned history, if it survives and `covered` is at a cut-off. */
+  readonly last?: Moment
   /** The last moment that both share. Default: `chosen`. */
   readonly common?: Moment
   /**
@@ -86,10 +88,11 @@ export class AccessModel {
    * history still works. The model then continues with that history.
    */
   async check(site: Site, plan: ReplayReport, rollback: Rollback): Promise<void> {
-    const { chosen, covered, common = chosen, isPartial } = rollback
+    const { chosen, common = chosen, isPartial } = rollback
     const next = new Map(chosen)
     const faultOf = async ([held, own]: [Held, number]): Promise<string | undefined> => {
       const { kind, grant, name } = held
+      const covered = (kind.ignoresCutOff && rollback.last) || rollback.covered
       const later = covered?.get(held) === common.get(held) ? 0 : (covered?.get(held) ?? 0)
       const endedIn = own || (kind.reverts ? 0 : later)
       const outcome = await outcomeOf(site, held)
@@ -99,7 +102,7 @@ export class AccessModel {
         return (await grant.isIntact?.(site)) === false ? 'has lost more' : undefined
       const isVoided = plan.gap !== null && (kind.inGap === 'sign-in' || kind.inGap === 'link')
       if (outcome === 'works') {
-        if (plan.gap === null || isPartial) return undefined
+        if (isPartial) return undefined
         const isListed = JSON.stringify(plan.remaining).includes(grant.label ?? name)
         return isVoided || (kind.inGap === 'listed' && !isListed)
           ? 'does not fail closed'

@@ -1,8 +1,9 @@
 import { revocationsInRow, tableRow } from '@ringset/arbiter'
 import { parseRecordKey } from '@ringset/protocol/packets/record-kinds.ts'
-import { decodeValue, recordFields } from '@ringset/protocol/records/declaration.ts'
+import { decodeValue, keyIn, recordFields } from '@ringset/protocol/records/declaration.ts'
 import type { RecordFields, RecordPlace } from '@ringset/protocol/revocations/record-permissions.ts'
 import {
+  digestOf,
   type RevocationRecord,
   revocationRecords
 } from '@ringset/protocol/revocations/revocations.ts'
@@ -12,6 +13,7 @@ import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts
 import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import { detachedMachine } from '@ringset/server/node/backup/whole-log.ts'
 import type { ResponseOf } from '@ringset/server/services/control/control-source.ts'
+import { BoundedLog } from './bounded-log.ts'
 
 /** The revocation logs of a running cluster, of its data directories, or of a backup. */
 export interface History {
@@ -37,12 +39,13 @@ export interface History {
 export interface GroupFacts {
   readonly createdAtMs: number
   readonly owner: string
-  readonly hasInvitation: boolean
+  /** The digest of the invitation code, if the group has a valid invitation. */
+  readonly invitation: string | undefined
 }
 
 /** The history that is kept, with the access that it grants. */
 export interface ChosenData extends History {
-  /** The unexpired records that hold permissions. */
+  /** The unexpired records that hold permissions or key stamps. */
   readonly records: readonly (RecordPlace & { readonly value: NonNullable<RecordFields> })[]
   /** The groups that are not dissolved, by name. */
   readonly groups: ReadonlyMap<string, GroupFacts>
@@ -53,21 +56,65 @@ export interface ReplicaData {
   /** The set id, or an empty string for the arbiter group. */
   readonly set: string
   readonly lastIndex: number
+  /** Without the rows of the revocation log. */
   readonly rows: ReadonlyMap<string, Buffer>
+  readonly log: readonly RevocationRecord[]
+}
+
+/** Collects a replica's rows, which should arrive in key order. */
+export class ReplicaCollector {
+  readonly #set: string
+  readonly #rows = new Map<string, Buffer>()
+  readonly #log: BoundedLog
+
+  /** @param backupAtMs the time of the backup that is being restored, if there is one. */
+  constructor(set: string, backupAtMs: number | undefined) {
+    this.#set = set
+    this.#log = new BoundedLog(backupAtMs)
+  }
+
+  add(key: string, row: Uint8Array): void {
+    // Copy the row, because it may be a view that would keep a whole chunk in memory.
+    const copy = Buffer.from(row)
+    const encoded = this.#logRecordsIn(key, copy)
+    if (encoded === undefined) this.#rows.set(key, copy)
+    for (const value of encoded ?? []) {
+      const record = decodeValue(revocationRecords.log, value)
+      if (record !== undefined) this.#log.add(record)
+    }
+  }
+
+  /** Returns undefined for a row that is not part of the revocation log. */
+  #logRecordsIn(key: string, row: Buffer): Buffer[] | undefined {
+    if (this.#set === '') {
+      return key === tableRow ? undefined : revocationsInRow(row).map(json => Buffer.from(json))
+    }
+    if (slotRowName(key).kind !== 'record') return undefined
+    const record = decodeRecord(key, row)
+    return record.key.startsWith(keyIn(revocationRecords.log)) ? [record.value] : undefined
+  }
+
+  finish(lastIndex: number): ReplicaData {
+    return { set: this.#set, lastIndex, rows: this.#rows, log: this.#log.finish() }
+  }
 }
 
 /** Collects all pages of `readAccessRows`. */
 export async function readPages(
   set: string,
+  backupAtMs: number | undefined,
   read: (after: string) => Promise<ResponseOf<'readAccessRows'>>
 ): Promise<ReplicaData> {
-  const rows = new Map<string, Buffer>()
+  const collector = new ReplicaCollector(set, backupAtMs)
+  // Only the first page has unapplied rows, which supersede the stored ones on any page.
+  const firstKeys = new Set<string>()
   for (let after = ''; ; ) {
     const { keys, values, next, lastIndex } = await read(after)
-    for (const [i, key] of keys.entries())
-      if (!rows.has(key)) rows.set(key, Buffer.from(values[i]!))
-    if (next === '')
-      return { set, lastIndex, rows: new Map([...rows].filter(row => row[1].length > 0)) }
+    for (const [i, key] of keys.entries()) {
+      if (!firstKeys.has(key) && values[i]!.length > 0) collector.add(key, values[i]!)
+      if (after === '') firstKeys.add(key)
+    }
+    if (next === '') return collector.finish(lastIndex)
     after = next
   }
 }
@@ -82,7 +129,7 @@ export function historyOf(
     set === '' || detachedMachine().revocations.secrets(rows).length > 0
   return {
     ...facts,
-    logs: replicas.map(logOf),
+    logs: replicas.map(({ log }) => log),
     indexes: Object.fromEntries(furthest.map(({ set, lastIndex }) => [set, lastIndex])),
     isRecording: hasLevel(facts.table, featureLevels.revocationLog) && furthest.every(hasStarted)
   }
@@ -90,17 +137,20 @@ export function historyOf(
 
 export function chosenDataOf(history: History, replicas: readonly ReplicaData[]): ChosenData {
   const routers = replicas.filter(({ set }) => set !== '')
-  const records = routers.flatMap(recordsIn).flatMap(({ dueAtMs, value, ...place }) => {
-    const isWanted = place.collection !== revocationRecords.log.name && isUnexpired(dueAtMs)
-    return isWanted ? { ...place, value: recordFields(revocationRecords.log, value) ?? {} } : []
+  const records = routers.flatMap(recordsIn).flatMap(({ dueAtMs, isTask, value, ...place }) => {
+    return isTask || isUnexpired(dueAtMs)
+      ? { ...place, value: recordFields(revocationRecords.log, value) ?? {} }
+      : []
   })
   // Several sets may have a copy of a group. Only its home has the invitation.
   const copies = routers.flatMap(groupsIn).sort((a, b) => a.version - b.version)
-  const inviting = new Set(copies.flatMap(group => (group.hasInvitation ? group.name : [])))
+  const invitations = new Map(
+    copies.flatMap(({ name, invitation }) => (invitation ? [[name, invitation] as const] : []))
+  )
   const groups = new Map<string, GroupFacts>()
   for (const { name, createdAtMs, owner, dissolved } of copies) {
     if (dissolved) groups.delete(name)
-    else groups.set(name, { createdAtMs, owner, hasInvitation: inviting.has(name) })
+    else groups.set(name, { createdAtMs, owner, invitation: invitations.get(name) })
   }
   return { ...history, records, groups }
 }
@@ -108,24 +158,22 @@ export function chosenDataOf(history: History, replicas: readonly ReplicaData[])
 /** @param untilMs the expiry time, or 0 for no expiry. */
 export const isUnexpired = (untilMs: number): boolean => untilMs === 0 || untilMs > Date.now()
 
-function logOf(replica: ReplicaData): RevocationRecord[] {
-  const { log } = revocationRecords
-  const encoded =
-    replica.set === ''
-      ? [...replica.rows]
-          .flatMap(([key, row]) => (key === tableRow ? [] : revocationsInRow(row)))
-          .map(json => Buffer.from(json))
-      : recordsIn(replica).flatMap(({ collection, value }) =>
-          collection === log.name ? [value] : []
-        )
-  return encoded.flatMap(value => decodeValue(log, value) ?? [])
+/** The banned users in these rows, each with the wall-clock time of the ban. */
+export function bansIn({ set, rows }: ReplicaData): { uid: string; sinceMs: number }[] {
+  const { access } = detachedMachine()
+  return (set === '' ? [] : [...rows.keys()].map(slotRowName)).flatMap(
+    ({ slot, kind, id: uid }) => {
+      const sinceMs = kind === 'access' ? access.bannedSinceMs(rows, slot, uid) : 0
+      return sinceMs > 0 ? { uid, sinceMs } : []
+    }
+  )
 }
 
 function recordsIn({ rows }: ReplicaData) {
   return [...rows].flatMap(([rowKey, row]) => {
     if (slotRowName(rowKey).kind !== 'record') return []
-    const { owner, key, value, dueAtMs } = decodeRecord(rowKey, row)
-    return { owner, ...parseRecordKey(key), value, dueAtMs }
+    const { owner, key, value, dueAtMs, isTask } = decodeRecord(rowKey, row)
+    return { owner, ...parseRecordKey(key), value, dueAtMs, isTask }
   })
 }
 
@@ -134,11 +182,11 @@ function groupsIn({ rows }: ReplicaData) {
   return [...rows.keys()].map(slotRowName).flatMap(({ slot, kind, id: session }) => {
     if (kind !== 'group-info' || !isGroup(session)) return []
     const { invite, inviteUntilMs } = groups.home(rows, { slot, session })
-    const hasInvitation = invite !== '' && isUnexpired(inviteUntilMs)
+    const invitation = invite !== '' && isUnexpired(inviteUntilMs) ? digestOf(invite) : undefined
     return {
       ...groups.info(rows, { slot, session }),
       name: parseSession(session).routingKey,
-      hasInvitation
+      invitation
     }
   })
 }

@@ -4,6 +4,9 @@
  * - the chosen history lacks it. A replay copies all records, so a second run finds none;
  * - it is not after the operator's cut-off, and no earlier recovery has declined it;
  * - no history that contains it has reversed it before the cut-off.
+ *
+ * After a break-in, the cut-off does not apply to revoked credentials. The operator revokes them in
+ * response to the intruder, and so always after the cut-off.
  */
 
 import { getOrInsert } from '@ringset/base/collections/lookup.ts'
@@ -14,6 +17,7 @@ import {
   recordIdOf,
   revocationKinds
 } from '@ringset/protocol/revocations/revocations.ts'
+import { asOf } from '@ringset/protocol/revocations/summaries.ts'
 
 type Log = readonly RevocationRecord[]
 
@@ -28,6 +32,7 @@ export interface Selection {
    * sources.
    */
   readonly untilMs?: number | undefined
+  readonly isBreakIn?: boolean | undefined
 }
 
 export interface MissedRevocations {
@@ -45,18 +50,37 @@ const deletionKinds: readonly RevocationKind[] = ['recall', 'dissolution', 'eras
 export const isDeletion = ({ kind }: { kind: RevocationKind }): boolean =>
   deletionKinds.includes(kind)
 
+/** The kinds that revoke a secret, as opposed to the permissions of a user. */
+const credentialKinds: readonly RevocationKind[] = [
+  'apiKey',
+  'keyScope',
+  'leakedKey',
+  'cutoff',
+  'invitation',
+  'credential',
+  'linkUses',
+  'renewal',
+  'signIn',
+  'signOut'
+]
+
 const isRevocation = ({ from, to }: RevocationRecord): boolean => to < from
 
 export function missedRevocations(
   chosen: readonly Log[],
-  sources: readonly Log[],
-  { sinceMs, untilMs }: Selection
+  given: readonly Log[],
+  { sinceMs, untilMs, isBreakIn }: Selection
 ): MissedRevocations {
+  const isFinal = (record: RevocationRecord): boolean =>
+    record.kind === 'leakedKey' ||
+    (isBreakIn === true && isRevocation(record) && credentialKinds.includes(record.kind))
+  const sources = given.map(log => log.map(one => (isFinal(one) ? one : asOf(one, untilMs))))
   const own = new Map(chosen.flat().map(record => [recordIdOf(record), record]))
   const decided = [...own.values(), ...(untilMs === undefined ? sources.flat() : [])]
   const declinedIds = new Set(decided.filter(record => record.isDeclined).map(recordIdOf))
   const counts = (record: RevocationRecord): boolean =>
-    record.atMs <= (untilMs ?? Infinity) && !declinedIds.has(recordIdOf(record))
+    isFinal(record) ||
+    (record.atMs <= (untilMs ?? Infinity) && !declinedIds.has(recordIdOf(record)))
   const lacking = new Map<string, RevocationRecord>()
   for (const record of sources.flat()) {
     const id = recordIdOf(record)
@@ -101,7 +125,8 @@ function regainedLevels(logs: readonly Log[]): Map<string, number> {
       const later = getOrInsert(highest, permissionOf(record), () => ({ level: -Infinity }))
       const id = recordIdOf(record)
       regained.set(id, Math.max(record.to, later.level, regained.get(id) ?? -Infinity))
-      if (!isRevocation(record)) later.level = Math.max(later.level, record.to)
+      // A summary may include a grant, even if its net effect is a revocation.
+      if (!isRevocation(record) || record.merged) later.level = Math.max(later.level, record.to)
     }
   }
   return regained

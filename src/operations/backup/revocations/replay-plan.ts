@@ -11,25 +11,23 @@ import { noOwner } from '@ringset/protocol/packets/group-layouts.ts'
 import {
   type Account,
   accountRecords,
-  userRoles,
   voidLink
 } from '@ringset/protocol/records/account-records.ts'
-import { collections } from '@ringset/protocol/records/collections.ts'
-import { type Permission, permissionsIn } from '@ringset/protocol/revocations/record-permissions.ts'
+import { permissionsIn } from '@ringset/protocol/revocations/record-permissions.ts'
 import {
   type AccessChange,
   accessLists,
-  type ListedItem,
   permissionOf,
   type RevocationRecord,
   revocationKeepMs,
-  revoked,
-  subjectOfItem
+  revoked
 } from '@ringset/protocol/revocations/revocations.ts'
+import { isWildcard } from '@ringset/protocol/revocations/summaries.ts'
 import { ancestorsOf, familyOf, modeOf } from '@ringset/routing-table/lineage.ts'
 import type { RoutingTable } from '@ringset/routing-table/table.ts'
-import { type ChosenData, type History, isUnexpired } from './history.ts'
+import type { ChosenData, History } from './history.ts'
 import { isDeletion, type MissedRevocations, missedRevocations } from './missed-revocations.ts'
+import { type Held, itemsOf, remainingAccess, ruleOf } from './remaining-access.ts'
 
 /** The operator's choices for a revocation replay. */
 export interface ReplayChoices {
@@ -42,7 +40,10 @@ export interface ReplayChoices {
    * period.
    */
   readonly isBreakIn?: boolean | undefined
-  /** Selects the users whose passwords are deleted as a precaution. */
+  /**
+   * Selects the users whose passwords are deleted as a precaution. After a break-in, the default is
+   * `all` if the plan is blind, and otherwise `administrators`.
+   */
   readonly resetPasswords?: 'administrators' | 'all' | undefined
 }
 
@@ -56,6 +57,11 @@ export interface ReplayInput extends ReplayChoices {
   readonly chosen: ChosenData
   readonly sources: readonly History[]
   readonly gap: Gap | undefined
+  /**
+   * True after a break-in, if the sources do not cover all the time since the backup. Any
+   * credential may then have been revoked in response to the intruder.
+   */
+  readonly isBlind: boolean
   /** Whether the data stored under `name` was rolled back. Pass undefined for the routing table. */
   hasReverted(name: string | undefined): boolean
   /** Whether the data of all users has reverted, not only that of some sets. */
@@ -78,49 +84,59 @@ export interface ReplayPlan extends MissedRevocations {
   readonly ownerless: readonly string[]
   /** The users who cannot sign in until they get a new link. */
   readonly needLinks: readonly string[]
-  /** If there is a gap, the credentials and roles that remain valid, by kind. */
+  /** Whether all credentials are revoked as a precaution: see `ReplayInput.isBlind`. */
+  readonly isBlind: boolean
+  /** The credentials and roles in the reverted data that work afterwards, by kind. */
   readonly remaining: Readonly<Record<string, readonly string[]>>
   /** The settings and tenants that differ in a source. The replay does not change them. */
   readonly differences: readonly string[]
 }
 
 export function planOf(input: ReplayInput): ReplayPlan {
-  const { chosen, sources, gap, untilMs } = input
+  const { chosen, sources, gap, untilMs, isBreakIn } = input
   const sinceMs = Date.now() - revocationKeepMs
   const missed = missedRevocations(
     chosen.logs,
     sources.flatMap(({ logs }) => logs),
-    { sinceMs, untilMs }
+    { sinceMs, untilMs, isBreakIn }
   )
   const held = chosen.records.flatMap(record =>
     permissionsIn(record, record.value).map(permission => ({ ...permission, record }))
   )
   const mayApply = applicability(chosen, held)
-  const effective = missed.due.filter(mayApply)
+  const expand = wildcardExpansion(chosen, held)
+  const due = missed.due.flatMap(expand)
+  const effective = due.filter(mayApply)
   const reverted = held.filter(({ name }) => input.hasReverted(name))
-  const precautions = reverted
-    .filter(one => isPrecaution(one, input))
-    .map(({ kind, name, subject, place }) => ({ kind, name, subject, place, ...revoked }))
+  const precautions = [
+    ...reverted
+      .filter(one => isPrecaution(one, input))
+      .map(({ kind, name, subject, place }) => ({ kind, name, subject, place, ...revoked })),
+    ...(input.isBlind ? keysAndInvitations(input) : [])
+  ]
   const changes = [...effective, ...precautions]
   // An interrupted run may have taken the role away already.
   const isOfOwner = ({ kind, name, subject }: AccessChange): boolean =>
     kind === 'membership' && [subject, noOwner].includes(chosen.groups.get(name)!.owner)
   const prefixes = ['', ...chosen.table.tenants.map(({ prefix }) => prefix)]
+  const voidsSignIns =
+    gap !== undefined ||
+    effective.some(({ kind, name }) => kind === 'cutoff' && !prefixes.includes(name)) ||
+    // An identity provider accepts only the newest refresh token of a sign-in.
+    reverted.some(({ kind, record }) => kind === 'role' && record.value.provider !== undefined)
   return {
     ...missed,
-    declined: missed.declined.filter(mayApply),
+    due,
+    declined: missed.declined.flatMap(expand).filter(mayApply),
     gap,
+    isBlind: input.isBlind,
     effective,
     precautions,
     affectsAll: input.affectsAll,
-    voidsSignIns:
-      gap !== undefined ||
-      effective.some(({ kind, name }) => kind === 'cutoff' && !prefixes.includes(name)) ||
-      // An identity provider accepts only the newest refresh token of a sign-in.
-      reverted.some(({ kind, record }) => kind === 'role' && record.value.provider !== undefined),
+    voidsSignIns,
     ownerless: [...new Set(effective.filter(isOfOwner).map(({ name }) => name))],
     needLinks: usersWithoutPassword(held, changes),
-    remaining: gap === undefined ? {} : remainingAccess(input, reverted, changes),
+    remaining: remainingAccess(input, reverted, changes, voidsSignIns),
     differences: [...new Set(sources.flatMap(({ table }) => differences(chosen.table, table)))]
   }
 }
@@ -167,11 +183,36 @@ export function gapAfter(
   return untilMs === undefined ? undefined : { sinceMs: untilMs, reason: 'that is the cut-off' }
 }
 
-/** Returns the rule that applies to a `credential`, as declared by its collection. */
-export const ruleOf = ({ place }: Pick<AccessChange, 'place'>) =>
-  place && collections.find(({ name }) => name === place.collection)?.credentials?.[place.path]
+/** Returns a function that replaces a wildcard record by one record for each matching secret. */
+function wildcardExpansion({ groups }: ChosenData, held: readonly Held[]) {
+  const byName = new Map<string, Held[]>()
+  for (const one of held) getOrInsert(byName, one.name, () => []).push(one)
+  return (record: RevocationRecord): RevocationRecord[] => {
+    if (!isWildcard(record)) return [record]
+    const { kind, name, place, atMs } = record
+    if (kind === 'signOut') return [{ ...record, subject: `${atMs + 1}` }]
+    if (kind === 'invitation') return [{ ...record, subject: groups.get(name)?.invitation ?? '' }]
+    return (byName.get(name) ?? [])
+      .filter(one => one.place?.collection === place?.collection && one.place?.path === place?.path)
+      .map(({ subject, place }) => ({ ...record, subject, place }))
+  }
+}
 
-type Held = Permission & { readonly record: ChosenData['records'][number] }
+/** Revokes the credentials that are not stored in records. */
+function keysAndInvitations({ chosen: { table, groups }, lists }: ReplayInput): AccessChange[] {
+  const webhooks = 'events.webhooks'
+  return [
+    ...(table.apiKeys ?? []).map(
+      ({ name, hash }) => ({ kind: 'apiKey', name, subject: hash }) as const
+    ),
+    ...itemsOf(lists, webhooks).map(
+      subject => ({ kind: 'listed', name: webhooks, subject }) as const
+    ),
+    ...[...groups].flatMap(([name, { invitation: subject, createdAtMs }]) =>
+      subject === undefined ? [] : ({ kind: 'invitation', name, subject, createdAtMs } as const)
+    )
+  ].map(permission => ({ ...permission, ...revoked }))
+}
 
 /** Returns a filter for the changes that have an effect, judging by the rows that were read. */
 function applicability({ table, groups, logs }: ChosenData, held: readonly Held[]) {
@@ -196,20 +237,18 @@ function applicability({ table, groups, logs }: ChosenData, held: readonly Held[
   }
 }
 
-function itemsOf({ lists }: ReplayInput, name: string): string[] {
-  return ((lists.get(name) ?? []) as ListedItem[]).map(subjectOfItem)
-}
-
 function isPrecaution({ name, place, record }: Held, input: ReplayInput): boolean {
-  const { gap, resetPasswords } = input
+  const { gap, isBreakIn, isBlind, lists } = input
+  const { resetPasswords = isBlind ? 'all' : isBreakIn ? 'administrators' : undefined } = input
   const { role, link, limit, used } = record.value as Account
   if (place?.path === 'passwordHash') {
-    const isListed = () => accessLists.some(list => itemsOf(input, list).includes(name))
+    const isListed = () => accessLists.some(list => itemsOf(lists, list).includes(name))
     return (
       resetPasswords === 'all' || (resetPasswords !== undefined && (role !== 'none' || isListed()))
     )
   }
   if (gap === undefined || place === undefined) return false
+  if (isBlind && ruleOf({ place })?.isStandalone) return true
   if (place.path === 'link.hash') return link!.expiresAtMs > Date.now()
   return place.collection === accountRecords.ticket.name || Number(limit) - Number(used) === 1
 }
@@ -234,46 +273,6 @@ function usersWithoutPassword(held: readonly Held[], changes: readonly AccessCha
     return lost.has(permissionOf(one)) && !isMinor ? name : []
   })
   return [...new Set(users)].sort()
-}
-
-function remainingAccess(
-  input: ReplayInput,
-  held: readonly Held[],
-  changes: readonly AccessChange[]
-): ReplayPlan['remaining'] {
-  const { table, groups } = input.chosen
-  const lowered = new Map(changes.map(change => [permissionOf(change), change.to]))
-  const remaining = new Map<string, string[]>()
-  const add = (title: string, item: string) => getOrInsert(remaining, title, () => []).push(item)
-  for (const one of held) {
-    const [level, rule] = [lowered.get(permissionOf(one)) ?? one.level, ruleOf(one)]
-    if (level > 0 && one.kind === 'role') add(`${userRoles[level]}s`, one.name)
-    if (level > 0 && rule?.isListed) add(rule.title, holderOf(one))
-  }
-  const uninviting = new Set(
-    changes.flatMap(({ kind, name }) => (kind === 'invitation' ? name : []))
-  )
-  for (const [name, { hasInvitation }] of groups) {
-    if (hasInvitation && input.hasReverted(name) && !uninviting.has(name))
-      add('group invitations', name)
-  }
-  if (!input.hasReverted(undefined)) return Object.fromEntries(remaining)
-  for (const { name, hash: subject, expiresAtMs } of table.apiKeys ?? []) {
-    const isRevoked = lowered.has(permissionOf({ kind: 'apiKey', name, subject }))
-    if (!isRevoked && isUnexpired(expiresAtMs)) add('API keys', name)
-  }
-  for (const name of accessLists) {
-    for (const subject of itemsOf(input, name)) {
-      if (!lowered.has(permissionOf({ kind: 'listed', name, subject }))) add(name, subject)
-    }
-  }
-  return Object.fromEntries(remaining)
-}
-
-/** Describes a `credential` for operators. */
-export function holderOf({ name, place }: Pick<AccessChange, 'name' | 'place'>): string {
-  const key = place?.key || name
-  return name.endsWith(key) ? key : `${name} (${key})`
 }
 
 function differences(own: RoutingTable, other: RoutingTable): string[] {

@@ -7,8 +7,8 @@
  * interrupted run can be retried.
  */
 
-import { existsSync, mkdirSync, rmSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { existsSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
 import { isFinalRefusal, RingsetError, reasonOf } from '@ringset/base/errors.ts'
 import { waitUntil } from '@ringset/base/wait.ts'
 import { type AccessChange, permissionOf } from '@ringset/protocol/revocations/revocations.ts'
@@ -18,14 +18,14 @@ import { familyOf, modeOf } from '@ringset/routing-table/lineage.ts'
 import { ownersOf } from '@ringset/routing-table/runs.ts'
 import { slotOfKey } from '@ringset/routing-table/slot-of.ts'
 import type { RoutingTable } from '@ringset/routing-table/table.ts'
-import { textOf } from '@ringset/server/config/text-of.ts'
-import { replaceFile } from '@ringset/server/config/whole-file.ts'
 import { ArbiterCalls } from '@ringset/server/services/control/arbiter-calls.ts'
 import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import { SettingsOperator } from '../../operators/settings-operator.ts'
+import { BackupReader } from '../backup-folder.ts'
 import { type ChosenData, chosenDataOf, type History } from './history.ts'
 import { isDeletion } from './missed-revocations.ts'
 import { type Gap, gapAfter, planOf, type ReplayChoices, type ReplayPlan } from './replay-plan.ts'
+import { readSavedReplay, savedReplayIn, saveReplay } from './saved-replay.ts'
 import { nodeFoldersIn, readBackup, readNodeFolders, readReplicas, readRunning } from './sources.ts'
 
 const itemsPerCall = 50
@@ -51,19 +51,8 @@ export type ChosenHistory =
 /** A running cluster, a backup, or a directory with the data of stopped nodes. */
 export type Source = ClusterControl | string
 
-interface Saved {
-  /** The cluster that is repaired. Each attempt at a restore has its own id. */
-  readonly clusterId: string
-  readonly choices: ReplayChoices
-  readonly decided: readonly string[]
-  readonly sources: readonly History[]
-}
-
 /** Keeps the records of a source that is no longer known to be its cluster's last state. */
 const outdated = (source: History): History => ({ ...source, isComplete: false })
-
-/** The file that exists while a confirmed replay is unfinished. */
-export const savedReplayIn = (directory: string): string => join(directory, 'revocations.json')
 
 /** Plans and runs one revocation replay. */
 export class RevocationReplay {
@@ -89,7 +78,7 @@ export class RevocationReplay {
     this.#clusterId = clusterId
     this.#closing = closing
     this.#file = savedReplayIn(directory)
-    const saved: Saved | undefined = JSON.parse(textOf(this.#file) ?? 'null') ?? undefined
+    const saved = readSavedReplay(this.#file)
     const given = Object.entries(choices).filter(([, value]) => value !== undefined)
     const resumed = saved?.clusterId === clusterId ? saved : undefined
     this.choices = { ...resumed?.choices, ...Object.fromEntries(given) }
@@ -108,7 +97,8 @@ export class RevocationReplay {
     choices: ReplayChoices = {}
   ): Promise<RevocationReplay> {
     if ('backup' in of) {
-      const chosen = chosenDataOf(...(await readBackup(of.backup)))
+      const { atMs } = new BackupReader(of.backup).manifest
+      const chosen = chosenDataOf(...(await readBackup(of.backup, atMs)))
       return new RevocationReplay(chosen, of.clusterId, [''], directory, choices)
     }
     const chosen = chosenDataOf(...(await readRunning(of.control, of.survivors)))
@@ -131,18 +121,23 @@ export class RevocationReplay {
       this.ignored.push(`${name}: ${reasonOf(error)}`)
     }
     const [histories, folders]: [History[], string[]] = [[], []]
+    const { backupAtMs } = this.chosen
     for (const source of sources) {
       try {
-        if (typeof source !== 'string') histories.push((await readRunning(source))[0])
+        if (typeof source !== 'string')
+          histories.push((await readRunning(source, undefined, backupAtMs))[0])
         else if (existsSync(join(source, 'manifest.json')))
-          histories.push((await readBackup(source))[0])
+          histories.push((await readBackup(source, backupAtMs))[0])
         else if (nodeFoldersIn(source).length > 0) folders.push(...nodeFoldersIn(source))
         else throw new RingsetError('USAGE', `${source} is neither a backup nor a data directory`)
       } catch (error) {
         onFailure(typeof source === 'string' ? source : 'the running cluster', error)
       }
     }
-    for (const history of [...histories, ...(await readNodeFolders(folders, onFailure))]) {
+    for (const history of [
+      ...histories,
+      ...(await readNodeFolders(folders, onFailure, backupAtMs))
+    ]) {
       if (this.#add(history) || !areRequired) continue
       throw new RingsetError('WRONG_CLUSTER', `${history.source} is not related to this cluster`, {
         remedy: 'Specify a backup or a data directory of the same cluster.'
@@ -183,7 +178,8 @@ export class RevocationReplay {
     const gap = closing.length > 0 || table.closure ? this.#gap(table) : undefined
     const affectsAll = hasReverted(undefined) || owners.every(set => closing.includes(set))
     const { choices, sources } = this
-    return planOf({ ...choices, chosen, sources, gap, hasReverted, affectsAll, lists })
+    const isBlind = !!(choices.isBreakIn && gap && gapAfter(this.chosen, sources, {}))
+    return planOf({ ...choices, chosen, sources, gap, isBlind, hasReverted, affectsAll, lists })
   }
 
   #gap({ closure }: RoutingTable): Gap | undefined {
@@ -202,9 +198,7 @@ export class RevocationReplay {
   save(): void {
     this.sources = this.sources.map(source => (source.isRunning ? outdated(source) : source))
     const { choices, sources, decided } = this
-    const saved: Saved = { clusterId: this.#clusterId, choices, decided: [...decided], sources }
-    mkdirSync(dirname(this.#file), { recursive: true, mode: 0o700 })
-    replaceFile(this.#file, JSON.stringify(saved))
+    saveReplay(this.#file, { clusterId: this.#clusterId, choices, decided: [...decided], sources })
   }
 
   forget(): void {
@@ -218,7 +212,7 @@ export class RevocationReplay {
   async run(control: ClusterControl, hooks: RunHooks = {}): Promise<ReplayPlan> {
     const { onProgress = () => {} } = hooks
     const arbiters = new ArbiterCalls(control, leaderWaitMs)
-    const present = await readClosedSlots(control, onProgress)
+    const present = await readClosedSlots(control, this.chosen.backupAtMs, onProgress)
     const { settings } = await new SettingsOperator(control).get()
     const plan = this.#planFor(present, [], new Map(settings.map(one => [one.name, one.value])))
     if (plan.copies.length > 0 && !hasLevel(present.table, featureLevels.revocationLog)) {
@@ -281,10 +275,11 @@ interface RunHooks {
 /** Reads the cluster as soon as each closed slot has settled in a set with a leader. */
 async function readClosedSlots(
   control: ClusterControl,
+  restoredAtMs: number | undefined,
   onProgress: (text: string) => void
 ): Promise<ChosenData> {
   const attempt = async (): Promise<ChosenData | undefined> => {
-    const read = await readRunning(control)
+    const read = await readRunning(control, undefined, restoredAtMs)
     const [{ table, indexes }] = read
     const moving = new Set(table.moves.map(({ slot }) => slot))
     const isAwaited = (set: string, slot: number): boolean =>

@@ -19,25 +19,36 @@ import { removeAtExit } from '#launch/at-exit.ts'
 import { BackupReader, groupFileName } from '../backup-folder.ts'
 import { repeated, unanswered } from '../cut.ts'
 import { tableIn } from '../verify-backup.ts'
-import { type History, historyOf, type ReplicaData, readPages } from './history.ts'
+import {
+  type History,
+  historyOf,
+  ReplicaCollector,
+  type ReplicaData,
+  readPages
+} from './history.ts'
 
 /** A history, and the rows from which it was read. */
 export type HistoryWithRows = readonly [History, readonly ReplicaData[]]
 
-/** Rejects with BACKUP_INCOMPLETE and BACKUP_DAMAGED. */
-export async function readBackup(directory: string): Promise<HistoryWithRows> {
+/**
+ * Rejects with BACKUP_INCOMPLETE and BACKUP_DAMAGED.
+ * @param restoredAtMs here and below: the time of the backup that is being restored, if any.
+ */
+export async function readBackup(
+  directory: string,
+  restoredAtMs?: number
+): Promise<HistoryWithRows> {
   const reader = new BackupReader(directory)
   const { groups, atMs: backupAtMs } = reader.manifest
   const replicas: ReplicaData[] = []
   for (const { set, index } of groups) {
-    const rows = new Map<string, Buffer>()
+    const collector = new ReplicaCollector(set, restoredAtMs)
     for await (const chunk of reader.chunks(set)) {
       for (const [key, value] of reader.rows(groupFileName(set), chunk)) {
-        // Copy the value, because it is a view that would keep the whole chunk in memory.
-        if (isAccessRow(set, key)) rows.set(key, Buffer.from(value))
+        if (isAccessRow(set, key)) collector.add(key, value)
       }
     }
-    replicas.push({ set, lastIndex: index, rows })
+    replicas.push(collector.finish(index))
   }
   const [table] = tablesIn(replicas)
   if (table === undefined)
@@ -52,7 +63,8 @@ export async function readBackup(directory: string): Promise<HistoryWithRows> {
  */
 export async function readRunning(
   control: ClusterControl,
-  survivors: ReadonlyMap<string, string> = new Map()
+  survivors: ReadonlyMap<string, string> = new Map(),
+  restoredAtMs?: number
 ): Promise<HistoryWithRows> {
   const sample = await control.sample({ isFresh: true })
   const { table } = sample
@@ -64,7 +76,7 @@ export async function readRunning(
   const replicas: ReplicaData[] = []
   for (const [set, node] of new Map([['', status.arbiter.leader], ...leaders, ...survivors])) {
     if (node === null) continue
-    const read = readReplica(control, node, set)
+    const read = readReplica(control, node, set, restoredAtMs)
     const replica = await (mayFail ? read.catch(() => undefined) : read)
     if (replica !== undefined) replicas.push(replica)
   }
@@ -99,9 +111,14 @@ export async function readReplicas(
   return histories
 }
 
-function readReplica(control: ClusterControl, node: string, set: string): Promise<ReplicaData> {
+function readReplica(
+  control: ClusterControl,
+  node: string,
+  set: string,
+  restoredAtMs?: number
+): Promise<ReplicaData> {
   const { calls } = control.node(node)
-  return readPages(set, after =>
+  return readPages(set, restoredAtMs, after =>
     repeated(() => calls.readAccessRows({ set, after }), unanswered, undefined)
   )
 }
@@ -127,7 +144,8 @@ export function nodeFoldersIn(path: string): string[] {
  */
 export async function readNodeFolders(
   folders: readonly string[],
-  onFailure: (folder: string, error: unknown) => void
+  onFailure: (folder: string, error: unknown) => void,
+  restoredAtMs?: number
 ): Promise<History[]> {
   const cached = new Map(folders.map(folder => [folder, cachedTableIn(folder)]))
   const tables = [...cached.values()].filter(table => table !== undefined)
@@ -141,7 +159,7 @@ export async function readNodeFolders(
       const { clusterId } = table ?? (clusterIds.size === 1 ? tables[0]! : {})
       if (clusterId === undefined)
         throw new RingsetError('NO_TABLE', `${folder} has no routing table`)
-      nodes.push({ folder, clusterId, ...(await readDatabase(folder, sets)) })
+      nodes.push({ folder, clusterId, ...(await readDatabase(folder, sets, restoredAtMs)) })
     } catch (error) {
       onFailure(folder, error)
     }
@@ -170,7 +188,7 @@ export async function readNodeFolders(
  * Works on a copy, because opening a database modifies it and the original may be needed as
  * evidence.
  */
-async function readDatabase(folder: string, sets: readonly string[]) {
+async function readDatabase(folder: string, sets: readonly string[], restoredAtMs?: number) {
   // Prefer /var/tmp, because /tmp is often memory-backed.
   const directory = mkdtempSync(join(process.env.TMPDIR ?? '/var/tmp', 'ringset-folders-'))
   const cleanUp = removeAtExit(directory)
@@ -193,7 +211,9 @@ async function readDatabase(folder: string, sets: readonly string[]) {
       if (store.lastIndex() === 0 || quarantine !== undefined) continue
       const rows = { getRow: store.getState.bind(store), readRows: store.readRange.bind(store) }
       replicas.push(
-        await readPages(set, after => readAccessRows({ set, store, applied, ...rows }, after))
+        await readPages(set, restoredAtMs, after =>
+          readAccessRows({ set, store, applied, ...rows }, after)
+        )
       )
     }
     return replicas

@@ -26,7 +26,8 @@ const housekeeping: Record<string, readonly CommandName[]> = {
     'slotPolicies',
     'journalLimits',
     'configureJournal',
-    'startRevocationLog'
+    'startRevocationLog',
+    'boundRevocationLog'
   ],
   counters: ['countRealUsers', 'countTenantBytes'],
   retention: [

@@ -150,7 +150,7 @@ CODES: dict[str, tuple[int, bool, bool, str, str]] = {
     "ALREADY_SENT": (962, False, False, "The reminder or scheduled message has already been sent.", "Edit or recall the message instead."),
     "SCHEDULE_MISSED": (963, False, False, "The message could not be sent within a day of its scheduled time.", "Reschedule or cancel the message."),
     "SCHEDULE_RESTORED": (964, False, False, "The scheduled message was restored from a backup or a recovered set, and may have been sent, changed or cancelled since.", "Edit the message to confirm it, or cancel it."),
-    "SCHEDULE_SIGNED_OUT": (1012, False, False, "The message was scheduled on a device that has since been signed out.", "Edit the message to confirm it, or cancel it."),
+    "SCHEDULE_SIGNED_OUT": (1012, False, False, "The message was scheduled on a device that has since been signed out, or with a leaked API key.", "Edit the message to confirm it, or cancel it."),
     "UNAUTHENTICATED": (42, False, False, "One side of the connection rejected the other's certificate.", "Use a valid credential for this cluster. `ringset deploy pki show` lists certificate authorities and expiry dates."),
     "WRONG_NODE": (45, False, True, "The process at this address is not the expected node.", "Check the address: the node may have moved, and another node may be using its address now."),
     "NO_LEADER": (61, False, True, "The Raft group currently has no leader.", "Retry shortly. If the error persists, the group has lost its majority."),

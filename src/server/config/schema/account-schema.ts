@@ -97,7 +97,7 @@ export const oidc = z.strictObject({
       }),
       member: listOf(claimValue(), 256, {
         about:
-          'A claim value that makes the user a member. `"*"` stands for every admitted user who is not a guest. Without this setting, `"*"` applies, but guests cannot be invited.',
+          'A claim value that makes the user a member. `"*"` stands for every admitted user who is not a guest. Without this setting, `"*"` applies, but guests cannot be invited. With `"*"`, they can be invited only if `admission.values` lists values.',
         tradeOff: 'Users without this value need another role or a guest invitation.'
       })
         .unwrap()

@@ -1,9 +1,10 @@
 /*
  * Reads what revocation replay needs from one replica: its revocation log, and the rows that hold
- * credentials. Nodes use it for their running replicas, and the CLI for data directories.
+ * credentials and bans. Nodes use it for running replicas, and the CLI for data directories.
  */
 
 import { ArbiterMachine, revocationRows, tableRow } from '@ringset/arbiter'
+import { collections } from '@ringset/protocol/records/collections.ts'
 import { holdsPermissions } from '@ringset/protocol/revocations/record-permissions.ts'
 import { revocationRecords } from '@ringset/protocol/revocations/revocations.ts'
 import type { ReplicaStore, RowPage } from '@ringset/raft'
@@ -16,7 +17,9 @@ const readsPerPage = 64
 /** Sorts after all keys. */
 const keysEnd = '\x7f'
 /** The relevant kinds of router rows, in key order. */
-const routerKinds = ['group-home', 'group-info', 'record', revocationLogRow]
+const routerKinds = ['access', 'group-home', 'group-info', 'record', revocationLogRow]
+
+const stamped = new Set(collections.flatMap(({ name, keyStamps }) => (keyStamps ? name : [])))
 
 /** A replica whose rows reflect the entries of `store` up to `applied`. */
 export interface ReplicaRows {
@@ -34,7 +37,11 @@ export function isAccessRow(set: string, key: string): boolean {
   const kind = key.split('/', 2)[1]!
   if (kind !== 'record') return routerKinds.includes(kind)
   const collection = key.split(recordSeparator)[1]!.split('/')[1]!
-  return collection === revocationRecords.log.name || holdsPermissions(collection)
+  return (
+    collection === revocationRecords.log.name ||
+    holdsPermissions(collection) ||
+    stamped.has(collection)
+  )
 }
 
 /**

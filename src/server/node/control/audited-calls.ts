@@ -1,3 +1,4 @@
+import { keyIdOf } from '@ringset/routing-table/access/leaked-keys.ts'
 import { clusterVersionOf } from '@ringset/routing-table/feature-level.ts'
 import type { CallName, RequestOf } from '#services/control/control-source.ts'
 import type { AuditLog } from '#services/foundation/audit/audit-log.ts'
@@ -55,7 +56,8 @@ const titles: { readonly [Name in CallName]?: (request: RequestOf<Name>) => stri
       : `Restore version ${restoreVersion} of the settings`,
   setApiKeyScopes: ({ name, scopes }) => `Give the API key ${name} the scopes ${scopes.join(', ')}`,
   addApiKey: ({ name }) => `Create the API key ${name}`,
-  revokeApiKey: () => 'Revoke an API key'
+  revokeApiKey: ({ hash }) => `Revoke the API key with the id ${keyIdOf(hash)}`,
+  revokeLeakedKey: ({ name, id }) => `Revoke the API key ${name} with the id ${id} as leaked`
 }
 
 /** The calls that a single command makes many times. */

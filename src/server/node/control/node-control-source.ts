@@ -4,6 +4,7 @@ import { checkUid } from '@ringset/protocol/session.ts'
 import type { Database } from '@ringset/raft/storage'
 import { explainRoute } from '@ringset/routing-table/explain-route.ts'
 import { type ControlSource, changeOf, memberChanges } from '#services/control/control-source.ts'
+import type { AuditLog } from '#services/foundation/audit/audit-log.ts'
 import type { ServiceContext } from '#services/foundation/context/context.ts'
 import { archiveCalls } from '../backup/archive-calls.ts'
 import type { BackupHandler } from '../backup/backup-handler.ts'
@@ -29,6 +30,7 @@ import { hopTraces, traceCalls } from './trace-calls.ts'
 
 /** Poll interval of operations in progress. */
 const pauseMs = 2
+const auditPageEntries = 200
 
 interface NodeServices {
   readonly routes: RouteHandler
@@ -36,6 +38,7 @@ interface NodeServices {
   readonly exports: EventExports
   readonly history: History
   readonly database: Database
+  readonly audit: AuditLog
   context(): Promise<ServiceContext>
 }
 
@@ -43,7 +46,7 @@ interface NodeServices {
 export function nodeControlSource(
   parts: NodeParts,
   roles: NodeRoles,
-  { routes, backups, exports, history, database, context }: NodeServices,
+  { routes, backups, exports, history, database, audit, context }: NodeServices,
   report: NodeReport,
   steering: Steering
 ): ControlSource {
@@ -116,6 +119,8 @@ export function nodeControlSource(
     setApiKeyScopes: async key => ({ epoch: await changes.setKeyScopes(key) }),
     addApiKey: async key => ({ epoch: await changes.addKey(key) }),
     revokeApiKey: async ({ hash }) => ({ epoch: await changes.revokeKey(hash) }),
+    revokeLeakedKey: async leak => ({ epoch: await changes.revokeLeakedKey(leak) }),
+    listAuditLog: ({ after }) => audit.list(auditPageEntries, after || undefined),
     takeOver: async () => ({ epoch: await changes.takeOver() }),
     changeAccess: async request => ({ epoch: await changes.changeAccess(request) }),
     ...revocationCalls(parts, roles, { database, table: changes, context }),

@@ -13,6 +13,7 @@ import { firstWhere } from '@ringset/base/collections/lookup.ts'
 import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
 import type { AccessChange, RevocationRecord } from '@ringset/protocol/revocations/revocations.ts'
+import type { LeakedKey } from '@ringset/routing-table/access/leaked-keys.ts'
 import { type ApiKey, validApiKey } from '@ringset/routing-table/api-keys.ts'
 import { stableChangesMax } from '@ringset/routing-table/handlers/stable-changes.ts'
 import { slotTotal } from '@ringset/routing-table/slot-of.ts'
@@ -270,6 +271,18 @@ export class TableHandler {
     return this.#parts.keeper.view().epoch
   }
 
+  /** Returns the epoch of a table that lists the key as leaked. */
+  async revokeLeakedKey({ name, ...leak }: LeakedKey & { name: string }): Promise<number> {
+    const { changes } = this.#leading()
+    if (name.length > 64 || leak.id.length > 12) throw new RingsetError('USAGE', 'no such key')
+    await this.#changed(
+      leak,
+      (one, done) => changes.revokeLeakedKey(name, one, done),
+      refusal => (refusal === 'FEATURE_DISABLED' ? 'the upgrade is not finalized' : undefined)
+    )
+    return this.#parts.keeper.view().epoch
+  }
+
   /** Returns the epoch of a table in which the cluster is in production. */
   async takeOver(): Promise<number> {
     await this.#changed(
@@ -309,6 +322,15 @@ export class TableHandler {
     if (kind === 'listed') return await this.settings.removeListed(name, subject)
     if (kind === 'suspension') {
       await this.#changeSuspension({ tenant: { id: name, prefix: subject }, isSuspended: true })
+      return
+    }
+    if (kind === 'leakedKey') {
+      const [id = '', sinceMs] = subject.split(' ')
+      await this.revokeLeakedKey({
+        name,
+        id,
+        sinceMs: Math.max(0, Math.floor(Number(sinceMs)) || 0)
+      })
       return
     }
     if (kind === 'cutoff') {

@@ -3,12 +3,19 @@ import { type Budget, Limiter, limiterEnv } from '@ringset/limits'
 import { hashOfApiKey } from '@ringset/net/clients/token.ts'
 import type { Current } from '@ringset/net/reloaded.ts'
 import type { ApiOperator } from '@ringset/net/rpc/api-calls.ts'
-import { keyRefusal, requireOpen } from '@ringset/routing-table/access/credentials.ts'
+import {
+  keyRefusal,
+  requireCredential,
+  requireOpen
+} from '@ringset/routing-table/access/credentials.ts'
+import { type KeyStamp, keyIdOf, keyStampOf } from '@ringset/routing-table/access/leaked-keys.ts'
 import { type ApiKey, rolesScope } from '@ringset/routing-table/api-keys.ts'
+import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
 import type { RoutingTable, Tenant } from '@ringset/routing-table/table.ts'
 import { LRUCache } from 'lru-cache'
 import type { InputMeter } from '../foundation/budgets/budgets.ts'
 import type { CallWork } from '../foundation/budgets/call-work.ts'
+import type { Caller as SignIn } from '../foundation/callers/callers.ts'
 import { ConnectTokens } from '../foundation/callers/connect-tokens.ts'
 import type { UserKeys } from '../foundation/callers/user-keys.ts'
 import type { ServiceContext } from '../foundation/context/context.ts'
@@ -38,6 +45,8 @@ export interface Caller extends Omit<ApiOperator, 'via'> {
   readonly actsAs?: string
   /** The sign-in id, for a user token. */
   readonly signInId?: number | undefined
+  /** Returns `Call.keyStamp` for a call that begins now. Operators have none. */
+  keyStamp?(): KeyStamp | undefined
   /** Whether the caller may use this uid, group or room. */
   owns(name: string): boolean
   hasScope(scope: string): boolean
@@ -47,6 +56,12 @@ export interface Caller extends Omit<ApiOperator, 'via'> {
 
 export function operatorCaller(operator: ApiOperator): Caller {
   return { ...operator, owns: () => true, hasScope: () => true, charge: () => {} }
+}
+
+/** The stamp for a key that is used now. Undefined before cluster version 4.1. */
+export function newKeyStamp({ table, clock }: ServiceContext, id: string): KeyStamp | undefined {
+  const isSupported = hasLevel(table().table, featureLevels.leakedKeys)
+  return isSupported ? keyStampOf(id, clock.wallMs()) : undefined
 }
 
 /** Classifies calls by the limits that apply to them. */
@@ -94,6 +109,10 @@ export class KeyCaller implements Caller {
 
   get callsPerSecond(): number {
     return this.key.callsPerSecond || this.limits.context.config.api.callsPerSecond
+  }
+
+  keyStamp(): KeyStamp | undefined {
+    return newKeyStamp(this.limits.context, keyIdOf(this.key.hash))
   }
 
   owns(name: string): boolean {
@@ -184,8 +203,9 @@ export class UserCaller extends KeyCaller {
   readonly actsAs = this.name
   override readonly shape = userShape
   readonly signInId: number | undefined
+  readonly #keyStamp: KeyStamp | undefined
 
-  constructor(name: string, hash: string, limits: CallLimits, signInId?: number) {
+  constructor(name: string, hash: string, limits: CallLimits, signIn?: SignIn) {
     const key = {
       name,
       hash,
@@ -196,7 +216,13 @@ export class UserCaller extends KeyCaller {
       expiresAtMs: 0
     }
     super(key, limits.context.table().table!, limits)
-    this.signInId = signInId
+    this.signInId = signIn?.signInId
+    this.#keyStamp = signIn?.keyStamp
+  }
+
+  /** A token passes on its own stamp. A bot cannot create credentials. */
+  override keyStamp(): KeyStamp | undefined {
+    return this.#keyStamp
   }
 
   override owns(name: string): boolean {
@@ -261,18 +287,19 @@ export class UserCallers {
    */
   async authenticate(token: string, isConnected: boolean): Promise<KeyCaller> {
     const claim = this.#tokens.claimOf(token)
-    const { uid, issuedAtMs } = claim
+    const { uid, issuedAtMs: signInId, keyStamp } = claim
     if (this.#ports.table().table === undefined) throw new RingsetError('NO_TABLE')
-    if (isConnected) requireOpen(this.#ports.table().table, uid)
+    if (isConnected) requireCredential(claim, this.#ports.table().table)
     else await this.#tokens.check(claim)
-    return this.of(uid, issuedAtMs)
+    return this.of({ uid, signInId, keyStamp })
   }
 
   /** Returns the caller for a token that has already been verified. */
-  of(uid: string, issuedAtMs: number): KeyCaller {
+  of(signIn: SignIn): KeyCaller {
+    const { uid, signInId, keyStamp } = signIn
     const known = this.#byUid.get(uid)
-    const caller =
-      known?.signInId === issuedAtMs ? known : new UserCaller(uid, '', this.#limits, issuedAtMs)
+    const isSame = known?.signInId === signInId && known.keyStamp() === keyStamp
+    const caller = isSame ? known : new UserCaller(uid, '', this.#limits, signIn)
     this.#byUid.set(uid, caller)
     return caller
   }

@@ -184,7 +184,7 @@ export class Dispatcher {
    * errors as `serve`.
    */
   async serveEntry(call: EntryCall, name: MethodName, json: object): Promise<object> {
-    const { uid, signInId, asAdministrator, idempotencyKey } = call
+    const { uid, asAdministrator, idempotencyKey } = call
     const method = ServerApi.method[name]
     const read = (own = {}) => requestOfJson(method.input, JSON.stringify({ ...json, ...own }))
     if (asAdministrator) {
@@ -193,7 +193,7 @@ export class Dispatcher {
       const operator = { name: uid, uid, isPerson: true, isOnChatPage: true }
       return await this.#answer(operatorCaller({ ...operator, via: 'console' }), method, read)
     }
-    const caller = this.#userCallers.of(uid, signInId)
+    const caller = this.#userCallers.of(call)
     const { users } = this.#options.methods.get(method)
     assert(users !== undefined, `${name} can act as a user`)
     const own = users.ownField ? { [users.ownField]: uid } : {}
@@ -372,6 +372,7 @@ export class Dispatcher {
       ...this.#ports,
       caller,
       actor,
+      keyStamp: caller.keyStamp?.(),
       idempotency,
       origin,
       isPartial: false,
@@ -404,7 +405,8 @@ export class Dispatcher {
   #auditTitle(method: Method<object, object>, request: object, caller: Caller): string | undefined {
     const { audit } = method
     if (audit === undefined || caller.hasAuditEntry || caller.actsAs) return undefined
-    if (!caller.isPerson) return audit.of === 'all' ? audit.title(request) : undefined
+    const isOfAll = typeof audit.of === 'function' ? audit.of(request) : audit.of === 'all'
+    if (!caller.isPerson) return isOfAll ? audit.title(request) : undefined
     const names = method.names(request)
     const isProbe = names.length > 0 && names.every(name => name?.startsWith(probePrefix))
     if (!isProbe || 'role' in request) return audit.title(request)

@@ -4,6 +4,7 @@ import type { ApiRequest, ApiResponse, MethodName } from '@ringset/net/rpc/api-c
 import type { AnswerKind, PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import type { FileRecord } from '@ringset/protocol/records/file-records.ts'
 import { groupSession, namesOfSession, p2pSession } from '@ringset/protocol/session.ts'
+import type { KeyStamp } from '@ringset/routing-table/access/leaked-keys.ts'
 import type { ServiceContext } from '../foundation/context/context.ts'
 import type { NodeBackend } from '../foundation/context/node-backend.ts'
 import type { UserRequest } from '../foundation/context/user-gateway.ts'
@@ -65,6 +66,8 @@ export interface Call extends ApiPorts {
    * Performs the call's reads and writes, as `caller.actsAs` if set, and otherwise as a back end.
    */
   readonly actor: Actor
+  /** The stamp for the credentials that the call creates, if its caller derives from an API key. */
+  readonly keyStamp: KeyStamp | undefined
   /** Defined if the call has an `Idempotency-Key`. */
   readonly idempotency: Idempotency | undefined
   /** Undefined for an operator. */
@@ -100,9 +103,10 @@ export interface Idempotency {
 export interface Audit<Request> {
   /**
    * With `people`, only operators' calls are recorded. Use it for routine back-end calls, which
-   * would fill the log.
+   * would fill the log, but never for a call that grants lasting access. A function returns whether
+   * a back end's call is recorded too.
    */
-  readonly of: 'all' | 'people'
+  readonly of: 'all' | 'people' | ((request: Request) => boolean)
   /**
    * Returns the entry's title, which must not contain secrets. Returns undefined for a call that
    * continues an already recorded call.

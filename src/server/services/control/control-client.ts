@@ -53,6 +53,7 @@ const tableChanges: ReadonlySet<CallName> = new Set([
   'addApiKey',
   'setApiKeyScopes',
   'revokeApiKey',
+  'revokeLeakedKey',
   'takeOver',
   'changeAccess',
   'changeSettings',

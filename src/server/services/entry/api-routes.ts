@@ -88,6 +88,7 @@ function addSignIn(context: EntryContext, options: ApiOptions): void {
       expiresAtMs: nowMs + expiresInMs,
       issuedAtMs: signInId,
       accountId: claim.accountId,
+      keyStamp: claim.keyStamp,
       origin: claim.isGuest ? guestOrigin : settings.signIn
     })
     const choice = await choose(options, uid, facts, address)

@@ -41,7 +41,7 @@ export class TeamLinks {
   async create(
     facts: Pick<
       StoredTeamLink,
-      'prefix' | 'limit' | 'createdBy' | 'creatorUid' | 'keyHash' | 'isOfNarrowKey'
+      'prefix' | 'limit' | 'createdBy' | 'creatorUid' | 'keyHash' | 'keyStamp' | 'isOfNarrowKey'
     >,
     lifetimeMs: number
   ) {
@@ -183,11 +183,11 @@ export class TeamLinks {
       used: now!.used + 1
     }))
     try {
-      const { isOfNarrowKey, creatorUid, keyHash } = link
+      const { isOfNarrowKey, creatorUid, keyHash, keyStamp } = link
       const invitation = {
         name,
         isOfNarrowKey,
-        creator: { creatorUid, keyHash, teamLink: { owner: this.#ownerOf(id), id } },
+        creator: { creatorUid, keyHash, keyStamp, teamLink: { owner: this.#ownerOf(id), id } },
         ...(secret && { secret })
       }
       const personal = await this.#context.accounts.invite(

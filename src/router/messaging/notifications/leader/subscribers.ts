@@ -42,7 +42,8 @@ export function subscriptionsOf(parts: RouterParts, user: UserRef): Subscription
     .flatMap(id => readRecord(parts, user, pushRecords.device, id) ?? [])
     .filter(({ expiresAtMs }) => expiresAtMs > env.wallMs())
     .filter(
-      ({ signInId }) => !credentialRefusal({ uid, issuedAtMs: signInId }, env.table().table, access)
+      ({ signInId: issuedAtMs, keyStamp }) =>
+        !credentialRefusal({ uid, issuedAtMs, keyStamp }, env.table().table, access)
     )
 }
 

@@ -58,6 +58,17 @@ export const recordCommands = {
       revocations.start(rows, secrets)
       return {}
     }
+  }),
+
+  /** From this entry on, the set merges the revocation records of a name that has very many. */
+  boundRevocationLog: command({
+    number: 126,
+    level: featureLevels.boundedRevocationLog,
+    layout: struct({}),
+    apply({ revocations }, _, { rows }) {
+      revocations.bound(rows)
+      return {}
+    }
   })
 }
 

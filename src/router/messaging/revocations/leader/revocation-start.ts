@@ -2,13 +2,13 @@ import { restMs } from '@ringset/base/collections/tick-list.ts'
 import { secretFields } from '@ringset/protocol/revocations/record-permissions.ts'
 import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
 import type { SharedPorts } from '#leader/shared-ports.ts'
-import { isCommandError } from '#state/commands/command.ts'
 import { writeCommand } from '#state/commands.ts'
 
-/** Starts the set's revocation log when the upgrade is finalized, and adds new kinds of secrets. */
+/** Starts and bounds the revocation log when an upgrade is finalized, and adds new secrets. */
 export class RevocationStart {
   readonly #ports: SharedPorts
   #isDue = false
+  #isProposed = false
 
   constructor(ports: SharedPorts) {
     this.#ports = ports
@@ -16,28 +16,37 @@ export class RevocationStart {
 
   onLeadership(leading: boolean): void {
     this.#isDue = leading
+    this.#isProposed = false
     this.tick()
   }
 
   onTable(): void {
+    // The table may have a higher level.
+    this.#isDue = this.#ports.parts.replica.leading()
     this.tick()
   }
 
   tick(): number {
     const { parts, proposals } = this.#ports
     const { env, machine, rows, replica } = parts
-    if (!this.#isDue || !hasLevel(env.table().table, featureLevels.revocationLog)) return restMs
+    if (!this.#isDue || this.#isProposed) return restMs
+    if (!hasLevel(env.table().table, featureLevels.revocationLog)) return restMs
     const logged = machine.revocations.secrets(rows)
     const added = secretFields.filter(
       field => !logged.some(one => one.collection === field.collection && one.path === field.path)
     )
-    this.#isDue = added.length > 0
+    const needsBound =
+      hasLevel(env.table().table, featureLevels.boundedRevocationLog) &&
+      !machine.revocations.isBounded(rows)
+    this.#isDue = added.length > 0 || needsBound
     const writer = this.#isDue ? proposals.open() : undefined
     if (writer === undefined) return 0
-    this.#isDue = false
-    writeCommand(writer, 'startRevocationLog', { secrets: [...logged, ...added] })
-    proposals.own(result => {
-      if (isCommandError(result)) this.#isDue = replica.leading()
+    this.#isProposed = true
+    if (added.length === 0) writeCommand(writer, 'boundRevocationLog', {})
+    else writeCommand(writer, 'startRevocationLog', { secrets: [...logged, ...added] })
+    proposals.own(() => {
+      this.#isProposed = false
+      this.#isDue = replica.leading()
     })
     return restMs
   }

@@ -14,13 +14,22 @@ import {
   type AccessChange,
   newestKeyOf,
   ownKeyOf,
+  permissionOf,
   type RevocationRecord,
   revocationKeepMs,
-  revocationRecords
+  revocationRecords,
+  summaryKeyOf
 } from '@ringset/protocol/revocations/revocations.ts'
+import {
+  exactChangesMax,
+  exactWindowMs,
+  generalized,
+  isDispensable,
+  merge
+} from '@ringset/protocol/revocations/summaries.ts'
 import type { Rows } from '@ringset/raft'
 import type { Branches } from '#state/branches.ts'
-import { type Row, type RowCatalog, storedAs } from '#state/rows/row-kind.ts'
+import type { Row, RowCatalog } from '#state/rows/row-kind.ts'
 import { type RowReader, SetWideTable } from '#state/rows/row-table.ts'
 import type { RecordOwner, Records } from '../../records/state/records.ts'
 
@@ -41,7 +50,16 @@ interface Tables {
   readonly branches: Branches
 }
 
-const { log } = revocationRecords
+interface Rules extends Row {
+  secrets: SecretField[]
+  /** True from cluster version 4.1 on: see summaries.ts. */
+  isBounded: boolean
+}
+
+const { log, count: counts } = revocationRecords
+
+const recordIn = ({ value }: { readonly value: Buffer }) =>
+  recordFields(log, value) as RevocationRecord | undefined
 
 /**
  * A set's part of the revocation log (protocol/revocations/revocations.ts). Its entries are
@@ -49,16 +67,23 @@ const { log } = revocationRecords
  */
 export class RevocationLog {
   readonly #tables: Tables
-  readonly #rules: SetWideTable<Row & { secrets: SecretField[] }>
+  readonly #rules: SetWideTable<Rules>
 
   constructor(catalog: RowCatalog, tables: Tables) {
     this.#tables = tables
-    this.#rules = new SetWideTable<Row & { secrets: SecretField[] }>(catalog, {
+    this.#rules = new SetWideTable<Rules>(catalog, {
       name: revocationLogRow,
       version: 1,
       extraBytes: row => 128 * row.secrets.length,
-      blank: key => ({ key, dirty: false, secrets: [] }),
-      ...storedAs(loggedSecrets)
+      blank: key => ({ key, dirty: false, secrets: [], isBounded: false }),
+      read: (row, reader) => {
+        Object.assign(row, loggedSecrets.read(reader))
+        row.isBounded = reader.remaining > 0 && reader.u8() === 1
+      },
+      write: (row, writer) => {
+        loggedSecrets.write(writer, row)
+        if (row.isBounded) writer.u8(1)
+      }
     })
   }
 
@@ -71,6 +96,14 @@ export class RevocationLog {
     this.#rules.touch(Object.assign(this.#rules.ofGroup(rows), { secrets }))
   }
 
+  isBounded(rows: RowReader): boolean {
+    return this.#rules.ofGroup(rows).isBounded
+  }
+
+  bound(rows: RowReader): void {
+    this.#rules.touch(Object.assign(this.#rules.ofGroup(rows), { isBounded: true }))
+  }
+
   /**
    * Logs a change in the entry that makes it. A grant is logged only if the permission was revoked
    * earlier.
@@ -80,23 +113,70 @@ export class RevocationLog {
     const { rows, wallMs: atMs } = entry
     if (change.from === change.to || this.secrets(rows).length === 0) return
     const { records, branches } = this.#tables
-    const [at, key] = [{ slot, owner: change.name }, keyIn(log, newestKeyOf(change))]
-    const stored = records.get(rows, at, key)
-    const previous = stored && (recordFields(log, stored.value) as RevocationRecord | undefined)
+    const at = { slot, owner: change.name }
+    const stored = records.get(rows, at, keyIn(log, newestKeyOf(change)))
+    const previous = stored && recordIn(stored)
     if (previous === undefined && change.to > change.from) return
-    // Keep only the latest token renewal. Renewals are frequent, and each supersedes the last.
-    if (previous !== undefined && change.kind !== 'renewal') {
-      records.put(entry, at, keyIn(log, ownKeyOf(previous)), stored)
-    }
-    const value = encodeValue({
+    const record = {
       ...change,
       atMs,
       sequence: Math.max(atMs, (previous?.sequence ?? 0) + 1),
       branch: branches.current(rows) ?? 0
-    } satisfies RevocationRecord)
+    }
+    // Keep only the latest token renewal. Renewals are frequent, and each supersedes the last.
+    const replaces = previous !== undefined && change.kind === 'renewal'
+    if (!replaces && !this.#countExact(entry, at, change)) {
+      this.#summarize(entry, at, record)
+      return
+    }
+    if (previous !== undefined && !replaces) {
+      records.put(entry, at, keyIn(log, ownKeyOf(previous)), stored)
+    }
+    this.#put(entry, at, newestKeyOf(change), record)
+  }
+
+  /** Counts a change that gets its own record. Returns false if the name has had too many. */
+  #countExact(entry: Entry, at: RecordOwner, { kind }: AccessChange): boolean {
+    const { rows, wallMs } = entry
+    // A message is recalled only once, so these records are bounded by the stored messages.
+    if (kind === 'recall' || !this.isBounded(rows)) return true
+    const { records } = this.#tables
+    const stored = records.get(rows, at, keyIn(counts, kind))
+    const window = stored !== undefined && stored.dueAtMs > wallMs ? stored : undefined
+    const count = (window && recordFields(counts, window.value)?.count) ?? 0
+    if (count >= exactChangesMax) return false
+    const dueAtMs = window?.dueAtMs ?? wallMs + exactWindowMs
+    const value = encodeValue({ count: count + 1 })
+    records.put(entry, at, keyIn(counts, kind), { value, dueAtMs, isTask: false })
+    return true
+  }
+
+  /** Merges a record into the newest one of its permission. */
+  #summarize(entry: Entry, at: RecordOwner, exact: RevocationRecord): void {
+    const record = generalized(exact)
+    if (record === undefined) return
+    const { records } = this.#tables
+    const read = (key: string) => {
+      const stored = records.get(entry.rows, at, keyIn(log, key))
+      return stored && recordIn(stored)
+    }
+    // Another permission may have the same digest. A user can find such a pair.
+    const newest = read(newestKeyOf(record))
+    const collides = newest !== undefined && permissionOf(newest) !== permissionOf(record)
+    const key = collides ? summaryKeyOf(record) : newestKeyOf(record)
+    const previous = collides ? read(key) : newest
+    const sequence = Math.max(record.sequence, (previous?.sequence ?? 0) + 1)
+    const summary = previous === undefined ? record : merge(previous, { ...record, sequence })
+    if (isDispensable(summary)) records.put(entry, at, keyIn(log, key), undefined)
+    else this.#put(entry, at, key, summary)
+  }
+
+  #put(entry: Entry, at: RecordOwner, key: string, record: RevocationRecord): void {
+    const value = encodeValue(record)
     // Skip a value that is too large to decode. Only a malformed service record can cause this.
     if (value.length > recordLimits.valueBytes) return
-    records.put(entry, at, key, { value, dueAtMs: atMs + revocationKeepMs, isTask: false })
+    const dueAtMs = entry.wallMs + revocationKeepMs
+    this.#tables.records.put(entry, at, keyIn(log, key), { value, dueAtMs, isTask: false })
   }
 
   /** Runs `write`, which may apply these record changes, and logs any resulting revocations. */

@@ -4,6 +4,7 @@ import { accountRecords } from '@ringset/protocol/records/account-records.ts'
 import { keyIn, recordFields } from '@ringset/protocol/records/declaration.ts'
 import { teamRecords } from '@ringset/protocol/records/team-records.ts'
 import { granted, type RevocationKind, revoked } from '@ringset/protocol/revocations/revocations.ts'
+import { hasOperatorBan } from '@ringset/routing-table/access/credentials.ts'
 import type { AppliedEntry } from '#state/commands/command.ts'
 import type { RouterState } from '#state/router-state.ts'
 import type { UserRef } from '../../conversations/state/user-settings.ts'
@@ -33,6 +34,13 @@ export function withRevocationLog<T>(
     keyIn(teamRecords.deactivation, name)
   )
   if (deactivation === undefined) log('ban', '', bannedSinceMs > 0)
+  else if (revocations.isBounded(rows) && hasOperatorBan(before) !== hasOperatorBan(after)) {
+    // The expiry of a guest is enforced with a tenant's ban, so an operator's ban is a separate
+    // decision, which outlasts an extension. Sets log it from cluster version 4.1 on.
+    const { isExpiry, hasTenantBan } =
+      recordFields(teamRecords.deactivation, deactivation.value) ?? {}
+    if (isExpiry && hasTenantBan) log('ban', '', hasOperatorBan(after))
+  }
   return result
 }
 

@@ -53,6 +53,24 @@ export function linkGuard(call: Call, uid: string): AccountGuard | undefined {
   return call.caller.hasScope(rolesScope) ? undefined : roleGuard(call, uid)
 }
 
+/**
+ * Anyone with a new link could read the conversations of a user who has no password yet. So on the
+ * chat page, only the administrator who has invited a new user may replace that user's link, unless
+ * there is nothing to read. Rejects with ACCOUNT_EXISTS.
+ */
+export async function refuseTakeover(call: Call, uid: string, account: Account | undefined) {
+  if (!call.caller.isOnChatPage) return
+  const { isOfNewUser, link } = account ?? {}
+  // The link that comes from a team link is known only to the person who joins.
+  if (isOfNewUser && link?.creatorUid === call.caller.uid && link?.teamLink === undefined) return
+  if (!(await (account ? hasConversations : isTaken)(call, uid))) return
+  if (link === undefined || link.isReset) throw new RingsetError('ACCOUNT_EXISTS')
+  throw new RingsetError(
+    'ACCOUNT_EXISTS',
+    'somebody else has invited this user: ask them for a new link, or use the console'
+  )
+}
+
 export function hasRole({ config: { entry } }: Call, uid: string, role = 'none'): boolean {
   return role !== 'none' || entry.administrators.includes(uid) || entry.viewers.includes(uid)
 }
@@ -70,9 +88,10 @@ export function manages({ caller, directory }: Call, name: string): boolean {
     : caller.owns(name)
 }
 
-export const creatorOf = ({ caller }: Call): LinkCreator => ({
+export const creatorOf = ({ caller, keyStamp }: Call): LinkCreator => ({
   creatorUid: caller.uid,
-  keyHash: caller.key?.hash
+  keyHash: caller.key?.hash,
+  keyStamp
 })
 
 /** Throws SCOPE_MISSING for a user who has a role in the console. */
@@ -168,10 +187,7 @@ export const accountMethods = {
       const guard = linkGuard(call, uid)
       guard?.(role)
       const account = await call.accounts.get(uid)
-      // Anyone with the link could read the conversations of a user who has no password yet.
-      const isInUse = account ? hasConversations : isTaken
-      if (call.caller.isOnChatPage && !account?.isOfNewUser && (await isInUse(call, uid)))
-        throw new RingsetError('ACCOUNT_EXISTS')
+      await refuseTakeover(call, uid, account)
       const mail = mailerOf(call, request.email, false)
       const text = invitationTexter(call, request.phone)
       inRange('the length of name', name.length, 0, nameLength)

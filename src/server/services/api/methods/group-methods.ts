@@ -96,7 +96,9 @@ export const groupMethods = {
   },
   updateGroup: {
     audit: {
-      of: 'people',
+      // These settings decide who can enter the group, and who can read it.
+      of: ({ settings }) =>
+        !!(settings?.joining || settings?.adding || settings?.history || settings?.reading),
       title: ({ group, settings }) =>
         `${statusChanges[settings?.status ?? '']?.verb ?? 'Change'} group ${group}`
     },
@@ -110,7 +112,7 @@ export const groupMethods = {
     run: (request, call) => groupOf(request, call).update(request.settings as GroupSettings)
   },
   addGroupMembers: {
-    audit: { of: 'people', title: ({ uids, group }) => `Add ${some(uids)} to group ${group}` },
+    audit: { of: 'all', title: ({ uids, group }) => `Add ${some(uids)} to group ${group}` },
     names: withUsers,
     run: (request, call) => groupOf(request, call).add(request.uids)
   },
@@ -125,7 +127,7 @@ export const groupMethods = {
     run: (request, call) => groupOf(request, call).decline(request.uids)
   },
   joinGroup: {
-    audit: { of: 'people', title: ({ uid, group }) => `Let ${uid} join group ${group}` },
+    audit: { of: 'all', title: ({ uid, group }) => `Let ${uid} join group ${group}` },
     names: withUser,
     run: async (request, call) => ({
       state: await groupOf(request, call, request.uid).join({ invitation: request.invitation })
@@ -138,7 +140,7 @@ export const groupMethods = {
   },
   setGroupRole: {
     audit: {
-      of: 'people',
+      of: ({ role }) => role !== 'member',
       title: ({ uids, group, role }) => `Make ${some(uids)} ${role} of group ${group}`
     },
     confirmation: {
@@ -166,7 +168,7 @@ export const groupMethods = {
     run: (request, call) => groupOf(request, call).unmute(request.uids)
   },
   createGroupInvitation: {
-    audit: { of: 'people', title: ({ group }) => `Create an invitation to group ${group}` },
+    audit: { of: 'all', title: ({ group }) => `Create an invitation to group ${group}` },
     names: groupName,
     // No idempotency key: a retry generates a new random code, which must be stored.
     run: ({ group, expiresAtMs }, { actor }) => actor.group(group).invite({ expiresAtMs })

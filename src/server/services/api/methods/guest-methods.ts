@@ -2,6 +2,7 @@ import { ignoring, isFinalRefusal, RingsetError } from '@ringset/base/errors.ts'
 import type { ApiRequest } from '@ringset/net/rpc/api-calls.ts'
 import { groupSession, userNameOf } from '@ringset/protocol/session.ts'
 import { rolesScope } from '@ringset/routing-table/api-keys.ts'
+import { makesEveryoneMember } from '#config/allow-lists.ts'
 import { preferredHandle } from '../../foundation/accounts/accounts.ts'
 import { userOfAddress } from '../../foundation/accounts/verified-addresses.ts'
 import { Deactivations } from '../../foundation/users/deactivations.ts'
@@ -23,6 +24,7 @@ import {
   mailText,
   manages,
   nameLength,
+  refuseTakeover,
   resolve,
   roleGuard
 } from './account-methods.ts'
@@ -88,11 +90,11 @@ async function checkGroup(call: Call, uid: string, name: string, by: string): Pr
 async function inviteAddress(call: Call, request: ApiRequest<'inviteGuest'>) {
   const { uid, groups, untilMs = 0 } = request
   requireIsolation(call)
-  // Only the operator knows whether guests can get a second account or address at the provider.
-  if (call.config.entry.oidc.roles.member === undefined) {
+  const { oidc } = call.config.entry
+  if (oidc.roles.member === undefined || makesEveryoneMember(oidc)) {
     throw new RingsetError(
       'CONFIG_INVALID',
-      'set entry.oidc.roles.member before inviting guests; otherwise a guest could sign in as a member with another account'
+      'before inviting guests, set entry.oidc.roles.member to claim values that guests lack; otherwise a guest could sign in as a member with another account'
     )
   }
   const address = userNameOf(uid).slice(call.directory.prefixOf(uid).length)
@@ -151,6 +153,8 @@ export const guestMethods = {
       checkExpiry(call, untilMs)
       const by = await checkGroups(call, request)
       const guests = new Guests(call)
+      const account = await accounts.get(uid)
+      if (account !== undefined) await refuseTakeover(call, uid, account)
       // Whoever uses the link gets the conversations left over from a lost account.
       const mayBeLost = !caller.isOnChatPage && call.table().table?.recovery !== undefined
       await guests.create(uid, { untilMs, invitedBy: caller.name }, mayBeLost)

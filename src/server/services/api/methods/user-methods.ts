@@ -7,11 +7,12 @@ import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
 import type { UserChange } from '@ringset/protocol/packets/layouts.ts'
 import { isBotUid } from '@ringset/protocol/session.ts'
 import { hasOperatorBan, issuedGuestOrigin } from '@ringset/routing-table/access/credentials.ts'
+import { noKey } from '@ringset/routing-table/access/leaked-keys.ts'
 import { Deactivations } from '../../foundation/users/deactivations.ts'
 import { Guests } from '../../foundation/users/guests.ts'
 import { isRetired, refuseRetired } from '../../foundation/users/retired-uids.ts'
 import { byTenant, hasTenantBans } from '../../foundation/users/tenant-bans.ts'
-import { KeyCaller } from '../callers.ts'
+import { KeyCaller, newKeyStamp } from '../callers.ts'
 import { keepAnAdministrator } from '../lock-out.ts'
 import { type Call, inRange, type Methods, ownsItem, requireIsolation } from '../method.ts'
 import { checkUser } from '../mistaken-uids.ts'
@@ -21,6 +22,8 @@ import { problemOf } from '../problem.ts'
 import { roleGuard } from './account-methods.ts'
 
 const ttlSecondsMax = 31_536_000
+/** The audit log records a back end's token only if it is valid for longer than this. */
+const routineTtlSeconds = 86_400
 /** `IssueToken` waits this long for the user's set. */
 const retirementCheckMs = 1_000
 
@@ -177,7 +180,11 @@ export const userMethods = {
     }
   },
   issueToken: {
-    audit: { of: 'people', title: ({ uid }) => `Issue a token for ${uid}` },
+    audit: {
+      of: ({ ttlSeconds = 0 }) => ttlSeconds > routineTtlSeconds,
+      title: ({ uid, ttlSeconds = 0 }) =>
+        `Issue a token for ${uid}${ttlSeconds > routineTtlSeconds ? `, valid for ${Math.ceil(ttlSeconds / 3_600)} hours` : ''}`
+    },
     names,
     async run({ uid, ttlSeconds = 3_600 }, call) {
       const { caller, clock } = call
@@ -200,7 +207,11 @@ export const userMethods = {
       const isGuest = hasAccounts && (await new Guests(call).has(uid))
       const origin = isGuest ? issuedGuestOrigin : usualOrigin
       const accountId = hasAccounts ? (await call.accounts.get(uid))?.id : undefined
-      const token = signToken(call, { uid, expiresAtMs, issuedAtMs: nowMs, origin, accountId })
+      // A token of the other origins that has no stamp counts as issued by any key.
+      const keyStamp =
+        origin === operatorOrigin ? undefined : (call.keyStamp ?? newKeyStamp(call, noKey))
+      const claim = { uid, expiresAtMs, issuedAtMs: nowMs, origin, accountId, keyStamp }
+      const token = signToken(call, claim)
       return { token, expiresAtMs }
     }
   },

@@ -11,6 +11,7 @@ import {
 } from '@ringset/protocol/records/account-records.ts'
 import { isUid, userNameOf } from '@ringset/protocol/session.ts'
 import { readUid } from '@ringset/protocol/token-claim.ts'
+import { isLeaked } from '@ringset/routing-table/access/leaked-keys.ts'
 import type { TableView } from '@ringset/routing-table/table-view.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import type { Collection } from '../records/collection.ts'
@@ -212,8 +213,8 @@ export class Accounts {
    */
   async accept(uid: string, code: string, passwordHash: string): Promise<Account> {
     return await this.#update(uid, before => {
-      const { link: _, inviter: __, ...rest } = this.#requireLink(before, code)
-      return withNewPassword(rest as Account, passwordHash)
+      const { link, inviter: _, ...rest } = this.#requireLink(before, code)
+      return withNewPassword({ ...(rest as Account), keyStamp: link!.keyStamp }, passwordHash)
     })
   }
 
@@ -267,9 +268,9 @@ export class Accounts {
     return { accounts, next, isPartial: isPartial || hasGaps }
   }
 
-  #stateOf({ provider, link, role }: Account): AccountView['state'] {
+  #stateOf({ provider, link, role, keyStamp }: Account): AccountView['state'] {
     if (provider !== undefined) return 'provider'
-    if (link === undefined) return 'active'
+    if (link === undefined) return isLeaked(this.#table().table, keyStamp) ? 'expired' : 'active'
     if (this.#hasEnded(link, role)) return 'expired'
     return link.isReset ? 'reset' : 'invited'
   }

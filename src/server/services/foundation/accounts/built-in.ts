@@ -1,6 +1,7 @@
 import { RingsetError } from '@ringset/base/errors.ts'
 import { type Account, accountRecords, factor } from '@ringset/protocol/records/account-records.ts'
 import { userNameOf } from '@ringset/protocol/session.ts'
+import { isLeaked } from '@ringset/routing-table/access/leaked-keys.ts'
 import { z } from 'zod'
 import type { Caller } from '../callers/callers.ts'
 import { attemptKey, deviceKey } from '../routes/route-schemas.ts'
@@ -251,16 +252,17 @@ function addTicketRoutes(parts: Parts): void {
             : ((await devices.unusedSignIn(uid, finishedAs)) ?? expired())
         await factors.noteProof(signIn, epoch)
         await verifier.remember(uid, { address: request.ip, deviceKey })
-        return { uid, renewal: devices.renewalOf(signIn) }
+        return { uid, renewal: devices.renewalOf({ ...signIn, keyStamp: user.keyStamp }) }
       }
       return await verifier.attempt(finish, request.ip)
     }
   )
 }
 
-async function verify({ accounts, passwords }: Parts, uid: string, given: string, path: QueuePath) {
-  const account = await accounts.get(uid)
-  if (await passwords.matches(path, given, account?.passwordHash)) return account!
+async function verify(parts: Parts, uid: string, given: string, path: QueuePath) {
+  const account = await parts.accounts.get(uid)
+  const matches = await parts.passwords.matches(path, given, account?.passwordHash)
+  if (matches && !isLeaked(parts.table().table, account!.keyStamp)) return account!
   throw new RingsetError('SIGN_IN_REFUSED')
 }
 
@@ -305,5 +307,6 @@ function userOf(
     )
   }
   const claims = { name: account.name || undefined, userName: preferredHandle(uid) }
-  return { uid, issuedAtMs, claims, isStillValid, proof: hashOf(account.passwordHash ?? '') }
+  const proof = hashOf(account.passwordHash ?? '')
+  return { uid, issuedAtMs, claims, isStillValid, proof, keyStamp: account.keyStamp }
 }

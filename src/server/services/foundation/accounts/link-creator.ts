@@ -1,3 +1,4 @@
+import type { KeyStamp } from '@ringset/routing-table/access/leaked-keys.ts'
 import { rolesScope, scopesOfKey } from '@ringset/routing-table/api-keys.ts'
 import type { RoutingTable } from '@ringset/routing-table/table.ts'
 
@@ -11,6 +12,8 @@ export interface LinkCreator {
   readonly creatorUid?: string | undefined
   /** Set if an API key created the link. */
   readonly keyHash?: string | undefined
+  /** Set with `keyHash`, from cluster version 4.1 on. The account inherits it. */
+  readonly keyStamp?: KeyStamp | undefined
 }
 
 /**

@@ -4,6 +4,7 @@ import { Limiter } from '@ringset/limits'
 import { operatorOrigin } from '@ringset/net/clients/token.ts'
 import { type UserRole, userRoles } from '@ringset/protocol/records/account-records.ts'
 import { guestOrigin, requireOpen } from '@ringset/routing-table/access/credentials.ts'
+import type { KeyStamp } from '@ringset/routing-table/access/leaked-keys.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import type { Budgets } from '../budgets/budgets.ts'
 import { ConnectTokens, type TokenOptions } from './connect-tokens.ts'
@@ -23,6 +24,8 @@ export interface Caller {
    * operator.
    */
   readonly isSignedIn?: boolean
+  /** Set if the token derives from an API key. */
+  readonly keyStamp?: KeyStamp | undefined
 }
 
 export interface CallerOptions extends TokenOptions {
@@ -96,7 +99,7 @@ export class Callers {
         claim.origin === guestOrigin
           ? ['accounts', 'oidc'].includes(origin)
           : claim.origin === origin
-      caller = { uid: claim.uid, signInId: claim.issuedAtMs, isSignedIn }
+      caller = { uid: claim.uid, signInId: claim.issuedAtMs, isSignedIn, keyStamp: claim.keyStamp }
       await this.#tokens.check(claim)
     } catch (error) {
       this.limitAddress(request)
@@ -119,8 +122,8 @@ export class Callers {
    * is not responding, its last response is used. If no response is cached, this rejects with the
    * set's error.
    */
-  check({ uid, signInId }: Caller): Promise<void> {
-    return this.#tokens.check({ uid, issuedAtMs: signInId })
+  check({ uid, signInId, keyStamp }: Caller): Promise<void> {
+    return this.#tokens.check({ uid, issuedAtMs: signInId, keyStamp })
   }
 
   /** Whether an authenticated caller is a guest. A promotion takes effect within a second. */
@@ -148,9 +151,9 @@ export class Callers {
   }
 
   /** Whether the sign-in was signed out or its user is banned. Otherwise like `check`. */
-  async hasEnded({ uid, signInId }: Caller): Promise<boolean> {
+  async hasEnded({ uid, signInId, keyStamp }: Caller): Promise<boolean> {
     this.requireOpen(uid)
-    return (await this.#tokens.refusalOf({ uid, issuedAtMs: signInId })) !== undefined
+    return (await this.#tokens.refusalOf({ uid, issuedAtMs: signInId, keyStamp })) !== undefined
   }
 
   /**

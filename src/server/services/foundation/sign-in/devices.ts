@@ -132,7 +132,7 @@ export class Devices {
     // Invalidate the set's cached response, which may be older than the account.
     this.#onChange(uid)
     this.#options.log.info('signed_in', { uid, signInId, address: request.ip })
-    return claim
+    return { ...claim, keyStamp: user.keyStamp }
   }
 
   async #begin(user: VerifiedUser, request: DeviceRequest, name?: string): Promise<SignInClaim> {
@@ -243,7 +243,7 @@ export class Devices {
    * with a new secret, unless the caller has no sign-in.
    */
   async replaceSecret(caller: Caller, proof: string): Promise<string | undefined> {
-    const { uid, signInId, isSignedIn } = caller
+    const { uid, signInId, isSignedIn, keyStamp } = caller
     const { clock } = this.#options
     // Use the current time as the step, because it exceeds every step issued so far, even before a
     // restore.
@@ -253,7 +253,14 @@ export class Devices {
     const item = await this.#list.get(uid, `${signInId}`)
     if (!isSignedIn || item?.value.used === undefined) return undefined
     const account = this.#accountOf(await this.#options.accessOf(uid))
-    return this.renewalOf({ uid, signInId, untilMs: item.dueAtMs, generation, ...account })
+    return this.renewalOf({
+      uid,
+      signInId,
+      untilMs: item.dueAtMs,
+      generation,
+      keyStamp,
+      ...account
+    })
   }
 
   /**
@@ -299,21 +306,23 @@ export class Devices {
     const { settings } = this.#options
     const claim = readToken({ ...this.#ofRenewals(), ignoresExpiry: true }, renewal)
     if (typeof claim === 'string') throw new RingsetError(claim)
-    const { uid, issuedAtMs: signInId, expiresAtMs, origin } = claim
+    const { uid, issuedAtMs: signInId, expiresAtMs, origin, keyStamp } = claim
     const untilMs = Math.min(expiresAtMs, signInId + settings.signInMaxMs)
     const { accountId = settings.signIn === 'accounts' ? noAccountId : undefined } = claim
-    return { uid, signInId, untilMs, accountId, ...parseRenewalOrigin(origin) }
+    return { uid, signInId, untilMs, accountId, keyStamp, ...parseRenewalOrigin(origin) }
   }
 
   /** A sign-in's renewal secret. */
-  renewalOf({ uid, signInId, untilMs, generation, isGuest, accountId }: SignInClaim): string {
+  renewalOf(claim: SignInClaim): string {
+    const { uid, signInId, untilMs, generation, isGuest, accountId, keyStamp } = claim
     const origin = renewalOrigin(generation, isGuest)
     return signToken(this.#ofRenewals(), {
       uid,
       expiresAtMs: untilMs,
       issuedAtMs: signInId,
       origin,
-      accountId
+      accountId,
+      keyStamp
     })
   }
 

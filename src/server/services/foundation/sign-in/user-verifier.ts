@@ -1,4 +1,5 @@
 import type { UserRole } from '@ringset/protocol/records/account-records.ts'
+import type { KeyStamp } from '@ringset/routing-table/access/leaked-keys.ts'
 import type { QueuePath } from './guesses/prefix-queue.ts'
 import type { UserClaims } from './sign-in-hooks.ts'
 
@@ -26,6 +27,8 @@ export interface VerifiedUser {
   readonly proof?: string | undefined
   /** Identifies the session at an identity provider. */
   readonly session?: string | undefined
+  /** Set if the credentials derive from an API key. The sign-in inherits it. */
+  readonly keyStamp?: KeyStamp | undefined
   /** Rechecks credentials that can change. Called once the sign-in is in the device list. */
   readonly isStillValid?: (signInId: number) => Promise<boolean>
 }

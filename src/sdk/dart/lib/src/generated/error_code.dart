@@ -463,7 +463,8 @@ extension type const ErrorCode(String name) {
   /// changed or cancelled since.
   static const scheduleRestored = ErrorCode('SCHEDULE_RESTORED');
 
-  /// The message was scheduled on a device that has since been signed out.
+  /// The message was scheduled on a device that has since been signed out, or with a leaked API
+  /// key.
   static const scheduleSignedOut = ErrorCode('SCHEDULE_SIGNED_OUT');
 
   /// One side of the connection rejected the other's certificate.

@@ -1,0 +1,28 @@
+/*
+ * Lists that no index holds, read from the access rows of each set's leader. The cost follows the
+ * number of accounts, groups and bans, so only an operator's command may ask for them.
+ */
+
+import { RingsetError } from '@ringset/base/errors.ts'
+import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import { bansIn } from '../backup/revocations/history.ts'
+import { type HistoryWithRows, readRunning } from '../backup/revocations/sources.ts'
+
+/** Rejects with FEATURE_DISABLED before cluster version 4.1, whose nodes return fewer rows. */
+export async function readAccess(control: ClusterControl): Promise<HistoryWithRows> {
+  const read = await readRunning(control)
+  if (hasLevel(read[0].table, featureLevels.leakedKeys)) return read
+  throw new RingsetError('FEATURE_DISABLED', 'this command requires cluster version 4.1')
+}
+
+/**
+ * Lists the banned users by uid, including deactivated and erased ones. `isPartial` means that a
+ * set has no leader, or that slots are moving.
+ */
+export async function readBans(control: ClusterControl) {
+  const [{ isComplete }, replicas] = await readAccess(control)
+  const byUid = new Map(replicas.flatMap(bansIn).map(ban => [ban.uid, ban]))
+  const bans = [...byUid.values()].sort((a, b) => (a.uid < b.uid ? -1 : 1))
+  return { bans, isPartial: !isComplete }
+}

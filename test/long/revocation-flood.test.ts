@@ -1,0 +1,39 @@
+import { mkdtempSync, rmSync, statSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { BoundedLog, exactRecordsMax } from '@ringset/operations/backup/revocations/bounded-log.ts'
+import type { History } from '@ringset/operations/backup/revocations/history.ts'
+import { missedRevocations } from '@ringset/operations/backup/revocations/missed-revocations.ts'
+import { saveReplay } from '@ringset/operations/backup/revocations/saved-replay.ts'
+import { exactChangesMax } from '@ringset/protocol/revocations/summaries.ts'
+import { expect, it, onTestFinished } from 'vitest'
+import { floods, LoggedSet } from '../support/revocations/logged-set.ts'
+
+/** An odd number, so that the last change is a block. */
+const count = 10_000_001
+const changeOf = floods['blocks one user']!
+/** 100 changes a second take 28 hours. */
+const timeOf = (i: number): number => 1e12 + 10 * i
+
+it('ten million changes of one user leave a small log, which ends with the last one', () => {
+  const set = new LoggedSet(true)
+  for (let i = 0; i < count; i++) set.add(changeOf(i), timeOf(i))
+  const log = set.read()
+  expect(log.length).toBeLessThanOrEqual(2 * (exactChangesMax + 1))
+  expect(missedRevocations([], [log], { sinceMs: 0 }).due).toMatchObject([{ kind: 'block' }])
+})
+
+it('a restore keeps little of ten million records that version 4.0 has logged', () => {
+  const bounded = new BoundedLog()
+  for (let i = 0; i < count; i++) {
+    bounded.add({ ...changeOf(i), atMs: timeOf(i), sequence: timeOf(i), branch: 0 })
+  }
+  const log = bounded.finish()
+  expect(log).toHaveLength(exactRecordsMax + 1)
+  expect(missedRevocations([], [log], { sinceMs: 0 }).due).toMatchObject([{ kind: 'block' }])
+  const folder = mkdtempSync(join(tmpdir(), 'ringset-flood-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const [file, sources] = [join(folder, 'saved'), [{ logs: [log] }] as unknown as History[]]
+  saveReplay(file, { clusterId: '', choices: {}, decided: [], sources })
+  expect(statSync(file).size).toBeLessThan(2e6)
+})
