@@ -22,7 +22,7 @@ export type Held = Permission & { readonly record: ChosenData['records'][number]
 
 type Lists = ReadonlyMap<string, unknown>
 
-interface RevertedData {
+interface KeptData {
   readonly chosen: ChosenData
   readonly lists: Lists
   hasReverted(name: string | undefined): boolean
@@ -47,7 +47,7 @@ export const itemsOf = (lists: Lists, name: string): string[] =>
  * that a collection declares, so a new kind of credential is listed without further code.
  */
 export function remainingAccess(
-  data: RevertedData,
+  data: KeptData,
   held: readonly Held[],
   changes: readonly AccessChange[],
   voidsSignIns: boolean
@@ -66,7 +66,8 @@ export function remainingAccess(
     const [level, rule] = [lowered.get(permissionOf(one)) ?? one.level, ruleOf(one)]
     if (kind === 'role' && level > 0) add(`${userRoles[level]}s`, name)
     if (kind === 'role' && record.value.provider) add('users of the identity provider', name)
-    if (kind === 'renewal' && !voidsSignIns) add('signed-in users', name)
+    if (kind === 'renewal' && !(voidsSignIns && data.hasReverted(name)))
+      add('signed-in users', name)
     const works = level > 0 && isUsable(one) && !isLeaked({ leakedKeys }, keyStampOf(one))
     if (rule !== undefined && !rule.isMarker && works) add(rule.title, holderOf(one))
   }
@@ -74,20 +75,17 @@ export function remainingAccess(
     changes.flatMap(({ kind, name }) => (kind === 'invitation' ? name : []))
   )
   for (const [name, { invitation }] of groups) {
-    if (invitation && data.hasReverted(name) && !uninviting.has(name))
-      add('group invitations', name)
+    if (invitation && !uninviting.has(name)) add('group invitations', name)
   }
-  if (data.hasReverted(undefined)) {
-    for (const { name, hash: subject, expiresAtMs } of table.apiKeys ?? []) {
-      const isRevoked =
-        lowered.has(permissionOf({ kind: 'apiKey', name, subject })) ||
-        leaks.some(({ id }) => id === keyIdOf(subject))
-      if (!isRevoked && isUnexpired(expiresAtMs)) add('API keys', name)
-    }
-    for (const name of accessLists) {
-      for (const subject of itemsOf(data.lists, name)) {
-        if (!lowered.has(permissionOf({ kind: 'listed', name, subject }))) add(name, subject)
-      }
+  for (const { name, hash: subject, expiresAtMs } of table.apiKeys ?? []) {
+    const isRevoked =
+      lowered.has(permissionOf({ kind: 'apiKey', name, subject })) ||
+      leaks.some(({ id }) => id === keyIdOf(subject))
+    if (!isRevoked && isUnexpired(expiresAtMs)) add('API keys', name)
+  }
+  for (const name of accessLists) {
+    for (const subject of itemsOf(data.lists, name)) {
+      if (!lowered.has(permissionOf({ kind: 'listed', name, subject }))) add(name, subject)
     }
   }
   return Object.fromEntries([...remaining].map(([title, items]) => [title, [...items].sort()]))

@@ -86,7 +86,7 @@ export interface ReplayPlan extends MissedRevocations {
   readonly needLinks: readonly string[]
   /** Whether all credentials are revoked as a precaution: see `ReplayInput.isBlind`. */
   readonly isBlind: boolean
-  /** The credentials and roles in the reverted data that work afterwards, by kind. */
+  /** The credentials and roles that work afterwards, by kind. */
   readonly remaining: Readonly<Record<string, readonly string[]>>
   /** The settings and tenants that differ in a source. The replay does not change them. */
   readonly differences: readonly string[]
@@ -136,7 +136,7 @@ export function planOf(input: ReplayInput): ReplayPlan {
     voidsSignIns,
     ownerless: [...new Set(effective.filter(isOfOwner).map(({ name }) => name))],
     needLinks: usersWithoutPassword(held, changes),
-    remaining: remainingAccess(input, reverted, changes, voidsSignIns),
+    remaining: remainingAccess(input, held, changes, voidsSignIns),
     differences: [...new Set(sources.flatMap(({ table }) => differences(chosen.table, table)))]
   }
 }
