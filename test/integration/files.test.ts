@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { fetchBackup, findBackup } from '@ringset/operations/backup/repository/fetch-backup.ts'
 import { openObjectStore } from '@ringset/operations/backup/repository/object-store.ts'
 import { Repository } from '@ringset/operations/backup/repository/repository.ts'
+import { deriveSigningKeys } from '@ringset/operations/deploy/signing-keys.ts'
 import { backup } from '@ringset/server/config/schema/backup-schema.ts'
 import { readKeyFile } from '@ringset/server/config/secrets.ts'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
@@ -180,6 +181,7 @@ it('scheduled backups in a bucket are encrypted, incremental, repaired, pruned a
     join(test.directory, 'c'),
     JSON.stringify({ ...test.cluster.config, backup: settings })
   )
+  await cli.json('backup', 'signing-key', 'key', '-c', 'c')
   const run = (...words: string[]) => cli.json('backup', 'run', '-c', 'c', ...words)
   const store = openObjectStore(settings)
   const ann = await user('ann')
@@ -214,12 +216,13 @@ it('scheduled backups in a bucket are encrypted, incremental, repaired, pruned a
   await expect(verify('--recovery-key', 'key')).rejects.toThrow('BACKUP_DAMAGED')
   expect(await run('--check', '100')).toMatchObject({ copied: 1, repaired: 1 })
   expect(await store.list('files/')).toHaveLength(2)
-  const repository = new Repository(store)
+  const identities = readKeyFile(join(test.directory, 'key'))
+  const repository = new Repository(store, await deriveSigningKeys(identities))
   await fetchBackup(
     repository,
     await findBackup(repository, 'latest'),
     join(test.directory, 'out'),
-    { identities: readKeyFile(join(test.directory, 'key')) }
+    { identities }
   )
   const copy = await startFileCluster({}, join(test.directory, 'out'))
   onTestFinished(() => copy.test.close())

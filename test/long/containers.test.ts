@@ -104,7 +104,7 @@ it('Compose makes backups by itself, and restores one', { timeout }, async () =>
 
 it('the pods of the chart make backups by themselves, and restore one', { timeout }, async () => {
   const folder = temporaryFolder()
-  const values = `image=ringset:1,publicUrl=${publicUrl},sets=1,restore.backup=NAME,restore.label=monday`
+  const values = `image=ringset:1,publicUrl=${publicUrl},sets=1,restore.backup=NAME,restore.label=monday,restore.acceptUnsigned=true`
   const words = ['template', 'chat', join(root, 'cluster-configs/helm/ringset'), '--set', values]
   const text = execFileSync(programPath('Helm'), words, { encoding: 'utf8' })
   const manifests = parseAllDocuments(text).flatMap(document => document.toJS() ?? [])

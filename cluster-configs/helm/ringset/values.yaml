@@ -7,6 +7,8 @@ imagePullSecrets: []
 publicUrl: ""
 # The Secret with `secret`, `credential`, `ca.pem`, and `node-ID.pem` for each node.
 secretName: ringset-secrets
+# Whether the Secret also has `backup-signing.key`: see docs/operate/backup.md#signatures.
+signBackups: false
 
 # The number of pods. Each runs an arbiter, an entry point, and a router, a gateway and a logic for
 # each set.
@@ -39,6 +41,8 @@ restore:
   label: ""
   # For an encrypted backup: the path of the private key in `extraVolumeMounts`.
   identityFile: ""
+  # Whether to restore a backup that is not signed, and so may be forged.
+  acceptUnsigned: false
 
 storage:
   size: 20Gi

@@ -1,24 +1,33 @@
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { openObjectStore } from '@ringset/operations/backup/repository/object-store.ts'
 import { Repository } from '@ringset/operations/backup/repository/repository.ts'
 import { scratchFolder } from '@ringset/operations/backup/repository/run-backup.ts'
+import { clean, note } from '@ringset/operations/cli/terminal.ts'
 import { pathsOf } from '@ringset/operations/deploy/deploy-folder.ts'
+import { deriveSigningKeys } from '@ringset/operations/deploy/signing-keys.ts'
 import { removeAtExit } from '@ringset/operations/launch/at-exit.ts'
 import { repositoryOnMachines } from '@ringset/operations/machines/repositories.ts'
 import {
   type BackupSource,
   backupFolder,
   isBackupName,
-  obtainBackup
+  type ObtainedBackup,
+  obtainBackup,
+  signatureWarnings
 } from '@ringset/operations/restore/backup-source.ts'
-import { readKeyFile } from '@ringset/server/config/secrets.ts'
 import type { Command } from 'commander'
 import { accessTo, withSsh } from '../machines/site-options.ts'
-import { machinesOf, type RepositoryOptions, settingsOf, withBucket } from './repository.ts'
+import {
+  machinesOf,
+  type RepositoryOptions,
+  readRecoveryKey,
+  settingsOf,
+  withBucket
+} from './repository.ts'
 
 export interface SourceOptions extends RepositoryOptions {
-  readonly recoveryKey?: string
   readonly acceptLoss?: boolean
+  readonly acceptUnsigned?: boolean
   readonly hosts?: string[]
   readonly until?: number
 }
@@ -33,23 +42,28 @@ export function withBackupSource(command: Command): Command {
       '--recovery-key <file>',
       '- for stdin (default: recovery-key.txt in the data directory)'
     )
+    .option('--accept-unsigned', 'also read backups that are not signed, and so may be forged')
   return withSsh(withBucket(command))
 }
 
 export function backupSourceOf(options: SourceOptions): BackupSource {
   const { data, recoveryKey, hosts } = options
   const keyFiles = [recoveryKey ?? [], [pathsOf(data).recoveryKey].filter(existsSync)].flat()
-  const read = (file: string) => (file === '-' ? readFileSync(0, 'utf8') : readKeyFile(file))
+  const identities = keyFiles.map(readRecoveryKey).join('\n') || undefined
   return {
-    identities: keyFiles.map(read).join('\n') || undefined,
+    identities,
+    acceptsUnsigned: options.acceptUnsigned,
     acceptsLoss: options.acceptLoss,
     untilMs: options.until,
     onProgress: accessTo(data, options).onProgress,
     async open(work) {
+      const keys = await deriveSigningKeys(identities)
       const machines = machinesOf(options)
-      if (machines) return await repositoryOnMachines(machines, work, hosts)
+      if (machines) return await repositoryOnMachines(machines, work, keys, hosts)
       const { settings } = settingsOf(options)
-      return settings.to ? { repository: new Repository(openObjectStore(settings)) } : undefined
+      return settings.to
+        ? { repository: new Repository(openObjectStore(settings), keys) }
+        : undefined
     }
   }
 }
@@ -58,13 +72,16 @@ export function backupSourceOf(options: SourceOptions): BackupSource {
 export async function withBackupFolder<T>(
   backup: string,
   options: SourceOptions,
-  work: (directory: string) => Promise<T>
+  work: (directory: string, stored?: ObtainedBackup['stored']) => Promise<T>
 ): Promise<T> {
   if (!isBackupName(backup)) return await work(backupFolder(backup))
   const scratch = scratchFolder(options.data)
   const cleanUp = removeAtExit(scratch)
   try {
-    return await work(await obtainBackup(backupSourceOf(options), backup, scratch))
+    const obtained = await obtainBackup(backupSourceOf(options), backup, scratch)
+    if (!options.json)
+      for (const text of signatureWarnings(obtained)) note(`warning: ${clean(text)}`)
+    return await work(obtained.folder, obtained.stored)
   } finally {
     cleanUp()
   }

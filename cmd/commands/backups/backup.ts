@@ -17,6 +17,7 @@ import {
   withBackupFolder,
   withBackupSource
 } from './backup-source.ts'
+import { addKeyCommands } from './keys.ts'
 import { addRepositoryCommands } from './repository.ts'
 
 export function configureBackup(command: Command): void {
@@ -34,13 +35,14 @@ export function configureBackup(command: Command): void {
   const verify = command
     .command('verify')
     .argument('<backup>', backupArgument)
-    .description('read a whole backup and verify its checksums')
+    .description('read a whole backup and verify its signature and checksums')
   withExample(
     withJson(withFoundData(withBackupSource(verify))),
     'ringset backup verify backups/monday'
   )
   verify.action(runVerify)
   addRepositoryCommands(command)
+  addKeyCommands(command)
 }
 
 async function runCreate(directory: string, options: CreateOptions): Promise<void> {
@@ -57,9 +59,17 @@ async function runCreate(directory: string, options: CreateOptions): Promise<voi
 }
 
 async function runVerify(backup: string, options: SourceOptions): Promise<void> {
-  const { manifest } = (await withBackupFolder(backup, options, verifyBackup)).reader
+  const { manifest, signature } = await withBackupFolder(
+    backup,
+    options,
+    async (folder, stored) => ({
+      manifest: (await verifyBackup(folder)).reader.manifest,
+      signature: stored?.signature
+    })
+  )
   const verdict = exclusionsOf(manifest).length === 0 ? 'complete and undamaged' : 'undamaged'
-  if (options.json) printJson(reportOf(backup, manifest))
-  else if (isBackupName(backup)) printContent(`${backup} is ${verdict}`, manifest)
+  if (options.json) printJson({ ...reportOf(backup, manifest), signature })
+  else if (isBackupName(backup))
+    printContent(`${backup} is ${signature === 'valid' ? 'authentic, ' : ''}${verdict}`, manifest)
   else printBackup(`${backup} is ${verdict}`, manifest)
 }

@@ -16,6 +16,7 @@ import type { ClusterOptions } from '@ringset/operations/cli/options.ts'
 import { isoTimeMs } from '@ringset/operations/cli/options.ts'
 import { openTarget } from '@ringset/operations/cli/target.ts'
 import { clean, note, noteJson, printText } from '@ringset/operations/cli/terminal.ts'
+import { refuseStoredBackup } from '@ringset/operations/restore/backup-source.ts'
 import { type AccessChange, permissionOf } from '@ringset/protocol/revocations/revocations.ts'
 import { textOf } from '@ringset/server/config/text-of.ts'
 import { cachedTableIn } from '@ringset/server/node/table-cache.ts'
@@ -159,6 +160,7 @@ async function openSource(
   if (!statSync(name, { throwIfNoEntry: false })?.isDirectory()) {
     throw new RingsetError('USAGE', `${name} is neither a directory nor an address with a port`)
   }
+  refuseStoredBackup(name)
   const control = await openTarget({ data: name }).catch(() => undefined)
   const id = (await control?.sample().catch(() => undefined))?.table?.clusterId
   // Those ports may now belong to a later cluster, or to one running on an older copy.

@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { counted } from '@ringset/base/counted.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
@@ -34,12 +34,15 @@ import {
   printText,
   tableLines
 } from '@ringset/operations/cli/terminal.ts'
+import { pathsOf } from '@ringset/operations/deploy/deploy-folder.ts'
+import { encryptBundle, missingKeyAdvice } from '@ringset/operations/deploy/recovery-key.ts'
 import {
-  addRecoveryKey,
-  encryptBundle,
-  keepKeyText,
-  missingKeyAdvice
-} from '@ringset/operations/deploy/recovery-key.ts'
+  deriveSigningKeys,
+  installedSigningKeys,
+  type SigningKey,
+  signingKeysFile,
+  unsignedAdvice
+} from '@ringset/operations/deploy/signing-keys.ts'
 import { secretsFolder, supervisedNodes } from '@ringset/operations/launch/supervised.ts'
 import {
   checkOnMachines,
@@ -49,7 +52,10 @@ import {
 } from '@ringset/operations/machines/repositories.ts'
 import { loadConfig } from '@ringset/server/config/config.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
+import { ageMaxMs } from '@ringset/server/config/guarantees/backups.ts'
 import { backup as backupSchema } from '@ringset/server/config/schema/backup-schema.ts'
+import { readKeyFile } from '@ringset/server/config/secrets.ts'
+import { textOf } from '@ringset/server/config/text-of.ts'
 import type { Command } from 'commander'
 import { accessTo, withSsh } from '../machines/site-options.ts'
 import { type CreateOptions, withBackup, withContent } from './backup-content.ts'
@@ -58,6 +64,7 @@ import { clusterFolderOf, printBackup, printContent } from './backup-lines.ts'
 export interface RepositoryOptions extends DataOptions, JsonOptions {
   readonly config?: string
   readonly repository?: string
+  readonly recoveryKey?: string
   readonly s3Credentials?: string
   readonly s3Region?: string
   readonly ssh?: string
@@ -74,6 +81,9 @@ interface RunOptions extends CreateOptions, RepositoryOptions {
  * age threshold.
  */
 const pauseMs = { usual: 1_800_000, clusterDown: 10_000 }
+
+export const readRecoveryKey = (file: string): string =>
+  file === '-' ? readFileSync(0, 'utf8') : readKeyFile(file)
 
 /** Adds the options for a repository in S3. */
 export function withBucket(command: Command): Command {
@@ -107,6 +117,7 @@ export function addRepositoryCommands(command: Command): void {
     (options: RunOptions) => (options.every ? repeat(options, options.every) : runOnce(options))
   )
   const list = add('list', 'list the backups in the repository')
+  list.option('--recovery-key <file>', 'verify the signatures with this key; - for stdin')
   finish(withSsh(list), 'ringset backup list --repository /mnt/backups').action(runList)
   const check = add('check', 'check that the newest backup in the repository can be restored')
   check
@@ -114,11 +125,6 @@ export function addRepositoryCommands(command: Command): void {
     .option('--quick', 'read only about 64 MiB of the messages, and three files')
     .option('--suspect <part>', 'with --quick: read this part first')
   finish(withSsh(check), 'ringset backup check').action(runCheck)
-  const keygen = command
-    .command('keygen')
-    .argument('<file>', 'a new file for the private key')
-    .description('create a recovery key, and print its public key')
-  withExample(withJson(keygen), 'ringset backup keygen recovery-key.txt').action(makeKey)
 }
 
 const isDeployment = ({ data, config }: RepositoryOptions): boolean =>
@@ -154,7 +160,11 @@ export function settingsOf(options: RepositoryOptions) {
   return { settings, config }
 }
 
-function openRepository(options: RepositoryOptions, mayCreate = false) {
+function openRepository(
+  options: RepositoryOptions,
+  keys: readonly SigningKey[],
+  mayCreate = false
+) {
   const { data } = options
   const { settings, config } = settingsOf(options)
   if (settings.to === undefined) {
@@ -171,8 +181,15 @@ function openRepository(options: RepositoryOptions, mayCreate = false) {
   )
     mkdirSync(settings.to, { recursive: true, mode: 0o700 })
   const freeBytes = 2 * (config?.storage.reserveBytes ?? 0)
-  const repository = new Repository(openObjectStore(settings, freeBytes))
+  const repository = new Repository(openObjectStore(settings, freeBytes), keys)
   return { repository, settings, freeBytes, config }
+}
+
+/** The installed keys with which this cluster signs its backups. */
+function ownSigningKeys(options: RepositoryOptions): SigningKey[] {
+  const { recipients } = settingsOf(options).settings
+  const keys = installedSigningKeys(secretsFolder(options.data).root)
+  return keys.filter(({ recipient }) => recipients.includes(recipient))
 }
 
 /** Replaces the timer when running in a container. Runs until it receives a signal. */
@@ -221,7 +238,7 @@ async function runOnce(options: RunOptions): Promise<void> {
 }
 
 async function runHere(options: RunOptions): Promise<void> {
-  const { repository, config, ...limits } = openRepository(options, true)
+  const { repository, config, ...limits } = openRepository(options, ownSigningKeys(options), true)
   if (config === undefined) {
     throw new RingsetError(
       'USAGE',
@@ -249,8 +266,10 @@ async function runHere(options: RunOptions): Promise<void> {
   const { manifest, name, copied, repaired, pruned, warning } = run
   const { writtenBytes } = repository
   const lacks = exclusionsOf(manifest)
+  const unsigned = unsignedAdvice(limits.settings.recipients, repository.keys)
+  const signed = repository.keys.length > 0
   if (options.json)
-    return printJson({ name, copied, repaired, writtenBytes, pruned, lacks, warning })
+    return printJson({ name, copied, repaired, writtenBytes, pruned, lacks, warning, signed })
   const title = `wrote and verified ${name}: ${bytesText(writtenBytes)}, ${counted(copied, 'new file')}`
   if (limits.settings.recipients.length === 0) {
     printBackup(title, manifest, clusterFolderOf(options))
@@ -258,11 +277,12 @@ async function runHere(options: RunOptions): Promise<void> {
   } else {
     printContent(title, manifest)
     print(
-      `\nThe backup is encrypted, and ${bundle ? 'has' : 'lacks'} the secrets and the configuration.`
+      `\nThe backup is encrypted${signed ? ' and signed' : ''}, and ${bundle ? 'has' : 'lacks'} the secrets and the configuration.`
     )
   }
   for (const old of pruned) print(`deleted ${old}`)
   if (warning) printText(`warning: ${warning}`)
+  if (unsigned) printText(`warning: ${unsigned.text}: ${unsigned.remedy}`)
   if (repaired > 0) note(`warning: the repository had ${counted(repaired, 'damaged file')}`)
 }
 
@@ -279,12 +299,19 @@ async function recordFailure(options: RunOptions, error: unknown): Promise<void>
 }
 
 async function listHere(options: RepositoryOptions) {
-  const found = await openRepository(options).repository.backups()
+  const { data, recoveryKey } = options
+  const text = recoveryKey ? readRecoveryKey(recoveryKey) : textOf(pathsOf(data).recoveryKey)
+  const keys = [...(await deriveSigningKeys(text)), ...ownSigningKeys(options)]
+  const found = await openRepository(options, keys).repository.backups()
   return found.map(({ objects, isComplete, ...one }) => ({ ...one, complete: isComplete }))
 }
 
 async function runList(options: RepositoryOptions): Promise<void> {
   const machines = machinesOf(options)
+  if (machines && options.recoveryKey !== undefined) {
+    const text = 'the machines verify signatures with their own key: omit --recovery-key'
+    throw new RingsetError('USAGE', text)
+  }
   const backups = await (machines ? listOnMachines(machines) : listHere(options))
   if (options.json) return printJson({ backups })
   if (backups.length === 0) return print('The repository has no backup.')
@@ -292,11 +319,19 @@ async function runList(options: RepositoryOptions): Promise<void> {
     [
       backup.name,
       backup.clusterId,
+      backup.signature,
       backup.complete ? 'yes' : 'no',
       ...('machines' in backup ? [backup.machines.join(', ')] : [])
     ].map(clean)
   )
-  const head = ['name', 'cluster', 'complete', ...(machines ? ['found on'] : [])]
+  const head = [
+    'name',
+    'cluster',
+
+    'signature',
+    'complete',
+    ...(machines ? ['found on'] : [])
+  ]
   for (const line of tableLines(head, rows)) print(line)
   const warning = backups.map(one => replacementWarning(backups, one)).find(Boolean)
   if (warning) note(`warning: ${clean(warning)}`)
@@ -309,8 +344,16 @@ async function runList(options: RepositoryOptions): Promise<void> {
 async function runCheck(options: RepositoryOptions & CheckOptions): Promise<void> {
   const machines = machinesOf(options)
   const checkHere = () => {
-    const { repository, config } = openRepository(options)
-    return checkBackup(repository, { ...options, setIds: config?.sets.map(({ id }) => id) })
+    const { repository, config } = openRepository(options, ownSigningKeys(options))
+    const keyFile = statSync(signingKeysFile(secretsFolder(options.data).root), {
+      throwIfNoEntry: false
+    })
+    const hasNewKeys = keyFile && Date.now() - keyFile.mtimeMs < ageMaxMs
+    return checkBackup(repository, {
+      ...options,
+      hasNewKeys,
+      setIds: config?.sets.map(({ id }) => id)
+    })
   }
   const words = options.clusterId === undefined ? [] : [`--cluster-id=${options.clusterId}`]
   if (options.quick) words.push('--quick')
@@ -323,13 +366,4 @@ async function runCheck(options: RepositoryOptions & CheckOptions): Promise<void
     const state = options.quick ? 'is complete, the parts that were read are intact' : 'is intact'
     print(`${clean(name)} ${state}, and it matches the configuration`)
   }
-}
-
-async function makeKey(file: string, { json }: JsonOptions): Promise<void> {
-  if (existsSync(file))
-    throw new RingsetError('USAGE', `${file} already exists and will not be overwritten`)
-  const recipient = await addRecoveryKey(file)
-  if (json) return printJson({ file, recipient })
-  note(`${keepKeyText(file)}\nAdd this public key to \`backup.recipients\`:`)
-  print(recipient)
 }

@@ -52,6 +52,7 @@ import { configFileOf } from './repository.ts'
 
 interface RestoreOptions extends SourceOptions, ReplayOptions, SiteOptions {
   readonly secrets?: string
+  readonly adoptSecret?: true
   readonly trial?: true
   readonly breakIn?: true
   readonly again?: true
@@ -80,6 +81,12 @@ export function configureRestore(command: Command): void {
     .option('--accept-loss', 'continue even if files or archived messages are missing')
     .option('--again', 'abandon an unfinished restore, or repeat a completed one')
   withReplayOptions(withSecrets(withBackupSource(command)))
+    .addOption(
+      new Option(
+        '--adopt-secret',
+        "replace the folder's cluster secret with the backup's"
+      ).conflicts(['secrets', 'breakIn', 'label', 'storesOnly'])
+    )
     .addOption(
       new Option(
         '--stores-only',
@@ -142,6 +149,7 @@ async function restore(backup: string, options: RestoreOptions): Promise<void> {
     backup,
     configFile: options.config,
     secretsDirectory: options.secrets,
+    adoptsSecret: options.adoptSecret,
     hosts: options.hosts,
     isTrial: options.trial,
     isBreakIn: options.breakIn,

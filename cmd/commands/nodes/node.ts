@@ -142,7 +142,7 @@ async function runHere(id: string, options: RunOptions): Promise<void> {
   const node = await runNode({
     config,
     configFile: options.config,
-    checkRepository: clusterId => checkRepository(options.config, clusterId),
+    checkRepository: clusterId => checkRepository(options.config, options.data, clusterId),
     nodeId: id,
     features: nodeFeatures,
     dataDirectory: options.data,

@@ -16,7 +16,7 @@ export const toolErrors = {
   ),
   BACKUP_DAMAGED: refusal(
     379,
-    'A backup file failed checksum verification.',
+    'A backup file failed checksum or signature verification.',
     'Use another copy of the backup, or an older backup.'
   ),
   BACKUP_LACKS_FILES: refusal(
@@ -33,6 +33,11 @@ export const toolErrors = {
     761,
     'The backup is encrypted, and no matching private key was given.',
     'Add the matching key to the `--recovery-key` file, which can hold several keys, one per line. Keys are created by `ringset deploy init`, `ringset backup keygen` and `ringset restore --break-in`.'
+  ),
+  BACKUP_UNSIGNED: refusal(
+    768,
+    'No available recovery key has signed the backup, so it may be forged.',
+    'Choose a signed backup from `ringset backup list`, and delete any that you did not make. For a backup from before 4.1.0 or without a signing key, add `--accept-unsigned`, and check the plan.'
   ),
   TAKEOVER_REFUSED: refusal(
     601,

@@ -118,12 +118,14 @@ export class BackupWriter {
     const hash = createHash('sha256')
     const options = { flags: 'wx', mode: 0o600, flush: true }
     const file = createWriteStream(join(this.#directory, name), options)
+    // Wait for the file after an error too, or it could appear while its folder is deleted.
+    const closed = new Promise<void>(resolve => file.once('close', resolve))
     await pipeline(
       withLengths(chunks),
       createGzip({ level, chunkSize: 256 * 1024 }),
       (pieces: AsyncIterable<Buffer>) => observed(pieces, piece => hash.update(piece)),
       file
-    )
+    ).finally(() => closed)
     this.#sums.set(name, hash.digest('hex'))
     return file.bytesWritten
   }

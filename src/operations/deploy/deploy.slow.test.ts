@@ -103,7 +103,11 @@ it('an update follows the configuration and keeps the secrets; a second init is 
   writeFileSync(join(directory, 'cluster.yaml'), `${replaced}files: { folder: /mnt/files }\n`)
   const { folder } = (await updateDeployment(directory)).machines[2]!
   expect(existsSync(join(directory, 'machines', '10.0.0.3'))).toBe(false)
-  expect(readdirSync(join(folder, 'secrets', 'pki'))).toEqual(['node-m4.pem', 'recovery.age'])
+  expect(readdirSync(join(folder, 'secrets', 'pki'))).toEqual([
+    'backup-signing.key',
+    'node-m4.pem',
+    'recovery.age'
+  ])
   expect(read('machines', '10.0.0.4', 'compose.yaml')).toContain('- "/mnt/files:/mnt/files"')
   expect(read('machines', '10.0.0.4', 'ringset.service')).toContain('Paths="-/mnt/files"')
   expect(read('machines', '10.0.0.4', 'secrets', 'secret')).toBe(secret)

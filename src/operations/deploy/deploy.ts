@@ -38,6 +38,7 @@ import {
 import { addRecoveryKey, bundleName, encryptBundle, missingKeyAdvice } from './recovery-key.ts'
 import { recordRevision } from './revisions.ts'
 import { storeFiles } from './seaweedfs.ts'
+import { installSigningKeys, signingKeysName } from './signing-keys.ts'
 import { addStore, type StoreChoice, storeFields } from './store-choice.ts'
 import { clusterFile, type Layout, render } from './templates.ts'
 import { composeFile, serviceFiles } from './units.ts'
@@ -148,6 +149,7 @@ export async function updateDeployment(directory: string): Promise<Deployment> {
     })
     machines.push({ host, nodes: nodes.map(({ id }) => id), folder })
   }
+  const signingKeys = await installSigningKeys(directory, config.backup.recipients)
   const revision = recordRevision(directory)
   const bundle = await encryptBundle(config.backup.recipients, directory)
   rmSync(paths.machines, { recursive: true, force: true })
@@ -155,6 +157,7 @@ export async function updateDeployment(directory: string): Promise<Deployment> {
     for (const [name, text] of Object.entries({ ...files, ...revision }))
       write(join(folder, name), text)
     if (bundle) write(join(folder, 'secrets', 'pki', bundleName), bundle)
+    if (signingKeys) write(join(folder, 'secrets', 'pki', signingKeysName), signingKeys)
     chmodSync(join(folder, 'install.sh'), 0o700)
     // These files must be readable by the container's user.
     for (const name of ['cluster.yaml', 'revisions']) chmodSync(join(folder, name), 0o644)

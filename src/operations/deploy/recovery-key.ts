@@ -33,7 +33,7 @@ export type RecoveryBundle = z.infer<typeof bundleSchema>
 export const missingKeyAdvice = {
   text: 'there is no recovery key, so backups are not encrypted and do not include the secrets or the configuration',
   remedy:
-    'run `ringset backup keygen recovery-key.txt`, and add the printed key to `backup.recipients`'
+    'run `ringset backup keygen recovery-key.txt`, and follow docs/operate/backup.md#the-recovery-key'
 }
 
 /** What to tell the operator about a new key. */

@@ -5,6 +5,7 @@ import { parseJson } from '@ringset/base/parse-json.ts'
 import { textOf } from '@ringset/server/config/text-of.ts'
 import { z } from 'zod'
 import { pathsOf, write } from './deploy-folder.ts'
+import { signingKeysName } from './signing-keys.ts'
 
 /*
  * The file `revisions` has a line for each state that the folder has had: a hash of its sources.
@@ -60,7 +61,8 @@ function changedFiles(before: Sources, after: Sources): string[] {
     // Node certificates are added and removed along with configuration changes.
     name.startsWith('pki/node-')
       ? name in before && name in after
-      : /^(secret|credential|setup\.yaml|secrets\/.*|(pki\/ca|public\/(certificate|key))\.pem)$/.test(
+      : name === `pki/${signingKeysName}` ||
+        /^(secret|credential|setup\.yaml|secrets\/.*|(pki\/ca|public\/(certificate|key))\.pem)$/.test(
           name
         )
   return Object.keys({ ...before, ...after }).filter(

@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs'
 import { checkConfigText } from '@ringset/server/config/config.ts'
 import { type DataFolder, installed } from '@ringset/server/config/data-folder.ts'
 import { configurationId } from '@ringset/server/config/guarantees/configuration.ts'
+import type { BackupSettings } from '@ringset/server/config/schema/backup-schema.ts'
 import { textOf } from '@ringset/server/config/text-of.ts'
 import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import type { Finding } from '@ringset/server/services/health/finding.ts'
@@ -10,6 +11,7 @@ import { pathsOf } from '../deploy/deploy-folder.ts'
 import { withPublicAddresses } from '../deploy/edits.ts'
 import { missingKeyAdvice } from '../deploy/recovery-key.ts'
 import { uninstalledNames } from '../deploy/revisions.ts'
+import { installedSigningKeys, signingKeysName, unsignedAdvice } from '../deploy/signing-keys.ts'
 import { holderLives } from '../launch/launch-lock.ts'
 import { fail, warn } from './finding.ts'
 
@@ -29,11 +31,18 @@ export function deploymentChecks(folder: DataFolder, sample: ClusterSample): Fin
   ]
 }
 
-function missingKey({ root }: DataFolder): Finding[] {
-  const backup = checkConfigText(withPublicAddresses(textOf(pathsOf(root).config) ?? '')).config
-    ?.backup
-  if (backup?.to === undefined || backup.recipients.length > 0) return []
+function missingKey(folder: DataFolder): Finding[] {
+  const text = withPublicAddresses(textOf(pathsOf(folder.root).config) ?? '')
+  const backup = checkConfigText(text).config?.backup
+  if (backup?.to === undefined) return []
+  if (backup.recipients.length > 0) return missingSigningKeys(folder, backup)
   return [warn('backups', missingKeyAdvice.text, missingKeyAdvice.remedy)]
+}
+
+/** Reports recovery keys whose signing key is not among the cluster's `secrets`. */
+export function missingSigningKeys(secrets: DataFolder, backup: BackupSettings): Finding[] {
+  const advice = unsignedAdvice(backup.recipients, installedSigningKeys(secrets.root))
+  return advice ? [warn('backups', advice.text, advice.remedy)] : []
 }
 
 /**
@@ -45,7 +54,9 @@ function uninstalledFiles({ root }: DataFolder, sample: ClusterSample): Finding[
   const changed = uninstalledNames(root, Math.min(...revisions))
   if (changed.length === 0) return []
   const text = `changes in ${root} are not installed: ${changed.join(', ')}`
-  return [fail('configuration', text, adviceFor(sample).install)]
+  // An upgrade adds the signing key by itself, and a partly upgraded cluster is healthy.
+  const report = changed.every(name => name === `pki/${signingKeysName}`) ? warn : fail
+  return [report('configuration', text, adviceFor(sample).install)]
 }
 
 /** Reports edits that have not been installed. The edited file exists only on this computer. */

@@ -21,7 +21,7 @@ import { secretsFolder, supervisedNodes } from '../launch/supervised.ts'
 import { certificates, clientFiles, encryptedAddresses } from './client-checks.ts'
 import { examineCluster, movedTo, type Surroundings } from './cluster-checks.ts'
 import { copiedFolders } from './copy-checks.ts'
-import { deploymentChecks } from './deployment-checks.ts'
+import { deploymentChecks, missingSigningKeys } from './deployment-checks.ts'
 import { fileChecks, storedFileChecks } from './file-checks.ts'
 import { fail, orOk, warn, withoutContradictions } from './finding.ts'
 import {
@@ -107,7 +107,7 @@ async function runChecks(options: DoctorOptions): Promise<Finding[]> {
   if (config === undefined) return findings
   const { living, findings: started } = processes(dataDirectory)
   findings.push(...forgottenNodes(folder, config), ...clientFiles(config), ...started)
-  findings.push(...copiedFolders(folder, config))
+  findings.push(...copiedFolders(folder, config), ...missingSigningKeys(secrets, config.backup))
   const control = controlOf(config, credential)
   if (control === undefined) {
     return [...findings, ...(await ports(config.nodes, new Set(), living)), noNodes(supervised)]

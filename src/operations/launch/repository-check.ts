@@ -15,9 +15,18 @@ let suspect: string | undefined
  * Runs `ringset backup check` for a node, and resolves with the time of the backup. A repository in
  * a network folder can block the process that reads it, so the check runs in a separate process.
  */
-export function checkRepository(configFile: string, clusterId: string): Promise<number> {
+export function checkRepository(
+  configFile: string,
+  dataDirectory: string,
+  clusterId: string
+): Promise<number> {
   const words = ['backup', 'check', '--json', '--config', configFile, '--cluster-id', clusterId]
-  words.push('--quick', ...(suspect === undefined ? [] : ['--suspect', suspect]))
+  words.push(
+    '--data',
+    dataDirectory,
+    '--quick',
+    ...(suspect === undefined ? [] : ['--suspect', suspect])
+  )
   return new Promise((resolve, reject) => {
     const child = execFile(
       process.execPath,

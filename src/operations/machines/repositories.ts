@@ -8,8 +8,10 @@ import { z } from 'zod'
 import { positionSchema } from '#backup/repository/repository.ts'
 import { openObjectStore } from '../backup/repository/object-store.ts'
 import { Repository, type StoredBackup } from '../backup/repository/repository.ts'
+import { signatureStates } from '../backup/repository/signatures.ts'
 import { readDeployment } from '../deploy/deploy.ts'
 import { hostsOf, pathsOf } from '../deploy/deploy-folder.ts'
+import type { SigningKey } from '../deploy/signing-keys.ts'
 import { quoted } from '../deploy/templates.ts'
 import { asNodeUser, withTar } from './shell.ts'
 import type { Access } from './site.ts'
@@ -26,7 +28,12 @@ const backupSchema = z.object({ name: z.string(), clusterId: z.string(), atMs: z
 const errorSchema = z.object({ error: z.object({ text: z.string() }) })
 const listSchema = z.object({
   backups: z.array(
-    backupSchema.extend({ complete: z.boolean(), position: positionSchema.optional() })
+    backupSchema.extend({
+      complete: z.boolean(),
+      position: positionSchema.optional(),
+      // A machine with version 4.0.0 does not report it.
+      signature: z.enum(signatureStates).default('unknown')
+    })
   )
 })
 
@@ -120,6 +127,7 @@ export async function runOnMachine(access: Access, words: readonly string[]): Pr
 export async function repositoryOnMachines(
   access: Access,
   work: string,
+  keys: readonly SigningKey[],
   hosts?: readonly string[]
 ): Promise<ReadableRepository> {
   const settings = deployedSettings(access.directory)
@@ -127,11 +135,12 @@ export async function repositoryOnMachines(
   const remote = quoted(settings.to!)
   const copy = (host: string, patterns: string) =>
     withTar(['-x', '-f', '-', '-C', local], ({ stdin }) => {
-      const script = `{ ! cd ${remote} || ls -d ${patterns} || true; } 2>/dev/null |
-        { cd ${remote} 2>/dev/null || true; tar -c -T -; }`
+      // Copy only regular files, and allow for any names: others can write to the repository.
+      const script = `{ ! cd ${remote} || find ${patterns} -type f -print0 || true; } 2>/dev/null |
+        { cd ${remote} 2>/dev/null || true; tar -c --null -T -; }`
       return access.shell(host, script, '', stdin)
     })
-  const repository = new Repository(openObjectStore({ ...settings, to: local }))
+  const repository = new Repository(openObjectStore({ ...settings, to: local }), keys)
   const holders = new Map<string, string>()
   const copyIndexes = async (host: string): Promise<void> => {
     await copy(host, 'backups/*/index backups/*/position')

@@ -15,7 +15,12 @@ const repository = new Repository({
   list: async () => [...objects.keys()],
   remove: async key => void objects.delete(key)
 })
-const source = { open: async () => ({ repository }), identities: undefined, onProgress() {} }
+const source = {
+  open: async () => ({ repository }),
+  identities: undefined,
+  acceptsUnsigned: true,
+  onProgress() {}
+}
 
 /** `a1` is the backup of cluster `a` at time 1. */
 const nameOf = (label: string) => backupName(Number(label[1]), label[0]!)
@@ -38,16 +43,19 @@ async function store(label: string, recipients: string[] = []): Promise<void> {
     )
     entries.push([entry, statSync(path).size])
   }
-  await repository.writePosition(name, { epoch: 1, entries: atMs, ancestors })
-  await repository.writeIndex(name, { format: 1, recipients, entries, files: [] })
+  await repository.complete(
+    name,
+    { format: 1, recipients, entries, files: [] },
+    { epoch: 1, entries: atMs, ancestors }
+  )
 }
 
 async function laterThan(label: string) {
   const work = mkdtempSync(join(root, 'work-'))
   const warnings: string[] = []
   const chosen = await obtainBackup(source, nameOf(label), work)
-  const { folder, failure } = await obtainLaterBackup(source, chosen, work, warnings)
-  return { used: folder ? [basename(folder)] : [], code: failure?.code, warnings }
+  const { backup, failure } = await obtainLaterBackup(source, chosen, work, warnings)
+  return { used: backup ? [basename(backup.folder)] : [], code: failure?.code, warnings }
 }
 
 const otherKey = [await identityToRecipient(await generateIdentity())]

@@ -1,25 +1,33 @@
 import { existsSync } from 'node:fs'
-import { join, resolve } from 'node:path'
+import { basename, dirname, join, resolve } from 'node:path'
 import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
 import { BackupReader } from '#backup/backup-folder.ts'
 import {
+  admittedIndex,
   fetchBackup,
   findBackup,
   laterBackups,
   replacementWarning,
-  successorsFirst
+  successorsFirst,
+  unsignedError
 } from '#backup/repository/fetch-backup.ts'
 import { decrypterFor, type StoredBackup } from '#backup/repository/repository.ts'
+import { isSigned } from '#backup/repository/signatures.ts'
 import { decryptBundle, type RecoveryBundle } from '#deploy/recovery-key.ts'
 import type { ReadableRepository } from '#machines/repositories.ts'
 
 /** Where backups come from. */
 export interface BackupSource {
-  /** Undefined if no repository is known. @param work a directory for temporary files. */
+  /**
+   * Opens the repository with the signing keys of `identities`. Undefined if none is known.
+   * @param work a directory for temporary files.
+   */
   open(work: string): Promise<ReadableRepository | undefined>
   /** The contents of the recovery key files. */
   readonly identities: string | undefined
   readonly acceptsLoss?: boolean | undefined
+  /** Also reads backups from the repository that are not signed. */
+  readonly acceptsUnsigned?: boolean | undefined
   /** The operator's cut-off time. `latest` then means the newest backup before this time. */
   readonly untilMs?: number | undefined
   onProgress(text: string): void
@@ -28,21 +36,38 @@ export interface BackupSource {
 /** Whether an argument names a backup in the repository, rather than a folder. */
 export const isBackupName = (text: string): boolean => /^(latest|[\dT.-]+Z-[0-9a-f]+)$/.test(text)
 
-/** The absolute path of a backup's folder. Throws USAGE if it is a repository. */
+/** The absolute path of a backup's folder. Throws USAGE if it is a repository, or part of one. */
 export function backupFolder(path: string): string {
+  refuseStoredBackup(path)
   if (!existsSync(join(path, 'backups'))) return resolve(path)
   throw new RingsetError('USAGE', `${path} is a repository: use \`latest --repository ${path}\``)
 }
 
 /**
- * Returns a backup's folder. Unless `wanted` is already a folder, fetches the backup into `work`.
+ * Throws USAGE for the path of a backup within a repository. A folder is read without a signature
+ * check, and anyone who can write to the repository could plant an ordinary backup there.
  */
+export function refuseStoredBackup(path: string): void {
+  const [name, above] = [basename(resolve(path)), dirname(resolve(path))]
+  if (basename(above) !== 'backups' || !/^[\dT.-]+Z-[0-9a-f]+$/.test(name)) return
+  const text = `${path} is part of a repository: restore \`${name} --repository ${dirname(above)}\``
+  throw new RingsetError('USAGE', text)
+}
+
+/** A backup in a local folder. */
+export interface ObtainedBackup {
+  readonly folder: string
+  /** Undefined if the operator has named a folder, rather than a backup in the repository. */
+  readonly stored?: StoredBackup | undefined
+}
+
+/** Unless `wanted` is already a folder, authenticates the backup and fetches it into `work`. */
 export async function obtainBackup(
   source: BackupSource,
   wanted: string,
   work: string
-): Promise<string> {
-  if (!isBackupName(wanted)) return backupFolder(wanted)
+): Promise<ObtainedBackup> {
+  if (!isBackupName(wanted)) return { folder: backupFolder(wanted) }
   const opened = await source.open(work)
   if (opened === undefined)
     throw new RingsetError('USAGE', 'specify the repository with --repository')
@@ -50,10 +75,19 @@ export async function obtainBackup(
   return await fetch(source, opened, backup, work, false)
 }
 
+/** What the operator must know before trusting a backup from the repository. */
+export function signatureWarnings({ stored }: Partial<ObtainedBackup>): string[] {
+  if (stored === undefined || stored.signature === 'valid') return []
+  if (!isSigned(stored)) return [`${unsignedError(stored).message}.`]
+  return [
+    `${stored.name} is signed with a key that was retired after a break-in. An intruder who can write to the repository may have made or changed it.`
+  ]
+}
+
 /** The source of the revocations and secrets that are newer than the chosen backup. */
 export interface LaterBackup {
   /** Undefined if the chosen backup is the newest that can be read. */
-  readonly folder?: string | undefined
+  readonly backup?: ObtainedBackup | undefined
   /** Set if the current secrets are in a backup that cannot be read. */
   readonly failure?: RingsetError | undefined
 }
@@ -65,7 +99,7 @@ export interface LaterBackup {
  */
 export async function obtainLaterBackup(
   source: BackupSource,
-  chosenDirectory: string,
+  obtained: ObtainedBackup,
   work: string,
   warnings: string[]
 ): Promise<LaterBackup> {
@@ -76,39 +110,70 @@ export async function obtainLaterBackup(
   const opened = await source.open(work).catch(warn('the repository'))
   const all = (await opened?.repository.backups().catch(warn('the repository'))) ?? []
   const chosen =
-    all.find(({ name }) => join(work, name) === chosenDirectory) ??
-    new BackupReader(chosenDirectory).manifest
-  const ofChosen = replacementWarning(all, chosen)
+    all.find(({ name }) => name === obtained.stored?.name) ??
+    new BackupReader(obtained.folder).manifest
+  const trusted = all.filter(trustRule(source, laterBackups(all, chosen), chosen))
+  const ofChosen = replacementWarning(trusted, chosen)
   if (ofChosen) warnings.push(ofChosen)
-  const later = laterBackups(all, chosen)
-  const ordered = successorsFirst(all, [...later, chosen])
+  const ordered = successorsFirst(trusted, [...laterBackups(trusted, chosen), chosen])
   const unread: { backup: StoredBackup; error: RingsetError }[] = []
-  let folder: string | undefined
+  let later: ObtainedBackup | undefined
   for (const backup of ordered.slice(0, ordered.indexOf(chosen)) as StoredBackup[]) {
-    folder = await fetch(source, opened!, backup, work, true).catch(error => {
+    later = await fetch(source, opened!, backup, work, true).catch(error => {
       unread.push({ backup, error })
       return warn(backup.name)(error)
     })
-    if (folder !== undefined) break
+    if (later !== undefined) break
   }
-  const { clusterId } = ordered[unread.length]!
-  const ignored = ordered
-    .slice(unread.length)
+  const used = ordered[unread.length]!
+  const { clusterId } = used
+  const claimed = successorsFirst(all, [...laterBackups(all, chosen), chosen])
+  const ignored = claimed
+    .slice(claimed.indexOf(used))
     .filter(one => one !== chosen && one.clusterId !== clusterId)
   for (const id of new Set(ignored.map(one => one.clusterId)))
     warnings.push(
       `The later backups of cluster ${id} are ignored, because cluster ${clusterId} has replaced it. Reapply any revocations that you made in ${id} after that restore.`
     )
   // Tolerate damage within one cluster, which is a common reason to restore an earlier backup.
-  const missed = unread.find(
+  const missed = unread.filter(
     ({ backup, error }) => error.code === 'BACKUP_KEY_MISSING' || backup.clusterId !== clusterId
   )
-  return { folder, failure: missed && unreadableSecrets(missed.backup, missed.error) }
+  const precedes = new Set(claimed.slice(0, claimed.indexOf(used)))
+  for (const backup of all.filter(one => one.isComplete && !isSigned(one))) {
+    const isNewer = backup.clusterId === clusterId && backup.atMs > used.atMs
+    if (trusted.includes(backup) || !(isNewer || precedes.has(backup))) continue
+    const error = await admittedIndex(opened!.repository, backup, {}).catch(error => error)
+    warn(backup.name)(error)
+    // A backup that claims to be the current one is either forged, or has the current secrets.
+    if (precedes.has(backup)) missed.push({ backup, error })
+  }
+  const [first] = missed
+  return { backup: later, failure: first && unreadableSecrets(first.backup, first.error) }
+}
+
+/**
+ * Decides which backups may supply revocations and secrets: only those that are signed as well as
+ * the best of the chosen and the later ones. So `--accept-unsigned` for an old backup, or a retired
+ * key in the key file, does not let a forged backup replace the current secrets.
+ */
+function trustRule(
+  { acceptsUnsigned }: BackupSource,
+  later: readonly StoredBackup[],
+  chosen: Pick<StoredBackup, 'atMs'> & Partial<StoredBackup>
+): (backup: StoredBackup) => boolean {
+  const rankOf = (one: Partial<StoredBackup>) =>
+    Number(isSigned(one)) + Number(one.signature === 'valid')
+  const least = [...later, chosen].reduce(
+    (rank, one) => Math.max(rank, rankOf(one)),
+    acceptsUnsigned ? 0 : 1
+  )
+  return backup => backup === chosen || rankOf(backup) >= least
 }
 
 function unreadableSecrets({ name }: StoredBackup, error: unknown): RingsetError {
   const code = error instanceof RingsetError ? error.code : 'REPOSITORY_FAILED'
-  const text = `the current secrets are in ${name}, which cannot be read: ${reasonOf(error)}. Earlier secrets may be compromised. To restore without that backup and its revocations, add --break-in to create new secrets, or specify the current ones with --secrets`
+  const text = `the current secrets are in ${name}, which cannot be read: ${reasonOf(error)}. Earlier secrets may be compromised. To restore without that backup and its revocations, add --break-in to create new secrets, or specify the current ones with --secrets. If you did not make that backup, delete it`
   return new RingsetError(code, text)
 }
 
@@ -118,12 +183,18 @@ async function fetch(
   backup: StoredBackup,
   work: string,
   withoutFiles: boolean
-): Promise<string> {
+): Promise<ObtainedBackup> {
   source.onProgress(`fetching ${backup.name}`)
   await load?.(backup, withoutFiles)
   const directory = join(work, backup.name)
   await fetchBackup(repository, backup, directory, { ...source, withoutFiles })
-  return directory
+  return { folder: directory, stored: backup }
+}
+
+/** A recovery bundle from a backup. */
+export interface StoredBundle extends RecoveryBundle {
+  /** The files that come from a backup without a valid signature. */
+  readonly unverified: readonly string[]
 }
 
 /**
@@ -132,18 +203,30 @@ async function fetch(
  * Throws `failure` rather than return secrets that may have been retired.
  */
 export async function newestBundle(
-  { identities = '' }: BackupSource,
-  chosen: string,
-  { folder: later, failure }: LaterBackup
-): Promise<RecoveryBundle | undefined> {
+  { identities = '', acceptsUnsigned }: BackupSource,
+  chosen: ObtainedBackup,
+  { backup: later, failure }: LaterBackup
+): Promise<StoredBundle | undefined> {
   const key = decrypterFor(identities)
-  const own = await decryptBundle(chosen, key)
+  const read = async ({ folder, stored }: ObtainedBackup): Promise<StoredBundle | undefined> => {
+    // `backup create` writes no bundle, so nothing shows who has put one into a folder.
+    const bundle = stored || acceptsUnsigned ? await decryptBundle(folder, key) : undefined
+    const isVerified = stored?.signature === 'valid'
+    return bundle && { ...bundle, unverified: isVerified ? [] : Object.keys(bundle.sources) }
+  }
+  const own = await read(chosen)
   // A backup without a bundle needs --secrets, whatever the repository holds.
   if (own === undefined) return undefined
   if (failure) throw failure
-  const newest = later && (await decryptBundle(later, key))
+  const newest = later && (await read(later))
   if (!newest) return own
-  const setsOf = (folder: string) => new BackupReader(folder).manifest.groups.map(({ set }) => set)
+  const setsOf = ({ folder }: ObtainedBackup) =>
+    new BackupReader(folder).manifest.groups.map(({ set }) => set)
   if (setsOf(chosen).every(set => setsOf(later).includes(set))) return newest
-  return { ...newest, sources: { ...newest.sources, 'cluster.yaml': own.sources['cluster.yaml']! } }
+  const config = 'cluster.yaml'
+  return {
+    ...newest,
+    sources: { ...newest.sources, [config]: own.sources[config]! },
+    unverified: [...newest.unverified, ...own.unverified.filter(name => name === config)]
+  }
 }

@@ -1,6 +1,8 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import { prepareSecrets } from '@ringset/server/services/pki/prepare-secrets.ts'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { decrypterFor } from '#backup/repository/repository.ts'
@@ -9,6 +11,8 @@ import { hostsOf, pathsOf, write } from '#deploy/deploy-folder.ts'
 import { edited } from '#deploy/edits.ts'
 import { decryptBundle, readBundle } from '#deploy/recovery-key.ts'
 import { readSources } from '#deploy/revisions.ts'
+import { deriveSigningKeys, installedSigningKeys, signingKeysFile } from '#deploy/signing-keys.ts'
+import { deploymentChecks } from '#doctor/deployment-checks.ts'
 import { type RestoreRequest, writeDraft } from './draft.ts'
 
 const work = mkdtempSync(join(tmpdir(), 'ringset-draft-'))
@@ -58,6 +62,65 @@ it('keeps no generated key after a break-in', async () => {
   const kept = Object.keys(after).filter(name => after[name] === before[name])
   expect(kept).toEqual(['public/certificate.pem', 'public/key.pem', 'public/trial-ca.pem'])
   await expect(installedBundle(draft)).rejects.toMatchObject({ code: 'BACKUP_KEY_MISSING' })
+})
+
+it('a break-in retires the old signing key, and installs only the new one', async () => {
+  const draft = await draftFor({ isBreakIn: true })
+  const [old, next] = await deriveSigningKeys(readFileSync(pathsOf(draft).recoveryKey, 'utf8'))
+  expect([old!.retiredAtMs, next!.retiredAtMs]).toEqual([expect.any(Number), undefined])
+  expect(installedSigningKeys(join(pathsOf(draft).machines, hosts[0]!, 'secrets'))).toEqual([next])
+})
+
+it('an existing recovery key gains a signing key, and `doctor` asks for it until then', async () => {
+  const copy = await draftFor({})
+  const remedies = () =>
+    deploymentChecks(dataFolder(copy), { nodes: [] } as unknown as ClusterSample).map(
+      one => one.remedy
+    )
+  rmSync(signingKeysFile(copy))
+  await updateDeployment(copy)
+  expect(remedies()).toEqual([expect.stringContaining('ringset backup signing-key')])
+  write(pathsOf(copy).recoveryKey, readFileSync(pathsOf(directory).recoveryKey))
+  await updateDeployment(copy)
+  expect(remedies()).toEqual([])
+  const outdated = { nodes: [{ status: { installedRevision: 2 } }] } as unknown as ClusterSample
+  expect(deploymentChecks(dataFolder(copy), outdated)).toMatchObject([
+    { level: 'warn', text: expect.stringMatching(/not installed: pki\/backup-signing.key$/) }
+  ])
+  expect(installedSigningKeys(copy)).toEqual(installedSigningKeys(directory))
+})
+
+/** Plans with another deployment's bundle, which has a hook. */
+async function planWithForeignBundle(target: string, request: Partial<RestoreRequest> = {}) {
+  const own = readBundle(directory).sources
+  const config = `${atob(own['cluster.yaml']!)}\nhook: { module: /etc/ringset/secrets/hook.mjs }\n`
+  const planted = { secret: btoa('ab'.repeat(32)), 'secrets/hook.mjs': btoa('code') }
+  const sources = { ...own, ...planted, 'cluster.yaml': btoa(config) }
+  const stored = { sources, revisions: 'other\n', unverified: Object.keys(sources) }
+  const draft = join(mkdtempSync(join(work, 'restore-')), 'draft')
+  const { warnings } = await writeDraft(target, draft, { backup: 'latest', ...request }, stored)
+  return { sources: readSources(draft), planted, text: warnings.join('\n') }
+}
+
+it("replaces a deployment's own secret only on request", async () => {
+  const own = readSources(directory)
+  const kept = await planWithForeignBundle(directory)
+  expect(kept.sources).toEqual(own)
+  expect(kept.text).toMatch(/^[^\n]*--adopt-secret\.$/)
+  const { sources, planted, text } = await planWithForeignBundle(directory, { adoptsSecret: true })
+  expect(sources).toEqual({ ...own, secret: planted.secret })
+  expect(text).toMatch(/^Installs the unverified file secret [^\n]*$/)
+})
+
+it('the plan names the secrets and the code that an unsigned backup would install', async () => {
+  const { text } = await planWithForeignBundle(join(work, 'new'))
+  for (const part of [
+    'file secret ',
+    'file pki/authority.pem',
+    'code secrets/hook.mjs',
+    'hook.module to /etc'
+  ])
+    expect(text).toContain(part)
 })
 
 it('rebuilds a deployment from --secrets if the backup has no bundle', async () => {

@@ -4,11 +4,12 @@
  * the former cluster still serves.
  */
 
+import { createHash } from 'node:crypto'
 import { existsSync, readFileSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { readYaml } from '@ringset/server/config/checked-yaml.ts'
-import { loadConfig } from '@ringset/server/config/config.ts'
+import { checkConfigText, loadConfig } from '@ringset/server/config/config.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import { readCredential } from '@ringset/server/config/secrets.ts'
 import { textOf } from '@ringset/server/config/text-of.ts'
@@ -22,12 +23,13 @@ import {
   readSetup,
   write
 } from '#deploy/deploy-folder.ts'
-import { type ConfigEdit, edited } from '#deploy/edits.ts'
+import { type ConfigEdit, edited, withPublicAddresses } from '#deploy/edits.ts'
 import { addRecoveryKey, type RecoveryBundle, readBundle } from '#deploy/recovery-key.ts'
-import { differences } from '#deploy/revisions.ts'
+import { differences, type Sources } from '#deploy/revisions.ts'
 import { storeKeyName } from '#deploy/seaweedfs.ts'
+import { installSigningKeys, retirementLines, type SigningKey } from '#deploy/signing-keys.ts'
 import { addStore } from '#deploy/store-choice.ts'
-import { readJournal } from './journal.ts'
+import type { StoredBundle } from './backup-source.ts'
 
 /** The operator's options for a restore. */
 export interface RestoreRequest {
@@ -37,6 +39,8 @@ export interface RestoreRequest {
   readonly configFile?: string | undefined
   /** A folder with the original's secrets, which takes the place of the recovery bundle. */
   readonly secretsDirectory?: string | undefined
+  /** Replaces the target's cluster secret with the backup's. */
+  readonly adoptsSecret?: boolean | undefined
   /** A deployment's machines, if they have changed. */
   readonly hosts?: readonly string[] | undefined
   readonly isTrial?: boolean | undefined
@@ -59,12 +63,14 @@ export const isDeployment = (directory: string): boolean => existsSync(pathsOf(d
  * Writes the configuration and the secrets into the draft. Throws USAGE and SECRET_MISSING.
  * @param directory the target's folder, which is only read.
  * @param stored the recovery bundle from the repository, if there is one.
+ * @param keys the signing keys of the operator's recovery keys.
  */
 export async function writeDraft(
   directory: string,
   draft: string,
   request: RestoreRequest,
-  stored: RecoveryBundle | undefined
+  stored: StoredBundle | undefined,
+  keys: readonly SigningKey[] = []
 ): Promise<PlanNotes> {
   const { sources, revisions } = chooseBundle(directory, request, stored)
   if (sources['cluster.yaml'] === undefined) {
@@ -84,14 +90,57 @@ export async function writeDraft(
   if (revisions !== '') await moveHosts(draft, request.hosts, notes)
   else if (request.hosts) throw new RingsetError('USAGE', '--hosts is only valid for deployments')
   if (request.isBreakIn) {
-    await replaceKeys(directory, draft, notes)
+    await replaceKeys(directory, draft, keys, notes)
     const changes = stored ? differences(stored.sources, sources) : []
     if (changes.length > 0)
       notes.warnings.push(
         `Check that you made these changes since the backup: ${changes.join('; ')}`
       )
   }
+  await installSigningKeys(draft, loadConfig(configFileOf(draft)).backup.recipients, keys)
+  if (stored && request.secretsDirectory === undefined)
+    notes.warnings.push(...bundleWarnings(readBundle(directory), draft, sources, stored))
   return notes
+}
+
+/** Names what the draft takes from an unverified bundle, and a secret that it does not take. */
+function bundleWarnings(
+  { sources: own, revisions }: RecoveryBundle,
+  draft: string,
+  chosen: Sources,
+  stored: StoredBundle
+): string[] {
+  const final = readBundle(draft).sources
+  const contentOf = (name: string) => Buffer.from(stored.sources[name]!, 'base64')
+  const taken = [...new Set(stored.unverified)].filter(name => {
+    // The configuration is edited after it is chosen, whereas `--break-in` replaces the keys.
+    const content = name.endsWith('.yaml') ? chosen[name] : final[name]
+    return content === stored.sources[name] && content !== own[name]
+  })
+  const warnings = taken.map(name => {
+    const sum = createHash('sha256').update(contentOf(name)).digest('hex').slice(0, 16)
+    const kind = /\.([cm]?[jt]s|node|wasm)$|^secrets\/environment$/.test(name) ? 'code' : 'file'
+    return `Installs the unverified ${kind} ${name} (SHA-256 ${sum}).`
+  })
+  if (taken.includes('cluster.yaml')) {
+    const text = `${contentOf('cluster.yaml')}`
+    const { config } = checkConfigText(isDeployment(draft) ? withPublicAddresses(text) : text)
+    const fields = config && {
+      'hook.module': config.hook.module,
+      'hook.url': config.hook.url,
+      'backup.to': config.backup.to,
+      'backup.recipients': config.backup.recipients.join(', '),
+      'the hosts': hostsOf(config).join(', ')
+    }
+    for (const [field, value] of Object.entries(fields ?? {}))
+      if (value) warnings.push(`The unverified configuration sets ${field} to ${value}.`)
+  }
+  const isSpare = revisions !== '' && revisions.split('\n')[0] !== stored.revisions.split('\n')[0]
+  if (isSpare && final.secret === own.secret && own.secret !== stored.sources.secret)
+    warnings.push(
+      "This deployment keeps its own cluster secret. To use the backup's, add --adopt-secret."
+    )
+  return warnings
 }
 
 /**
@@ -99,7 +148,7 @@ export async function writeDraft(
  */
 function chooseBundle(
   directory: string,
-  { configFile, secretsDirectory, isTrial, hosts }: RestoreRequest,
+  { configFile, secretsDirectory, adoptsSecret, isTrial, hosts }: RestoreRequest,
   stored: RecoveryBundle | undefined
 ): RecoveryBundle {
   if (secretsDirectory !== undefined) readCredential(dataFolder(secretsDirectory).secretFile)
@@ -111,11 +160,11 @@ function chooseBundle(
     throw new RingsetError('USAGE', text)
   }
   const base = own.sources.secret === undefined && kept ? kept : own
-  const sources = { ...base.sources }
-  const firstRevision = (bundle?: RecoveryBundle) => bundle?.revisions.split('\n')[0]
-  // Another deployment adopts the original's secret only once, because it may rotate it later.
-  const isSpare = firstRevision(kept) !== firstRevision(own) && !readJournal(directory)
-  if (kept?.sources.secret && (secretsDirectory !== undefined || isSpare))
+  // A deployment that has lost only its secret keeps its other files.
+  const sources = { ...base.sources, ...(own.revisions === '' ? {} : own.sources) }
+  if (adoptsSecret && kept?.sources.secret === undefined)
+    throw new RingsetError('USAGE', 'this backup has no secret: specify its folder with --secrets')
+  if (kept?.sources.secret && (secretsDirectory !== undefined || adoptsSecret))
     sources.secret = kept.sources.secret
   if (configFile !== undefined) loadConfig(configFile)
   const config = configFile ? readFileSync(configFile, 'base64') : own.sources['cluster.yaml']
@@ -172,7 +221,12 @@ async function moveHosts(
  * Replaces every key that ringset has generated. Later steps recreate the keys that are deleted
  * here.
  */
-async function replaceKeys(directory: string, draft: string, notes: PlanNotes): Promise<void> {
+async function replaceKeys(
+  directory: string,
+  draft: string,
+  keys: readonly SigningKey[],
+  notes: PlanNotes
+): Promise<void> {
   const generated = ['secret', 'credential', 'pki', 'store', 'public/acme-key.pem']
   for (const name of [...generated, `secrets/${storeKeyName}`])
     rmSync(join(draft, name), { recursive: true, force: true })
@@ -184,12 +238,16 @@ async function replaceKeys(directory: string, draft: string, notes: PlanNotes): 
     'Back ends, relays, operators and Prometheus need new certificates, and services that create tokens need the new secret.',
     'Replace the API keys yourself, and also the keys of the public certificate, S3, databases, the identity provider and webhooks.'
   )
-  if (loadConfig(configFileOf(draft)).backup.recipients.length === 0) return
+  const { recipients } = loadConfig(configFileOf(draft)).backup
+  if (recipients.length === 0) return
   // Use a new recovery key, or an intruder with the old key could read the new secrets in the next
   // backup.
   const { recoveryKey } = pathsOf(draft)
   write(recoveryKey, textOf(pathsOf(directory).recoveryKey) ?? '')
   editConfig(draft, { recipients: [await addRecoveryKey(recoveryKey)] })
+  // Retire the old keys, because the intruder could copy their signing keys from a server.
+  const retired = retirementLines([...recipients, ...keys.map(key => key.recipient)], Date.now())
+  write(recoveryKey, `${textOf(recoveryKey)}${retired}`)
   notes.steps.push('replace the recovery key; earlier backups still need the old one')
 }
 

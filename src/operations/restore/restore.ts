@@ -23,13 +23,16 @@ import { clusterStatus, listedSets } from '@ringset/server/services/control/clus
 import { type RestoredCluster, type RestoreOptions, restoreBackup } from '#backup/restore-backup.ts'
 import { planTakeover } from '#backup/takeover.ts'
 import { pathsOf } from '#deploy/deploy-folder.ts'
+import { deriveSigningKeys } from '#deploy/signing-keys.ts'
 import { persist, type Site } from '#machines/site.ts'
 import {
   type BackupSource,
   type LaterBackup,
   newestBundle,
+  type ObtainedBackup,
   obtainBackup,
-  obtainLaterBackup
+  obtainLaterBackup,
+  signatureWarnings
 } from './backup-source.ts'
 import { deployedTarget } from './deployed-target.ts'
 import { adoptDraft, configFileOf, isDeployment, type RestoreRequest, writeDraft } from './draft.ts'
@@ -76,12 +79,13 @@ export async function planRestore(run: RestoreRun): Promise<Restore> {
     const text = `\`ringset restore ${last.command}\` is unfinished: rerun it, or add --again to start over`
     throw new RingsetError('USAGE', text)
   }
-  const { journal, restored } = await stage(run, command, async (draft, plan, later) => {
+  const { journal, restored } = await stage(run, command, async (draft, plan, found) => {
     // After a break-in, do not trust later backups, in which the intruder may have changed the
     // configuration. With --secrets, their secrets are not needed.
-    const trusted = request.isBreakIn || request.secretsDirectory !== undefined ? {} : later
-    const stored = await newestBundle(source, plan.backupDirectory, trusted)
-    const { steps, warnings } = await writeDraft(site.directory, draft, request, stored)
+    const trusted = request.isBreakIn || request.secretsDirectory !== undefined ? {} : found.later
+    const stored = await newestBundle(source, found.chosen, trusted)
+    const keys = await deriveSigningKeys(source.identities)
+    const { steps, warnings } = await writeDraft(site.directory, draft, request, stored, keys)
     plan.steps.push(...steps)
     plan.warnings.push(...warnings)
     return { configFile: configFileOf(draft) }
@@ -117,29 +121,33 @@ function commandOf(request: RestoreRequest): string {
     secretsDirectory && `--secrets ${secretsDirectory}`,
     hosts && `--hosts ${hosts}`,
     isTrial && '--trial',
-    isBreakIn && '--break-in'
+    isBreakIn && '--break-in',
+    request.adoptsSecret && '--adopt-secret'
   ]
   return words.filter(Boolean).join(' ')
 }
 
 type Fetched = Pick<Journal, 'backupDirectory' | 'laterBackups' | 'steps' | 'warnings'>
+type Found = { readonly chosen: ObtainedBackup; readonly later: LaterBackup }
 type Placement = Omit<RestoreOptions, 'backupDirectory' | 'dataDirectory'>
 
 /** Fetches the backup, and writes the restored nodes into the draft of a new work directory. */
 export async function stage(
   { site, source, request }: RestoreRun,
   command: string,
-  configure: (draft: string, plan: Fetched, later: LaterBackup) => Promise<Placement>
+  configure: (draft: string, plan: Fetched, found: Found) => Promise<Placement>
 ): Promise<{ journal: Journal; restored: RestoredCluster }> {
   const work = mkdtempSync(resolve(site.directory, workPrefix))
   const workName = basename(work)
   const draft = draftOf(site, { workName })
   const warnings: string[] = []
-  const backupDirectory = await obtainBackup(source, request.backup, work)
-  const later = await obtainLaterBackup(source, backupDirectory, work, warnings)
-  const laterBackups = later.folder === undefined ? [] : [later.folder]
+  const chosen = await obtainBackup(source, request.backup, work)
+  const backupDirectory = chosen.folder
+  const later = await obtainLaterBackup(source, chosen, work, warnings)
+  warnings.unshift(...signatureWarnings(chosen), ...signatureWarnings(later.backup ?? {}))
+  const laterBackups = later.backup === undefined ? [] : [later.backup.folder]
   const plan = { backupDirectory, laterBackups, steps: [], warnings }
-  const placement = await configure(draft, plan, later)
+  const placement = await configure(draft, plan, { chosen, later })
   site.onProgress('verifying the backup, and preparing the data')
   const restored = await restoreBackup({ ...placement, backupDirectory, dataDirectory: draft })
   const { manifest, clusterId } = restored

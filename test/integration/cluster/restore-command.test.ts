@@ -22,6 +22,8 @@ const folder = mkdtempSync(join(tmpdir(), 'ringset-restore-'))
 const data = join(folder, 'data')
 const cli = new CommandLine(folder, data)
 const fromRepository = ['--from', 'repository', '--recovery-key', 'key']
+let unsigned: string
+let advice: string
 let first: string
 
 const read = (path: string): string => readFileSync(join(folder, path), 'utf8')
@@ -60,6 +62,9 @@ beforeAll(async () => {
   await writeConfig('other.yaml', {})
   await cli.json('up', '-c', 'production.yaml', '--detach')
   await say('kept')
+  unsigned = await backUp()
+  advice = (await cli.run('doctor')).stdout
+  await cli.json('backup', 'signing-key', 'key')
   first = await backUp()
   await say('lost')
 })
@@ -86,6 +91,22 @@ it('changes nothing without confirmation, or after a refusal', async () => {
   await expect(restore('plain', '-c', 'other.yaml', '--data', 'new')).rejects.toThrow('--secrets')
   expect(existsSync(join(folder, 'new'))).toBe(false)
   expect(await notes()).toEqual(['kept', 'lost'])
+})
+
+it('reads a backup from before the signing key only on request', async () => {
+  expect(advice).toContain('signing-key')
+  const { backups } = await cli.json<{ backups: object[] }>('backup', 'list')
+  expect(backups).toMatchObject([
+    { name: first, signature: 'valid' },
+    { name: unsigned, signature: 'none' }
+  ])
+  const verify = ['backup', 'verify', unsigned, ...fromRepository]
+  await expect(cli.json(...verify)).rejects.toThrow('BACKUP_UNSIGNED')
+  expect(await cli.json(...verify, '--accept-unsigned')).toMatchObject({ signature: 'none' })
+  await expect(restore(unsigned)).rejects.toThrow('BACKUP_UNSIGNED')
+  await expect(restore(join('repository/backups', first))).rejects.toThrow('part of a repository')
+  const plan = await cli.run('restore', unsigned, ...fromRepository, '--accept-unsigned')
+  expect(plan.stdout).toMatch(/is\s+not\s+signed.*Nothing was changed/s)
 })
 
 it('runs a trial beside production, and never promotes it', async () => {

@@ -82,6 +82,9 @@ spec:
             - --node=$(POD_NAME)
             - --yes
             - --config=/etc/ringset/config/cluster.yaml
+            {{- if .acceptUnsigned }}
+            - --accept-unsigned
+            {{- end }}
             {{- with .identityFile }}
             - {{ printf "--recovery-key=%s" . | quote }}
             {{- end }}
@@ -129,6 +132,9 @@ spec:
             items:
               - { key: secret, path: secret }
               - { key: credential, path: credential }
+              {{- if .Values.signBackups }}
+              - { key: backup-signing.key, path: pki/backup-signing.key }
+              {{- end }}
               {{- range $i := until (int .Values.replicas) }}
               {{- range $nodes }}
               {{- $file := printf "node-%s-%d%s.pem" $name $i .suffix }}

@@ -20,7 +20,7 @@ async function stored(sizeBytes: number, recipients: string[] = []) {
   })
   const content = Readable.from([Buffer.alloc(sizeBytes, 1)])
   await repository.writeParts(`backups/${name}/0`, content, recipients)
-  await repository.writeIndex(name, {
+  await repository.complete(name, {
     format: 1,
     recipients,
     entries: [['set-s1', sizeBytes]],

@@ -1,6 +1,8 @@
 import { RingsetError } from '@ringset/base/errors.ts'
 import { groupFileName } from '../backup-folder.ts'
+import { unsignedError } from './fetch-backup.ts'
 import { filesPrefix, partsOf, type Repository, type StoredBackup } from './repository.ts'
+import { isSigned } from './signatures.ts'
 
 /**
  * The number of attachments that a check samples. A backup run has already verified all of them,
@@ -19,18 +21,22 @@ export interface CheckOptions {
   readonly quick?: boolean | undefined
   /** A part to include in the sample, because an earlier check found it damaged. */
   readonly suspect?: string | undefined
+  /** The signing keys are so new that the cluster may not have made a signed backup yet. */
+  readonly hasNewKeys?: boolean | undefined
 }
 
 /**
  * Finds the newest backup, and checks that it could be restored: its objects exist and match their
- * checksums, and the configuration has all its sets. Needs no private key. Throws
- * BACKUP_INCOMPLETE, BACKUP_DAMAGED, CONFIG_INVALID, and the same errors as `Repository`.
+ * checksums, and the configuration has all its sets. Needs no recovery key. If the repository has
+ * signing keys, it also authenticates everything but the attachments. Throws BACKUP_INCOMPLETE,
+ * BACKUP_UNSIGNED, CONFIG_INVALID, and the same errors as `Repository`.
  */
 export async function checkBackup(
   repository: Repository,
   wanted: CheckOptions
 ): Promise<StoredBackup> {
-  const backup = (await repository.backups()).find(
+  const all = await repository.backups()
+  const backup = all.find(
     ({ isComplete, clusterId }) => isComplete && clusterId === (wanted.clusterId ?? clusterId)
   )
   if (backup === undefined) {
@@ -40,20 +46,26 @@ export async function checkBackup(
     )
   }
   const { name, clusterId, objects } = backup
-  const { entries, files, recipients } = await repository.index(name)
+  const { entries, files, recipients, sums } = await repository.index(backup)
+  const isExcused =
+    wanted.hasNewKeys && !all.some(one => one.clusterId === clusterId && isSigned(one))
+  if (repository.keys.length > 0 && !isSigned(backup) && !isExcused) throw unsignedError(backup)
   const parts = entries.flatMap(([, sizeBytes], i) => partsOf(`backups/${name}/${i}`, sizeBytes))
   const lost = parts.find(part => !objects.includes(part))
   if (lost) throw new RingsetError('BACKUP_DAMAGED', `the repository is missing ${lost}`)
+  const partSums = sums?.entries.flat()
+  const sumOf = new Map(parts.map((part, i) => [part, partSums?.[i]]))
+  const verify = (part: string) => repository.verify(part, sumOf.get(part))
   const partsOfFile = ([id, sizeBytes]: (typeof files)[number]) =>
     partsOf(filesPrefix(clusterId, recipients) + id, sizeBytes)
   if (wanted.quick) {
     for (let i = 0; i < Math.min(sampledFiles, files.length); i++) {
       const file = files[Math.floor((i * (files.length - 1)) / (sampledFiles - 1))]!
-      for (const part of partsOfFile(file).slice(-1)) await repository.verify(part)
+      for (const part of partsOfFile(file).slice(-1)) await verify(part)
     }
-    await verifySample(repository, parts, wanted.suspect)
+    await verifySample(verify, parts, wanted.suspect)
   } else {
-    for (const part of [...parts, ...files.flatMap(partsOfFile)]) await repository.verify(part)
+    for (const part of [...parts, ...files.flatMap(partsOfFile)]) await verify(part)
   }
   const known = wanted.setIds?.map(groupFileName)
   if (known && entries.some(([entry]) => entry.startsWith('set-') && !known.includes(entry))) {
@@ -66,7 +78,7 @@ export async function checkBackup(
 }
 
 async function verifySample(
-  repository: Repository,
+  verify: (part: string) => Promise<number>,
   parts: readonly string[],
   suspect: string | undefined
 ): Promise<void> {
@@ -76,7 +88,7 @@ async function verifySample(
   const endMs = performance.now() + quick.ms
   let readBytes = 0
   for (const { part } of order) {
-    readBytes += await repository.verify(part)
+    readBytes += await verify(part)
     if (readBytes >= quick.bytes || performance.now() >= endMs) return
   }
 }

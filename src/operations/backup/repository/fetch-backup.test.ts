@@ -8,6 +8,7 @@ const stored = (clusterId: string, atMs: number, ...ancestors: string[]): Stored
   atMs,
   isComplete: true,
   position: { epoch: 1, entries: 1, ancestors },
+  signature: 'valid',
   objects: []
 })
 const original = [stored('a', 2), stored('a', 1)]

@@ -5,19 +5,29 @@ import { pipeline } from 'node:stream/promises'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { filesName } from '../backup-files.ts'
 import { BackupReader, BackupWriter } from '../backup-folder.ts'
-import { decrypterFor, filesPrefix, type Repository, type StoredBackup } from './repository.ts'
+import {
+  altered,
+  type BackupIndex,
+  decrypterFor,
+  filesPrefix,
+  type Repository,
+  type StoredBackup
+} from './repository.ts'
+import { finishDigest, isSigned, startDigest } from './signatures.ts'
 
 interface FetchOptions {
   /** The content of a file with private keys. */
   readonly identities?: string | undefined
   /** Treats damaged attachments as lost instead of failing. */
   readonly acceptsLoss?: boolean | undefined
+  /** Also reads a backup whose signature is missing or cannot be verified. */
+  readonly acceptsUnsigned?: boolean | undefined
   /** Omits the attachments. */
   readonly withoutFiles?: boolean | undefined
 }
 
 /**
- * Finds a complete backup. Throws USAGE.
+ * Finds a complete backup, which may be unsigned. Throws USAGE.
  * @param wanted a backup name, or `latest` for the newest backup that started before `untilMs`.
  */
 export async function findBackup(
@@ -25,10 +35,13 @@ export async function findBackup(
   wanted: string,
   untilMs = Infinity
 ): Promise<StoredBackup> {
-  const candidates = (await repository.backups()).filter(
+  const matching = (await repository.backups()).filter(
     ({ isComplete, name, atMs }) =>
       isComplete && (wanted === 'latest' ? atMs <= untilMs : name === wanted)
   )
+  // An intruder who has a retired key can sign a backup that claims any position and ancestors.
+  const hasValid = matching.some(({ signature }) => signature === 'valid')
+  const candidates = matching.filter(({ signature }) => !hasValid || signature !== 'retired')
   const newest = candidates.filter(({ clusterId }, i) => clusterId !== candidates[i - 1]?.clusterId)
   const [backup] = newest
   if (backup === undefined) {
@@ -105,44 +118,72 @@ export function laterBackups(all: readonly StoredBackup[], chosen: DatedBackup):
   })
 }
 
+/** The error for a backup that no available key has signed. */
+export function unsignedError({ name, signature }: StoredBackup): RingsetError {
+  const how = signature === 'none' ? 'is not signed' : 'is not signed with a current recovery key'
+  const text = `${name} ${how}, so anyone who can write to the repository may have made or changed it`
+  return new RingsetError('BACKUP_UNSIGNED', text, { name })
+}
+
+/** Returns the index of a backup that may be fetched. Throws the errors of `fetchBackup`. */
+export async function admittedIndex(
+  repository: Repository,
+  backup: StoredBackup,
+  { acceptsUnsigned }: FetchOptions
+): Promise<BackupIndex> {
+  const index = await repository.index(backup)
+  const { recipients } = index
+  if (recipients.length > 0 && !repository.keys.some(key => recipients.includes(key.recipient))) {
+    const text = `${backup.name} is encrypted for ${recipients.join(', ')}`
+    throw new RingsetError('BACKUP_KEY_MISSING', text)
+  }
+  if (!isSigned(backup) && !acceptsUnsigned) throw unsignedError(backup)
+  return index
+}
+
 /**
- * Extracts a backup from a repository into an ordinary folder. Throws the same errors as
- * `Repository`.
+ * Authenticates a backup, and extracts it into an ordinary folder. After an error, the folder must
+ * not be used. Throws BACKUP_UNSIGNED, and the same errors as `Repository`.
+ * @param repository must have the signing keys of `options.identities`.
  */
 export async function fetchBackup(
   repository: Repository,
-  { name, clusterId }: StoredBackup,
+  backup: StoredBackup,
   directory: string,
-  { identities, acceptsLoss, withoutFiles }: FetchOptions
+  options: FetchOptions
 ): Promise<void> {
-  const { recipients, entries, files } = await repository.index(name)
-  if (recipients.length > 0 && identities === undefined) {
-    throw new RingsetError(
-      'BACKUP_KEY_MISSING',
-      `${name} is encrypted for ${recipients.join(', ')}`
-    )
-  }
-  const key = recipients.length > 0 ? decrypterFor(identities!) : undefined
+  const { name, clusterId } = backup
+  const { identities = '', acceptsLoss, withoutFiles } = options
+  const index = await admittedIndex(repository, backup, options)
+  const { recipients, entries, files, sums: authentic } = index
+  const key = recipients.length > 0 ? decrypterFor(identities) : undefined
   mkdirSync(directory, { recursive: true, mode: 0o700 })
   for (const [i, [entry, sizeBytes]] of entries.entries()) {
     const file = await open(join(directory, entry), 'wx', 0o600)
-    const parts = repository.readParts(`backups/${name}/${i}`, sizeBytes, key)
+    const partSums = authentic && (authentic.entries[i] ?? [])
+    const parts = repository.readParts(`backups/${name}/${i}`, sizeBytes, key, partSums)
     await pipeline(parts, file.createWriteStream({ flush: true }))
   }
   const { manifest, sums } = new BackupReader(directory)
+  // Check the name of an unsigned backup too, because it decides the order of backups.
+  if (manifest.clusterId !== clusterId) throw altered(`backups/${name}`)
   const counts = manifest.files
   if (counts === undefined) return
   const writer = new BackupWriter(directory, sums)
   if (withoutFiles)
     return writer.finish({ ...manifest, files: undefined, omittedFiles: counts.count })
   const prefix = filesPrefix(clusterId, recipients)
+  const digestKey = authentic && (await key!.decrypt(Buffer.from(authentic.digestKey, 'base64')))
   async function* chunks(): AsyncGenerator<Buffer> {
-    for (const [id, sizeBytes] of files) {
+    for (const [i, [id, sizeBytes]] of files.entries()) {
+      const digest = digestKey && startDigest(digestKey, id)
       yield Buffer.from(id)
       try {
         for await (const part of repository.readParts(prefix + id, sizeBytes, key)) {
+          digest?.update(part)
           yield Buffer.concat([Buffer.from(id), part])
         }
+        if (digest && finishDigest(digest) !== authentic?.files[i]?.[0]) throw altered(prefix + id)
       } catch (error) {
         if (!acceptsLoss || (error as RingsetError).code !== 'BACKUP_DAMAGED') throw error
         yield Buffer.from(id)

@@ -1,4 +1,12 @@
-import { mkdirSync, readdirSync, readFileSync, rmdirSync, rmSync, statSync } from 'node:fs'
+import {
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmdirSync,
+  rmSync,
+  statSync
+} from 'node:fs'
 import { lchown } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { RingsetError } from '@ringset/base/errors.ts'
@@ -13,7 +21,7 @@ export interface ObjectStore {
   /** Stores the object atomically and durably. */
   put(name: string, content: Buffer): Promise<void>
   get(name: string): Promise<Buffer | undefined>
-  /** All names below a prefix that ends with a slash. The result may include directory names. */
+  /** All names below a prefix that ends with a slash. */
   list(prefix: string): Promise<string[]>
   remove(name: string): Promise<void>
 }
@@ -54,6 +62,29 @@ function exists(path: string): boolean {
   }
 }
 
+/**
+ * The path of an object. Throws REPOSITORY_FAILED if it leads through a symbolic link, with which
+ * someone could make a backup write or delete other files of this machine. Only the top-level
+ * folders may be links, for example to another disk.
+ */
+function pathIn(root: string, name: string): string {
+  const folders = name.split('/').slice(0, -1)
+  for (let depth = 2; depth <= folders.length; depth++) {
+    const path = join(root, ...folders.slice(0, depth))
+    if (exists(dirname(path)) && lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink())
+      throw new RingsetError('REPOSITORY_FAILED', `${path} is a symbolic link: remove it`)
+  }
+  return join(root, name)
+}
+
+/** Lists the regular files. Unlike a recursive `readdirSync`, it follows no symbolic link. */
+function namesBelow(root: string, prefix: string): string[] {
+  return readdirSync(join(root, prefix), { withFileTypes: true }).flatMap(entry => {
+    if (entry.isDirectory()) return namesBelow(root, `${prefix}${entry.name}/`)
+    return entry.isFile() ? prefix + entry.name : []
+  })
+}
+
 function folderStore(root: string, reserveBytes: number): ObjectStore {
   // Do not create the directory, because that would hide an unmounted disk.
   if (!exists(root)) {
@@ -61,7 +92,7 @@ function folderStore(root: string, reserveBytes: number): ObjectStore {
   }
   return {
     async put(name, content) {
-      const path = join(root, name)
+      const path = pathIn(root, name)
       await mustHaveRoom(root, reserveBytes + content.length)
       const made = mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
       replaceFile(path, content)
@@ -69,14 +100,16 @@ function folderStore(root: string, reserveBytes: number): ObjectStore {
       if (made === undefined) return
       for (let at = dirname(name); at !== '.'; at = dirname(at)) syncFolder(join(root, dirname(at)))
     },
-    get: async name => (exists(join(root, name)) ? readFileSync(join(root, name)) : undefined),
-    async list(prefix) {
-      const folder = join(root, prefix)
-      if (!exists(folder)) return []
-      return readdirSync(folder, { recursive: true }).map(name => prefix + name)
+    async get(name) {
+      const path = pathIn(root, name)
+      if (!exists(path)) return undefined
+      // Reading a planted pipe or device would never end.
+      const stats = lstatSync(path)
+      return stats.isFile() && stats.size <= objectBytesMax ? readFileSync(path) : undefined
     },
+    list: async prefix => (exists(pathIn(root, prefix)) ? namesBelow(root, prefix) : []),
     async remove(name) {
-      rmSync(join(root, name), { force: true })
+      rmSync(pathIn(root, name), { force: true })
       try {
         rmdirSync(join(root, dirname(name)))
       } catch {

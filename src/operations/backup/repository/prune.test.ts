@@ -1,4 +1,14 @@
-import { chmodSync, chownSync, mkdtempSync, rmSync, statSync } from 'node:fs'
+import {
+  chmodSync,
+  chownSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { backup } from '@ringset/server/config/schema/backup-schema.ts'
@@ -26,7 +36,7 @@ it('spares other clusters, and all files while another run is unfinished', async
   const add = async (day: number, clusterId: string) => {
     const atMs = Date.UTC(2026, 0, day)
     const name = backupName(atMs, clusterId)
-    await repository.writeIndex(name, { format: 1, recipients: [], entries: [], files: [] })
+    await repository.complete(name, { format: 1, recipients: [], entries: [], files: [] })
     return (await prune(repository, { name, atMs, clusterId }, [file], settings)).length
   }
   await add(1, 'bb')
@@ -52,8 +62,11 @@ it('orders and prunes by the position of the cluster, whatever the clock said', 
       clusterId: 'aa',
       name: backupName(Date.UTC(year, 0), 'aa')
     }
-    if (position) await repository.writePosition(own.name, position)
-    await repository.writeIndex(own.name, { format: 1, recipients: [], entries: [], files: [] })
+    await repository.complete(
+      own.name,
+      { format: 1, recipients: [], entries: [], files: [] },
+      position
+    )
     await prune(repository, own, [], settings)
     expect((await findBackup(repository, 'latest')).name).toBe(own.name)
     return (await repository.backups()).map(({ name }) => name.slice(0, 4)).join()
@@ -65,6 +78,22 @@ it('orders and prunes by the position of the cluster, whatever the clock said', 
   expect(await add(1980, { epoch: 5, entries: 91 })).toBe('1980,2021')
   // A set was removed.
   expect(await add(1979, { epoch: 6, entries: 40 })).toBe('1979,1980')
+})
+
+it('follows no symbolic link that someone has planted in the repository', async () => {
+  const above = mkdtempSync(join(tmpdir(), 'ringset-repository-'))
+  onTestFinished(() => rmSync(above, { recursive: true }))
+  const [to, outside] = [join(above, 'repository'), join(above, 'outside')]
+  for (const path of [join(to, 'files/aa'), outside]) mkdirSync(path, { recursive: true })
+  writeFileSync(join(outside, 'data.0'), 'data')
+  symlinkSync(outside, join(to, 'files/aa/plain'))
+  symlinkSync(join(outside, 'data.0'), join(to, 'files/aa/link.0'))
+  const store = openObjectStore(backup.parse({ to }))
+  expect(await store.list('files/aa/')).toEqual([])
+  expect(await store.get('files/aa/link.0')).toBeUndefined()
+  await expect(store.remove('files/aa/plain/data.0')).rejects.toThrow('symbolic link')
+  await expect(store.put('files/aa/plain/new.0', Buffer.alloc(1))).rejects.toThrow('symbolic link')
+  expect(readdirSync(outside)).toEqual(['data.0'])
 })
 
 it('does not call a repository missing that this user may not read', () => {

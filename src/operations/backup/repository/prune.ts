@@ -1,5 +1,6 @@
 import type { BackupSettings } from '@ringset/server/config/schema/backup-schema.ts'
 import { filesPrefix, partsOf, type Repository, type StoredBackup } from './repository.ts'
+import { isSigned } from './signatures.ts'
 
 const dayMs = 86_400_000
 /** An incomplete backup older than this is considered abandoned. */
@@ -39,9 +40,10 @@ export async function prune(
   policy: Policy
 ): Promise<string[]> {
   const all = (await repository.backups()).filter(backup => backup.clusterId === newest.clusterId)
-  const kept = keptOf(
-    all.filter(({ isComplete }) => isComplete),
-    policy
+  const complete = all.filter(({ isComplete }) => isComplete)
+  // Apply the policy to the signed backups alone too, so that forged ones cannot displace them.
+  const kept = new Set(
+    [complete, complete.filter(isSigned)].flatMap(backups => [...keptOf(backups, policy)])
   )
   const running = all.filter(
     backup => !backup.isComplete && Math.abs(newest.atMs - backup.atMs) < abandonedMs
@@ -49,9 +51,9 @@ export async function prune(
   for (const backup of all) if (backup.name === newest.name) kept.add(backup)
   const unused = new Set(running.length > 0 ? [] : earlierFiles)
   // Read all indexes first, so that a damaged index aborts pruning before anything is deleted.
-  for (const { name, clusterId } of kept) {
-    const { files, recipients } = await repository.index(name)
-    const prefix = filesPrefix(clusterId, recipients)
+  for (const backup of kept) {
+    const { files, recipients } = await repository.index(backup)
+    const prefix = filesPrefix(backup.clusterId, recipients)
     for (const [id, size] of files)
       for (const part of partsOf(prefix + id, size)) unused.delete(part)
   }

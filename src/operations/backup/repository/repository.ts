@@ -1,27 +1,35 @@
 import { createHash } from 'node:crypto'
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
+import { parseJson } from '@ringset/base/parse-json.ts'
 import { isFileId } from '@ringset/protocol/files.ts'
 import { Decrypter, Encrypter } from 'age-encryption'
 import { z } from 'zod'
+import { identitiesIn, type SigningKey } from '#deploy/signing-keys.ts'
 import type { ObjectStore } from './object-store.ts'
+import { isSigned, type SignatureState, signatureOf, signed } from './signatures.ts'
 
 /*
  * The objects of a repository:
  *
  *   backups/NAME/started       while the backup is written
  *   backups/NAME/I.PART        file I of its folder, in the order of the index
- *   backups/NAME/position      of the cluster, which orders its backups even if a clock is wrong
+ *   backups/NAME/position      orders a cluster's backups even if a clock is wrong; is signed
  *   backups/NAME/index         written last: the backup is complete
  *   files/CLUSTER/KEYS/ID.PART an attachment, for all backups with the same recipients
  *
  * NAME is the time and the cluster id. Each object ends with the SHA-256 of its name and content,
- * so it can be checked without a private key. Only parts are encrypted. Backups are not signed, so
- * write access to the repository is enough to forge one.
+ * so damage is found without a key. Only parts are encrypted. Anyone can compute that checksum: see
+ * signatures.ts for tampering. Earlier versions must be able to restore a backup after a downgrade,
+ * so the format grows only by fields that they ignore.
  */
 
 const partBytes = 8 * 1024 * 1024
+/** Bounds the memory that the sizes in a forged index can claim. */
+const partsMax = 1024 * 1024
 const sumBytes = 32
+const indexMaxBytes = 500 * 1024 * 1024
+const positionMaxBytes = 64 * 1024
 const size = z.int().nonnegative()
 
 const indexSchema = z.object({
@@ -30,7 +38,19 @@ const indexSchema = z.object({
   /** Name and size of each file in the folder. */
   entries: z.array(z.tuple([z.string().regex(/^\w[\w.%-]*$/), size])),
   /** The id and size of each attachment. */
-  files: z.array(z.tuple([z.string().refine(isFileId), size]))
+  files: z.array(z.tuple([z.string().refine(isFileId), size])),
+  /** Present in a signed backup. */
+  sums: z
+    .object({
+      /** For each entry, the checksums of its parts. */
+      entries: z.array(z.array(z.string())),
+      /** For each attachment, the digest of its content and the combined sum of its parts. */
+      files: z.array(z.tuple([z.string(), z.string()])),
+      /** The key of the digests, encrypted, and the recipient from whose signing key it derives. */
+      digestKey: z.base64(),
+      digestKeyOwner: z.string()
+    })
+    .optional()
 })
 
 /**
@@ -41,7 +61,12 @@ export const positionSchema = z.object({
   epoch: size,
   entries: size,
   /** The clusters from which this one was restored. Version 3.0.0 did not record them. */
-  ancestors: z.array(z.string()).optional()
+  ancestors: z.array(z.string()).optional(),
+  /** The program that made the backup, and the cluster's feature level. Recorded since 4.1.0. */
+  version: z.string().max(64).optional(),
+  level: size.optional(),
+  /** The checksum of the index. */
+  indexSum: z.string().optional()
 })
 
 export type BackupPosition = z.infer<typeof positionSchema>
@@ -54,6 +79,8 @@ export interface StoredBackup {
   readonly isComplete: boolean
   /** Undefined in backups of version 1.1.0, which are older than all others. */
   readonly position: BackupPosition | undefined
+  /** Unless the backup `isSigned`, anyone may have written it, including the fields above. */
+  readonly signature: SignatureState
   readonly objects: readonly string[]
 }
 
@@ -68,6 +95,7 @@ export function filesPrefix(clusterId: string, recipients: readonly string[]): s
 
 /** Returns the names of the objects into which content of this size is split. */
 export function partsOf(name: string, sizeBytes: number): string[] {
+  if (sizeBytes > partsMax * partBytes) throw damaged(name)
   return Array.from({ length: Math.ceil(sizeBytes / partBytes) }, (_, i) => `${name}.${i}`)
 }
 
@@ -77,10 +105,13 @@ export function partsOf(name: string, sizeBytes: number): string[] {
  */
 export class Repository {
   readonly store: ObjectStore
+  /** The keys with which backups are signed and verified. */
+  readonly keys: readonly SigningKey[]
   writtenBytes = 0
 
-  constructor(store: ObjectStore) {
+  constructor(store: ObjectStore, keys: readonly SigningKey[] = []) {
     this.store = store
+    this.keys = keys
   }
 
   /** Lists the backups of all clusters, grouped by cluster, newest first. */
@@ -100,26 +131,44 @@ export class Repository {
     const found: StoredBackup[] = []
     for (const backup of all.filter(({ atMs }) => atMs > 0)) {
       const text = await this.#contentOf(`backups/${backup.name}/position`)
-      found.push({ ...backup, position: text && positionSchema.parse(JSON.parse(`${text}`)) })
+      const json = text && text.length <= positionMaxBytes ? parseJson(`${text}`) : undefined
+      const position = positionSchema.safeParse(json).data
+      found.push({ ...backup, position, signature: signatureOf(backup, json, this.keys) })
     }
     return newestFirst(found)
   }
 
-  writePosition(name: string, position: BackupPosition): Promise<void> {
-    return this.#write(`backups/${name}/position`, Buffer.from(JSON.stringify(position)))
-  }
-
-  async index(name: string): Promise<BackupIndex> {
-    const json = JSON.parse(`${gunzipSync(await this.#read(`backups/${name}/index`))}`)
-    if (json.format > 1)
+  /** Reads a backup's index. That of a signed backup is authentic, and has `sums`. */
+  async index(backup: Pick<StoredBackup, 'name' | 'position' | 'signature'>): Promise<BackupIndex> {
+    const { name, position, signature } = backup
+    const path = `backups/${name}/index`
+    if (signature === 'invalid') throw altered(`backups/${name}/position`)
+    const content = await this.#read(
+      path,
+      isSigned(backup) ? (position?.indexSum ?? '') : undefined
+    )
+    let json: { format?: number }
+    try {
+      json = { ...JSON.parse(`${gunzipSync(content, { maxOutputLength: indexMaxBytes })}`) }
+    } catch {
+      throw damaged(path)
+    }
+    if (typeof json.format === 'number' && json.format > 1)
       throw new RingsetError('FORMAT_TOO_NEW', `${name} was written by a newer version`)
     const { data } = indexSchema.safeParse(json)
-    if (data === undefined) throw damaged(`backups/${name}/index`)
-    return data
+    if (data === undefined || (isSigned(backup) && data.sums === undefined)) throw damaged(path)
+    return isSigned(backup) ? data : { ...data, sums: undefined }
   }
 
-  writeIndex(name: string, index: BackupIndex): Promise<void> {
-    return this.#write(`backups/${name}/index`, gzipSync(JSON.stringify(index)))
+  /** Signs a backup whose parts are stored, and marks it as complete. */
+  async complete(name: string, index: BackupIndex, position?: BackupPosition): Promise<void> {
+    const path = `backups/${name}/index`
+    const content = gzipSync(JSON.stringify(index))
+    if (position !== undefined) {
+      const fields = signed(name, { ...position, indexSum: sumText(path, content) }, this.keys)
+      await this.#write(`backups/${name}/position`, Buffer.from(JSON.stringify(fields)))
+    }
+    await this.#write(path, content)
   }
 
   /**
@@ -132,23 +181,24 @@ export class Repository {
 
   /**
    * Writes `pieces` as a series of parts. The last part is written only if `pieces` ends without an
-   * error.
+   * error. Returns the checksums of the parts.
    */
   async writeParts(
     name: string,
     pieces: AsyncIterable<Buffer>,
     recipients: readonly string[]
-  ): Promise<void> {
+  ): Promise<string[]> {
     const encrypter = encrypterFor(recipients)
     let held = [] as Buffer[]
     let heldBytes = 0
-    let count = 0
+    const sums: string[] = []
     const flush = async (): Promise<void> => {
       const all = Buffer.concat(held)
       const part = all.subarray(0, partBytes)
       held = [all.subarray(part.length)]
       heldBytes -= part.length
-      await this.#write(`${name}.${count++}`, encrypter ? await encrypter.encrypt(part) : part)
+      const content = encrypter ? await encrypter.encrypt(part) : part
+      sums.push(await this.#write(`${name}.${sums.length}`, content))
     }
     for await (const piece of pieces) {
       held.push(piece)
@@ -156,40 +206,56 @@ export class Repository {
       while (heldBytes > partBytes) await flush()
     }
     if (heldBytes > 0) await flush()
+    return sums
   }
 
-  async *readParts(name: string, sizeBytes: number, key?: Decrypter): AsyncGenerator<Buffer> {
+  /** @param sums the authentic checksums. Each part is compared before it is decrypted. */
+  async *readParts(
+    name: string,
+    sizeBytes: number,
+    key?: Decrypter,
+    sums?: readonly string[]
+  ): AsyncGenerator<Buffer> {
     let readBytes = 0
-    for (const object of partsOf(name, sizeBytes)) {
-      const stored = await this.#read(object)
-      const part = key ? Buffer.from(await key.decrypt(stored).catch(throwWrongKey)) : stored
+    for (const [i, object] of partsOf(name, sizeBytes).entries()) {
+      const stored = await this.#read(object, sums && (sums[i] ?? ''))
+      const plain = await key?.decrypt(stored).catch(() => Promise.reject(damaged(object)))
+      const part = plain ? Buffer.from(plain) : stored
       readBytes += part.length
       yield part
     }
     if (readBytes !== sizeBytes) throw damaged(name)
   }
 
-  async isIntact(object: string): Promise<boolean> {
-    return (await this.#contentOf(object)) !== undefined
+  /** The checksum of an object. Undefined if it is missing or damaged. */
+  async checksum(object: string): Promise<string | undefined> {
+    const content = await this.#contentOf(object)
+    return content && sumText(object, content)
   }
 
-  /** Returns the size of the object's content in bytes. Throws BACKUP_DAMAGED. */
-  async verify(object: string): Promise<number> {
-    return (await this.#read(object)).length
+  /**
+   * Returns the size of the object's content in bytes. Throws BACKUP_DAMAGED.
+   * @param sum the authentic checksum, if it is known.
+   */
+  async verify(object: string, sum?: string): Promise<number> {
+    return (await this.#read(object, sum)).length
   }
 
-  /** Writes the object, then reads it back to verify it. */
-  async #write(name: string, content: Uint8Array): Promise<void> {
-    await this.store.put(name, Buffer.concat([content, sumOf(name, content)]))
+  /** Writes the object, then reads it back to verify it. Returns its checksum. */
+  async #write(name: string, content: Uint8Array): Promise<string> {
+    const sum = sumOf(name, content)
+    await this.store.put(name, Buffer.concat([content, sum]))
     this.writtenBytes += content.length
-    if (await this.isIntact(name)) return
+    // Accept other intact content, because a concurrent run may have copied the same attachment.
+    if (await this.#contentOf(name)) return sum.toString('base64url')
     await this.store.remove(name)
     throw damaged(name)
   }
 
-  async #read(name: string): Promise<Buffer> {
+  async #read(name: string, sum?: string): Promise<Buffer> {
     const content = await this.#contentOf(name)
     if (content === undefined) throw damaged(name)
+    if (sum !== undefined && sum !== sumText(name, content)) throw altered(name)
     return content
   }
 
@@ -221,14 +287,15 @@ function newestFirst(backups: readonly StoredBackup[]): StoredBackup[] {
 export function decrypterFor(text: string): Decrypter {
   const decrypter = new Decrypter()
   try {
-    for (const key of text.match(/^AGE-SECRET-KEY-\S+/gm) ?? []) decrypter.addIdentity(key)
+    for (const key of identitiesIn(text)) decrypter.addIdentity(key)
   } catch {
-    throwWrongKey('it is malformed')
+    throw new RingsetError('BACKUP_KEY_MISSING', 'the recovery key is malformed')
   }
   return decrypter
 }
 
-function encrypterFor(recipients: readonly string[]): Encrypter | undefined {
+/** Undefined if there are no recipients. Throws CONFIG_INVALID. */
+export function encrypterFor(recipients: readonly string[]): Encrypter | undefined {
   if (recipients.length === 0) return undefined
   const encrypter = new Encrypter()
   try {
@@ -239,15 +306,17 @@ function encrypterFor(recipients: readonly string[]): Encrypter | undefined {
   return encrypter
 }
 
-function throwWrongKey(cause: unknown): never {
-  throw new RingsetError(
-    'BACKUP_KEY_MISSING',
-    `the decryption key does not match: ${reasonOf(cause)}`
-  )
-}
-
 const sumOf = (name: string, content: Uint8Array): Buffer =>
   createHash('sha256').update(`${name}\n`).update(content).digest()
+
+const sumText = (name: string, content: Uint8Array): string =>
+  sumOf(name, content).toString('base64url')
+
+/** The error for an object that is intact, but is not the one that was signed. */
+export function altered(path: string): RingsetError {
+  const text = `${path} does not match the backup's signature: someone has changed the repository`
+  return new RingsetError('BACKUP_DAMAGED', text, { path })
+}
 
 const damaged = (path: string): RingsetError =>
   new RingsetError('BACKUP_DAMAGED', `${path} is missing or damaged in the repository`, { path })

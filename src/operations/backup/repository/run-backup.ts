@@ -1,11 +1,4 @@
-import {
-  createReadStream,
-  mkdtempSync,
-  readdirSync,
-  rmSync,
-  statSync,
-  writeFileSync
-} from 'node:fs'
+import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { ancestorsOf } from '@ringset/routing-table/lineage.ts'
@@ -14,19 +7,13 @@ import type { ClusterControl } from '@ringset/server/services/control/cluster-co
 import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
 import { bundleName } from '#deploy/recovery-key.ts'
 import { removeAtExit } from '#launch/at-exit.ts'
-import { filesName, type NamedFile } from '../backup-files.ts'
 import { type BackupOptions, type CreatedBackup, createBackup } from '../create-backup.ts'
 import { verifyBackup } from '../verify-backup.ts'
 import { checkBackup } from './check-backup.ts'
 import { replacementWarning } from './fetch-backup.ts'
 import { prune } from './prune.ts'
-import {
-  type BackupIndex,
-  backupName,
-  filesPrefix,
-  partsOf,
-  type Repository
-} from './repository.ts'
+import { type BackupPosition, backupName, type Repository } from './repository.ts'
+import { Upload } from './upload.ts'
 
 export interface RunOptions extends BackupOptions {
   readonly settings: BackupSettings
@@ -68,12 +55,15 @@ export async function runBackup(
   if (mode !== 'production') throw new RingsetError('NOT_IN_PRODUCTION')
   const { settings, unlessWithinMs = 0 } = options
   const atMs = Date.now()
-  // Ignore a damaged backup, which must not cause this run to be skipped.
+  // Ignore a damaged or forged backup, which must not cause this run to be skipped.
   const newest =
     unlessWithinMs > 0 &&
     (await checkBackup(repository, { clusterId, quick: true }).catch(() => undefined))
   if (newest && Math.abs(atMs - newest.atMs) < unlessWithinMs) return newest.name
-  const upload = new Upload(repository, backupName(atMs, clusterId), clusterId, options)
+  const upload = new Upload(repository, backupName(atMs, clusterId), clusterId, {
+    ...options,
+    recipients: settings.recipients
+  })
   const folder = scratchFolder(options.spareDirectory)
   const cleanUp = removeAtExit(folder)
   try {
@@ -81,7 +71,10 @@ export async function runBackup(
     const created = await createBackup(control, folder, {
       ...options,
       keepFile: (file, pieces) => upload.keepFile(file, pieces),
-      onWritten: () => upload.finish(folder)
+      async onWritten() {
+        if (options.bundle !== undefined) writeFileSync(join(folder, bundleName), options.bundle)
+        await upload.finish(folder, await verifiedPosition(folder))
+      }
     })
     const { name, copied, repaired, earlierFiles } = upload
     const pruned = await prune(repository, { name, clusterId, atMs }, earlierFiles, settings)
@@ -92,6 +85,18 @@ export async function runBackup(
     throw error
   } finally {
     cleanUp()
+  }
+}
+
+async function verifiedPosition(folder: string): Promise<BackupPosition> {
+  const { table, reader } = await verifyBackup(folder)
+  const { groups, version } = reader.manifest
+  return {
+    ancestors: [...ancestorsOf(table)],
+    epoch: table.epoch,
+    entries: groups.reduce((sum, { index }) => sum + index, 0),
+    version,
+    level: table.level
   }
 }
 
@@ -113,93 +118,4 @@ export function scratchFolder(spareDirectory: string | undefined): string {
     if (Date.now() - statSync(path).mtimeMs > abandonedMs) rmSync(path, { recursive: true })
   }
   return mkdtempSync(join(spareDirectory, scratchPrefix))
-}
-
-class Upload {
-  readonly name: string
-  earlierFiles = new Set<string>()
-  copied = 0
-  repaired = 0
-  readonly #repository: Repository
-  readonly #clusterId: string
-  readonly #options: RunOptions
-  readonly #index: BackupIndex
-  readonly #prefix: string
-
-  constructor(repository: Repository, name: string, clusterId: string, options: RunOptions) {
-    const { recipients } = options.settings
-    this.name = name
-    this.#repository = repository
-    this.#clusterId = clusterId
-    this.#options = options
-    this.#index = { format: 1, recipients, entries: [], files: [] }
-    this.#prefix = filesPrefix(clusterId, recipients)
-  }
-
-  async start(): Promise<void> {
-    await this.#repository.store.put(`backups/${this.name}/started`, Buffer.from('\n'))
-    this.earlierFiles = await this.#storedFiles()
-  }
-
-  /** Files are immutable, so a file that is already in the repository need not be copied again. */
-  async keepFile({ id, sizeBytes }: NamedFile, pieces: AsyncIterable<Buffer>): Promise<void> {
-    const name = this.#prefix + id
-    if (!(await this.#has(partsOf(name, sizeBytes)))) {
-      await this.#repository.writeParts(name, pieces, this.#index.recipients)
-      this.copied++
-    }
-    this.#index.files.push([id, sizeBytes])
-  }
-
-  async finish(folder: string): Promise<void> {
-    const { recipients, entries, files } = this.#index
-    const { signal, bundle } = this.#options
-    if (bundle !== undefined) writeFileSync(join(folder, bundleName), bundle)
-    const { table, reader } = await verifyBackup(folder)
-    await this.#repository.writePosition(this.name, {
-      ancestors: [...ancestorsOf(table)],
-      epoch: table.epoch,
-      entries: reader.manifest.groups.reduce((sum, { index }) => sum + index, 0)
-    })
-    for (const entry of readdirSync(folder).filter(name => name !== filesName)) {
-      const path = join(folder, entry)
-      const name = `backups/${this.name}/${entries.length}`
-      await this.#repository.writeParts(name, createReadStream(path, { signal }), recipients)
-      entries.push([entry, statSync(path).size])
-    }
-    const own = await this.#repository.store.list(`backups/${this.name}/`)
-    const stored = new Set([...own, ...(await this.#storedFiles())])
-    const missing = [
-      ...entries.flatMap(([, size], i) => partsOf(`backups/${this.name}/${i}`, size)),
-      ...files.flatMap(([id, size]) => partsOf(this.#prefix + id, size))
-    ].find(part => !stored.has(part))
-    if (missing) throw new RingsetError('REPOSITORY_FAILED', `the repository is missing ${missing}`)
-    await this.#repository.writeIndex(this.name, this.#index)
-    await this.#repository.store.remove(`backups/${this.name}/started`)
-  }
-
-  /**
-   * Deletes the incomplete backup. Attachments that were already copied are kept for the next run.
-   */
-  async abandon(): Promise<void> {
-    const own = (await this.#repository.backups()).find(({ name }) => name === this.name)
-    if (own?.isComplete === false) await this.#repository.remove(own)
-  }
-
-  async #has(parts: readonly string[]): Promise<boolean> {
-    if (!parts.every(part => this.earlierFiles.has(part))) return false
-    if (Math.random() >= this.#options.checkShare) return true
-    for (const part of parts) {
-      this.#options.signal?.throwIfAborted()
-      if (await this.#repository.isIntact(part)) continue
-      this.repaired++
-      return false
-    }
-    return true
-  }
-
-  async #storedFiles(): Promise<Set<string>> {
-    const names = await this.#repository.store.list(`files/${this.#clusterId}/`)
-    return new Set(names.filter(name => /^files\/\w+\/\w+\/[\w-]+\.[\w.]+$/.test(name)))
-  }
 }
