@@ -9,6 +9,7 @@ import {
 } from '@ringset/operations/backup/repository/check-backup.ts'
 import { replacementWarning } from '@ringset/operations/backup/repository/fetch-backup.ts'
 import { openObjectStore } from '@ringset/operations/backup/repository/object-store.ts'
+import { downgradeBackupOf, levelOf } from '@ringset/operations/backup/repository/prune.ts'
 import { Repository } from '@ringset/operations/backup/repository/repository.ts'
 import { runBackup } from '@ringset/operations/backup/repository/run-backup.ts'
 import { exclusionsOf } from '@ringset/operations/backup/verify-backup.ts'
@@ -50,6 +51,7 @@ import {
   listOnMachines,
   runOnMachine
 } from '@ringset/operations/machines/repositories.ts'
+import { clusterVersionOf } from '@ringset/routing-table/feature-level.ts'
 import { loadConfig } from '@ringset/server/config/config.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import { ageMaxMs } from '@ringset/server/config/guarantees/backups.ts'
@@ -312,13 +314,25 @@ async function runList(options: RepositoryOptions): Promise<void> {
     const text = 'the machines verify signatures with their own key: omit --recovery-key'
     throw new RingsetError('USAGE', text)
   }
-  const backups = await (machines ? listOnMachines(machines) : listHere(options))
+  const found = await (machines ? listOnMachines(machines) : listHere(options))
+  const complete = found.filter(one => one.complete)
+  const forDowngrade = [...new Set(complete.map(one => one.clusterId))].map(id =>
+    downgradeBackupOf(complete.filter(one => one.clusterId === id))
+  )
+  const backups = found.map(one => ({
+    ...one,
+    version: one.position?.version ?? null,
+    clusterVersion: one.complete ? clusterVersionOf(levelOf(one)) : null,
+    keptForDowngrade: forDowngrade.includes(one)
+  }))
   if (options.json) return printJson({ backups })
   if (backups.length === 0) return print('The repository has no backup.')
   const rows = backups.map(backup =>
     [
       backup.name,
       backup.clusterId,
+      backup.version ?? '-',
+      backup.clusterVersion ?? '-',
       backup.signature,
       backup.complete ? 'yes' : 'no',
       ...('machines' in backup ? [backup.machines.join(', ')] : [])
@@ -327,12 +341,15 @@ async function runList(options: RepositoryOptions): Promise<void> {
   const head = [
     'name',
     'cluster',
-
+    'made by',
+    'needs',
     'signature',
     'complete',
     ...(machines ? ['found on'] : [])
   ]
   for (const line of tableLines(head, rows)) print(line)
+  for (const { name, clusterVersion } of backups.filter(one => one.keptForDowngrade))
+    printText(`${clean(name)} is kept for a downgrade to version ${clusterVersion}.`)
   const warning = backups.map(one => replacementWarning(backups, one)).find(Boolean)
   if (warning) note(`warning: ${clean(warning)}`)
   for (const { name, atMs } of backups) {

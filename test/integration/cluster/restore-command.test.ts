@@ -11,6 +11,7 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { version } from '@ringset/base/version.ts'
 import { quoted } from '@ringset/operations/deploy/templates.ts'
 import { freePorts } from '@ringset/operations/launch/free-ports.ts'
 import { readJournal } from '@ringset/operations/restore/journal.ts'
@@ -97,7 +98,7 @@ it('reads a backup from before the signing key only on request', async () => {
   expect(advice).toContain('signing-key')
   const { backups } = await cli.json<{ backups: object[] }>('backup', 'list')
   expect(backups).toMatchObject([
-    { name: first, signature: 'valid' },
+    { name: first, signature: 'valid', version, keptForDowngrade: false },
     { name: unsigned, signature: 'none' }
   ])
   const verify = ['backup', 'verify', unsigned, ...fromRepository]

@@ -11,6 +11,7 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { fileLimits } from '@ringset/protocol/files.ts'
 import { backup } from '@ringset/server/config/schema/backup-schema.ts'
 import { expect, it, onTestFinished } from 'vitest'
 import { findBackup } from './fetch-backup.ts'
@@ -78,6 +79,36 @@ it('orders and prunes by the position of the cluster, whatever the clock said', 
   expect(await add(1980, { epoch: 5, entries: 91 })).toBe('1980,2021')
   // A set was removed.
   expect(await add(1979, { epoch: 6, entries: 40 })).toBe('1979,1980')
+})
+
+it('keeps the last backup that the previous version can restore, with its files', async () => {
+  const to = mkdtempSync(join(tmpdir(), 'ringset-repository-'))
+  onTestFinished(() => rmSync(to, { recursive: true }))
+  const settings = backup.parse({ to, keepLast: 1 })
+  const repository = new Repository(openObjectStore(settings))
+  const add = async (hour: number, fields: Partial<BackupPosition>) => {
+    const atMs = Date.UTC(2026, 0, 1, hour)
+    const own = { atMs, clusterId: 'aa', name: backupName(atMs, 'aa') }
+    const id = `${hour}`.repeat(fileLimits.idBytes)
+    const earlier = await repository.store.list('files/')
+    await repository.store.put(`files/aa/plain/${id}.0`, Buffer.alloc(1))
+    const position = { epoch: 1, entries: hour, ...fields }
+    await repository.complete(
+      own.name,
+      { format: 1, recipients: [], entries: [], files: [[id, 1]] },
+      position
+    )
+    await prune(repository, own, earlier, settings)
+    const hours = (await repository.backups()).map(({ atMs }) => new Date(atMs).getUTCHours())
+    expect(await repository.store.list('files/')).toHaveLength(hours.length)
+    return hours
+  }
+  // Version 3.0.0 recorded no ancestors, and 4.0.0 no level.
+  await add(1, {})
+  expect(await add(2, { ancestors: [] })).toEqual([2, 1])
+  expect(await add(3, { ancestors: [], level: 9 })).toEqual([3, 1])
+  expect(await add(4, { ancestors: [], level: 10 })).toEqual([4, 3])
+  expect(await add(5, { ancestors: [], level: 10 })).toEqual([5, 3])
 })
 
 it('follows no symbolic link that someone has planted in the repository', async () => {

@@ -1,3 +1,4 @@
+import { oldestLevel } from '@ringset/routing-table/feature-level.ts'
 import type { BackupSettings } from '@ringset/server/config/schema/backup-schema.ts'
 import { filesPrefix, partsOf, type Repository, type StoredBackup } from './repository.ts'
 import { isSigned } from './signatures.ts'
@@ -6,6 +7,7 @@ const dayMs = 86_400_000
 /** An incomplete backup older than this is considered abandoned. */
 const abandonedMs = 2 * dayMs
 
+type Positioned = Partial<Pick<StoredBackup, 'position'>>
 type Policy = Pick<BackupSettings, 'keepLast' | 'keepDaily' | 'keepWeekly' | 'keepMonthly'>
 
 /**
@@ -27,6 +29,23 @@ export function keptOf<T extends Pick<StoredBackup, 'atMs'>>(backups: T[], polic
   return kept
 }
 
+/** The highest feature level of version 4.0.0, the last that did not record a backup's level. */
+const lastUnrecordedLevel = 9
+
+/** A feature level that is high enough to restore the backup. */
+export function levelOf({ position }: Positioned): number {
+  return position?.level ?? (position?.ancestors ? lastUnrecordedLevel : oldestLevel)
+}
+
+/**
+ * The newest backup from before the last finalized upgrade. The previous version cannot restore any
+ * later backup, so this one is the only way to downgrade.
+ * @param backups the complete backups of one cluster, newest first.
+ */
+export function downgradeBackupOf<T extends Positioned>(backups: readonly T[]): T | undefined {
+  return backups.find(backup => levelOf(backup) < levelOf(backups[0]!))
+}
+
 /**
  * Deletes old backups of one cluster, and the files that no backup references. Returns their names.
  * @param newest the backup that was just verified.
@@ -43,7 +62,10 @@ export async function prune(
   const complete = all.filter(({ isComplete }) => isComplete)
   // Apply the policy to the signed backups alone too, so that forged ones cannot displace them.
   const kept = new Set(
-    [complete, complete.filter(isSigned)].flatMap(backups => [...keptOf(backups, policy)])
+    [complete, complete.filter(isSigned)].flatMap(backups => [
+      ...keptOf(backups, policy),
+      ...[downgradeBackupOf(backups) ?? []].flat()
+    ])
   )
   const running = all.filter(
     backup => !backup.isComplete && Math.abs(newest.atMs - backup.atMs) < abandonedMs
