@@ -222,7 +222,10 @@ export class Arbiter implements Role {
     const nowMs = this.#env.nowMs()
     const { downAfterMs } = this.#options
     const wasStalled = nowMs - this.#lastTickMs > downAfterMs / 4
-    if (wasStalled) this.#liveness.grace(nowMs)
+    if (wasStalled) {
+      this.#liveness.grace(nowMs)
+      this.changes.onStall(nowMs - this.#lastTickMs)
+    }
     this.#lastTickMs = nowMs
     if (!this.#replica.leading() || nowMs - this.#checkedMs < downAfterMs / 20) return
     this.#checkedMs = nowMs

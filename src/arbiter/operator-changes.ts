@@ -43,6 +43,7 @@ import {
   type LeaseChange,
   LeaseExpiry,
   type LeaseHolder,
+  leaseBarrier,
   leaseHolder
 } from './maintenance/maintenance-lease.ts'
 import { listedMoves, withMoves } from './moves.ts'
@@ -82,6 +83,7 @@ type Done = (refusal: ErrorCode | undefined) => void
 export class OperatorChanges {
   readonly #ports: ChangePorts
   readonly #leaseExpiry: LeaseExpiry
+  #renewals = 0
 
   constructor(ports: ChangePorts) {
     this.#ports = ports
@@ -90,6 +92,11 @@ export class OperatorChanges {
 
   onLeadership(): void {
     this.#leaseExpiry.restart()
+  }
+
+  /** The holder could not renew its lease while this process was stalled. */
+  onStall(forMs: number): void {
+    this.#leaseExpiry.postpone(forMs)
   }
 
   /** Takes, renews or releases the maintenance lease; `leaseHolder` then shows the result. */
@@ -103,6 +110,16 @@ export class OperatorChanges {
     }
     const command = { type: 'lease', ...change } as const
     this.#request(caller, () => ({ subject: `lease/${id}`, command, caller }))
+  }
+
+  /** Renews the lease if `id` holds it and it has not expired; `leaseHolder` shows the result. */
+  renewLease(id: string, done: Done): void {
+    // An expiry that is already queued enters the log first, and so wins.
+    this.#leaseExpiry.renew(id)
+    // The holder and the nodes that it calls renew concurrently, and must not cancel each other.
+    const subject = `renewal/${++this.#renewals}`
+    const command = { type: 'lease', ...leaseBarrier } as const
+    this.#request(done, () => ({ subject, command, caller: done }))
   }
 
   leaseHolder(): LeaseHolder | undefined {

@@ -12,7 +12,6 @@ import { packet } from '@ringset/protocol/packets/packet.ts'
 import { loadConfig } from '@ringset/server/config/config.ts'
 import { loadMethods } from '@ringset/server/services/api/methods/methods.ts'
 import { startControlServer } from '@ringset/server/services/control/control-server.ts'
-import type { ControlSource } from '@ringset/server/services/control/control-source.ts'
 import { generate } from 'mqtt-packet'
 import { encodeClient } from '../../src/net/relay/link-protocol.ts'
 import { type PortKind, protocols } from '../../src/net/tls/tls-dial.ts'
@@ -276,7 +275,7 @@ const controlPort: Listener = {
   source: 'src/server/services/control/control-server.ts',
   start: async () => {
     const calls = forEachCall(() => () => Promise.reject(new Error('refused')))
-    const source = { ...calls, sight: () => observationWith({}) } as ControlSource
+    const source = { ...calls, confirmLease: calls.stop, sight: () => observationWith({}) }
     const credential = constant(await testCredential('node', 'n1'))
     return startControlServer({ host: '127.0.0.1', port: 0, credential, source, log: silentLog })
   },

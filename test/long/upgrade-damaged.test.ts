@@ -46,7 +46,9 @@ it('a damaged cluster is rolled back, unless it is finalized', { timeout }, asyn
   for (const lost of [['m3'], ['m2', 'm3']]) {
     await upgrade()
     for (const id of lost) await cli.json('node', 'kill', id)
-    expect(await cli.json('upgrade', '--rollback', program)).toMatchObject({ unreachable: lost })
+    const rollback = ['upgrade', '--rollback', program]
+    expect((await cli.run(...rollback)).stderr).toContain('--force')
+    expect(await cli.json(...rollback, '--force')).toMatchObject({ unreachable: lost })
     expect(await levels()).toEqual(nodes.map(({ id }) => (lost.includes(id) ? 0 : oldestLevel)))
     for (const id of lost) await oldCli('node', 'start', id)
   }

@@ -41,6 +41,7 @@ const server = await startControlServer({
   log: silentLog,
   source: {
     ...forEachCall(() => unsupported),
+    confirmLease: unsupported,
     status: async () => status(),
     sight: () => observationWith({ pid: process.pid, epoch: epoch() }),
     table: async () => ({ epoch: epoch(), json: JSON.stringify(table(config)) })

@@ -39,6 +39,7 @@ export interface RestartOptions extends ClusterOptions {
   readonly rate?: number
   readonly dryRun?: true
   readonly withoutArbiters?: true
+  readonly force?: true
 }
 
 export function withRestartOptions(command: Command): Command {
@@ -55,6 +56,7 @@ export function withRestartOptions(command: Command): Command {
       seconds,
       restartTimeoutMs / 1_000
     )
+    .option('--force', 'restart even if the cluster is unhealthy or a group loses its majority')
     .option('--dry-run', 'only check the cluster, and show what would change')
 }
 
@@ -100,7 +102,8 @@ export class RollingRestart {
     options: RestartOptions & Pick<RollOptions, 'version'>
   ) {
     const withoutArbiters = options.withoutArbiters && clusterStatus(sample).arbiter.leader === null
-    const nodes = sample.nodes.filter(({ status }) => status !== undefined || !withoutArbiters)
+    const skipsSilent = withoutArbiters || options.force
+    const nodes = sample.nodes.filter(({ status }) => status !== undefined || !skipsSilent)
     this.#cluster = rolledCluster(control, { ...sample, nodes }, local?.config)
     this.#options = options
     this.roll = new Roll(this.#cluster, {
@@ -110,6 +113,7 @@ export class RollingRestart {
       command: options.exec,
       version: options.version,
       mayPause: true,
+      force: options.force,
       withoutArbiters,
       timeoutMs: options.timeout * 1_000,
       signal: this.#stop.signal,
@@ -128,7 +132,7 @@ export class RollingRestart {
   async run(changes: readonly string[], install?: () => Promise<void>): Promise<void> {
     const { json, dryRun } = this.#options
     const { left, pauseMs } = this.roll
-    const plan = [...changes, pauseText(this.roll)].map(clean)
+    const plan = [...changes, pauseText(this.roll, this.#options)].map(clean)
     if (dryRun) return json ? printJson({ changes, left, pauseMs }) : plan.forEach(print)
     if (!json) plan.forEach(note)
     // Prompt only interactively, because scripts on a single server have no alternative.
@@ -153,12 +157,15 @@ export class RollingRestart {
       this.#view.stopping()
     })
     try {
-      this.#probe = await Probe.start(this.#cluster)
-      await this.#probe.pace(this.#options.rate)
+      this.#probe = await Probe.start(this.#cluster).catch(error => {
+        if (!this.#options.force) throw error
+        return void note(clean(`continuing without test traffic: ${error.message}`))
+      })
+      await this.#probe?.pace(this.#options.rate)
       if (install && !this.#stop.signal.aborted) await install()
       await this.roll.run()
       this.#view.judging()
-      return await this.#probe.end()
+      return await this.#probe?.end()
     } catch (error) {
       this.#view.end()
       const { left } = this.roll
@@ -175,8 +182,9 @@ export class RollingRestart {
   }
 }
 
-function pauseText({ left, pauseMs }: Roll): string {
+function pauseText({ left, pauseMs }: Roll, { force }: RestartOptions): string {
   if (left.length === 0) return 'no node needs a restart'
+  if (force) return `${counted(left.length, 'node')} will be restarted even if users have to wait`
   if (pauseMs === 0) return `${counted(left.length, 'node')} can be restarted without downtime`
   const each = left.length > 1 ? ` for each of ${left.length} nodes` : ''
   return `no other replica can take over: users will wait about ${Math.ceil(pauseMs / 1_000)} s${each}`

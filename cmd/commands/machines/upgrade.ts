@@ -34,6 +34,7 @@ import {
   type ClusterStatus,
   clusterStatus
 } from '@ringset/server/services/control/cluster-status.ts'
+import { stopFault } from '@ringset/server/services/health/stop-safety.ts'
 import { type Command, Option } from 'commander'
 import {
   atTarget,
@@ -68,7 +69,7 @@ export function configureUpgrade(command: Command): void {
     new Option(
       '--finalize',
       'enable the new features; no rollback is possible afterwards'
-    ).conflicts(['set', 'hosts', 'rollback', 'exec', 'archive'])
+    ).conflicts(['set', 'hosts', 'rollback', 'exec', 'archive', 'force'])
   )
   withCluster(
     withProgramChoice(withRestartOptions(command)),
@@ -174,7 +175,7 @@ async function installPrevious(
 
 async function rollBackDamaged(
   { control, local }: Target,
-  { exec, timeout, dryRun, json }: UpgradeOptions,
+  { exec, timeout, dryRun, json, force }: UpgradeOptions,
   previous: string,
   damage: string
 ): Promise<void> {
@@ -187,15 +188,19 @@ async function rollBackDamaged(
   const say = (text: string) => json || print(clean(text))
   say(`the cluster is damaged: ${damage}`)
   say(`nodes to restart without health checks, which interrupts users: ${ids.join(', ') || 'none'}`)
+  const risk = ids.map(id => stopFault(sample, [id], { mayPause: true })).find(Boolean)
+  if (risk !== undefined && !force) {
+    throw new RingsetError(risk.code, risk.message, {
+      ...risk.facts,
+      remedy: 'Start the other nodes, or add --force to roll back despite the outage.'
+    })
+  }
   if (!dryRun) {
     const onRestarted = (id: string) => say(`node ${id} runs version ${previous}`)
-    await forceRollback(control, nodes, {
-      local,
-      command: exec,
-      timeoutMs: timeout * 1_000,
-      previous,
-      onRestarted
-    })
+    const how = { local, command: exec, timeoutMs: timeout * 1_000, force, mayPause: true }
+    const work = () => forceRollback(control, nodes, { ...how, previous, onRestarted })
+    // A forced rollback is a recovery, which the lease must not block.
+    await (force ? work() : inMaintenance(control, 'a rollback', { withoutArbiters: true }, work))
     say(`now repair the cluster with version ${previous}; its \`ringset doctor\` lists the steps`)
   }
   if (unreachable.length > 0)

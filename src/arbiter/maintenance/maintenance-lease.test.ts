@@ -49,3 +49,28 @@ it('a new leader keeps the lease for the full time, and then expires it', () => 
   expect(holderAfter(second, maintenanceLeaseMs - 1_000)).toBe('a')
   expect(holderAfter(second, 2_000)).toBeUndefined()
 })
+
+it('concurrent renewals keep a lease, but do not bring back one that has expired', () => {
+  const { first } = arbiters()
+  const refusals: unknown[] = []
+  const renew = (id: string) => first.arbiter.changes.renewLease(id, code => refusals.push(code))
+  request(first, 'a')
+  expect(holderAfter(first, maintenanceLeaseMs - 1_000)).toBe('a')
+  renew('a')
+  renew('a')
+  expect(holderAfter(first, maintenanceLeaseMs - 1_000)).toBe('a')
+  renew('b')
+  expect(holderAfter(first, 2_000)).toBeUndefined()
+  renew('a')
+  expect(holderAfter(first, 100)).toBeUndefined()
+  expect(refusals).toEqual([undefined, undefined, undefined, undefined])
+})
+
+it('a stall of the leader does not count against the holder', () => {
+  const { first } = arbiters()
+  request(first, 'a')
+  first.run(10_000)
+  first.env.now += 2 * maintenanceLeaseMs
+  expect(holderAfter(first, maintenanceLeaseMs - 11_000)).toBe('a')
+  expect(holderAfter(first, 2_000)).toBeUndefined()
+})

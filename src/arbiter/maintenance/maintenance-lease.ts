@@ -5,6 +5,7 @@
  * The lease holder is stored in a row beside the routing table, so the lease creates no epochs. As
  * in etcd, only the leader measures the expiry, on its monotonic clock, and a new leader restarts
  * the timer. Renewals go through the log, so a deposed leader cannot renew the lease.
+ * A renewal never acquires the lease, so a lease that has expired stays lost.
  */
 
 import { bool, struct, text, type ValueOf } from '@ringset/base/fields.ts'
@@ -24,6 +25,12 @@ export type LeaseHolder = ValueOf<typeof holder>
 /** Acquires, renews or releases the lease. Has no effect if someone else holds it. */
 export const leaseChange = struct({ holder, isRelease: bool() })
 export type LeaseChange = ValueOf<typeof leaseChange>
+
+/** A change without effect, because no holder has an empty id. Its commit proves leadership. */
+export const leaseBarrier: LeaseChange = {
+  holder: { id: '', description: '', process: '' },
+  isRelease: true
+}
 
 /** Returns the lease holder, or undefined if the lease is free. */
 export function leaseHolder(getRow: Rows['get']): LeaseHolder | undefined {
@@ -54,6 +61,10 @@ export class LeaseExpiry {
   /** Restarts the lease timer. */
   restart(): void {
     this.#dueAtMs = this.#ports.nowMs() + maintenanceLeaseMs
+  }
+
+  postpone(byMs: number): void {
+    this.#dueAtMs = Math.min(this.#dueAtMs + byMs, this.#ports.nowMs() + maintenanceLeaseMs)
   }
 
   /** Restarts the timer if `id` holds the lease. */

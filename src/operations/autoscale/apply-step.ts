@@ -12,9 +12,9 @@ import {
 import { freeSetId } from '../launch/set-layout.ts'
 import { type CarriedSlots, SetOperator, type SetWork } from '../operators/set-operator.ts'
 import { SlotOperator } from '../operators/slot-operator.ts'
-import { TransferOperator } from '../operators/transfer-operator.ts'
-import { leaseEnvironment } from '../roll/maintenance-lease.ts'
+import { confirmMaintenanceLease, leaseEnvironment } from '../roll/maintenance-lease.ts'
 import { superviseProcessGroup } from '../roll/process-group.ts'
+import { Stops } from '../roll/stops.ts'
 import type { Step } from './advice.ts'
 
 const operatorTimeoutMs = 60_000
@@ -43,7 +43,10 @@ export async function applyStep(
   const { control, local } = target
   const work = { batchesAtOnce, ...options }
   const sets = new SetOperator(control, operatorTimeoutMs)
-  const call = (set = '', node = '') => runCommand(options, { action: step.do, set, node })
+  const call = async (set = '') => {
+    await confirmMaintenanceLease()
+    await runCommand(options, { action: step.do, set, node: '' })
+  }
   switch (step.do) {
     case 'move':
       return mustBeWhole(await new SlotOperator(control, operatorTimeoutMs).carry(step.moves, work))
@@ -65,9 +68,25 @@ export async function applyStep(
     case 'add-gateway':
       return await (local ? addGateway(local, step.set) : call(step.set))
     case 'remove-gateway':
-      await new TransferOperator(control).drain(step.id)
-      return await (local ? retireNode(local, step.node) : call(step.set, step.node))
+      return await removeGateway(target, step, options)
   }
+}
+
+async function removeGateway(
+  { control, local }: SetTarget,
+  { do: action, id, set, node }: Extract<Step, { do: 'remove-gateway' }>,
+  options: ApplyOptions
+): Promise<void> {
+  const stops = new Stops(control)
+  const status = await control.node(node).status(true)
+  await stops.afterDrain([id], async () => {
+    if (local === undefined) {
+      await stops.permit([node])
+      return await runCommand(options, { action, set, node })
+    }
+    await local.stopNodeWith(node, () => stops.stop(status, { graceful: true, restart: false }))
+    await retireNode(local, node)
+  })
 }
 
 function mustBeWhole({ moved, total }: CarriedSlots): void {

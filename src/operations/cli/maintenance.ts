@@ -1,6 +1,6 @@
 import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import type { Command } from 'commander'
-import { withMaintenanceLease } from '#roll/maintenance-lease.ts'
+import { leaseVariable, withMaintenanceLease } from '#roll/maintenance-lease.ts'
 import { reportFailure } from './failure.ts'
 import { requestStop } from './stop-signals.ts'
 
@@ -29,5 +29,6 @@ export function inMaintenance<T>(
     if (requestStop()) return
     process.exit(reportFailure(error, process.argv.includes('--json')))
   }
-  return withMaintenanceLease(control, { purpose, withoutArbiters, onLost }, work)
+  const inherited = process.env[leaseVariable] || undefined
+  return withMaintenanceLease(control, { purpose, withoutArbiters, inherited, onLost }, work)
 }

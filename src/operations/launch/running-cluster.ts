@@ -304,6 +304,17 @@ export class RunningCluster {
     return this.#end(this.#alive(id), timeoutMs)
   }
 
+  /** Like `stopNode`, once `request` has made the node begin to stop. Throws its errors. */
+  async stopNodeWith(id: string, request: () => Promise<void>): Promise<StopReport> {
+    const node = this.#alive(id)
+    this.#stoppedHere.add(node.pid)
+    await request().catch(error => {
+      this.#stoppedHere.delete(node.pid)
+      throw error
+    })
+    return this.#end(node, stopTimeoutMs)
+  }
+
   /** Sends SIGKILL and waits until the process has exited. */
   async killNode(id: string): Promise<StopReport> {
     return this.#end(this.#alive(id), 0)

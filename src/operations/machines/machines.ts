@@ -13,7 +13,9 @@ import { quoted } from '../deploy/templates.ts'
 import { continuationOf } from '../doctor/deployment-checks.ts'
 import { ReplicaOperator } from '../operators/replica-operator.ts'
 import { TransferOperator } from '../operators/transfer-operator.ts'
+import { confirmMaintenanceLease } from '../roll/maintenance-lease.ts'
 import { Roll } from '../roll/roll.ts'
+import { retireMachine } from '../roll/stops.ts'
 import { installedSources, mustConsent, mustKeepGuarantees } from './consent.ts'
 import { applyCertificate, planDomain } from './domain.ts'
 import { awaitNodes, installAll, leftovers, prepareInstall, uninstall } from './install.ts'
@@ -109,6 +111,7 @@ export async function runChange(
       await site.shell(host, `[ ! -d /etc/ringset ] || { ${script}; }`, text)
   }
   for (let done = change.done; done < change.steps.length; done++) {
+    await confirmMaintenanceLease()
     const text = `${JSON.stringify({ ...change, done, hasBegun: true }, null, 2)}\n`
     write(path, text)
     await share(
@@ -233,6 +236,7 @@ async function runStep(run: Run, step: Step): Promise<void> {
     case 'stop-store':
       // Replicate first, because the machine may have the only copy of a file.
       if (await hasWholeStore(run, step.host)) await replicate(run, readSetup(directory).seaweedfs!)
+      await confirmMaintenanceLease()
       return void (await run.shell(step.host, `systemctl stop ${storeUnits}`))
     case 'erase-store':
       return eraseStore(run, step.host)
@@ -322,7 +326,6 @@ async function backUp(run: Run): Promise<void> {
 function stop(run: Run): Promise<void> {
   return withNodes(run, run.lost, async (control, { nodes }) => {
     const { seaweedfs = [] } = readSetup(run.directory)
-    const operator = new TransferOperator(control)
     for (const host of run.request.remove) {
       if (run.lost.includes(host)) {
         // Verify the machine first, because its hostname may resolve to another deployment by now.
@@ -337,12 +340,8 @@ function stop(run: Run): Promise<void> {
       }
       // Replicate first, because the machine may have the only copy of a file.
       if (seaweedfs.includes(host)) await replicate(run, seaweedfs)
-      const roles = nodes.flatMap(node => (node.host === host ? node.roles : []))
-      // Any clients left after the drain reconnect when the machine stops.
-      await Promise.allSettled(
-        roles.map(role => role.role === 'transfer' && operator.drain(role.id))
-      )
-      await uninstall(run, host, leftovers.keys)
+      const ids = nodes.flatMap(node => (node.host === host ? node.id : []))
+      await retireMachine(control, ids, () => uninstall(run, host, leftovers.keys))
     }
   })
 }

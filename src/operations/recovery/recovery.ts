@@ -80,7 +80,7 @@ export class Recovery {
     if (!isDamaged(found)) this.#mustHaveLeaders(found)
     else if (!hasLevel(found.table, featureLevels.chosenHistory)) {
       const text =
-        'the upgrade is not finalized: run `ringset upgrade --rollback`, and repair the cluster with the previous version'
+        'the upgrade is not finalized: run `ringset upgrade --rollback PROGRAM --force`, and repair the cluster with the previous version'
       throw new RingsetError('FEATURE_DISABLED', text)
     }
     const undecided = found.resumed.flatMap(({ group, chosen }) => (chosen ? [] : group.set))

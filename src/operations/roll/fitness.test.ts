@@ -1,9 +1,10 @@
 import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import { parseConfig } from '@ringset/server/config/config.ts'
 import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
+import { stopFault } from '@ringset/server/services/health/stop-safety.ts'
 import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { describe, expect, it } from 'vitest'
-import { nextNode, stopFault, wholenessFault } from './fitness.ts'
+import { nextNode, wholenessFault } from './fitness.ts'
 
 const gateway = (n: number) => [
   { role: 'transfer' as const, id: `t${n}`, set: 's1', tcpPort: 100 + n },
@@ -79,7 +80,9 @@ function sampleOf(scene: Scene): ClusterSample {
       bootId: 7,
       epoch: epochs[id] ?? 5,
       routers: kinds.includes('router') ? routers : [],
-      arbiters: kinds.includes('arbiter') ? arbiters : []
+      arbiters: kinds.includes('arbiter') ? arbiters : [],
+      transfers: kinds.includes('transfer') ? [{ set: 's1' }] : [],
+      logics: kinds.includes('logic') ? [{ set: 's1' }] : []
     })
     const answered = silent.includes(id) ? undefined : status
     return { id, controlAddress: '', status: answered, error: undefined }
@@ -104,7 +107,7 @@ function sampleOf(scene: Scene): ClusterSample {
 describe('a rolling restart', () => {
   it('is allowed when all groups are up to date and all nodes have the same table', () => {
     expect(wholenessFault(config, sampleOf({}))).toBeUndefined()
-    for (const { id } of config.nodes) expect(stopFault(config, sampleOf({}), id)).toBeUndefined()
+    for (const { id } of config.nodes) expect(stopFault(sampleOf({}), [id])).toBeUndefined()
     expect(wholenessFault(config, sampleOf({ behind: ['n2', 1_000] }))).toBeUndefined()
   })
 
@@ -138,12 +141,22 @@ describe('a rolling restart', () => {
     [{ voters: [1] }, 'n1', 'QUORUM_AT_RISK'],
     [{ quarantined: 'n3' }, 'n2', 'QUORUM_AT_RISK'],
     [{ quarantined: 'n3' }, 'n3', undefined],
+    [{ silent: ['n3'] }, 'n2', 'QUORUM_AT_RISK'],
+    [{ silent: ['n3'] }, 'a2', undefined],
+    [{ state: ['n3', 'stopping'] }, 'n2', 'QUORUM_AT_RISK'],
+    [{ isolated: 'n3' }, 'n2', 'QUORUM_AT_RISK'],
+    [{ behind: ['n3', 1_001] }, 'n2', 'QUORUM_AT_RISK'],
+    [{ leader: 'nobody' }, 'n2', 'NO_LEADER'],
+    [{ outgoing: [1, 2] }, 'n2', 'CHANGE_PENDING'],
+    [{}, 'n2 a2', undefined],
+    [{}, 'n2 n3', 'QUORUM_AT_RISK'],
+    [{ transfers: ['up', 'down', 'up'], silent: ['n1'] }, 'g', 'LAST_TRANSFER'],
     [{ transfers: ['up', 'draining', 'down'] }, 'n1', 'LAST_TRANSFER'],
     [{ transfers: ['up', 'draining', 'down'] }, 'n2', undefined],
     [{ transfers: ['up', 'draining', 'down'] }, 'n3', undefined],
     [{ transfers: ['draining', 'draining', 'up'] }, 'g', 'LAST_TRANSFER']
   ])('with %j returns for node %s: %s', (scene, node, code) => {
-    expect(stopFault(config, sampleOf(scene), node)?.code).toBe(code)
+    expect(stopFault(sampleOf(scene), node.split(' '))?.code).toBe(code)
   })
 })
 
@@ -157,8 +170,8 @@ it.each([
     const shortages = id === 'n1' ? [{ resource: 'detour', peer: 'n2', via: 'n3' }] : []
     Object.assign(status!, { peerAddress: `${hosts[id] ?? rest}:1`, shortages })
   }
-  expect(stopFault(config, sample, 'n3')?.code).toBe(code)
-  expect(stopFault(config, sample, 'n2')).toBeUndefined()
+  expect(stopFault(sample, ['n3'])?.code).toBe(code)
+  expect(stopFault(sample, ['n2'])).toBeUndefined()
 })
 
 describe('the order of a rolling restart', () => {

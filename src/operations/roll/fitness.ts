@@ -1,43 +1,30 @@
 import { RingsetError } from '@ringset/base/errors.ts'
-import { onOtherMachines } from '@ringset/protocol/paths/machines.ts'
 import {
   type ClusterConfig,
   type NodeConfig,
   withoutRolesOf
 } from '@ringset/server/config/schema/schema.ts'
 import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
+import type { ReplicaView } from '@ringset/server/services/control/cluster-status.ts'
 import {
-  clusterStatus,
-  listedSets,
-  type RaftGroupView,
-  type ReplicaView
-} from '@ringset/server/services/control/cluster-status.ts'
+  isFit,
+  type NamedGroup,
+  namedGroups,
+  type StopScope
+} from '@ringset/server/services/health/stop-safety.ts'
 import { readiness, unlistedSets } from '../launch/readiness.ts'
-
-interface Scope {
-  /** Ignores the arbiter group, and the routing table, which cannot change without it. */
-  readonly withoutArbiters?: boolean | undefined
-}
-
-interface NamedGroup {
-  /** `arbiter` or the set's id. */
-  readonly id: string
-  /** The name used in messages. */
-  readonly name: string
-  readonly view: RaftGroupView
-}
 
 /**
  * The first fault of any group, as an error that names the group. Undefined when every replica of
  * every group is up, healthy and up to date.
  */
-export function raftGroupFault(sample: ClusterSample, scope?: Scope): RingsetError | undefined {
+export function raftGroupFault(sample: ClusterSample, scope?: StopScope): RingsetError | undefined {
   const lost = sample.table?.sets.find(({ state }) => state === 'lost')
   if (lost !== undefined) {
     const text = `set ${lost.id} is lost: first complete its recovery with \`ringset recover\``
     return new RingsetError('SET_LOST', text, { set: lost.id })
   }
-  for (const group of groupsOf(sample, scope)) {
+  for (const group of namedGroups(sample, scope)) {
     const fault = faultOf(group)
     if (fault !== undefined) return fault
   }
@@ -51,7 +38,7 @@ export function raftGroupFault(sample: ClusterSample, scope?: Scope): RingsetErr
 export function wholenessFault(
   config: ClusterConfig,
   sample: ClusterSample,
-  scope?: Scope
+  scope?: StopScope
 ): RingsetError | undefined {
   const fault = raftGroupFault(sample, scope)
   if (fault !== undefined) return fault
@@ -73,66 +60,6 @@ export function wholenessFault(
     'CHANGE_PENDING',
     `node ${stale.id} does not have table epoch ${epoch} yet`
   )
-}
-
-/**
- * Returns the reason why a node must not stop now, if any. Stopping it might cost a group its
- * majority, a set its last gateway or logic service, or a broken link its last detour.
- */
-export function stopFault(
-  config: ClusterConfig,
-  sample: ClusterSample,
-  nodeId: string,
-  scope?: Scope
-): RingsetError | undefined {
-  for (const { id, name, view } of groupsOf(sample, scope)) {
-    const voters = view.replicas.filter(({ voter }) => voter)
-    const others = voters.filter(({ node }) => node !== nodeId)
-    const needed = (voters.length >> 1) + 1
-    const left = others.filter(isFit).length
-    if (others.length === voters.length || left >= needed) continue
-    const text = `${name}: without node ${nodeId}, ${left} of ${voters.length} voters would be left, but ${needed} are needed`
-    return new RingsetError('QUORUM_AT_RISK', text, { group: id, node: nodeId })
-  }
-  const node = config.nodes.find(({ id }) => id === nodeId)!
-  for (const role of node.roles) {
-    if (role.role !== 'transfer' && role.role !== 'logic') continue
-    const set = sample.table?.sets.find(({ id }) => id === role.set)
-    if (sample.table !== undefined && set === undefined) continue
-    const list = role.role === 'transfer' ? set?.transfers : set?.logics
-    if (list?.some(other => other.nodeId !== nodeId && other.state === 'up')) continue
-    const what = role.role === 'transfer' ? 'gateway' : 'logic'
-    const text = `every running ${what} of set ${role.set} is on node ${nodeId}`
-    return new RingsetError('LAST_TRANSFER', text, { group: role.set, node: nodeId })
-  }
-  return detourFault(sample, nodeId)
-}
-
-/**
- * Checks whether the node is the only detour for a broken link. If so, stopping it would disconnect
- * the link's two ends.
- */
-function detourFault({ nodes }: ClusterSample, nodeId: string): RingsetError | undefined {
-  const places = nodes.flatMap(({ status }) =>
-    status
-      ? { nodeId: status.nodeId, address: status.peerAddress, shortages: status.shortages }
-      : []
-  )
-  for (const end of places) {
-    for (const { peer } of end.shortages.filter(({ via }) => via === nodeId)) {
-      const otherEnd = places.find(place => place.nodeId === peer) ?? end
-      const forwarders = onOtherMachines(otherEnd, onOtherMachines(end, places))
-      if (forwarders.some(place => place.nodeId !== nodeId)) continue
-      const text = `node ${nodeId} is the only path between ${end.nodeId} and ${peer}, so it cannot stop until their link is repaired`
-      return new RingsetError('QUORUM_AT_RISK', text, { node: nodeId })
-    }
-  }
-  return undefined
-}
-
-/** Whether no group could ever tolerate losing a voter, as on a single server. */
-export function lacksRedundancy(sample: ClusterSample): boolean {
-  return groupsOf(sample).every(({ view }) => view.replicas.filter(({ voter }) => voter).length < 3)
 }
 
 /**
@@ -159,21 +86,13 @@ export function expectedPauseMs({ nodes }: ClusterSample, getsSignal: boolean): 
  * leads the fewest groups, to minimize elections, and then follow configuration order.
  */
 export function nextNode(nodes: readonly NodeConfig[], sample: ClusterSample): NodeConfig {
-  const leaders = groupsOf(sample).map(({ view }) => view.leader)
+  const leaders = namedGroups(sample).map(({ view }) => view.leader)
   const rank = ({ id, roles }: NodeConfig): number => {
     const kinds = roles.map(({ role }) => role)
     const phase = kinds.includes('arbiter') ? 0 : kinds.includes('router') ? 1 : 2
     return phase * 1_000_000 + leaders.filter(leader => leader === id).length
   }
   return nodes.reduce((best, node) => (rank(node) < rank(best) ? node : best))
-}
-
-function groupsOf(sample: ClusterSample, scope?: Scope): NamedGroup[] {
-  const { arbiter, sets } = clusterStatus(sample)
-  return [
-    ...(scope?.withoutArbiters ? [] : [{ id: 'arbiter', name: 'the arbiters', view: arbiter }]),
-    ...listedSets({ sets }).map(({ id, router }) => ({ id, name: `set ${id}`, view: router }))
-  ]
 }
 
 function faultOf({ id, name, view }: NamedGroup): RingsetError | undefined {
@@ -206,8 +125,4 @@ function faultOf({ id, name, view }: NamedGroup): RingsetError | undefined {
     }
   }
   return undefined
-}
-
-function isFit({ role }: ReplicaView): boolean {
-  return role === 'leader' || role === 'follower' || role === 'learner'
 }

@@ -3,7 +3,7 @@
  *
  * A rolling restart waits for a healthy cluster before each node. But only the previous version can
  * repair a cluster whose upgrade is not finalized. So this restarts the responsive nodes without
- * that wait, and needs no leader.
+ * that wait. The cluster still refuses a stop that costs a majority, unless the operator forces it.
  */
 
 import { RingsetError } from '@ringset/base/errors.ts'

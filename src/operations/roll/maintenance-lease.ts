@@ -1,6 +1,5 @@
 /* The holder's side of the arbiters' maintenance lease (ADR 473). */
 
-import { AsyncLocalStorage } from 'node:async_hooks'
 import { randomUUID } from 'node:crypto'
 import { existsSync, readlinkSync } from 'node:fs'
 import { hostname } from 'node:os'
@@ -17,6 +16,12 @@ import {
 import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import type { ControlClient } from '@ringset/server/services/control/control-client.ts'
 import type { RequestOf } from '@ringset/server/services/control/control-source.ts'
+import {
+  type HeldLease,
+  heldLease,
+  leaseFault,
+  renewAtLeader
+} from '@ringset/server/services/control/fencing.ts'
 import { holderLives, ownHolder } from '../launch/launch-lock.ts'
 
 export interface LeaseOptions {
@@ -27,7 +32,9 @@ export interface LeaseOptions {
    * held by another command.
    */
   readonly withoutArbiters?: boolean | undefined
-  /** Called when the lease has expired and another command has taken it. Must stop the work. */
+  /** The id of a lease that a parent process holds. The work then runs under that lease. */
+  readonly inherited?: string | undefined
+  /** Called when the lease has expired. Must stop the work. */
   onLost(error: Error): void
 }
 
@@ -36,14 +43,12 @@ type LeaseHolder = NonNullable<RequestOf<'changeMaintenanceLease'>['holder']>
 const renewEveryMs = maintenanceLeaseMs / 6
 const purposeCharactersMax = 80
 /** The environment variable through which a child process shares its parent's lease. */
-const leaseVariable = 'RINGSET_MAINTENANCE_LEASE'
-
-const current = new AsyncLocalStorage<MaintenanceLease>()
+export const leaseVariable = 'RINGSET_MAINTENANCE_LEASE'
 
 /**
  * Runs `work` while this process holds the maintenance lease. Clusters older than version 4.0 have
- * no such lease. Throws ALREADY_RUNNING with the name of the holder, and NO_LEADER if the arbiters
- * are down.
+ * no such lease. The control calls of `work` are fenced. Throws ALREADY_RUNNING with the name of
+ * the holder, MAINTENANCE_LEASE_LOST, and NO_LEADER if the arbiters are down.
  */
 export async function withMaintenanceLease<T>(
   control: ClusterControl,
@@ -51,12 +56,13 @@ export async function withMaintenanceLease<T>(
   work: () => Promise<T>
 ): Promise<T> {
   const lease = new MaintenanceLease(control, options)
-  if (!(await lease.take())) return await work()
+  if (!(await lease.begin())) return await work()
+  if (options.inherited !== undefined) return await heldLease.run(lease, work)
   const finished = new AbortController()
   const renewals = lease.renewUntil(finished.signal)
   renewals.catch(options.onLost)
   try {
-    return await current.run(lease, work)
+    return await heldLease.run(lease, work)
   } finally {
     finished.abort()
     // If the lease was lost, that error replaces the result of the interrupted work.
@@ -66,86 +72,121 @@ export async function withMaintenanceLease<T>(
 }
 
 /**
- * Call this right before a node is stopped: the process may have been suspended, or cut off from
- * the arbiters, for longer than the lease lasts. Throws as `withMaintenanceLease` does, and does
- * nothing outside of it.
+ * Call this right before an action that no node can fence, such as a script: the process may have
+ * been suspended, or cut off from the arbiters, for longer than the lease lasts. Throws as
+ * `withMaintenanceLease` does, and does nothing while the work runs without a lease.
  */
 export async function confirmMaintenanceLease(): Promise<void> {
-  await current.getStore()?.take()
+  const lease = heldLease.getStore()
+  if (lease?.token !== undefined) await lease.confirm()
 }
 
 /** The variables with which a `ringset` command in a child process shares the current lease. */
 export function leaseEnvironment(): Record<string, string> {
-  const lease = current.getStore()
-  return lease === undefined ? {} : { [leaseVariable]: lease.holder.id }
+  const token = heldLease.getStore()?.token
+  return token === undefined ? {} : { [leaseVariable]: token }
 }
 
-class MaintenanceLease {
-  readonly holder: LeaseHolder
+class MaintenanceLease implements HeldLease {
+  readonly #holder: LeaseHolder
   readonly #arbiters: ArbiterCalls<ControlClient>
   readonly #withoutArbiters: boolean
+  /** Once the lease was acquired, it is only renewed. */
+  #isAcquired: boolean
+  /** Whether the work continues during an outage of the arbiters. */
+  #isOverridden = false
+  #loss: RingsetError | undefined
 
-  constructor(control: ClusterControl, { purpose, withoutArbiters = false }: LeaseOptions) {
+  constructor(control: ClusterControl, options: LeaseOptions) {
+    const { purpose, inherited, withoutArbiters = false } = options
     const { SUDO_USER, USER = 'an operator' } = process.env
     const since = `${new Date().toISOString().slice(0, 19)}Z`
     this.#arbiters = new ArbiterCalls(control, operatorTimeoutMs)
     this.#withoutArbiters = withoutArbiters
-    this.holder = {
-      id: randomUUID(),
+    this.#isAcquired = inherited !== undefined
+    this.#holder = {
+      id: inherited ?? randomUUID(),
       description: `${purpose.slice(0, purposeCharactersMax)}, started by ${SUDO_USER ?? USER} on ${hostname()} (pid ${process.pid}) at ${since}`,
       process: `${pidScope()}\n${ownHolder()}`
     }
   }
 
-  /**
-   * Acquires or renews the lease. Resolves with false if this process needs no lease of its own.
-   */
-  async take(): Promise<boolean> {
-    try {
-      if (!hasLevel(await this.#arbiters.table(), featureLevels.maintenanceLease)) return false
-      let holder = await this.#change(this.holder, false)
-      if (holder !== undefined && holder.id === process.env[leaseVariable]) return false
-      if (holder !== undefined && hasExited(holder)) {
-        await this.#change(holder, true)
-        holder = await this.#change(this.holder, false)
-      }
-      this.#refuseOther(holder)
-    } catch (error) {
-      if (!isOutage(error)) throw error
-      // The periodic renewal acquires the lease as soon as the arbiters are back.
-      if (this.#withoutArbiters) return true
-      const text = `cannot take the maintenance lease: ${error.message}. Restarts, upgrades and machine changes accept --without-arbiters if nobody else is working on the cluster`
-      throw new RingsetError(error.code, text, {}, error)
-    }
+  get token(): string | undefined {
+    const isFenced = this.#loss !== undefined || (this.#isAcquired && !this.#isOverridden)
+    return isFenced ? this.#holder.id : undefined
+  }
+
+  /** Acquires the lease. Resolves with false if the cluster is too old to have one. */
+  async begin(): Promise<boolean> {
+    const table = await this.#arbiters.table().catch(error => this.#onFailure(error))
+    if (table !== undefined && !hasLevel(table, featureLevels.maintenanceLease)) return false
+    await this.confirm()
     return true
+  }
+
+  async confirm(): Promise<void> {
+    try {
+      const loss = this.#loss ?? (await (this.#isAcquired ? this.#renew() : this.#acquire()))
+      this.#loss ??= loss
+      this.#isOverridden = false
+    } catch (error) {
+      this.#onFailure(error)
+    }
+    if (this.#loss !== undefined) throw this.#loss
   }
 
   async renewUntil(finished: AbortSignal): Promise<void> {
     for (;;) {
       await pause(renewEveryMs, finished)
       if (finished.aborted) return
-      // Failures are expected while an arbiter restarts. The next node stops only after `take`.
-      this.#refuseOther(await this.#change(this.holder, false).catch(() => undefined))
+      // Failures are expected while an arbiter restarts. The nodes refuse to act in the meantime.
+      await this.confirm().catch(() => {})
+      if (this.#loss !== undefined) throw this.#loss
     }
   }
 
   /** Releases the lease. If this fails, the lease expires on its own. */
   async release(): Promise<void> {
-    await this.#change(this.holder, true).catch(() => {})
+    await this.#change(this.#holder, true).catch(() => {})
+  }
+
+  /** Throws, unless the arbiters are down and the operator has allowed for that. */
+  #onFailure(error: unknown): undefined {
+    if (!isOutage(error)) throw error
+    // The periodic renewal acquires the lease as soon as the arbiters are back.
+    this.#isOverridden = this.#withoutArbiters
+    if (this.#isOverridden) return undefined
+    const text = `cannot take the maintenance lease: ${error.message}. Restarts, upgrades and machine changes accept --without-arbiters if nobody else is working on the cluster`
+    throw new RingsetError(error.code, text, {}, error)
+  }
+
+  /** Returns the refusal if another command holds the lease. */
+  async #acquire(): Promise<RingsetError | undefined> {
+    let holder = await this.#change(this.#holder, false)
+    if (holder !== undefined && hasExited(holder)) {
+      await this.#change(holder, true)
+      holder = await this.#change(this.#holder, false)
+    }
+    if (holder === undefined || holder.id === this.#holder.id) {
+      this.#isAcquired = true
+      return undefined
+    }
+    const text = `the maintenance lease is held by ${holder.description}; it expires ${maintenanceLeaseMs / 1_000} s after that process stops`
+    return new RingsetError('ALREADY_RUNNING', text, {
+      holder: holder.description,
+      remedy: 'Wait for it to finish, and then retry.'
+    })
+  }
+
+  /** Returns the refusal if the lease has ended. */
+  async #renew(): Promise<RingsetError | undefined> {
+    const { id } = this.#holder
+    return leaseFault(await this.#arbiters.ask(leader => renewAtLeader(leader, id)), id)
   }
 
   async #change(holder: LeaseHolder, isRelease: boolean): Promise<LeaseHolder | undefined> {
     const request = { holder, isRelease }
     return (await this.#arbiters.ask(({ calls }) => calls.changeMaintenanceLease(request))).holder
-  }
-
-  #refuseOther(holder: LeaseHolder | undefined): void {
-    if (holder === undefined || holder.id === this.holder.id) return
-    const text = `the maintenance lease is held by ${holder.description}; it expires ${maintenanceLeaseMs / 1_000} s after that process stops`
-    throw new RingsetError('ALREADY_RUNNING', text, {
-      holder: holder.description,
-      remedy: 'Wait for it to finish, and then retry.'
-    })
   }
 }
 

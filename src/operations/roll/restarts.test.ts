@@ -13,7 +13,9 @@ const before = statusWith({
 /** Simulates a node that reports `bootId` after the command has run. */
 function restartsWith(command: string | undefined, bootId = 2, timeoutMs = 10_000): Restarts {
   const sample = async () => ({ nodes: [{ id: 'm2', status: { ...before, bootId } }] })
-  return new Restarts({ sample } as unknown as ClusterControl, { command, timeoutMs })
+  const node = () => ({ calls: { checkStop: async () => ({}) } })
+  const control = { sample, node, slowdown: () => 1 } as unknown as ClusterControl
+  return new Restarts(control, { command, timeoutMs })
 }
 
 describe('the restart of a node', () => {

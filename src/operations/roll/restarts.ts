@@ -4,10 +4,11 @@ import { waitUntil } from '@ringset/base/wait.ts'
 import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import type { NodeStatus } from '@ringset/server/services/control/control-source.ts'
 import type { RunningCluster } from '../launch/running-cluster.ts'
-import { confirmMaintenanceLease, leaseEnvironment } from './maintenance-lease.ts'
+import { leaseEnvironment } from './maintenance-lease.ts'
 import { superviseProcessGroup } from './process-group.ts'
+import { type StopOptions, Stops } from './stops.ts'
 
-export interface RestartOptions {
+export interface RestartOptions extends StopOptions {
   /** The processes that `up` has started on this machine, if any. */
   readonly local?: RunningCluster | undefined
   /** A shell command that restarts the node `$RINGSET_NODE` on the machine `$RINGSET_HOST`. */
@@ -24,10 +25,12 @@ const pollMs = 200
 export class Restarts {
   readonly #control: ClusterControl
   readonly #options: RestartOptions
+  readonly #stops: Stops
 
   constructor(control: ClusterControl, options: RestartOptions) {
     this.#control = control
     this.#options = options
+    this.#stops = new Stops(control, options)
   }
 
   /** Why a running node cannot be restarted from here. */
@@ -40,7 +43,7 @@ export class Restarts {
 
   /**
    * Restarts a node, and resolves with the status of the new process. Throws RESTART_FAILED,
-   * NODE_FAILED, TIMEOUT.
+   * NODE_FAILED, TIMEOUT, and the refusals of `Stops`.
    * @param before the status of the running process.
    * @param onStopped called when that process has exited or was asked to stop.
    * @param graceful if false, a supervised node does not wait for others to take over its work.
@@ -48,27 +51,20 @@ export class Restarts {
   async restart(before: NodeStatus, onStopped: () => void, graceful = true): Promise<NodeStatus> {
     const { local, command } = this.#options
     const { nodeId } = before
-    await confirmMaintenanceLease()
-    if (command !== undefined) await this.#run(command, before)
-    else if (local?.isRunning(nodeId)) {
-      const { how } = await local.stopNode(nodeId)
+    if (command !== undefined) {
+      await this.#stops.permit([nodeId])
+      await this.#run(command, before)
+    } else if (local?.isRunning(nodeId)) {
+      const { how } = await local.stopNodeWith(nodeId, () =>
+        this.#stops.stop(before, { graceful: true, restart: false })
+      )
       if (how === 'stuck') throw new RingsetError('NODE_FAILED', `node ${nodeId} cannot be stopped`)
       onStopped()
       await local.startNode(nodeId)
       return this.#replaced(before)
-    } else await this.#requestExit(nodeId, graceful)
+    } else await this.#stops.stop(before, { graceful, restart: true })
     onStopped()
     return this.#replaced(before)
-  }
-
-  async #requestExit(nodeId: string, graceful: boolean): Promise<void> {
-    try {
-      await this.#control.node(nodeId).calls.stop({ graceful, restart: true })
-    } catch (error) {
-      // Tolerate an unknown outcome, because the node may have closed the connection before
-      // responding.
-      if (!(error instanceof RingsetError) || error.outcome !== 'unknown') throw error
-    }
   }
 
   /** Runs the restart command in its own process group, so that Ctrl-C does not interrupt it. */

@@ -10,17 +10,12 @@ import type {
   ClusterSample
 } from '@ringset/server/services/control/cluster-control.ts'
 import type { NodeStatus } from '@ringset/server/services/control/control-source.ts'
+import { lacksRedundancy, stopFault } from '@ringset/server/services/health/stop-safety.ts'
 import { reportedConfig } from '../launch/reported-config.ts'
-import { type DrainProgress, TransferOperator } from '../operators/transfer-operator.ts'
-import {
-  expectedPauseMs,
-  lacksRedundancy,
-  nextNode,
-  raftGroupFault,
-  stopFault,
-  wholenessFault
-} from './fitness.ts'
+import type { DrainProgress } from '../operators/transfer-operator.ts'
+import { expectedPauseMs, nextNode, raftGroupFault, wholenessFault } from './fitness.ts'
 import { type RestartOptions, Restarts } from './restarts.ts'
+import { Stops } from './stops.ts'
 
 export interface RolledCluster {
   readonly control: ClusterControl
@@ -80,10 +75,6 @@ export interface RollOptions extends RestartOptions {
    * The version that each node must have after its restart. By default, any version is accepted.
    */
   readonly version?: string | undefined
-  /** Also restarts a cluster without redundancy, at the cost of a brief outage. */
-  readonly mayPause?: boolean
-  /** Set if the arbiters are down. Only the sets then need to be healthy. */
-  readonly withoutArbiters?: boolean | undefined
   /** When aborted, the rolling restart stops after the current node. */
   readonly signal?: AbortSignal
   readonly onProgress: (progress: RollProgress) => void
@@ -97,14 +88,14 @@ const settleMs = 10_000
 const checkMs = 1_000
 
 /**
- * Restarts the nodes of a running cluster, one at a time. A node is stopped only when all groups
- * are healthy and keep their majority without it. Its gateways are drained, and it transfers
+ * Restarts the nodes of a running cluster, one at a time. A node's turn begins when the cluster is
+ * healthy. Its gateways are drained, and then the cluster decides whether it may stop. It transfers
  * leadership when it stops. The next node is restarted only after the previous node has caught up.
  */
 export class Roll {
   readonly #cluster: RolledCluster
   readonly #restarts: Restarts
-  readonly #operator: TransferOperator
+  readonly #stops: Stops
   readonly #options: RollOptions
   #total: number
   /** Nodes that were not restarted yet. */
@@ -114,7 +105,7 @@ export class Roll {
   /** Throws SET_UNKNOWN, and USAGE for an unknown host. */
   constructor(cluster: RolledCluster, options: RollOptions) {
     this.#cluster = cluster
-    this.#operator = new TransferOperator(cluster.control)
+    this.#stops = new Stops(cluster.control, options)
     this.#options = options
     this.#restarts = new Restarts(cluster.control, options)
     this.#left = onHosts(cluster, nodesOf(cluster, options.sets), options.hosts)
@@ -142,23 +133,29 @@ export class Roll {
   }
 
   /**
-   * Throws, with the name of the group, when the cluster is not healthy or one of the nodes must
-   * not stop.
+   * Throws, with the name of the group, when the cluster is not healthy or one of the nodes could
+   * not stop now. This only avoids starting a restart that cannot finish, and permits nothing.
    * @param withinMs how long to wait for the cluster to become healthy.
    */
   async check(withinMs = checkMs): Promise<void> {
     const getsSignal = (this.#options.local ?? this.#options.command) !== undefined
-    await this.#whole(withinMs, (sample, config) => {
+    const { force } = this.#options
+    const sample = await this.#whole(withinMs, sample => {
       this.#pauseMs =
         this.#options.mayPause && lacksRedundancy(sample) ? expectedPauseMs(sample, getsSignal) : 0
-      const faults = this.#left.map(({ id }) => {
-        const status = statusOf(sample, id)
-        return (
-          fileFault(status) ?? this.#stopFault(config, sample, id) ?? this.#restarts.fault(status)
-        )
-      })
-      return faults.find(fault => fault !== undefined)
+      return this.#firstFault(sample)
     })
+    const fault = force && this.#firstFault(sample)
+    if (fault) throw fault
+  }
+
+  #firstFault(sample: ClusterSample): RingsetError | undefined {
+    const faults = this.#left.map(({ id }) => {
+      const status = statusOf(sample, id)
+      const risk = this.#options.force ? undefined : stopFault(sample, [id], this.#options)
+      return fileFault(status) ?? risk ?? this.#restarts.fault(status)
+    })
+    return faults.find(fault => fault !== undefined)
   }
 
   /**
@@ -182,38 +179,34 @@ export class Roll {
     }
   }
 
-  #stopFault(config: ClusterConfig, sample: ClusterSample, id: string): RingsetError | undefined {
-    return this.#pauseMs > 0 ? undefined : stopFault(config, sample, id, this.#options)
-  }
-
-  /** Waits until the cluster can tolerate losing the next node. */
+  /** Waits until the cluster is healthy, and returns the next node. */
   async #choose(): Promise<{ node: NodeConfig; before: NodeStatus }> {
-    const sample = await this.#whole(settleMs, (sample, config) => {
-      return this.#stopFault(config, sample, nextNode(this.#left, sample).id)
-    })
+    const sample = await this.#whole(this.#options.force ? 0 : settleMs)
     const node = nextNode(this.#left, sample)
     return { node, before: statusOf(sample, node.id) }
   }
 
   /**
    * Waits until the cluster is healthy and `more` finds no fault. Throws the fault after the
-   * timeout.
+   * timeout. A forced restart waits only briefly, and then continues.
    */
   async #whole(
     withinMs: number,
-    more: (sample: ClusterSample, config: ClusterConfig) => RingsetError | undefined,
+    more: (sample: ClusterSample) => RingsetError | undefined = () => undefined,
     onFault: (fault: RingsetError) => void = () => {}
   ): Promise<ClusterSample> {
     const { config, control } = this.#cluster
+    const { force } = this.#options
     const look = async (isLast: boolean) => {
       const sample = await control.sample()
-      const fault = wholenessFault(config, sample, this.#options) ?? more(sample, config)
-      if (fault === undefined) return sample
+      const fault = wholenessFault(config, sample, this.#options) ?? more(sample)
+      if (fault === undefined || (isLast && force)) return sample
       if (isLast) throw fault
       onFault(fault)
       return undefined
     }
-    return (await waitUntil(look, { timeoutMs: withinMs, intervalMs: pollMs }))!
+    const timeoutMs = force ? Math.min(withinMs, settleMs) : withinMs
+    return (await waitUntil(look, { timeoutMs, intervalMs: pollMs }))!
   }
 
   /** Restarts one node, and resolves with the status of the new process. */
@@ -224,34 +217,18 @@ export class Roll {
       table?.sets.some(other => other.id === set) ?? true
     const gateways =
       this.#pauseMs > 0 ? [] : before.transfers.filter(isListed).map(gateway => gateway.id)
-    const after = await this.#drain(id, gateways, startMs)
-      .then(() => {
-        this.#tell(id, 'stop', startMs)
-        return this.#restarts.restart(
-          before,
-          () => this.#tell(id, 'start', startMs),
-          this.#pauseMs === 0
-        )
-      })
-      .catch(async error => {
-        // Undrain the gateways, because the old process may still be running.
-        for (const gateway of gateways) await this.#operator.undrain(gateway).catch(() => {})
-        throw error
-      })
-    const none = () => undefined
-    await this.#whole(this.#options.timeoutMs, none, fault => {
+    const restart = () => {
+      this.#tell(id, 'stop', startMs)
+      const onStopped = () => this.#tell(id, 'start', startMs)
+      return this.#restarts.restart(before, onStopped, this.#pauseMs === 0)
+    }
+    const after = await this.#stops.afterDrain(gateways, restart, {
+      onProgress: drain => this.#tell(id, 'drain', startMs, { drain })
+    })
+    await this.#whole(this.#options.timeoutMs, undefined, fault => {
       this.#tell(id, 'level', startMs, { waitingFor: fault.message })
     })
     return after
-  }
-
-  async #drain(id: string, gateways: readonly string[], startMs: number): Promise<void> {
-    const drains = gateways.map(gateway =>
-      this.#operator.drain(gateway, {
-        onProgress: drain => this.#tell(id, 'drain', startMs, { drain })
-      })
-    )
-    await Promise.all(drains)
   }
 
   #tell(
@@ -274,9 +251,11 @@ function fileFault({ nodeId, restartFault }: NodeStatus): RingsetError | undefin
   )
 }
 
-/** @param sample the sample of a healthy cluster, in which every node responds. */
+/** Throws UNREACHABLE, which happens only in a forced restart. */
 function statusOf({ nodes }: ClusterSample, nodeId: string): NodeStatus {
-  return nodes.find(({ id }) => id === nodeId)!.status!
+  const status = nodes.find(({ id }) => id === nodeId)?.status
+  if (status !== undefined) return status
+  throw new RingsetError('UNREACHABLE', `node ${nodeId} is not responding`, { peer: nodeId })
 }
 
 function nodesOf({ config }: RolledCluster, sets: readonly string[] | undefined): NodeConfig[] {

@@ -19,10 +19,11 @@ import { clusterChecks, healthOf } from '@ringset/server/services/health/health.
 import { Probe } from '@ringset/verify/traffic/probe.ts'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { BackupReader } from '../../../src/operations/backup/backup-folder.ts'
-import { stopFault, wholenessFault } from '../../../src/operations/roll/fitness.ts'
+import { wholenessFault } from '../../../src/operations/roll/fitness.ts'
 import { decodeRecord } from '../../../src/router/messaging/records/state/records.ts'
 import { Channels } from '../../../src/router/state/channels.ts'
 import { RowCatalog } from '../../../src/router/state/rows/row-kind.ts'
+import { stopFault } from '../../../src/server/services/health/stop-safety.ts'
 import { layoutConfig } from '../../../src/verify/bench/bench-cluster.ts'
 import type { ReportCheck } from '../../../src/verify/chaos/report/report-checks.ts'
 import { CommandLine } from '../../support/command-line.ts'
@@ -145,7 +146,7 @@ it('is healthy and can be rolled while its nodes have the roles of a removed set
   await cli.json('set', 'remove', '--yes', 's3', '-c', configFile)
   const faults = async () => {
     const sample = await control.sample()
-    const ofRoll = wholenessFault(config, sample) ?? stopFault(config, sample, 'm1')
+    const ofRoll = wholenessFault(config, sample) ?? stopFault(sample, ['m1'])
     return [...healthOf(sample, clusterChecks).problems, ...(ofRoll ? [ofRoll.message] : [])]
   }
   await expect.poll(faults, { timeout: 20_000 }).toEqual([])

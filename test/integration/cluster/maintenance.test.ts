@@ -91,9 +91,16 @@ it('the status names the holder', async () => {
 it('a holder that has lost the lease stops no node', async () => {
   await leased(async () => {
     await changeLease(leaseEnvironment().RINGSET_MAINTENANCE_LEASE!, true)
+    const { calls } = control.node('m1')
+    const scope = { mayPause: false, withoutArbiters: false }
+    const stop = () => calls.stopIfSafe({ graceful: true, restart: true, ...scope })
+    await expect(stop()).rejects.toMatchObject({ code: 'MAINTENANCE_LEASE_LOST' })
     await changeLease('the successor', false)
-    await expect(confirmMaintenanceLease()).rejects.toThrow('held by the successor')
-  })
+    await expect(stop()).rejects.toThrow('held by the successor')
+    await expect(calls.drainTransfer({ transfer: 't1', force: false })).rejects.toThrow('expired')
+    await expect(confirmMaintenanceLease()).rejects.toThrow('has expired')
+  }).catch(error => expect(error.message).toContain('maintenance lease has expired'))
+  expect(ofSet.exits).toEqual([])
   expect(await changeLease('the successor', true)).toBeUndefined()
 })
 

@@ -24,7 +24,7 @@ for name in b c; do
   ip link set "port-$name" down
   mv /mnt/machines/$name.example.com/{pid,away}
 done
-ringset upgrade --rollback archives/previous | grep 'not rolled back: m2, m3'
+ringset upgrade --rollback archives/previous --force | grep 'not rolled back: m2, m3'
 for name in b c; do
   mv /mnt/machines/$name.example.com/{away,pid}
   ip link set "port-$name" up

@@ -189,6 +189,11 @@ export const operationErrors = {
     'The change would leave the Raft group without a reachable majority.',
     'First restart the other replicas, or add and promote a new one.'
   ),
+  MAINTENANCE_LEASE_LOST: refusal(
+    1055,
+    'The maintenance lease of this command has expired, because the command was suspended or could not reach the arbiters.',
+    'Check the cluster with `ringset status`, and run the command again.'
+  ),
   LAST_VOTER: refusal(
     140,
     'The replica is the only voter in its Raft group.',

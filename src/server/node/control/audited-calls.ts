@@ -27,6 +27,7 @@ const titles: { readonly [Name in CallName]?: (request: RequestOf<Name>) => stri
   setTrace: ({ uid, forMs }) => (forMs > 0 ? `Trace ${uid}` : `Stop tracing ${uid}`),
   traceHops: ({ session }) => `Trace the hops of ${session}`,
   stop: ({ restart }) => (restart ? 'Restart the node' : 'Stop the node'),
+  stopIfSafe: ({ restart }) => (restart ? 'Restart the node' : 'Stop the node'),
   transferLeadership: ({ set }) => `Change the leader of ${groupName(set)}`,
   changeReplica: ({ set, replica, change }) =>
     `${capital(change)} replica ${replica} of ${groupName(set)}`,

@@ -3,6 +3,8 @@ import { pause } from '@ringset/base/wait.ts'
 import { checkUid } from '@ringset/protocol/session.ts'
 import type { Database } from '@ringset/raft/storage'
 import { explainRoute } from '@ringset/routing-table/explain-route.ts'
+import { readCredential } from '#config/secrets.ts'
+import { ClusterControl } from '#services/control/cluster-control.ts'
 import { type ControlSource, changeOf, memberChanges } from '#services/control/control-source.ts'
 import type { AuditLog } from '#services/foundation/audit/audit-log.ts'
 import type { ServiceContext } from '#services/foundation/context/context.ts'
@@ -21,6 +23,7 @@ import { eraseReplica } from './erase-replica.ts'
 import { eventCalls } from './event-calls.ts'
 import { explainGateways } from './explain-gateways.ts'
 import { KeptTables } from './kept-tables.ts'
+import { MaintenanceGuard } from './maintenance-guard.ts'
 import type { NodeReport, Steering } from './node-report.ts'
 import { RaftGroupOperator } from './raft-group-operator.ts'
 import type { RouteHandler } from './route-handler.ts'
@@ -31,6 +34,8 @@ import { hopTraces, traceCalls } from './trace-calls.ts'
 /** Poll interval of operations in progress. */
 const pauseMs = 2
 const auditPageEntries = 200
+/** A node that takes longer to respond counts as unavailable when another node wants to stop. */
+const peerTimeoutMs = 2_000
 
 interface NodeServices {
   readonly routes: RouteHandler
@@ -54,10 +59,11 @@ export function nodeControlSource(
   parts.network.onTable = arrival => tables.arrived(arrival)
   const drains = new DrainHandler(parts, roles.transfers)
   const changes = new TableHandler(parts, roles.arbiters[0]?.role)
+  const guard = guardOf(parts, report, changes, steering)
   return {
     ...backups.calls,
     ...fileCalls(parts, routes),
-    status: async ({ isBrief }) => report.status(isBrief),
+    status: async ({ isBrief }) => guard.reported(report.status(isBrief)),
     checkPromises: () => parts.promises.checkNow().then(() => ({})),
     eraseReplica: ({ set }) => eraseReplica(parts, database, set).then(() => ({})),
     sight: () => report.sight(),
@@ -73,11 +79,7 @@ export function nodeControlSource(
     explainGateways: question => explainGateways(parts, roles.loads, question),
     ...archiveCalls(parts, routes),
     ...eventCalls(parts, routes, exports),
-    stop: async ({ graceful, restart }) => {
-      if (restart && !steering.supervised) throw new RingsetError('NOT_SUPERVISED')
-      steering.stop(graceful, restart)
-      return {}
-    },
+    ...stopCalls(guard, steering),
     transferLeadership: async ({ set, to }) => operatorOf(parts, roles, set).handOver(to),
     changeReplica: async ({ set, replica, change }) =>
       operatorOf(parts, roles, set).change(changeOf(memberChanges, change), replica),
@@ -111,6 +113,8 @@ export function nodeControlSource(
     setStableVersions: request => changes.setStableVersions(request),
     undoGrey: request => changes.undoGrey(request),
     changeMaintenanceLease: request => changes.changeLease(request),
+    renewMaintenanceLease: request => guard.renewLease(request),
+    confirmLease: id => guard.confirmLease(id),
     getSettings: async () => changes.settings.get(),
     getSettingsHistory: async () => changes.settings.history(),
     changeSettings: request => changes.settings.change(request),
@@ -125,6 +129,42 @@ export function nodeControlSource(
     changeAccess: async request => ({ epoch: await changes.changeAccess(request) }),
     ...revocationCalls(parts, roles, { database, table: changes, context }),
     ...drillCalls(parts, steering)
+  }
+}
+
+function guardOf(
+  { keeper, secrets }: NodeParts,
+  report: NodeReport,
+  changes: TableHandler,
+  steering: Steering
+): MaintenanceGuard {
+  return new MaintenanceGuard({
+    status: () => report.status(true),
+    table: () => keeper.view().table,
+    connect: () =>
+      new ClusterControl({
+        nodes: report.status(true).nodes,
+        credential: readCredential(secrets.credentialFile),
+        timeoutMs: peerTimeoutMs,
+        follow: true
+      }),
+    renewHere: id => changes.renewLease(id),
+    stop: (graceful, restart) => steering.stop(graceful, restart)
+  })
+}
+
+function stopCalls(
+  guard: MaintenanceGuard,
+  steering: Steering
+): Pick<ControlSource, 'stop' | 'stopIfSafe' | 'checkStop'> {
+  return {
+    stop: async ({ graceful, restart }) => {
+      if (restart && !steering.supervised) throw new RingsetError('NOT_SUPERVISED')
+      steering.stop(graceful, restart)
+      return {}
+    },
+    stopIfSafe: request => guard.stopIfSafe(request).then(() => ({})),
+    checkStop: request => guard.checkStop(request).then(() => ({}))
   }
 }
 

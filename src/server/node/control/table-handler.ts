@@ -127,6 +127,16 @@ export class TableHandler {
     return { holder: changes.leaseHolder() }
   }
 
+  async renewLease(id: string) {
+    const { changes } = this.#leading()
+    await this.#changed(
+      id,
+      (one, done) => changes.renewLease(one, done),
+      () => undefined
+    )
+    return { holder: changes.leaseHolder() }
+  }
+
   /** Returns the epoch of the first table of the recovered group. */
   async recover({ table: json, ...command }: RequestOf<'recoverArbiters'>): Promise<number> {
     const arbiter = this.#leading()

@@ -15,6 +15,7 @@ import {
   type NodeStatus
 } from './control-source.ts'
 import { NodeCredentials } from './control-tls.ts'
+import { leaseHeader, tokenFor } from './fencing.ts'
 import { fromGrpcError } from './grpc-errors.ts'
 import { ownSlowdown } from './slowdown.ts'
 
@@ -77,13 +78,14 @@ const changes: ReadonlySet<CallName> = new Set([
   'acceptArchiveLoss',
   'transferLeadership',
   'eraseReplica',
+  'permitLevel',
   'visitTenant',
   'measureSlots',
   'measureDeletion'
 ])
 export const defaultTimeoutMs = 5_000
 const changeTimeoutMs = 8_000
-/** These calls wait for a store outside the cluster, or make many changes. */
+/** These calls wait for a store outside the cluster or for all nodes, or make many changes. */
 const storeCalls: ReadonlySet<CallName> = new Set([
   'readFile',
   'checkFiles',
@@ -93,7 +95,9 @@ const storeCalls: ReadonlySet<CallName> = new Set([
   'getFileStore',
   'takeFileStore',
   'readAccessRows',
-  'replayRevocations'
+  'replayRevocations',
+  'checkStop',
+  'stopIfSafe'
 ])
 const storeTimeoutMs = 30_000
 /** The timeout for API calls. It exceeds the time for which a node retries a router request. */
@@ -231,8 +235,11 @@ export class ControlClient {
       storeCalls.has(name) ? storeTimeoutMs : 0
     )
     const deadline = this.#deadline(timeoutMs)
+    const metadata = new Metadata()
+    const token = tokenFor(name)
+    if (token !== undefined) metadata.set(leaseHeader, token)
     await this.#connected(deadline)
-    return await this.#unary(wireOf(NodeControl.method[name]), request, deadline)
+    return await this.#unary(wireOf(NodeControl.method[name]), request, deadline, metadata)
   }
 
   /** Calls a server API method. See `ClusterControl.api`. */
@@ -257,7 +264,7 @@ export class ControlClient {
     wire: ReturnType<typeof wireOf>,
     request: object,
     deadline: number,
-    metadata = new Metadata()
+    metadata: Metadata
   ): Promise<unknown> {
     return new Promise((resolve, reject) => {
       const done = (error: ServiceError | null, answer: unknown): void => {

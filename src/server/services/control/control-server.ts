@@ -28,6 +28,7 @@ import { TlsListener } from '@ringset/net/tls/tls-listener.ts'
 import { tableLimits } from '@ringset/routing-table/table-rules.ts'
 import { type CallName, type ControlSource, forEachCall, type RequestOf } from './control-source.ts'
 import { refusalFrames } from './control-tls.ts'
+import { fencedCalls, leaseHeader } from './fencing.ts'
 import { toGrpcError } from './grpc-errors.ts'
 import { WatchStreams } from './watch-streams.ts'
 
@@ -128,6 +129,10 @@ export async function startControlServer(options: ControlServerOptions): Promise
 const checks: { readonly [Name in CallName]?: (request: RequestOf<Name>) => void } = {
   table: ({ waitMs }) =>
     mustBe(waitMs <= maxWaitMs, `the wait time must be at most ${maxWaitMs} ms`),
+  checkStop: ({ nodes }) => {
+    const max = tableLimits.drainedNodes
+    mustBe(nodes.length >= 1 && nodes.length <= max, `a call must specify 1 to ${max} nodes`)
+  },
   changeReplica: mustBeReplica,
   placeReplica: mustBeReplica,
   recoverArbiters: ({ term, lastIndex }) =>
@@ -160,6 +165,8 @@ function handlers(
       const operator = operators.get(call.getPeer())
       try {
         checks[name]?.(request)
+        const [token] = fencedCalls.has(name) ? call.metadata.get(leaseHeader) : []
+        if (token !== undefined) await source.confirmLease(token.toString())
         const answer = await source[name](request)
         if (operator?.isPerson) options.onAdminCall?.(name, request, operator.name)
         callback(null, answer)

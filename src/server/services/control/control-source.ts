@@ -63,6 +63,8 @@ export interface Members {
 export interface ControlSource extends ControlCalls {
   /** Must be cheap, because it is called often. */
   sight(): NodeObservation
+  /** Throws unless `id` holds the maintenance lease. Called before a fenced call. */
+  confirmLease(id: string): Promise<void>
 }
 
 /**

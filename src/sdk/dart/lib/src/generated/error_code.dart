@@ -621,6 +621,10 @@ extension type const ErrorCode(String name) {
   /// The change would leave the Raft group without a reachable majority.
   static const quorumAtRisk = ErrorCode('QUORUM_AT_RISK');
 
+  /// The maintenance lease of this command has expired, because the command was suspended or could
+  /// not reach the arbiters.
+  static const maintenanceLeaseLost = ErrorCode('MAINTENANCE_LEASE_LOST');
+
   /// The replica is the only voter in its Raft group.
   static const lastVoter = ErrorCode('LAST_VOTER');
 

@@ -1,0 +1,176 @@
+/* How a maintenance command stops a node: only with the cluster's consent (ADR 490). */
+
+import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { waitUntil } from '@ringset/base/wait.ts'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import type { NodeStatus } from '@ringset/server/services/control/control-source.ts'
+import { type StopScope, stopFault } from '@ringset/server/services/health/stop-safety.ts'
+import { type DrainProgress, TransferOperator } from '../operators/transfer-operator.ts'
+import { confirmMaintenanceLease } from './maintenance-lease.ts'
+
+export interface StopOptions extends StopScope {
+  /** Stops the node whatever the consequences. */
+  readonly force?: boolean | undefined
+}
+
+/** A refusal is final after this long. An election or a hand-over takes less time. */
+const refusedAfterMs = 5_000
+const pollMs = 500
+/** An older permission is requested again, because this process may have been suspended. */
+const permissionMaxAgeMs = 10_000
+const passingRefusals: readonly ErrorCode[] = [
+  'QUORUM_AT_RISK',
+  'LAST_TRANSFER',
+  'NO_LEADER',
+  'CHANGE_PENDING',
+  'OVERLOADED'
+]
+
+export class Stops {
+  readonly #control: ClusterControl
+  readonly #scope: { readonly mayPause: boolean; readonly withoutArbiters: boolean }
+  readonly #force: boolean
+
+  constructor(control: ClusterControl, options: StopOptions = {}) {
+    const { mayPause = false, withoutArbiters = false, force = false } = options
+    this.#control = control
+    this.#scope = { mayPause, withoutArbiters }
+    this.#force = force
+  }
+
+  /**
+   * Asks a node to stop, which it does only if the cluster can do without it at that moment.
+   * Resolves once the node has begun to stop. Throws as `permit` does.
+   */
+  async stop(node: NodeStatus, how: { graceful: boolean; restart: boolean }): Promise<void> {
+    const { calls } = this.#control.node(node.nodeId)
+    const send = (request: Promise<unknown>) =>
+      request.catch(error => this.#mustBeStopping(node, error))
+    const stopNow = async (decide: () => Promise<void>) => {
+      await this.#recently(decide)
+      await send(calls.stop(how))
+    }
+    if (this.#force) return await untilPermitted(() => stopNow(confirmMaintenanceLease))
+    await untilPermitted(() =>
+      send(calls.stopIfSafe({ ...how, ...this.#scope })).catch(
+        ifUnsupported(() => stopNow(() => this.#decideHere([node.nodeId])))
+      )
+    )
+  }
+
+  /**
+   * Asks whether these nodes may stop now. Use it if something else stops them, and start that at
+   * once. Throws MAINTENANCE_LEASE_LOST, and the errors of `stopFault`.
+   * @param asked the node that decides.
+   */
+  async permit(nodes: readonly string[], asked = nodes[0]!): Promise<void> {
+    const request = { nodes: [...nodes], ...this.#scope, isForwarded: false }
+    const ask = () =>
+      this.#control
+        .node(asked)
+        .calls.checkStop(request)
+        .catch(ifUnsupported(() => this.#decideHere(nodes)))
+    await untilPermitted(() => this.#recently(this.#force ? confirmMaintenanceLease : ask))
+  }
+
+  /**
+   * Drains these gateways, and then runs `stop`. If either fails, it undoes the drains, because the
+   * node may still be running.
+   * @param isOptional if true, a failed drain does not prevent the stop: the remaining clients then
+   *   reconnect when the node stops.
+   */
+  async afterDrain<T>(
+    gateways: readonly string[],
+    stop: () => Promise<T>,
+    {
+      isOptional = this.#force,
+      onProgress
+    }: { isOptional?: boolean; onProgress?: (progress: DrainProgress) => void } = {}
+  ): Promise<T> {
+    const operator = new TransferOperator(this.#control)
+    try {
+      // Wait for all drains, so that none starts after it was undone.
+      const drains = await Promise.allSettled(
+        gateways.map(gateway => operator.drain(gateway, { onProgress }))
+      )
+      const failed = drains.find(drain => drain.status === 'rejected')
+      if (failed !== undefined && !isOptional) throw failed.reason
+      return await stop()
+    } catch (error) {
+      for (const gateway of gateways) await operator.undrain(gateway).catch(() => {})
+      throw error
+    }
+  }
+
+  /** Decides for a node older than version 4.1, which can neither decide nor check the lease. */
+  async #decideHere(nodes: readonly string[]): Promise<void> {
+    await confirmMaintenanceLease()
+    const sample = await this.#control.sample({ isFresh: true, isBrief: true })
+    const fault = stopFault(sample, nodes, this.#scope)
+    if (fault !== undefined) throw fault
+  }
+
+  /** Runs a check whose result this process acts on. Throws OVERLOADED if the result is stale. */
+  async #recently(check: () => Promise<unknown>): Promise<void> {
+    // Use both clocks, because the monotonic one stands still while a laptop sleeps.
+    const [startMs, startWallMs] = [performance.now(), Date.now()]
+    const maxAgeMs = permissionMaxAgeMs * this.#control.slowdown()
+    await check()
+    const ageMs = Math.max(performance.now() - startMs, Date.now() - startWallMs)
+    if (ageMs <= maxAgeMs) return
+    const text = `the permission to stop a node arrived after ${Math.round(ageMs)} ms, and is stale`
+    throw new RingsetError('OVERLOADED', text)
+  }
+
+  /** A stopping node may close the connection before it responds. Rethrows any other error. */
+  async #mustBeStopping({ nodeId, bootId }: NodeStatus, error: unknown): Promise<void> {
+    if (!(error instanceof RingsetError) || error.outcome !== 'unknown') throw error
+    const status = await this.#control
+      .node(nodeId)
+      .status(true)
+      .catch(() => undefined)
+    if (status?.state === 'running' && status.bootId === bootId) throw error
+  }
+}
+
+/**
+ * Stops all nodes of a machine for good, or none of them if the cluster needs one. Throws as
+ * `Stops.permit` does.
+ * @param remove removes the nodes from their supervisor.
+ */
+export async function retireMachine(
+  control: ClusterControl,
+  ids: readonly string[],
+  remove: () => Promise<void>
+): Promise<void> {
+  const { nodes } = await control.sample({ isFresh: true, isBrief: true })
+  const running = nodes.flatMap(({ id, status }) => (ids.includes(id) && status) || [])
+  const asked = running[0]?.nodeId ?? nodes.find(({ status }) => status)?.id
+  const gateways = running.flatMap(({ transfers }) => transfers.map(({ id }) => id))
+  const stops = new Stops(control, { mayPause: true })
+  const stop = async () => {
+    if (ids.length > 0) await stops.permit(ids, asked)
+    for (const node of running) await stops.stop(node, { graceful: true, restart: false })
+    await confirmMaintenanceLease()
+  }
+  await stops.afterDrain(gateways, stop, { isOptional: true })
+  await remove()
+}
+
+async function untilPermitted(ask: () => Promise<unknown>): Promise<void> {
+  const attempt = (isLast: boolean) =>
+    ask().then(
+      () => true,
+      error => {
+        if (isLast || !passingRefusals.includes(error.code)) throw error
+        return false
+      }
+    )
+  await waitUntil(attempt, { timeoutMs: refusedAfterMs, intervalMs: pollMs })
+}
+
+const ifUnsupported = (fallback: () => Promise<void>) => (error: RingsetError) => {
+  if (error.code !== 'UNSUPPORTED') throw error
+  return fallback()
+}
