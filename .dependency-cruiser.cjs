@@ -252,6 +252,7 @@ const layers = {
     'server/services/pki'
   ],
   'operations/roll': [
+    'server/services/health',
     'base',
     'routing-table',
     'protocol',

@@ -38,7 +38,7 @@ const coreCommands: readonly ListedCommand[] = [
   {
     heading: 'Operate',
     name: 'node',
-    summary: 'list, restart or stop nodes; read logs; drain gateways',
+    summary: 'list, drain, restart or stop nodes; read logs',
     load: async () => (await import('./commands/nodes/node.ts')).configureNode
   },
   {
@@ -60,6 +60,16 @@ const coreCommands: readonly ListedCommand[] = [
     name: 'node restart',
     summary: 'restart some or all nodes, one at a time',
     load: async () => (await import('./commands/nodes/roll.ts')).configureRoll
+  },
+  {
+    name: 'node drain',
+    summary: 'move all work off a node, and say when it is safe to stop',
+    load: async () => (await import('./commands/nodes/drain.ts')).configureDrain
+  },
+  {
+    name: 'node undrain',
+    summary: 'cancel the drain of a node',
+    load: async () => (await import('./commands/nodes/drain.ts')).configureUndrain
   },
   {
     name: 'node gateway',

@@ -100,7 +100,6 @@ export const removedCommands: Readonly<Record<string, readonly string[]>> = {
   thread: ['api list-threads', 'api follow-thread', 'api list-messages'],
   // These commands never existed, but users often guess them.
   logs: ['node logs'],
-  'node drain': ['node gateway drain', 'node zone drain'],
   restart: ['node restart'],
   'set leader': ['set replica hand-over'],
   start: ['up', 'node start'],

@@ -171,17 +171,19 @@ export function connectionsOf(set: SetView): number {
   return set.transfers.reduce((sum, transfer) => sum + transfer.connections, 0)
 }
 
+const drainedText = (name: string): string => paint(`${name} (drained)`, 'yellow')
+
 /** Shows zones only if there are several. During an upgrade, versions take the place of pids. */
 function nodeLines({ status, cores }: Picture, { rates, details }: ShownColumns): string[] {
   const zoned = new Set(status.nodes.map(({ zone }) => zone)).size > 1
   const isUpgrading = openUpgrade(status) !== undefined
   return tableOf(status.nodes, [
-    ['node', node => node.id],
     [
-      'zone',
-      node => (node.isDrained ? paint(`${node.zone} (drained)`, 'yellow') : node.zone),
-      zoned
+      'node',
+      ({ id, zone, isDrained }) =>
+        isDrained && !status.drainedZones?.includes(zone) ? drainedText(id) : id
     ],
+    ['zone', ({ zone }) => (status.drainedZones?.includes(zone) ? drainedText(zone) : zone), zoned],
     ['state', node => stateText(node.state)],
     ['version', node => clean(node.version), isUpgrading],
     ['disk', diskText],

@@ -4,7 +4,24 @@ type Drains = Pick<RoutingTable, 'drainedZones'> | undefined
 
 const drainedNodes = new WeakMap<readonly DrainedZone[], ReadonlySet<string>>()
 
-/** Whether the node is in a drained zone. */
+/**
+ * A single node is drained as a zone of its own, which this function names. No configured zone can
+ * have such a name, and the longest node id still fits.
+ */
+export const zoneOfNode = (nodeId: string): string => `@${nodeId}`
+
+/** The inverse of `zoneOfNode`. Undefined for a configured zone. */
+export function nodeOfZone(zone: string): string | undefined {
+  return zone.startsWith('@') ? zone.slice(1) : undefined
+}
+
+/** Names a drain in messages: `zone east` or `node m1`. */
+export function drainSubject(zone: string): string {
+  const nodeId = nodeOfZone(zone)
+  return nodeId === undefined ? `zone ${zone}` : `node ${nodeId}`
+}
+
+/** Whether the node is drained, by itself or with its zone. */
 export function isDrained(table: Drains, nodeId: string): boolean {
   const zones = table?.drainedZones
   if (zones === undefined) return false

@@ -145,7 +145,9 @@ export class MaintenanceWorld {
       return { calls, status: () => calls.status(undefined as never) }
     }
     const sample = () => exchange('sample', () => this.#sample(from))
-    return { sample, node, slowdown: () => 1, close() {} } as unknown as ClusterControl
+    const any = (ask: (client: object) => unknown) =>
+      ask(node(ids.find(id => this.#reaches(from, id))!))
+    return { sample, node, any, slowdown: () => 1, close() {} } as unknown as ClusterControl
   }
 
   #reaches(from: string, id: string): boolean {

@@ -4,10 +4,16 @@ import { ProgressLine } from '@ringset/operations/cli/progress-line.ts'
 import { withControl } from '@ringset/operations/cli/target.ts'
 import { note, print, printJson } from '@ringset/operations/cli/terminal.ts'
 import type { DrainPlan } from '@ringset/operations/zones/drain-plan.ts'
-import { neededError, ZoneOperator } from '@ringset/operations/zones/zone-operator.ts'
+import {
+  neededError,
+  ZoneOperator,
+  type ZoneReport
+} from '@ringset/operations/zones/zone-operator.ts'
+import { nodeOfZone } from '@ringset/routing-table/zones.ts'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import type { Command } from 'commander'
 
-interface DrainOptions extends ClusterOptions {
+export interface DrainOptions extends ClusterOptions {
   readonly dryRun?: true
   readonly force?: true
 }
@@ -35,18 +41,25 @@ export function configureZone(command: Command): void {
   })
 }
 
-async function runPlan(name: string, options: DrainOptions): Promise<void> {
+export async function runPlan(name: string, options: DrainOptions): Promise<void> {
   const plan = await withControl(options, control => new ZoneOperator(control).plan(name))
-  if (options.json) printJson(plan)
+  const node = nodeOfZone(name)
+  const { work, obstacles } = plan
+  if (options.json) printJson(node === undefined ? plan : { node, work, obstacles })
+  else if (node !== undefined && work.length + obstacles.length === 0) print('nothing to move')
   else printPlan(plan)
   if (plan.obstacles.length > 0 && !options.force) throw neededError(plan)
 }
 
-async function runDrain(name: string, options: DrainOptions): Promise<void> {
-  const { json, force } = options
+/** Drains a zone, and shows the plan and the progress. */
+export function showDrain(
+  control: ClusterControl,
+  zone: string,
+  { json, force }: DrainOptions
+): Promise<ZoneReport> {
   const view = new ProgressLine('Ctrl-C stops waiting, not the drain')
-  const done = await withControl(options, control =>
-    new ZoneOperator(control).drain(name, {
+  return new ZoneOperator(control)
+    .drain(zone, {
       force,
       onPlan: json ? undefined : printPlan,
       onProgress: left => {
@@ -54,8 +67,12 @@ async function runDrain(name: string, options: DrainOptions): Promise<void> {
         if (left.length > 0) view.show(`waiting: ${left[0]}${more}`)
       }
     })
-  ).finally(() => view.end())
-  if (json) return printJson(done)
+    .finally(() => view.end())
+}
+
+async function runDrain(name: string, options: DrainOptions): Promise<void> {
+  const done = await withControl(options, control => showDrain(control, name, options))
+  if (options.json) return printJson(done)
   const state = done.changed ? 'is drained' : 'was already drained'
   print(
     `zone ${name} ${state}: no leader, connection or export is left, ${done.seconds.toFixed(1)} s`
@@ -64,7 +81,8 @@ async function runDrain(name: string, options: DrainOptions): Promise<void> {
 }
 
 function printPlan({ zone, nodes, work, obstacles }: DrainPlan): void {
-  print(`zone ${zone} has ${counted(nodes.length, 'node')}: ${nodes.join(', ')}`)
+  if (nodeOfZone(zone) === undefined)
+    print(`zone ${zone} has ${counted(nodes.length, 'node')}: ${nodes.join(', ')}`)
   for (const text of work) print(`  to move: ${text}`)
   for (const text of obstacles) print(`  obstacle: ${text}`)
 }

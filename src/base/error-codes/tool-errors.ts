@@ -200,8 +200,8 @@ export const toolErrors = {
   ),
   ZONE_NEEDED: temporaryRefusal(
     937,
-    'The other zones cannot take over from this zone: they lack a majority, a required role or enough capacity.',
-    'Repair or add nodes in the other zones. Use `--force` to move as much of the load as possible.'
+    'The other nodes cannot take over from this zone or node: they lack a majority, a required role or enough capacity.',
+    'Repair or add other nodes, or undrain one. Use `--force` to move as much of the load as possible.'
   ),
   NOT_LOCAL: refusal(
     581,

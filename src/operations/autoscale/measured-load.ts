@@ -1,6 +1,7 @@
 import { pinnedSlots } from '@ringset/routing-table/pins.ts'
 import { ownersOf } from '@ringset/routing-table/runs.ts'
 import { tenantOfSlot } from '@ringset/routing-table/tenants/placements.ts'
+import { drainSubject } from '@ringset/routing-table/zones.ts'
 import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import {
   type ClusterStatus,
@@ -63,7 +64,8 @@ function blockerOf(sample: ClusterSample, status: ClusterStatus): string | undef
   if (status.mode !== 'production') return 'the cluster is not in production'
   if (status.nodes.some(({ knownLevel }) => knownLevel !== status.level))
     return 'an upgrade is incomplete'
-  if (status.drainedZones !== undefined) return `zone ${status.drainedZones[0]} is drained`
+  const [drained] = sample.table.drainedZones ?? []
+  if (drained !== undefined) return `${drainSubject(drained.zone)} is drained`
   if (sample.table.moves.length > 0) return 'slots are moving'
   for (const { id, state, transfers } of listedSets(status)) {
     if (state !== 'active')

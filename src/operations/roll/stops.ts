@@ -1,9 +1,10 @@
-/* How a maintenance command stops a node: only with the cluster's consent (ADR 490). */
+/* How a maintenance command stops a node: only with the cluster's consent (ADR 473). */
 
 import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { waitUntil } from '@ringset/base/wait.ts'
 import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import type { ControlClient } from '@ringset/server/services/control/control-client.ts'
 import type { NodeStatus } from '@ringset/server/services/control/control-source.ts'
 import { type StopScope, stopFault } from '@ringset/server/services/health/stop-safety.ts'
 import { type DrainProgress, TransferOperator } from '../operators/transfer-operator.ts'
@@ -54,7 +55,7 @@ export class Stops {
     if (this.#force) return await untilPermitted(() => stopNow(confirmMaintenanceLease))
     await untilPermitted(() =>
       send(calls.stopIfSafe({ ...how, ...this.#scope })).catch(
-        ifUnsupported(() => stopNow(() => this.#decideHere([node.nodeId])))
+        on('UNSUPPORTED', () => stopNow(() => this.#decideHere([node.nodeId])))
       )
     )
   }
@@ -62,15 +63,15 @@ export class Stops {
   /**
    * Asks whether these nodes may stop now. Use it if something else stops them, and start that at
    * once. Throws MAINTENANCE_LEASE_LOST, and the errors of `stopFault`.
-   * @param asked the node that decides.
    */
-  async permit(nodes: readonly string[], asked = nodes[0]!): Promise<void> {
+  async permit(nodes: readonly string[]): Promise<void> {
     const request = { nodes: [...nodes], ...this.#scope, isForwarded: false }
+    // Any node can decide, which matters if the one in question is already down.
+    const check = ({ calls }: ControlClient) => calls.checkStop(request)
     const ask = () =>
-      this.#control
-        .node(asked)
-        .calls.checkStop(request)
-        .catch(ifUnsupported(() => this.#decideHere(nodes)))
+      check(this.#control.node(nodes[0]!))
+        .catch(on('UNREACHABLE', () => this.#control.any(check)))
+        .catch(on('UNSUPPORTED', () => this.#decideHere(nodes)))
     await untilPermitted(() => this.#recently(this.#force ? confirmMaintenanceLease : ask))
   }
 
@@ -146,11 +147,10 @@ export async function retireMachine(
 ): Promise<void> {
   const { nodes } = await control.sample({ isFresh: true, isBrief: true })
   const running = nodes.flatMap(({ id, status }) => (ids.includes(id) && status) || [])
-  const asked = running[0]?.nodeId ?? nodes.find(({ status }) => status)?.id
   const gateways = running.flatMap(({ transfers }) => transfers.map(({ id }) => id))
   const stops = new Stops(control, { mayPause: true })
   const stop = async () => {
-    if (ids.length > 0) await stops.permit(ids, asked)
+    if (ids.length > 0) await stops.permit(ids)
     for (const node of running) await stops.stop(node, { graceful: true, restart: false })
     await confirmMaintenanceLease()
   }
@@ -170,7 +170,8 @@ async function untilPermitted(ask: () => Promise<unknown>): Promise<void> {
   await waitUntil(attempt, { timeoutMs: refusedAfterMs, intervalMs: pollMs })
 }
 
-const ifUnsupported = (fallback: () => Promise<void>) => (error: RingsetError) => {
-  if (error.code !== 'UNSUPPORTED') throw error
+/** Returns a `catch` handler for one error code. */
+const on = (code: ErrorCode, fallback: () => Promise<unknown>) => (error: RingsetError) => {
+  if (error.code !== code) throw error
   return fallback()
 }

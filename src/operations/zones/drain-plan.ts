@@ -1,7 +1,7 @@
 import { counted } from '@ringset/base/counted.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { schemeOf } from '@ringset/base/host-port.ts'
-import { isDrained } from '@ringset/routing-table/zones.ts'
+import { isDrained, nodeOfZone } from '@ringset/routing-table/zones.ts'
 import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import {
   behindEntriesMax,
@@ -54,8 +54,15 @@ export function planDrain(
   return { zone, nodes, work: workIn(sample, nodes), obstacles }
 }
 
-/** The sorted ids of a zone's nodes. Throws ZONE_UNKNOWN. */
+/** The sorted ids of a zone's nodes. Throws ZONE_UNKNOWN, and NODE_UNKNOWN for a `zoneOfNode`. */
 export function nodesOf(sample: ClusterSample, zone: string): string[] {
+  const nodeId = nodeOfZone(zone)
+  if (nodeId !== undefined) {
+    const ids = sample.nodes.map(({ id }) => id)
+    if (ids.includes(nodeId)) return [nodeId]
+    const text = `unknown node ${nodeId}; the nodes are ${ids.join(', ')}`
+    throw new RingsetError('NODE_UNKNOWN', text, { id: nodeId })
+  }
   const zones = zonesOf(sample)
   const nodes = [...zones.keys()].filter(id => zones.get(id) === zone)
   if (nodes.length > 0) return nodes.sort()

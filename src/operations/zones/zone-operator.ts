@@ -1,6 +1,7 @@
 import { RingsetError } from '@ringset/base/errors.ts'
 import { pause, within } from '@ringset/base/wait.ts'
 import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import { drainSubject } from '@ringset/routing-table/zones.ts'
 import {
   ArbiterCalls,
   operatorTimeoutMs,
@@ -46,7 +47,7 @@ const replacementsMax = 4
 /** The window over which CPU load is averaged. */
 const loadMs = 30_000
 
-/** Drains the zones of a running cluster: see docs/operate/zones.md. */
+/** Drains zones, and single nodes under the name `zoneOfNode`: see docs/operate/zones.md. */
 export class ZoneOperator {
   readonly #control: ClusterControl
   readonly #timeoutMs: number
@@ -83,7 +84,7 @@ export class ZoneOperator {
       options.onProgress?.(left)
       if (left.length === 0) break
       if (performance.now() + patienceMs + pollMs > untilMs) {
-        const text = `zone ${zone} stays drained, but ${left.join('; ')}`
+        const text = `${drainSubject(zone)} stays drained, but ${left.join('; ')}`
         throw new RingsetError('TIMEOUT', text, { zone, isDrained: true })
       }
       await pause(pollMs)
@@ -196,7 +197,7 @@ export class ZoneOperator {
 
 /** The error for a plan that has blockers. */
 export function neededError({ zone, obstacles }: DrainPlan): RingsetError {
-  const text = `the cluster needs zone ${zone}: ${obstacles.join('; ')}`
+  const text = `the cluster needs ${drainSubject(zone)}: ${obstacles.join('; ')}`
   return new RingsetError('ZONE_NEEDED', text, { zone })
 }
 
@@ -212,7 +213,9 @@ function leftIn(sample: ClusterSample, zone: string, epoch: number): string[] {
   if ((sample.table?.epoch ?? 0) < epoch) return ['the nodes do not have the new table yet']
   const drained = drainOf(sample.table, zone)
   if (drained === undefined) {
-    throw new RingsetError('CANCELLED', `the drain of zone ${zone} was cancelled`, { zone })
+    throw new RingsetError('CANCELLED', `the drain of ${drainSubject(zone)} was cancelled`, {
+      zone
+    })
   }
   const behind = sample.nodes.flatMap(({ id, status }) =>
     status !== undefined && status.epoch < epoch && !drained.nodes.includes(id)

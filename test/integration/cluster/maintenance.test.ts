@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { ignoring } from '@ringset/base/errors.ts'
 import { freePorts } from '@ringset/operations/launch/free-ports.ts'
 import {
   confirmMaintenanceLease,
@@ -9,6 +10,8 @@ import {
 } from '@ringset/operations/roll/maintenance-lease.ts'
 import { readSecrets } from '@ringset/server/config/secrets.ts'
 import { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
+import { healthOf } from '@ringset/server/services/health/health.ts'
 import { afterAll, beforeAll, expect, it, vi } from 'vitest'
 import { CommandLine } from '../../support/command-line.ts'
 import { eventually } from '../../support/eventually.ts'
@@ -88,6 +91,20 @@ it('the status names the holder', async () => {
   expect(await status()).not.toContain('maintenance lease')
 })
 
+it('a drained node is safe to stop, and makes the other voters indispensable', async () => {
+  const node = (...words: string[]) => ringset.json('node', ...words, ...connect)
+  const refusal = async (id: string) => (await ringset.run('node', 'drain', id, ...connect)).stderr
+  const leader = clusterStatus(await control.sample()).sets[0]!.router.leader!
+  expect(await node('drain', leader)).toMatchObject({ changed: true, isSafeToStop: true })
+  const sample = await control.sample()
+  expect(clusterStatus(sample).sets[0]!.router.leader).not.toBe(leader)
+  expect(clusterStatus(sample).drainedZones).toBeUndefined()
+  expect(healthOf(sample).warnings).toContain(`node ${leader} is drained`)
+  expect(await refusal(leader === 'm1' ? 'm2' : 'm1')).toContain('set s1: 1 of 3 voters')
+  expect(await refusal('m9')).toContain('NODE_UNKNOWN')
+  expect(await node('undrain', leader)).toMatchObject({ state: 'active', changed: true })
+})
+
 it('a holder that has lost the lease stops no node', async () => {
   await leased(async () => {
     await changeLease(leaseEnvironment().RINGSET_MAINTENANCE_LEASE!, true)
@@ -99,7 +116,7 @@ it('a holder that has lost the lease stops no node', async () => {
     await expect(stop()).rejects.toThrow('held by the successor')
     await expect(calls.drainTransfer({ transfer: 't1', force: false })).rejects.toThrow('expired')
     await expect(confirmMaintenanceLease()).rejects.toThrow('has expired')
-  }).catch(error => expect(error.message).toContain('maintenance lease has expired'))
+  }).catch(ignoring('MAINTENANCE_LEASE_LOST'))
   expect(ofSet.exits).toEqual([])
   expect(await changeLease('the successor', true)).toBeUndefined()
 })

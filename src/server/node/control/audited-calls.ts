@@ -1,5 +1,6 @@
 import { keyIdOf } from '@ringset/routing-table/access/leaked-keys.ts'
 import { clusterVersionOf } from '@ringset/routing-table/feature-level.ts'
+import { drainSubject } from '@ringset/routing-table/zones.ts'
 import type { CallName, RequestOf } from '#services/control/control-source.ts'
 import type { AuditLog } from '#services/foundation/audit/audit-log.ts'
 
@@ -37,8 +38,8 @@ const titles: { readonly [Name in CallName]?: (request: RequestOf<Name>) => stri
     `Resume ${sets.map(set => `set ${set.setId} from replica ${set.replicaId}`).join(', ')}`,
   drainTransfer: ({ transfer }) => `Drain gateway ${transfer}`,
   undrainTransfer: ({ transfer }) => `Undrain gateway ${transfer}`,
-  drainZone: ({ zone }) => `Drain zone ${zone}`,
-  undrainZone: ({ zone }) => `Undrain zone ${zone}`,
+  drainZone: ({ zone }) => `Drain ${drainSubject(zone)}`,
+  undrainZone: ({ zone }) => `Undrain ${drainSubject(zone)}`,
   permitLevel: ({ level }) => `Finalize the upgrade to version ${clusterVersionOf(level)}`,
   moveSlots: ({ to }) => `Move slots to ${to}`,
   abortMoves: () => 'Abort slot moves',

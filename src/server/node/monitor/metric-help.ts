@@ -13,7 +13,7 @@ const coreHelp: Readonly<Record<string, string>> = {
   ready: '1 if /readyz responds with 200.',
   time_ms: "The node's clock, as Unix time.",
   table_epoch: "Epoch of the node's routing table.",
-  zone_drained: '1 if the node is in a drained zone.',
+  zone_drained: '1 if the node or its zone is drained.',
   settings_version: 'Version of the cluster-wide settings in effect on the node.',
   settings_refused_version: 'The latest settings version if the node rejected it; otherwise 0.',
   process_start_time_ms: 'Process start time, as Unix time.',

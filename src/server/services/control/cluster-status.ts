@@ -10,7 +10,7 @@ import type {
   RoutingTable,
   SetEntry
 } from '@ringset/routing-table/table.ts'
-import { isDrained } from '@ringset/routing-table/zones.ts'
+import { isDrained, nodeOfZone } from '@ringset/routing-table/zones.ts'
 import type { ClusterSample, NodeSample } from './cluster-control.ts'
 import type {
   ArbiterStatus,
@@ -159,7 +159,7 @@ export interface NodeView {
   readonly id: string
   /** Failure domain. Empty if no responsive node knows it. */
   readonly zone: string
-  /** Set if the node's zone is drained. */
+  /** Set if the node or its zone is drained. */
   readonly isDrained?: true
   /**
    * `starting`, `running`, `stopping`, `unreachable`, or `WRONG_NODE` when another process uses the
@@ -233,6 +233,9 @@ export function clusterStatus(sample: ClusterSample): ClusterStatus {
   const handlers = handlerViews(sample)
   const handlerFigures = handlerStatsViews(sample)
   const mode = modeOf(table ?? {})
+  const drainedZones = (table?.drainedZones ?? []).flatMap(({ zone }) =>
+    nodeOfZone(zone) ? [] : zone
+  )
   const stopped = new Map(stoppedRaftGroups(answered, table).map(group => [group.set, group]))
   const listed = table && withoutRetired(table, sample)
   const setIds = new Set<string>(table?.sets.map(set => set.id))
@@ -257,7 +260,7 @@ export function clusterStatus(sample: ClusterSample): ClusterStatus {
       ?.maintenance,
     sets: [...setIds].sort().map(id => setView(id, answered, listed, zones, stopped.get(id))),
     moves: table === undefined ? [] : moveViews(table),
-    ...(table?.drainedZones && { drainedZones: table.drainedZones.map(({ zone }) => zone) }),
+    ...(drainedZones.length > 0 && { drainedZones }),
     archive: archiveView(answered),
     sinks: sinkViews(answered, mode),
     ...(relays.length > 0 && { relays }),

@@ -1,5 +1,5 @@
-import { isDrained } from '@ringset/routing-table/zones.ts'
-import type { NodeSample } from '../control/cluster-control.ts'
+import { drainSubject, isDrained, nodeOfZone } from '@ringset/routing-table/zones.ts'
+import type { ClusterSample, NodeSample } from '../control/cluster-control.ts'
 import type { RaftGroupView, ReplicaView } from '../control/cluster-status.ts'
 import { type Case, type Check, type Facts, ofCluster, perNode, topic } from './check.ts'
 import { adviceFor } from './guarantee-checks.ts'
@@ -285,17 +285,29 @@ const processes = topic('processes', {
   }
 })
 
+/** Describes the drains of either single nodes or zones. */
+function drainsOf(facts: ClusterSample, kind: 'node' | 'zone') {
+  return (facts.table?.drainedZones ?? []).flatMap(({ zone, nodes }) => {
+    const nodeId = nodeOfZone(zone)
+    if ((nodeId === undefined) !== (kind === 'zone')) return []
+    const left = workIn(facts, nodes).join('; ')
+    const text = `${drainSubject(zone)} is drained${left && `, but ${left}`}`
+    const command = nodeId === undefined ? `zone undrain ${zone}` : `undrain ${nodeId}`
+    const remedy = `when it is repaired: ringset node ${command}`
+    return { topic: 'zones', subject: nodeId ?? zone, text, remedy }
+  })
+}
+
 const gateways = topic('gateways', {
   ZoneDrained: {
     severity: 'warning',
     remedy: 'when it is repaired: ringset node zone undrain ZONE',
-    find: facts =>
-      (facts.table?.drainedZones ?? []).map(({ zone, nodes }) => {
-        const left = workIn(facts, nodes).join('; ')
-        const text = `zone ${zone} is drained${left && `, but ${left}`}`
-        const remedy = `when it is repaired: ringset node zone undrain ${zone}`
-        return { topic: 'zones', subject: zone, text, remedy }
-      })
+    find: facts => drainsOf(facts, 'zone')
+  },
+  NodeDrained: {
+    severity: 'warning',
+    remedy: 'when it is repaired: ringset node undrain ID',
+    find: facts => drainsOf(facts, 'node')
   },
   GatewayCutOff: {
     severity: 'warning',

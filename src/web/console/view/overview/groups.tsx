@@ -244,8 +244,8 @@ function MemberDialog(
     <Dialog title={`Node ${member.node}`} onClose={onClose}>
       <Facts
         facts={[
-          ['State', node?.state ?? 'unknown'],
-          ['Zone', `${node?.zone || 'unknown'}${node?.isDrained ? ' (drained)' : ''}`],
+          ['State', `${node?.state ?? 'unknown'}${node?.isDrained ? ' (drained)' : ''}`],
+          ['Zone', node?.zone || 'unknown'],
           ['Version', node?.version || 'unknown'],
           ['Epoch', node?.epoch || 'unknown'],
           ['Memory', node?.rssBytes ? bytes(node.rssBytes) : 'unknown']

@@ -1861,7 +1861,7 @@ export const TakeOverResponseSchema: GenMessage<TakeOverResponse> = /*@__PURE__*
  */
 export type DrainZoneRequest = Message<"ringset.control.v1.DrainZoneRequest"> & {
   /**
-   * Name of the zone.
+   * Name of the zone, or `@` and the id of a single node.
    *
    * @generated from field: string zone = 1;
    */
