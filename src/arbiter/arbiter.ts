@@ -499,6 +499,7 @@ export class Arbiter implements Role {
     const nowMs = this.#env.nowMs()
     const endpoint = endpointOf(process)
     this.#liveness.heard(endpoint, nowMs)
+    if (this.#probes.heard(process.nodeId, nowMs)) this.#liveness.grace(nowMs)
     if (next === table) {
       if (this.#waiting.get(endpoint)?.command.type === 'down') this.#waiting.delete(endpoint)
       this.#callers.accept(caller)
@@ -663,7 +664,7 @@ export class Arbiter implements Role {
       const { endpoint, bootId } = process
       if (!this.#liveness.overdue(endpoint, nowMs)) continue
       if (this.#waiting.has(endpoint) || this.#liveness.changeWaitMs(endpoint, nowMs) > 0) continue
-      if (!this.#probes.agree(process, nowMs)) continue
+      if (!this.#probes.agree(process, nowMs, this.#liveness.isGone(endpoint))) continue
       this.#env.log.warn('arbiter.process_down', { endpoint, bootId })
       this.#enqueue({
         subject: endpoint,

@@ -135,8 +135,8 @@ class Harness {
     return new Map(sent.map(({ to, packet }) => [to, packet as Packet<'OBSERVE'>]))
   }
 
-  verdict(nodeId: string): boolean {
-    return this.opinions.agree(this.#suspects([nodeId])[0]!, this.env.now)
+  verdict(nodeId: string, hasRefused = false): boolean {
+    return this.opinions.agree(this.#suspects([nodeId])[0]!, this.env.now, hasRefused)
   }
 
   say(observer: string, question: Packet<'OBSERVE'>, ...heard: boolean[]): void {
@@ -159,14 +159,32 @@ describe('second opinions', () => {
     expect(lives.sort()).toEqual(['x1 1', 'x2 2', 'x3 3', 'x5 5', 'x6 6'])
   })
 
-  it('are not awaited when there is no other node', () => {
+  it('are not awaited when there is no other node, but then only a refusal is evidence', () => {
     const harness = new Harness()
     harness.attend('x1', 'x2', 'x3', 'x4', 'x5', 'x6', 'a2')
     expect(harness.verdict('x1')).toBe(false)
     const alone = { ...table, arbiters: table.arbiters.slice(0, 1) }
     harness.opinions.reset()
     harness.opinions.attend(alone, knownProcesses(table), harness.env.now)
-    expect(harness.verdict('x1')).toBe(true)
+    expect([harness.verdict('x1'), harness.verdict('x1', true)]).toEqual([false, true])
+  })
+
+  it("of the leader's own machine do not suffice against another machine", () => {
+    const harness = new Harness()
+    const place = <T extends { nodeId: string }>(entry: T): T => {
+      const { nodeId } = entry
+      return { ...entry, address: `${nodeId < 'x4' ? 'own' : nodeId}:7000` }
+    }
+    const sets = table.sets.map(set => ({ ...set, transfers: set.transfers.map(place) }))
+    const placed = { ...table, arbiters: table.arbiters.map(place), sets }
+    const suspects = knownProcesses(placed).filter(({ nodeId }) => nodeId >= 'x3')
+    harness.opinions.attend(placed, suspects, harness.env.now)
+    for (const { to, packet } of harness.env.take()) {
+      harness.say(to, packet as Packet<'OBSERVE'>, ...suspects.map(() => false))
+    }
+    expect([harness.verdict('x3'), harness.verdict('x4')]).toEqual([true, false])
+    harness.opinions.heard('x5', harness.env.now)
+    expect(harness.verdict('x4')).toBe(true)
   })
 
   it('are requested from others when an observer owes an answer', () => {

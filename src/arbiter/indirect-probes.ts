@@ -10,6 +10,10 @@
  * together with the leader outnumber those that can or that may still answer. If there are no
  * observers, or none answers for a long time, the leader decides alone. A response expires after a
  * few rounds, and applies to only one boot id, so it never counts against a restarted node.
+ *
+ * A leader that hears from no other machine may itself be the one that is cut off, as a lone arbiter
+ * keeps its leadership without any peer. So silence counts against another machine's process only
+ * if some other machine has been heard during the suspicion. A refused connection always counts.
  */
 
 import { getOrInsert } from '@ringset/base/collections/lookup.ts'
@@ -17,6 +21,7 @@ import { type EndpointId, observerEndpoint } from '@ringset/protocol/endpoint.ts
 import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import { hardLimits } from '@ringset/protocol/packets/layouts.ts'
 import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
+import { onOtherMachines, peerAddresses } from '@ringset/protocol/paths/machines.ts'
 import type { RoleEnv } from '@ringset/protocol/role.ts'
 import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import { type KnownProcess, knownProcesses } from './processes.ts'
@@ -82,10 +87,15 @@ export class IndirectProbes {
   /** Observers that left a request unanswered. They are used only as a last resort. */
   readonly #unresponsive = new Set<string>()
   #sequence = 0
+  /** The nodes of the leader's own machine, according to `table`. */
+  #near: { readonly table?: RoutingTable; readonly nodeIds: ReadonlySet<string> }
+  /** When a packet last arrived from another machine. */
+  #contactMs = Number.NEGATIVE_INFINITY
 
   constructor(env: RoleEnv, ownNode: string, downAfterMs: number) {
     this.#env = env
     this.#ownNode = ownNode
+    this.#near = { nodeIds: new Set([ownNode]) }
     this.#downAfterMs = downAfterMs
     this.#roundMs = Math.max(shortestRoundMs, downAfterMs / roundsPerDownAfter)
   }
@@ -97,10 +107,22 @@ export class IndirectProbes {
   }
 
   /**
+   * Records that a packet has arrived from a node. Returns true if this ends a time without contact
+   * to any other machine, during which the silence of processes proved nothing.
+   */
+  heard(nodeId: string, nowMs: number): boolean {
+    if (this.#near.nodeIds.has(nodeId)) return false
+    const wasIsolated = nowMs - this.#contactMs >= this.#downAfterMs
+    this.#contactMs = nowMs
+    return wasIsolated
+  }
+
+  /**
    * Updates the suspects, and sends the probe requests that are due.
    * @param suspected the complete list of currently suspected processes.
    */
   attend(table: RoutingTable, suspected: readonly KnownProcess[], nowMs: number): void {
+    if (table !== this.#near.table) this.#near = { table, nodeIds: nearNodes(table, this.#ownNode) }
     this.#updateSuspects(suspected, nowMs)
     const due = [...this.#suspects.values()].filter(({ askedMs }) => {
       return nowMs - askedMs >= this.#roundMs
@@ -125,8 +147,9 @@ export class IndirectProbes {
   /**
    * Whether an overdue process may be marked down: other nodes cannot reach it either, or there is
    * no node to ask. The process must have been passed to the last call of `attend`.
+   * @param hasRefused whether the process's node has refused a connection.
    */
-  agree(process: KnownProcess, nowMs: number): boolean {
+  agree(process: KnownProcess, nowMs: number, hasRefused = false): boolean {
     const opinion = this.#opinionOf(process, nowMs)
     const suspect = this.#suspects.get(runOf(process.nodeId, process.bootId))
     if (opinion === 'heard' && suspect?.logged === false) {
@@ -136,7 +159,10 @@ export class IndirectProbes {
       this.#env.log.warn('arbiter.node_heard_by_others', { nodeId, bootId, observers })
       this.#env.metrics.count('arbiter_nodes_spared_total')
     }
-    return opinion === 'alone' || opinion === 'silent'
+    if (opinion !== 'alone' && opinion !== 'silent') return false
+    return (
+      hasRefused || this.#near.nodeIds.has(process.nodeId) || this.#contactMs >= suspect!.sinceMs
+    )
   }
 
   #opinionOf({ nodeId, bootId }: KnownProcess, nowMs: number): Opinion {
@@ -173,6 +199,7 @@ export class IndirectProbes {
       return
     }
     const atMs = this.#env.nowMs()
+    this.heard(observer, atMs)
     for (const [i, suspect] of about.entries()) {
       suspect.answers.set(observer, { heard: payload.heard[i]!, atMs, waitUntilMs: 0 })
     }
@@ -258,6 +285,16 @@ export class IndirectProbes {
       else answers.set(observer, { heard: false, atMs: Number.NEGATIVE_INFINITY, waitUntilMs })
     }
   }
+}
+
+/** The given node, and the other nodes of its machine. */
+function nearNodes(table: RoutingTable, own: string): Set<string> {
+  const addresses = peerAddresses(table)
+  const places = [...addresses].map(([nodeId, address]) => ({ nodeId, address }))
+  const near = new Set([own, ...addresses.keys()])
+  const far = onOtherMachines({ nodeId: own, address: addresses.get(own) ?? '' }, places)
+  for (const { nodeId } of far) near.delete(nodeId)
+  return near
 }
 
 function runOf(nodeId: string, bootId: number): string {

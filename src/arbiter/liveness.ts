@@ -41,7 +41,7 @@ export class Liveness {
 
   /**
    * Restarts every process's failure timeout. Called after the local process has stalled, because
-   * received packets may still be unread.
+   * received packets may still be unread, and after its machine was isolated.
    */
   grace(nowMs: number): void {
     this.#graceFromMs = nowMs
@@ -55,6 +55,11 @@ export class Liveness {
 
   gone(endpoint: EndpointId): void {
     this.#entry(endpoint).gone = true
+  }
+
+  /** Whether the process's node has refused a connection since the process was last heard. */
+  isGone(endpoint: EndpointId): boolean {
+    return this.#heard.get(endpoint)?.gone === true
   }
 
   /** Whether the process has timed out, judging only by this arbiter's own observations. */

@@ -473,6 +473,9 @@ export class Router implements Role {
       case 'CLOCK_OK':
         this.#leader.clock.take(from, received)
         break
+      case 'OVERDUE_LEASES':
+        this.#leader.leases.onOverdue(from, received)
+        break
       case 'SLOT_READ':
         this.#leader.mover.source.onRead(from, received)
         break

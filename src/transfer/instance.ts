@@ -28,6 +28,7 @@ export class Instance {
   #renewing = false
   #nextAtMs: number
   #renewedAtMs: number
+  #wasRenewed = false
 
   constructor(
     env: RoleEnv,
@@ -49,6 +50,11 @@ export class Instance {
   /** The time since the last lease renewal, or since startup if there has been none. */
   get silentMs(): number {
     return this.#env.nowMs() - this.#renewedAtMs
+  }
+
+  /** Whether any renewal has succeeded since startup. */
+  get wasRenewed(): boolean {
+    return this.#wasRenewed
   }
 
   get bootId(): number {
@@ -94,6 +100,7 @@ export class Instance {
         this.#renewing = false
         if (!(result instanceof RingsetError)) {
           this.#renewedAtMs = this.#env.nowMs()
+          this.#wasRenewed = true
           return
         }
         this.#env.metrics.count('transfer_renew_failures_total')

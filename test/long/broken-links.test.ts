@@ -16,7 +16,7 @@ import { readText } from '../tidy/files.ts'
  */
 const faults = (
   process.env.RINGSET_LINK_FAULTS ??
-  'cut-1-2 60,cut-1-3 60,cut-2-3 60,oneway-1-2 15,loss-1-3 15,mtu-2-3 15,flap-1-2 15,isolate-1 15,setadd-2-3 30,setfill-1-2 15'
+  'cut-1-2 60,cut-1-3 60,cut-2-3 60,oneway-1-2 15,loss-1-3 15,mtu-2-3 15,flap-1-2 15,isolate-1 15,narrow-1 30,setadd-2-3 30,setfill-1-2 15'
 ).split(',')
 const runSeconds = hangTimeoutMs(1_200_000) / 1_000
 const curlTimeout = 'exit code 28'
@@ -73,6 +73,11 @@ it(
       console.log(
         `${name}: longest wait ${Math.round(maxMs)} ms, of a listener ${listenerMs} ms, of an event stream ${streamMs} ms, median after 5 s ${p50Ms.toFixed(1)} ms, ${failed.length} of ${calls.length} HTTP calls failed, direct after ${directAtMs - endedAtMs} ms`
       )
+      if (name.startsWith('narrow')) {
+        expect.soft(stdout).toContain(`${name}: status failed`)
+        benchmark(`${name}: longest wait in ms`, Math.max(maxMs, listenerMs), 10_000)
+        continue
+      }
       if (name.startsWith('isolate')) {
         expect.soft(stdout).toContain('isolated: 503')
         benchmark(`${name}: ms until status 503`, timesOf('refused').get(name)! - endedAtMs, 1_000)

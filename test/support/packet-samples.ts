@@ -404,6 +404,7 @@ export const packetSamples: { readonly [K in KindName]: PayloadOf<K> } = {
   RECEIPTS: { items: [{ uid, session, msgid: 300 }] },
   EVICT: { transferBootId: bootId, connId: 130, reason: 'kicked', by: undefined },
   CLOCK: {},
+  OVERDUE_LEASES: { leases: [{ transferId: 't1', transferBootId: bootId, silentMs: 4_000 }] },
   CLOCK_OK: { wallMs: 1_700_000_000_000 },
   RAFT: { data: Buffer.from('0102', 'hex') },
   SLOT_READ: {

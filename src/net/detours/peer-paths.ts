@@ -52,7 +52,7 @@ export class PeerPaths {
   /** The streams that use the direct path, by node id. */
   readonly #directStreams = new Map<string, Set<TLSSocket>>()
   #detouredStreams = 0
-  /** The nodes without a link whose machine did not answer the last connection attempt. */
+  /** The nodes without a link whose last connection attempt was lost on the path. */
   readonly #silent = new Set<string>()
 
   constructor(host: PathsHost) {
@@ -84,6 +84,11 @@ export class PeerPaths {
   /** Returns another node's peer address from the routing table, if this process may dial it. */
   addressOf(nodeId: string): string | undefined {
     return this.#dialerOf(nodeId)?.address
+  }
+
+  /** Records that the path to a running node has lost a connection attempt. */
+  onPathFailed(nodeId: string): void {
+    this.#silent.add(nodeId)
   }
 
   onDialFailed(nodeId: string, { code = '' }: NodeJS.ErrnoException): void {

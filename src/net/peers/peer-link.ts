@@ -80,8 +80,11 @@ interface AcceptedOrigin {
 
 export type LinkOrigin = DialedOrigin | AcceptedOrigin
 
-/** Padding that makes a probe span several IP packets. */
-const probePadding = Buffer.alloc(4_096)
+/**
+ * Makes a probe, HELLO and WELCOME span several IP packets. Otherwise a link would open again and
+ * again on a path that loses only large packets, and both ends would count as reachable.
+ */
+const padding = Buffer.alloc(4_096)
 /**
  * Frame limits that fit a HELLO with 255 endpoints of 128 bytes, and a WELCOME with 1,000 hints.
  */
@@ -181,6 +184,14 @@ export class PeerLink implements StreamOwner, ProcessLink {
     return this.#state === 'open'
   }
 
+  /**
+   * Whether the peer completed the TLS handshake of this outgoing connection, and then did not
+   * answer HELLO. Its process runs, so the path has probably lost the large packets.
+   */
+  get hasLostHello(): boolean {
+    return this.certificate !== undefined && this.failure === 'HANDSHAKE_TIMEOUT'
+  }
+
   /** Whether the peer belongs to the cluster: it is a node, or this side dialed it. */
   get trusted(): boolean {
     return this.dialed || this.purpose === 'node'
@@ -220,7 +231,7 @@ export class PeerLink implements StreamOwner, ProcessLink {
   probe(): void {
     if (this.#state !== 'probing') return
     this.#sinceMs = this.#host.nowMs()
-    this.sendBare(packet('LINK_PROBE', { via: this.via, padding: probePadding }))
+    this.sendBare(packet('LINK_PROBE', { via: this.via, padding }))
   }
 
   /** Sends HELLO, which turns a trial into a link. */
@@ -233,7 +244,7 @@ export class PeerLink implements StreamOwner, ProcessLink {
     const endpoints = host.announced()
     this.announced = endpoints.length
     const secretIds = host.secretIds()
-    this.sendBare(packet('HELLO', { nodeId, bootId, purpose, endpoints, secretIds }))
+    this.sendBare(packet('HELLO', { nodeId, bootId, purpose, endpoints, secretIds, padding }))
   }
 
   /** Makes an idle link exchange keepalives again, so that its failure is detected. */
@@ -427,7 +438,8 @@ export class PeerLink implements StreamOwner, ProcessLink {
     const endpoints = host.announced()
     this.announced = endpoints.length
     const secretIds = host.secretIds()
-    this.sendBare(packet('WELCOME', { nodeId, bootId, endpoints, hints: host.hints(), secretIds }))
+    const hints = host.hints()
+    this.sendBare(packet('WELCOME', { nodeId, bootId, endpoints, hints, secretIds, padding }))
     this.purpose = purpose
     this.#opened(hello, [])
   }

@@ -528,6 +528,7 @@ export class PeerNetwork implements LinkHost {
     }
     if (process !== undefined) this.#leave(process, link)
     if (dialer === undefined) return
+    if (link.hasLostHello) this.paths.onPathFailed(dialer.nodeId)
     if (link.openedAtMs === 0) this.#options.onDial?.(dialer.address, dialFailure(link))
     dialer.closed(this.nowMs())
   }

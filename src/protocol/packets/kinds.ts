@@ -103,6 +103,8 @@ const share = uintTo(shareMax)
 
 /** Fingerprints of the cluster secrets that a node accepts, with the signing secret first. */
 const secretIds = list(text(16), 4)
+/** Fills IP packets, so that no link opens on a path that loses large ones. */
+const padding = added(optional(blob(8_192)), undefined)
 
 /**
  * All packet kinds, each with its wire number (never reused) and payload layout. The response to a
@@ -117,12 +119,20 @@ export const kinds = {
       bootId: id48(),
       purpose: oneOf(['node', 'logic-client']),
       endpoints,
-      secretIds
+      secretIds,
+      padding
     })
   ),
   WELCOME: kind(
     3,
-    struct({ nodeId: name, bootId: id48(), endpoints, hints: list(leaderHint, 1_000), secretIds })
+    struct({
+      nodeId: name,
+      bootId: id48(),
+      endpoints,
+      hints: list(leaderHint, 1_000),
+      secretIds,
+      padding
+    })
   ),
   ERROR: kind(4, errorPayload),
   /**
@@ -461,6 +471,18 @@ export const kinds = {
   DESCRIBE_OK: kind(
     211,
     struct({ peerAddress: text(256), controlAddress: text(256), zone: text(256) })
+  ),
+
+  // Routers of one set
+  /**
+   * The leader tells the other replicas for how long gateway instances have failed to renew their
+   * leases, so that the next leader does not count from zero. Each list replaces the previous one.
+   */
+  OVERDUE_LEASES: kind(
+    156,
+    struct({
+      leases: list(record({ transferId: name, transferBootId: id48(), silentMs: uint() }), 2_048)
+    })
   ),
 
   // Entry point and gateway

@@ -6,25 +6,39 @@
  *
  * Invariants:
  * - Renewals stay in the leader's memory and cost no log entry. Only the expiry is replicated.
- * - A gateway is not blamed for the leader's absence: a new leader grants each live instance a full
- *   lease, and a stall of the leader extends all leases.
+ * - A gateway is not blamed for the leader's absence: neither an election nor a stall of the leader
+ *   counts against a lease.
+ * - An election does not restart the lease of a dead gateway. The leader tells the other replicas
+ *   which leases are overdue, and its successor grants only what was left of them.
  */
 
 import { stretchedMs } from '@ringset/base/retry/recurring-lag.ts'
 import type { EndpointId } from '@ringset/protocol/endpoint.ts'
-import { transferEndpoint } from '@ringset/protocol/endpoint.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
+import { routerEndpoint, transferEndpoint } from '@ringset/protocol/endpoint.ts'
+import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
 import type { GatewayReport } from '@ringset/protocol/statistics/set-stats.ts'
 import { stallMs } from '@ringset/protocol/tick-plan.ts'
+import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
 import { writeCommand } from '../state/commands.ts'
 import { instanceId, instancesMax } from '../state/users/transfers.ts'
 import { Evictions } from './evictions.ts'
 import type { SharedPorts } from './shared-ports.ts'
 
+/** A lease is overdue after this time without a renewal. Gateways renew every second. */
+const overdueMs = 1_500
+const reportEveryMs = 250
+/**
+ * The least that a new leader grants. The gateway may have renewed its lease after the last report
+ * that this replica received, and needs time to find the new leader.
+ */
+const inheritedMinMs = 2_000
+
 interface Lease {
   readonly transferId: string
   readonly transferBootId: number
   untilMs: number
+  /** The lease does not expire before this time, even if little of it was inherited. */
+  readonly earliestEndMs: number
   /** The gateway's connections; undefined until it has renewed the lease in this term. */
   connections: number | undefined
   report?: GatewayReport
@@ -38,6 +52,11 @@ export class Leases {
   readonly #leaseMs: number
   readonly #leases = new Map<string, Lease>()
   #lastTickMs: number
+  /** The last report of another leader: instance id → time without a renewal. */
+  #inherited = { atMs: 0, silentMs: new Map<string, number>() }
+  #reportAtMs = 0
+  /** Whether the other replicas may hold a report that is not empty. */
+  #hasReported = false
 
   constructor(ports: SharedPorts, leaseMs: number) {
     this.evictions = new Evictions(ports.parts.env)
@@ -67,24 +86,41 @@ export class Leases {
 
   onLeadership(leading: boolean): void {
     this.#leases.clear()
-    this.#lastTickMs = this.#ports.parts.env.nowMs()
+    const { env, machine, rows } = this.#ports.parts
+    this.#lastTickMs = env.nowMs()
     if (!leading) return
-    const { machine, rows } = this.#ports.parts
+    const { atMs, silentMs } = this.#inherited
+    if (env.nowMs() - atMs > this.#leaseMs) silentMs.clear()
     for (const { transferId, transferBootId, alive } of machine.transfers.all(rows)) {
       if (alive) this.granted(transferId, transferBootId)
     }
+    for (const [id, lease] of this.#leases) lease.untilMs -= silentMs.get(id) ?? 0
+    this.#hasReported = silentMs.size > 0
+    silentMs.clear()
+  }
+
+  /** Keeps the current leader's report, in case this replica becomes the next leader. */
+  onOverdue(from: EndpointId, { payload }: Packet<'OVERDUE_LEASES'>): void {
+    const { env, replica, setId } = this.#ports.parts
+    if (from !== routerEndpoint(setId, replica.leader())) return
+    const silentMs = new Map(
+      payload.leases.map(it => [instanceId(it.transferId, it.transferBootId), it.silentMs])
+    )
+    this.#inherited = { atMs: env.nowMs(), silentMs }
   }
 
   /** Grants a lease for its full duration, starting now. */
   granted(transferId: string, transferBootId: number, connections?: number): void {
     const id = instanceId(transferId, transferBootId)
-    const untilMs = this.#ports.parts.env.nowMs() + this.#leaseMs
+    const nowMs = this.#ports.parts.env.nowMs()
+    const untilMs = nowMs + this.#leaseMs
     const known = this.#leases.get(id)
     if (known !== undefined) {
       known.untilMs = untilMs
       known.connections = connections ?? known.connections
     } else if (this.#leases.size < instancesMax) {
-      const fresh = { transferId, transferBootId, untilMs, expiring: false }
+      const earliestEndMs = Math.min(untilMs, nowMs + inheritedMinMs)
+      const fresh = { transferId, transferBootId, untilMs, earliestEndMs, expiring: false }
       this.#leases.set(id, { ...fresh, connections })
     }
   }
@@ -140,14 +176,32 @@ export class Leases {
     this.#lastTickMs = nowMs
     this.#leases.forEach((lease, id) => {
       if (stalledMs > stallMs) lease.untilMs += stalledMs
-      if (lease.untilMs > nowMs || lease.expiring) return
+      if (lease.untilMs > nowMs || lease.earliestEndMs > nowMs || lease.expiring) return
       // Give an overloaded gateway more time: an expiry would make all its users reconnect.
       const lagMs = this.#ports.parts.env.lagMs(transferEndpoint(lease.transferId))
       const graceMs = stretchedMs(this.#leaseMs, lagMs) - this.#leaseMs
       if (nowMs >= lease.untilMs + graceMs) this.#expire(id, lease)
     })
+    if (nowMs >= this.#reportAtMs) this.#reportOverdue(nowMs)
     // Request every tick, because this part detects a stall from the time between two ticks.
     return 0
+  }
+
+  /** Sends nothing while all gateways renew their leases. */
+  #reportOverdue(nowMs: number): void {
+    const { env, replica, setId } = this.#ports.parts
+    this.#reportAtMs = nowMs + reportEveryMs
+    const leases = [...this.#leases.values()].flatMap(({ transferId, transferBootId, untilMs }) => {
+      const silentMs = Math.floor(nowMs + this.#leaseMs - untilMs)
+      return silentMs < overdueMs ? [] : { transferId, transferBootId, silentMs }
+    })
+    if (leases.length === 0 && !this.#hasReported) return
+    if (!hasLevel(env.table().table, featureLevels.overdueLeases)) return
+    this.#hasReported = leases.length > 0
+    for (const { replicaId } of env.table().set(setId)?.routers ?? []) {
+      if (replicaId === replica.leader()) continue
+      env.send(routerEndpoint(setId, replicaId), packet('OVERDUE_LEASES', { leases }))
+    }
   }
 
   #expire(id: string, lease: Lease): void {

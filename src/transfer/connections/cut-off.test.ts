@@ -69,6 +69,23 @@ describe('a gateway without contact with its set', () => {
     expect(harness.asked([connId])).toEqual([connId])
   })
 
+  it('sheds its clients if only every third renewal passes, until the lease is steady', () => {
+    const harness = new LonelyHarness()
+    const connId = harness.online()
+    for (const peer of ['transfer/t9', 'router/s1/2', 'router/s1/3'])
+      harness.transfer.onPeer(peer, true)
+    harness.pass(6_000)
+    const leaving = Array.from({ length: 5 }, () => {
+      harness.hearing(true, 3_000)
+      harness.pass(400)
+      return harness.transfer.departure.leaving
+    })
+    expect(leaving).toEqual([false, false, true, true, true])
+    expect(harness.asked([connId])).toEqual([connId])
+    harness.pass(5_500)
+    expect(harness.transfer.departure.leaving).toBe(false)
+  })
+
   it('sheds its clients on the minority side of a partition', () => {
     const harness = new LonelyHarness()
     const connId = harness.online()

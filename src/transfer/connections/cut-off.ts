@@ -1,5 +1,13 @@
+import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import { FlapDamper } from '@ringset/base/retry/flap-damper.ts'
+import { stretchedMs } from '@ringset/base/retry/recurring-lag.ts'
 import type { EndpointId } from '@ringset/protocol/endpoint.ts'
-import { logicEndpoint, routerEndpoint, transferEndpoint } from '@ringset/protocol/endpoint.ts'
+import {
+  isFrom,
+  logicEndpoint,
+  routerEndpoint,
+  transferEndpoint
+} from '@ringset/protocol/endpoint.ts'
 import { packet } from '@ringset/protocol/packets/packet.ts'
 import { onOtherMachines } from '@ringset/protocol/paths/machines.ts'
 import type { RoleEnv } from '@ringset/protocol/role.ts'
@@ -15,6 +23,10 @@ const silentRenewals = 1.5
  * their clients.
  */
 const reportedRenewals = 2.5
+/** The number of renewal intervals for which a lease or link that flaps must last to count. */
+const steadyRenewals = 5
+
+const setRoles = ['router', 'transfer', 'logic'] as const
 
 export interface CutOffOptions {
   readonly id: string
@@ -31,13 +43,18 @@ export interface CutOffOptions {
  * gateway reports a lease, when this gateway's machine is isolated, or when it is on the minority
  * side of a partition. A set that only lacks a leader keeps its clients, which avoids a reconnect
  * storm.
+ *
+ * A faulty path may let a link open, or a renewal pass, every few seconds. Such a gateway serves
+ * nobody, so a lease or link that keeps failing counts only once it has been steady for a while.
  */
 export class CutOff {
   readonly #env: RoleEnv
   readonly #departure: Departure
   readonly #instance: Instance
   readonly #options: CutOffOptions
-  readonly #up = new Set<EndpointId>()
+  readonly #lease: FlapDamper
+  /** The links to the peers that are connected, or were lost without exiting. */
+  readonly #links = new Map<EndpointId, FlapDamper>()
   /** The peers whose processes have exited. */
   readonly #exited = new Set<EndpointId>()
   /** The first and last report times of gateways that hold a lease while this gateway does not. */
@@ -53,9 +70,19 @@ export class CutOff {
     this.#departure = departure
     this.#instance = instance
     this.#options = options
+    this.#lease = new FlapDamper(this.#steadyMs)
   }
 
+  /** Whether the lease is being renewed without repeated lapses. */
   get hasLease(): boolean {
+    return this.#isRenewed && (!this.#instance.wasRenewed || this.#lease.isUp(this.#env.nowMs()))
+  }
+
+  get #steadyMs(): number {
+    return steadyRenewals * this.#options.renewMs
+  }
+
+  get #isRenewed(): boolean {
     return this.#instance.silentMs < silentRenewals * this.#options.renewMs
   }
 
@@ -73,11 +100,16 @@ export class CutOff {
   }
 
   onPeer(peer: EndpointId, up: boolean, hasExited: boolean): void {
-    if (hasExited) this.#exited.add(peer)
-    else this.#exited.delete(peer)
-    if (up) this.#up.add(peer)
-    else this.#up.delete(peer)
-    this.#reports.delete(peer)
+    // Back ends come and go under new names, and say nothing about the set.
+    if (!setRoles.some(role => isFrom(peer, role))) return
+    if (hasExited) {
+      this.#exited.add(peer)
+      this.#links.delete(peer)
+      this.#reports.delete(peer)
+      return
+    }
+    this.#exited.delete(peer)
+    getOrInsert(this.#links, peer, () => new FlapDamper(this.#steadyMs)).set(up, this.#env.nowMs())
   }
 
   /** Called when another gateway responds to the poll. */
@@ -89,13 +121,16 @@ export class CutOff {
   }
 
   tick(): void {
+    this.#followLease()
     const { hasLease } = this
     if (hasLease) {
       this.#reports.clear()
       this.#leasedTable = this.#env.table()
     } else this.#poll()
+    // Only a lapse starts the shedding, and only a steady lease ends it.
+    const isFailing = this.#departure.cutOff ? !hasLease : !this.#isRenewed
     const cutOff =
-      !hasLease && (this.#isServedElsewhere() || this.#isIsolated() || this.#isInMinority())
+      isFailing && (this.#isServedElsewhere() || this.#isIsolated() || this.#isInMinority())
     if (cutOff === this.#departure.cutOff) return
     if (cutOff && this.#departure.leaving) return
     const { log, metrics } = this.#env
@@ -105,19 +140,31 @@ export class CutOff {
     this.#departure.setCutOff(cutOff)
   }
 
+  #followLease(): void {
+    if (!this.#instance.wasRenewed) return
+    // The late renewals of a starved process are not a flapping lease.
+    const lagMs = this.#env.lagMs(this.#env.self)
+    const lapseMs = stretchedMs(silentRenewals * this.#options.renewMs, lagMs)
+    this.#lease.set(this.#instance.silentMs < lapseMs, this.#env.nowMs())
+  }
+
   /** Whether this gateway holds its lease, but has no link to the given gateway. */
   missesOnly(gatewayId: string): boolean {
-    return this.hasLease && !this.#up.has(transferEndpoint(gatewayId))
+    return this.hasLease && !this.#isUp(transferEndpoint(gatewayId))
   }
 
   /** Whether another gateway is on our side of the partition, and would send clients back. */
   includes(gatewayId: string): boolean {
     const gateway = transferEndpoint(gatewayId)
-    return this.#departure.cutOff && this.#up.has(gateway) && !this.#reports.has(gateway)
+    return this.#departure.cutOff && this.#isUp(gateway) && !this.#reports.has(gateway)
+  }
+
+  #isUp(peer: EndpointId): boolean {
+    return this.#links.get(peer)?.isUp(this.#env.nowMs()) === true
   }
 
   #isSilent(peer: EndpointId): boolean {
-    return !this.#up.has(peer) && !this.#exited.has(peer)
+    return !this.#isUp(peer) && !this.#exited.has(peer)
   }
 
   #poll(): void {
@@ -125,6 +172,9 @@ export class CutOff {
     const nowMs = this.#env.nowMs()
     if (nowMs < this.#nextPollAtMs) return
     this.#nextPollAtMs = nowMs + renewMs / 2
+    for (const [gateway, { lastAtMs }] of this.#reports) {
+      if (!this.#isUp(gateway) && nowMs - lastAtMs > this.#steadyMs) this.#reports.delete(gateway)
+    }
     for (const other of this.#env.table().set(setId)?.transfers ?? []) {
       if (other.id === id || other.state !== 'up') continue
       this.#env.send(transferEndpoint(other.id), packet('LOAD', {}))
@@ -159,6 +209,6 @@ export class CutOff {
       ...set.transfers.map(it => ({ ...it, endpoint: transferEndpoint(it.id) })),
       ...set.logics.map(it => ({ ...it, endpoint: logicEndpoint(it.id) }))
     ]
-    return !onOtherMachines(this.#options, processes).some(it => this.#up.has(it.endpoint))
+    return !onOtherMachines(this.#options, processes).some(it => this.#isUp(it.endpoint))
   }
 }

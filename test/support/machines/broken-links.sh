@@ -52,11 +52,12 @@ while read -r -u 3 name seconds; do
     # The first half of `set add` restarts the nodes, so it waits for the repair.
     setadd) both "$one" "$other"; ringset set add s3 --no-rebalance & adding=$! ;;
     setfill) both "$one" "$other"; ringset set add s3 ;;
+    narrow) for number in 1 2 3; do ((number == one)) || both "$one" $number 'meta length > 1400'; done ;;
     isolate) for number in 1 2 3; do ((number == one)) || both "$one" $number; done ;;
   esac
   sleep $((end > SECONDS ? end - SECONDS : 0))
   record ended "$name"
-  [[ $kind != cut ]] || ringset status || true
+  [[ $kind != cut && $kind != narrow ]] || ringset status || echo "$name: status failed"
   [[ $kind != isolate ]] || { echo "isolated: $(call "$one" 30)"; record refused "$name"; }
   repair
   [[ $kind != setadd ]] || wait $adding

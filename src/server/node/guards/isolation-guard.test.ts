@@ -31,4 +31,12 @@ it.each([
   expect(guard.check()).toBe(isIsolated)
   network.reaches = () => true
   expect(guard.check()).toBe(false)
+
+  // Links that open and close again do not end the isolation.
+  const states = [false, true, false, true, true, true, true, true, true].map(isOpen => {
+    nowMs += 1_000
+    network.reaches = endpoint => isOpen || endpoint === observerEndpoint(reached)
+    return guard.check()
+  })
+  expect(states).toEqual([false, ...Array(7).fill(isIsolated), false])
 })

@@ -1,5 +1,6 @@
 import { RingsetError } from '@ringset/base/errors.ts'
 import type { Log } from '@ringset/base/ports.ts'
+import { FlapDamper } from '@ringset/base/retry/flap-damper.ts'
 import { stretchedMs } from '@ringset/base/retry/recurring-lag.ts'
 import type { PeerNetwork } from '@ringset/net/peers/peer-network.ts'
 import { type EndpointId, observerEndpoint } from '@ringset/protocol/endpoint.ts'
@@ -8,6 +9,8 @@ import type { RoutingTable } from '@ringset/routing-table/table.ts'
 
 /** The grace period for reconnecting after the last link closes. */
 const graceMs = 500
+/** After a contact that was shorter than this, the next one must last this long to count. */
+const steadyMs = 5_000
 
 type Network = Pick<PeerNetwork, 'nodeId' | 'view' | 'reaches' | 'interest' | 'nowMs' | 'lagMs'>
 
@@ -24,6 +27,7 @@ export class IsolationGuard {
    * One endpoint per node on another machine. Empty if this machine does not depend on those nodes.
    */
   #needed: readonly EndpointId[] = []
+  readonly #contact = new FlapDamper(steadyMs)
   #aloneSinceMs: number | undefined
   #wasIsolated = false
 
@@ -39,7 +43,12 @@ export class IsolationGuard {
     const network = this.#network
     const needed = this.#neededEndpoints()
     const nowMs = network.nowMs()
-    if (needed.length === 0 || needed.some(endpoint => network.reaches(endpoint))) {
+    if (needed.length > 0)
+      this.#contact.set(
+        needed.some(one => network.reaches(one)),
+        nowMs
+      )
+    if (needed.length === 0 || this.#contact.isUp(nowMs)) {
       this.#aloneSinceMs = undefined
     } else if (this.#aloneSinceMs === undefined) {
       this.#aloneSinceMs = nowMs

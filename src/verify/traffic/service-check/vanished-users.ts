@@ -44,7 +44,7 @@ export class VanishedUsers {
   /**
    * Waits until the leases of all failed gateways have expired. Returns false at once if they
    * outlast the drill.
-   * @param electedMs time of the last election. A new leader grants each gateway a full lease.
+   * @param electedMs time of the last election. A new leader may grant a full lease.
    */
   async leasesEnded(electedMs: number): Promise<boolean> {
     if (this.#lostMs.size === 0) return true
