@@ -26,6 +26,7 @@ const background: ReadonlySet<KindName> = new Set<KindName>([
   'ANNOUNCE_OK',
   'RENEW',
   'RENEW_OK',
+  'OVERDUE_LEASES',
   'RECORDS_DUE',
   'RECORDS_DUE_OK'
 ])

@@ -26,12 +26,12 @@ export function announcementOf(
 
 /** Builds the response to LOAD. */
 export function loadOf(
-  { limits }: TransferOptions,
+  { limits, balance: { traits } }: TransferOptions,
   request: Packet,
   connections: number,
   hasLease: boolean
 ): Packet<'LOAD_OK'> {
-  return answer(request, 'LOAD_OK', { connections, capacity: limits.connections, hasLease })
+  return answer(request, 'LOAD_OK', { connections, capacity: limits.connections, hasLease, traits })
 }
 
 /** Builds the first response to an accepted client. */

@@ -2,6 +2,7 @@ import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
 import type { EndpointId } from '@ringset/protocol/endpoint.ts'
 import type { RecordRequest } from '@ringset/protocol/handlers/request-record.ts'
 import type { UserCredential } from '@ringset/routing-table/access/credentials.ts'
+import type { GatewayTraits, ZonePreferences } from './connections/balance-plan.ts'
 
 /** The user and the expiry of a valid connect token. */
 export interface TokenClaim extends UserCredential {
@@ -77,6 +78,20 @@ export const defaultHandlerSettings: HandlerSettings = {
   services: []
 }
 
+/** What `Rebalancer` needs from the configuration. It may change in place. */
+export interface BalanceSettings extends ZonePreferences {
+  /** Whether this gateway moves its surplus connections to others. */
+  readonly isEnabled: boolean
+  readonly traits: GatewayTraits
+}
+
+export const defaultBalanceSettings: BalanceSettings = {
+  isEnabled: true,
+  traits: { pool: 'default', zone: 'default', weight: 1 },
+  homeZone: undefined,
+  hasClientZones: false
+}
+
 export interface TransferOptions {
   readonly id: string
   readonly setId: string
@@ -92,6 +107,7 @@ export interface TransferOptions {
   readonly arbiters: readonly EndpointId[]
   readonly limits: TransferLimits
   readonly times: TransferTimes
+  readonly balance: BalanceSettings
   /** The settings for handlers, which may change in place. Default: `defaultHandlerSettings`. */
   readonly handlers?: HandlerSettings
   /** Hashes an API key as the routing table stores it. */

@@ -41,6 +41,7 @@ import { Connection } from './connections/connection.ts'
 import { ConnectionTable } from './connections/connection-table.ts'
 import { CutOff } from './connections/cut-off.ts'
 import { Departure } from './connections/departure.ts'
+import { Rebalancer } from './connections/rebalancer.ts'
 import { ReturnPace } from './connections/return-pace.ts'
 import { RouteCloser } from './connections/route-closer.ts'
 import { SignInQueue, type Urgency } from './connections/sign-in-queue.ts'
@@ -124,6 +125,7 @@ export class Transfer implements TransferRole {
   readonly traces: Traces
   readonly handlers: HandlerRequests
   readonly #cutOff: CutOff
+  readonly #rebalancer: Rebalancer
   readonly #ticks: TickList
   #splitCount = 0
 
@@ -204,6 +206,7 @@ export class Transfer implements TransferRole {
       partition: () => this.#cutOff
     })
     this.#cutOff = new CutOff(env, this.departure, this.#instance, { ...options, ...who })
+    this.#rebalancer = new Rebalancer(env, this.#connections, this.departure, this.#cutOff, options)
     const upkeep = { tick: () => this.#maintain() }
     this.#ticks = new TickList([...this.#requests.ticking(), this.#rooms, this.handlers, upkeep])
   }
@@ -240,6 +243,7 @@ export class Transfer implements TransferRole {
   /** Periodic maintenance that needs no precise timing. */
   #maintain(): number {
     this.#cutOff.tick()
+    this.#rebalancer.tick()
     this.traces.tick()
     this.#env.metrics.gauge('transfer_connections', this.#connections.size)
     this.#env.metrics.gauge('transfer_waiting_sign_ins', this.#signIns.size)
@@ -251,8 +255,10 @@ export class Transfer implements TransferRole {
     const { kind } = received
     if (kind === 'LOAD') {
       this.#env.send(from, loadOf(this.#options, received, this.connections, this.#cutOff.hasLease))
-    } else if (kind === 'LOAD_OK') this.#cutOff.onReport(from, received.payload.hasLease === true)
-    else if (isForConnections(received)) this.#onRouterPacket(from, received)
+    } else if (kind === 'LOAD_OK') {
+      this.#cutOff.onReport(from, received.payload.hasLease === true)
+      this.#rebalancer.onLoad(from, received.payload)
+    } else if (isForConnections(received)) this.#onRouterPacket(from, received)
     else if (kind === 'ROOM_BROADCAST') this.#rooms.onBroadcast(from, received)
     else if (isFrom(from, 'logic')) this.#caller.onPacket(from, received)
     else if (isForHandlers(received))
@@ -262,6 +268,7 @@ export class Transfer implements TransferRole {
 
   onPeer(peer: EndpointId, up: boolean, refused = false): void {
     this.#cutOff.onPeer(peer, up, refused)
+    this.#rebalancer.onPeer(peer, up)
     this.#route.onPeer(peer, up)
     this.#caller.onPeer(peer, up)
     if (!up) this.handlers.instances.remove(peer)

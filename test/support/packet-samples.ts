@@ -562,5 +562,10 @@ export const packetSamples: { readonly [K in KindName]: PayloadOf<K> } = {
   DESCRIBE: {},
   DESCRIBE_OK: { peerAddress: '10.0.0.4:7001', controlAddress: '10.0.0.4:7011', zone: 'b' },
   LOAD: empty,
-  LOAD_OK: { connections: 130, capacity: 50_000, hasLease: true }
+  LOAD_OK: {
+    connections: 130,
+    capacity: 50_000,
+    hasLease: true,
+    traits: { pool: 'default', zone: 'east', weight: 1 }
+  }
 }

@@ -5,7 +5,12 @@ import type { HistoryPage, Page } from '@ringset/protocol/packets/layouts.ts'
 import { answer, type Packet, packet } from '@ringset/protocol/packets/packet.ts'
 import { compileTable } from '@ringset/routing-table/compile-table.ts'
 import type { ProcessEntry } from '@ringset/routing-table/table.ts'
-import { defaultTransferLimits, defaultTransferTimes, Transfer } from '@ringset/transfer'
+import {
+  defaultBalanceSettings,
+  defaultTransferLimits,
+  defaultTransferTimes,
+  Transfer
+} from '@ringset/transfer'
 import { expect } from 'vitest'
 import type { RequestRecord } from '../../src/protocol/handlers/request-record.ts'
 import type { TokenClaim, TransferLimits } from '../../src/transfer/transfer-options.ts'
@@ -24,6 +29,7 @@ export class TransferHarness {
   renewsLease = true
   readonly env = new FakeRoleEnv('transfer/t1', 55)
   readonly links = new FakeClientLinks()
+  readonly balance = { ...defaultBalanceSettings }
   readonly records: RequestRecord[] = []
   view = imTable(2)
   readonly uid = uidIn(this.view, 's1')
@@ -43,6 +49,7 @@ export class TransferHarness {
       arbiters: [],
       hashApiKey: key => key.padStart(64, '0'),
       recordRequest: record => this.records.push(record),
+      balance: this.balance,
       limits: { ...defaultTransferLimits, ...limits },
       times: { ...defaultTransferTimes, heartbeatMinMs: 1_000, heartbeatMaxMs: 60_000 }
     })

@@ -6,6 +6,7 @@ const titles: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     isolateTenants: 'Isolate tenants',
     origins: 'Allowed origins',
     proxyProtocolFrom: 'Load balancers with the PROXY protocol',
+    rebalanceConnections: 'Rebalance connections',
     relays: 'Relays'
   },
   entry: {

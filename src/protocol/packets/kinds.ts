@@ -487,10 +487,21 @@ export const kinds = {
 
   // Entry point and gateway
   LOAD: kind(120, empty),
-  /** Open client connections, their limit, and whether the gateway's lease is being renewed. */
+  /**
+   * Open client connections, their limit, and whether the gateway's lease is being renewed.
+   * `traits` come from the gateway's own configuration, which other nodes may not have yet.
+   */
   LOAD_OK: kind(
     121,
-    struct({ connections: uint(), capacity: uint(), hasLease: added(optional(bool()), undefined) })
+    struct({
+      connections: uint(),
+      capacity: uint(),
+      hasLease: added(optional(bool()), undefined),
+      traits: added(
+        optional(record({ pool: text(256), zone: text(256), weight: uint() })),
+        undefined
+      )
+    })
   )
 } as const satisfies Record<string, Kind<never> | Kind<unknown>>
 

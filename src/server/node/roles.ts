@@ -86,6 +86,7 @@ import { shareMemory } from './memory.ts'
 import type { NodeParts } from './node-parts.ts'
 import { RoleMetrics } from './role-metrics.ts'
 import type { RoleRunner } from './role-runner.ts'
+import { balanceSettings } from './services/balance-settings.ts'
 import { allowedPages } from './services/entry-points.ts'
 import { HandlerEndpoints } from './services/handler-endpoints.ts'
 import { arbiterGroup, routerGroup } from './sole-groups.ts'
@@ -440,7 +441,8 @@ class RoleBuilder implements NodeRoles {
           heartbeatMinMs: presence.heartbeatMinMs,
           heartbeatMaxMs: presence.heartbeatMaxMs,
           announceMs: arbiter.announceMs
-        }))
+        })),
+        balance: settings.derive(() => balanceSettings(this.#parts.config, node, config))
       }
     )
     const ports = this.#clientPorts(config)

@@ -111,6 +111,11 @@ export class Departure {
     return this.stopping || connection.leaveByMs > 0 || this.#finishing.has(connection)
   }
 
+  /** Whether a client has not been asked to leave, and would lose no result if it left now. */
+  isFree(connection: Connection): boolean {
+    return !this.isLeaving(connection) && !this.#mustFinish(connection)
+  }
+
   /** The number of connections that the drain has moved, or undefined if there is no drain. */
   get moved(): number | undefined {
     return this.#drains === undefined ? undefined : this.#moved
@@ -218,7 +223,7 @@ export class Departure {
     for (const connection of this.#finishing) {
       if (this.#mustFinish(connection)) continue
       this.#finishing.delete(connection)
-      this.#askToLeave([connection], this.#otherGateways(connection.scheme))
+      this.askToLeave([connection], this.#otherGateways(connection.scheme))
     }
     if (this.#drains === undefined) return
     for (const [scheme, drain] of this.#drains) this.#send(scheme, drain)
@@ -228,7 +233,7 @@ export class Departure {
     const now = this.#env.nowMs()
     const addresses = this.#otherGateways(scheme)
     const due = drain.due(now, addresses.length === 0 && !this.#forced)
-    if (due.length > 0) this.#askToLeave(this.#holdBack(due), addresses)
+    if (due.length > 0) this.askToLeave(this.#holdBack(due), addresses)
   }
 
   /**
@@ -245,7 +250,8 @@ export class Departure {
     return due.filter(connection => !this.#finishing.has(connection))
   }
 
-  #askToLeave(due: readonly Connection[], addresses: string[]): void {
+  /** Asks clients to move to these addresses now. Those that stay are disconnected. */
+  askToLeave(due: readonly Connection[], addresses: string[]): void {
     const now = this.#env.nowMs()
     const leave = packet('RECONNECT', { withinMs, addresses })
     for (const connection of due) {

@@ -96,6 +96,13 @@ export const cluster = z.strictObject({
     tradeOff: "Group and room names must then start with the tenant's prefix.",
     isSettable: true
   }),
+  rebalanceConnections: yesOrNo(true, {
+    about:
+      'Whether gateways [move connections](../operate/failover.md#connections-return-to-balance) to even out their load after a restart, a failure or a new gateway.',
+    tradeOff:
+      'Each moved client reconnects once. Without it, a restarted gateway gets only new clients.',
+    isSettable: true
+  }),
   carry: word(['stamp', 'always'], 'stamp', {
     about:
       'Whether each packet carries only the stamp of the routing table (`stamp`) or the whole table (`always`). With `stamp`, a process sends the table only to peers that have an older table.',

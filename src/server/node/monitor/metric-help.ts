@@ -119,6 +119,7 @@ const coreHelp: Readonly<Record<string, string>> = {
 
   transfer_connections: 'Open client connections on the gateway.',
   transfer_connections_limit: "The gateway's client connection limit.",
+  transfer_rebalanced_connections_total: 'Clients that the gateway has moved to even out the load.',
   transfer_sends_total: 'Messages that the gateway has received from clients.',
   transfer_acks_total: 'Messages that the gateway has acknowledged.',
   transfer_ack_ms: 'Time from the arrival of a message at a gateway to its result.',

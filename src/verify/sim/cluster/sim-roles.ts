@@ -18,7 +18,12 @@ import {
 } from '@ringset/raft'
 import { defaultRouterLimits, Router } from '@ringset/router'
 import { isDrainedReplica } from '@ringset/routing-table/zones.ts'
-import { defaultTransferLimits, defaultTransferTimes, Transfer } from '@ringset/transfer'
+import {
+  defaultBalanceSettings,
+  defaultTransferLimits,
+  defaultTransferTimes,
+  Transfer
+} from '@ringset/transfer'
 import { WatchedMachine } from '../invariants/invariants.ts'
 import type { ReplicaWatch } from '../invariants/replica-watch.ts'
 import type { TrafficWatch } from '../invariants/traffic-watch.ts'
@@ -244,6 +249,7 @@ function addTransfer(process: NodeProcess, plan: PlanOf<'transfer'>, identity: I
     clientAddresses: [clientAddressOf(plan.id)],
     hashApiKey: key => key,
     limits: defaultTransferLimits,
+    balance: defaultBalanceSettings,
     times: {
       ...defaultTransferTimes,
       heartbeatMinMs: 1_000,

@@ -1,0 +1,18 @@
+import type { TransferOptions } from '@ringset/transfer'
+import { homeZoneOf, zonesIn } from '#config/rules/zone-rules.ts'
+import type { ClusterConfig, NodeConfig, RoleConfigOf } from '#config/schema/schema.ts'
+
+/** The inputs of the entry points' gateway selection that a gateway follows when it rebalances. */
+export function balanceSettings(
+  config: ClusterConfig,
+  { zone }: NodeConfig,
+  { set, pool, weight }: RoleConfigOf<'transfer'>
+): TransferOptions['balance'] {
+  const { networks, countries } = config.entry
+  return {
+    isEnabled: config.cluster.rebalanceConnections,
+    traits: { pool, zone, weight },
+    homeZone: homeZoneOf(config, set),
+    hasClientZones: [...networks, ...countries].some(place => zonesIn(config).includes(place.zone))
+  }
+}
