@@ -9,6 +9,7 @@ export { LogicCaller, type LogicRequest } from './requests/logic-caller.ts'
 export { withinTenant } from './requests/tenant-isolation.ts'
 export { Transfer } from './transfer.ts'
 export {
+  type BalanceSettings,
   defaultBalanceSettings,
   defaultTransferLimits,
   defaultTransferTimes,

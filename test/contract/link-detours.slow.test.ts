@@ -64,6 +64,18 @@ async function untilDetour({ network }: NetworkUnderTest): Promise<void> {
   })
 }
 
+it('no link opens on a path that drops large packets', async () => {
+  const { a, c, wire } = await triangle({ limits: { handshakeTimeoutMs: 500 } })
+  await c.network.close()
+  wire.drops = (_, sizeBytes) => sizeBytes > 3_000
+  a.network.send('a', 'b', large)
+  await until(
+    'two attempts',
+    () => (a.counts.get('link_failures_total') ?? 0) > 1 || a.peers.length > 2
+  )
+  expect(a.peers).toEqual(['b up', 'b down'])
+})
+
 describe('a detour', { timeout: 60_000 }, () => {
   it.each<[string, NetworkTestOptions['purpose'] & string, Fault]>([
     ['outgoing packets', 'node', direction => direction === 'out'],

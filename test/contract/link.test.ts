@@ -106,13 +106,13 @@ describe('packets between processes', () => {
   })
 
   it('are certainly dropped without an address, over the frame limit, or without a listener', async () => {
-    const [a, b] = await pair({ limits: { frameBytes: 1_000, waitingPackets: 3 } })
+    const [a, b] = await pair({ limits: { frameBytes: 10_000, waitingPackets: 3 } })
     expect(a.network.send('x', 'nowhere', numbered(1))).toBe(false)
     for (const fits of [true, true, true, false]) {
       expect(a.network.send('x', 'y', numbered(1))).toBe(fits)
     }
     await until('up', () => a.peers.length === 1)
-    const data = Buffer.alloc(1_000)
+    const data = Buffer.alloc(10_000)
     expect(a.network.send('x', 'y', packet('RAFT', { data }))).toBe(false)
     expect(a.network.send('x', 'y', numbered(9))).toBe(true)
     await until('all but the large one', () => b.received.length === 4)

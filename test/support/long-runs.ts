@@ -32,6 +32,7 @@ export const slowIntegration = [
     'cluster/key-rotation',
     'cluster/machines',
     'cluster/pins',
+    'cluster/replaced-machine',
     'cluster/reused-set-name',
     'cluster/revocations',
     'cluster/stale-machine',

@@ -192,7 +192,9 @@ export const packetSamples: { readonly [K in KindName]: PayloadOf<K> } = {
     bootId,
     endpoints: [{ index: 0, id: 'router/s1/1' }],
     hints: [hint],
-    secretIds: ['5f0c1e9a77b2']
+    secretIds: ['5f0c1e9a77b2'],
+    padding: Buffer.alloc(4),
+    place: { address: '10.0.0.1:7001', epoch: 5 }
   },
   ERROR: { code: 88, text: 'Too many requests.', retryAfterMs: 200, hint: undefined },
   TABLE_PULL: empty,

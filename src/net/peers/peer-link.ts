@@ -9,6 +9,7 @@ import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import type { LeaderHint } from '@ringset/protocol/packets/layouts.ts'
 import { errorPayload, type Packet, packet } from '@ringset/protocol/packets/packet.ts'
 import { allowsDetours } from '@ringset/protocol/paths/machines.ts'
+import type { NodePlace } from '@ringset/protocol/paths/node-place.ts'
 import type { TrialEvents } from '@ringset/protocol/paths/path-selector.ts'
 import { isClosed } from '@ringset/routing-table/access/access-rules.ts'
 import { refusalError } from '@ringset/routing-table/access/credentials.ts'
@@ -34,6 +35,9 @@ import {
  */
 export type LinkPurpose = 'node' | 'logic-client'
 
+/** How a process introduces itself. */
+export type Greeting = PayloadOf<'HELLO' | 'WELCOME'>
+
 /** The network that owns a link. */
 export interface LinkHost {
   readonly nodeId: string
@@ -41,6 +45,7 @@ export interface LinkHost {
   readonly purpose: LinkPurpose
   readonly limits: PeerLimits
   readonly faults: LinkFaults | undefined
+  readonly place?: NodePlace | undefined
   nowMs(): number
   /** The recurring lag of this process: see `RecurringLag`. */
   lagMs(): number
@@ -48,7 +53,7 @@ export interface LinkHost {
   announced(): AnnouncedEndpoint[]
   hints(): LeaderHint[]
   /** Returns the reason to refuse a link to this node incarnation, or undefined to allow it. */
-  refusalOf(link: PeerLink, nodeId: string, bootId: number): ErrorCode | undefined
+  refusalOf(link: PeerLink, greeting: Greeting): ErrorCode | undefined
   /** Returns the fingerprints of the accepted cluster secrets, with the signing secret first. */
   secretIds(): string[]
   onLinkOpen(
@@ -118,6 +123,7 @@ export class PeerLink implements StreamOwner, ProcessLink {
   /** Node id of the peer; valid when the link is open. */
   nodeId = ''
   bootId = 0
+  place: NodePlace | undefined
   purpose: LinkPurpose = 'node'
   /** The peer's identity, set after the TLS handshake. */
   peer: Principal | undefined
@@ -238,13 +244,15 @@ export class PeerLink implements StreamOwner, ProcessLink {
   greet(): void {
     if (this.#state !== 'probing') return
     const host = this.#host
-    const { nodeId, bootId, purpose } = host
+    const { nodeId, bootId, purpose, place } = host
     this.#state = 'greeting'
     this.#sinceMs = host.nowMs()
     const endpoints = host.announced()
     this.announced = endpoints.length
     const secretIds = host.secretIds()
-    this.sendBare(packet('HELLO', { nodeId, bootId, purpose, endpoints, secretIds, padding }))
+    this.sendBare(
+      packet('HELLO', { nodeId, bootId, purpose, endpoints, secretIds, padding, place })
+    )
   }
 
   /** Makes an idle link exchange keepalives again, so that its failure is detected. */
@@ -420,15 +428,14 @@ export class PeerLink implements StreamOwner, ProcessLink {
 
   #onHello(hello: PayloadOf<'HELLO'>): void {
     const host = this.#host
-    const { nodeId, bootId } = host
+    const { nodeId, bootId, place } = host
     const { purpose } = hello
     if (purpose === 'node' && !this.#verifyNode(hello.nodeId)) return
     if (hello.bootId === bootId) {
       this.fail('ALREADY_RUNNING', 'the process connected to itself')
       return
     }
-    const refusal =
-      purpose === 'node' ? host.refusalOf(this, hello.nodeId, hello.bootId) : undefined
+    const refusal = purpose === 'node' ? host.refusalOf(this, hello) : undefined
     if (refusal !== undefined) {
       this.fail(refusal)
       return
@@ -439,13 +446,20 @@ export class PeerLink implements StreamOwner, ProcessLink {
     this.announced = endpoints.length
     const secretIds = host.secretIds()
     const hints = host.hints()
-    this.sendBare(packet('WELCOME', { nodeId, bootId, endpoints, hints, secretIds, padding }))
+    this.sendBare(
+      packet('WELCOME', { nodeId, bootId, endpoints, hints, secretIds, padding, place })
+    )
     this.purpose = purpose
     this.#opened(hello, [])
   }
 
   #onWelcome(welcome: PayloadOf<'WELCOME'>): void {
     if (!this.#verifyNode(welcome.nodeId)) return
+    if (this.#host.refusalOf(this, welcome) !== undefined) {
+      // A dial that fails with NODE_DUPLICATE would mean that this process is the duplicate.
+      this.fail('UNREACHABLE', `another process is known as node ${welcome.nodeId}`)
+      return
+    }
     this.#host.faults?.named(this.stream, this.via || welcome.nodeId)
     this.#progress.measured(this.#host.nowMs() - this.#sinceMs)
     this.#opened(welcome, welcome.hints)
@@ -461,11 +475,12 @@ export class PeerLink implements StreamOwner, ProcessLink {
   }
 
   #opened(
-    { nodeId, bootId, endpoints, secretIds }: PayloadOf<'HELLO' | 'WELCOME'>,
+    { nodeId, bootId, endpoints, secretIds, place }: Greeting,
     hints: readonly LeaderHint[]
   ): void {
     this.nodeId = nodeId
     this.bootId = bootId
+    this.place = place
     this.secretIds = secretIds
     this.#state = 'open'
     this.openedAtMs = this.#host.nowMs()

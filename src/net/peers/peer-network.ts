@@ -12,6 +12,7 @@ import { observerEndpoint } from '@ringset/protocol/endpoint.ts'
 import { encodeFrame, type Frame, linkIndex } from '@ringset/protocol/packets/frame.ts'
 import type { LeaderHint } from '@ringset/protocol/packets/layouts.ts'
 import { answer, errorPayload, type Packet, packet } from '@ringset/protocol/packets/packet.ts'
+import { hasReplaced, type NodePlace, replacementOf } from '@ringset/protocol/paths/node-place.ts'
 import { stallMs } from '@ringset/protocol/tick-plan.ts'
 import type { TableKeeper } from '@ringset/routing-table/table-keeper.ts'
 import type { TableView } from '@ringset/routing-table/table-view.ts'
@@ -36,7 +37,13 @@ import type { HopTrace, TableArrival } from './hop-trace.ts'
 import { KeyLinks } from './key-links.ts'
 import { LocalQueue } from './local-queue.ts'
 import { defaultPeerLimits, type PeerLimits } from './peer-limits.ts'
-import { type LinkHost, type LinkOrigin, type LinkPurpose, PeerLink } from './peer-link.ts'
+import {
+  type Greeting,
+  type LinkHost,
+  type LinkOrigin,
+  type LinkPurpose,
+  PeerLink
+} from './peer-link.ts'
 import { type AnnouncedEndpoint, PeerProcess, type ProcessLink } from './peer-process.ts'
 import { PeerReceiver } from './peer-receiver.ts'
 
@@ -89,6 +96,8 @@ export class PeerNetwork implements LinkHost {
   onTable = (_arrival: TableArrival): void => {}
   /** The active traces. Undefined if there are none, so the per-packet cost is one comparison. */
   traces: readonly HopTrace[] | undefined
+  /** What this node shows in its handshakes, so that peers can tell whether it was replaced. */
+  place: NodePlace | undefined
   readonly nodeId: string
   readonly bootId: number
   readonly purpose: LinkPurpose
@@ -409,10 +418,13 @@ export class PeerNetwork implements LinkHost {
     return (this.#options.hints?.() ?? []).slice(0, maxHints)
   }
 
-  refusalOf(link: PeerLink, nodeId: string, bootId: number): ErrorCode | undefined {
-    if (nodeId !== this.nodeId) {
+  refusalOf(link: PeerLink, { nodeId, bootId, endpoints, place }: Greeting): ErrorCode | undefined {
+    const isOwnId = this.purpose === 'node' && nodeId === this.nodeId
+    const ids = endpoints.map(({ id }) => id)
+    if (!isOwnId && replacementOf(this.view().table, nodeId, ids, place) === undefined) {
       const known = this.#processes.get(nodeId)
       if (known === undefined || known.bootId === bootId) return undefined
+      if (hasReplaced(place, known.sending.place)) return undefined
       // The new process will retry. If the old one has exited, its links will be closed by then.
       if (!known.outlives(bootId, this.nowMs())) return 'UNREACHABLE'
     }

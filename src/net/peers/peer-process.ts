@@ -4,6 +4,7 @@ import { type CarryMode, TableCarrier } from '@ringset/protocol/carrier.ts'
 import type { EndpointId } from '@ringset/protocol/endpoint.ts'
 import { linkIndex } from '@ringset/protocol/packets/frame.ts'
 import { isUrgent, type Packet, packet, priorities } from '@ringset/protocol/packets/packet.ts'
+import type { NodePlace } from '@ringset/protocol/paths/node-place.ts'
 import type { TableKeeper } from '@ringset/routing-table/table-keeper.ts'
 import { packetMetrics } from '../packet-metrics.ts'
 import type { PacketStream } from '../packet-stream.ts'
@@ -44,6 +45,8 @@ export interface ProcessLink {
   /** Whether sent packets have failed to arrive in time: see `LinkProgress`. */
   readonly isStalled: boolean
   readonly stream: PacketStream
+  /** What the other process showed in the handshake. */
+  readonly place: NodePlace | undefined
   /** How many local endpoints have been announced on this connection. */
   announced: number
   /** Whether the link has carried a packet since its last check: see `isUse`. */

@@ -105,6 +105,8 @@ const share = uintTo(shareMax)
 const secretIds = list(text(16), 4)
 /** Fills IP packets, so that no link opens on a path that loses large ones. */
 const padding = added(optional(blob(8_192)), undefined)
+/** See `NodePlace`. Absent until the routing table has listed the node at its current address. */
+const place = added(optional(record({ address: text(256), epoch: uint() })), undefined)
 
 /**
  * All packet kinds, each with its wire number (never reused) and payload layout. The response to a
@@ -120,7 +122,8 @@ export const kinds = {
       purpose: oneOf(['node', 'logic-client']),
       endpoints,
       secretIds,
-      padding
+      padding,
+      place
     })
   ),
   WELCOME: kind(
@@ -131,7 +134,8 @@ export const kinds = {
       endpoints,
       hints: list(leaderHint, 1_000),
       secretIds,
-      padding
+      padding,
+      place
     })
   ),
   ERROR: kind(4, errorPayload),

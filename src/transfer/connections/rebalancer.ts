@@ -47,6 +47,12 @@ const signInShare = 0.5
 /** The limit on the moves after one change, as a multiple of the largest surplus. */
 const movesPerSurplus = 2
 
+/** The clients that a round moves, with their new addresses. */
+interface Round {
+  readonly drain: Drain
+  readonly addresses: ReadonlyMap<Connection, string[]>
+}
+
 /** What follows one change of the gateways. */
 interface Episode {
   untilMs: number
@@ -56,8 +62,7 @@ interface Episode {
   isMoving: boolean
   largestSurplus: number
   moves: number
-  /** The clients that the current round moves, with their new addresses. */
-  round?: { readonly drain: Drain; readonly addresses: ReadonlyMap<Connection, string[]> }
+  round?: Round | undefined
 }
 
 /** Moves a gateway's surplus connections to the other gateways of its set. */

@@ -1,4 +1,4 @@
-import type { TransferOptions } from '@ringset/transfer'
+import type { BalanceSettings } from '@ringset/transfer'
 import { homeZoneOf, zonesIn } from '#config/rules/zone-rules.ts'
 import type { ClusterConfig, NodeConfig, RoleConfigOf } from '#config/schema/schema.ts'
 
@@ -7,7 +7,7 @@ export function balanceSettings(
   config: ClusterConfig,
   { zone }: NodeConfig,
   { set, pool, weight }: RoleConfigOf<'transfer'>
-): TransferOptions['balance'] {
+): BalanceSettings {
   const { networks, countries } = config.entry
   return {
     isEnabled: config.cluster.rebalanceConnections,
