@@ -99,7 +99,11 @@ describe('a gateway with a surplus', () => {
     expect(harness.run(16)).toEqual([])
   })
 
+  it('uses the addresses that it does not share with the other gateway', () => {
+    expect(new Uneven(['tcp://127.0.0.1:7050', otherAddress]).run(16)).toHaveLength(6)
+  })
+
   it('keeps its MQTT clients', () => {
-    expect(new Uneven(['mqtt://other:1'], 'mqtt').run(16)).toEqual([])
+    expect(new Uneven([otherAddress, 'mqtt://other:1'], 'mqtt').run(16)).toEqual([])
   })
 })

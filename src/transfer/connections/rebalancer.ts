@@ -14,7 +14,7 @@
  * - The moves after one change are bounded, even if every client comes straight back.
  */
 
-import { hasScheme, isTranslated } from '@ringset/base/host-port.ts'
+import { hasScheme, sdkAddresses } from '@ringset/base/host-port.ts'
 import { gatewayRank, gatewayRanks } from '@ringset/limits'
 import { type EndpointId, isFrom, transferEndpoint } from '@ringset/protocol/endpoint.ts'
 import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
@@ -153,12 +153,15 @@ export class Rebalancer {
     for (const { id } of this.#others()) this.#env.send(transferEndpoint(id), packet('LOAD', {}))
   }
 
-  /** A client cannot choose between gateways that share an address, as behind a load balancer. */
+  /** An address that this gateway shares, as behind a load balancer, could lead back to it. */
+  #addressesOf({ clientAddresses }: TransferEntry): string[] {
+    const own = this.#options.clientAddresses
+    return sdkAddresses(clientAddresses).filter(address => !own.includes(address))
+  }
+
   #others(): TransferEntry[] {
-    const { id, clientAddresses: own } = this.#options
-    return [...this.#regular.values()].filter(
-      other => other.id !== id && !other.clientAddresses.some(address => own.includes(address))
-    )
+    const gateways = [...this.#regular.values()]
+    return gateways.filter(it => it.id !== this.#options.id && this.#addressesOf(it).length > 0)
   }
 
   #plan(episode: Episode, nowMs: number): void {
@@ -193,22 +196,17 @@ export class Rebalancer {
       const target = targets[chosen.size]
       if (target === undefined) break
       if (!this.#isMovable(connection)) continue
-      const { clientAddresses } = this.#regular.get(target)!
-      const addresses = clientAddresses.filter(address => hasScheme(address, connection.scheme))
+      const all = this.#addressesOf(this.#regular.get(target)!)
+      const addresses = all.filter(address => hasScheme(address, connection.scheme))
       if (addresses.length > 0) chosen.set(connection, addresses)
     }
     return chosen
   }
 
-  /** MQTT clients cannot follow an address, and the listeners of a room are together on purpose. */
+  /** The listeners of a room share a gateway on purpose. */
   #isMovable(connection: Connection): boolean {
-    const { phase, scheme, rooms } = connection
-    return (
-      phase === 'open' &&
-      !isTranslated(scheme) &&
-      !rooms?.size &&
-      this.#departure.isFree(connection)
-    )
+    const { phase, rooms } = connection
+    return phase === 'open' && !rooms?.size && this.#departure.isFree(connection)
   }
 
   #move({ round }: Episode, nowMs: number): void {
