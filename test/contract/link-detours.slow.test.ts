@@ -64,15 +64,12 @@ async function untilDetour({ network }: NetworkUnderTest): Promise<void> {
   })
 }
 
-it('no link opens on a path that drops large packets', async () => {
-  const { a, c, wire } = await triangle({ limits: { handshakeTimeoutMs: 500 } })
+it('a path that drops large packets counts as unreachable, even without traffic', async () => {
+  const { a, c, wire, proxy } = await triangle()
   await c.network.close()
+  install(a, { b: `127.0.0.1:${(proxy.address() as AddressInfo).port}` })
   wire.drops = (_, sizeBytes) => sizeBytes > 3_000
-  a.network.send('a', 'b', large)
-  await until(
-    'two attempts',
-    () => (a.counts.get('link_failures_total') ?? 0) > 1 || a.peers.length > 2
-  )
+  await until('reported', () => a.network.paths.unreachableHosts().length > 0 || a.peers.length > 2)
   expect(a.peers).toEqual(['b up', 'b down'])
 })
 

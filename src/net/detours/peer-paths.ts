@@ -109,7 +109,7 @@ export class PeerPaths {
     const hosts: string[] = []
     for (const [host, nodeId] of nodesByHost) {
       this.#host.connect(nodeId)
-      this.#host.processes.get(nodeId)?.sending.wake()
+      for (const link of this.#host.processes.get(nodeId)?.links ?? []) link.wake()
       if (this.#silent.has(nodeId) || this.#selectors.get(nodeId)?.isDirectPathBroken)
         hosts.push(host)
     }

@@ -90,6 +90,8 @@ export type LinkOrigin = DialedOrigin | AcceptedOrigin
  * again on a path that loses only large packets, and both ends would count as reachable.
  */
 const padding = Buffer.alloc(4_096)
+/** The shortest interval at which an open link is tested with padding. */
+const padEveryMs = 1_000
 /**
  * Frame limits that fit a HELLO with 255 endpoints of 128 bytes, and a WELCOME with 1,000 hints.
  */
@@ -160,6 +162,7 @@ export class PeerLink implements StreamOwner, ProcessLink {
   #period = 0
   #statedDelaysMs = 0
   #suspectedAtMs = 0
+  #padAtMs = 0
 
   constructor(host: LinkHost, socket: TLSSocket, turn: WriteTurn, origin: LinkOrigin) {
     const dialed = 'address' in origin
@@ -255,11 +258,21 @@ export class PeerLink implements StreamOwner, ProcessLink {
     )
   }
 
-  /** Makes an idle link exchange keepalives again, so that its failure is detected. */
+  /**
+   * Makes a link between nodes fail if its path is broken. An idle link exchanges keepalives again.
+   * Keepalives are small, so a padded WELCOME, which announces nothing new, tests large packets.
+   */
   wake(): void {
-    if (this.open && this.#use?.expects(this.#host.view(), this.#host.nowMs()) === false) {
+    if (!this.open || this.#use === undefined) return
+    const { nodeId, bootId } = this.#host
+    const nowMs = this.#host.nowMs()
+    if (!this.#use.expects(this.#host.view(), nowMs)) {
       this.process?.sendOwn(packet('LINK_PING', {}), this)
     }
+    if (nowMs < this.#padAtMs) return
+    this.#padAtMs = nowMs + padEveryMs
+    const welcome = { nodeId, bootId, endpoints: [], hints: [], secretIds: [], padding }
+    this.process?.sendOwn(packet('WELCOME', welcome), this)
   }
 
   /**
