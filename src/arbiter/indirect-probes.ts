@@ -11,9 +11,9 @@
  * observers, or none answers for a long time, the leader decides alone. A response expires after a
  * few rounds, and applies to only one boot id, so it never counts against a restarted node.
  *
- * A leader that hears from no other machine may itself be the one that is cut off, as a lone arbiter
- * keeps its leadership without any peer. So silence counts against another machine's process only
- * if some other machine has been heard during the suspicion. A refused connection always counts.
+ * A leader that hears from no other machine may itself be cut off, because a lone arbiter keeps its
+ * leadership without any peer. So silence counts against another machine's process only if some
+ * other machine has been heard during the suspicion. A refused connection always counts.
  */
 
 import { getOrInsert } from '@ringset/base/collections/lookup.ts'

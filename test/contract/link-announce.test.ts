@@ -25,10 +25,12 @@ async function dialing(limits: object, onHello?: (a: NetworkUnderTest) => void) 
   return { a, silent }
 }
 
-/** The endpoints of each announcement after the handshake, in order. */
+/** The endpoints of each announcement, in order. A WELCOME without any only tests the path. */
 function announced(frames: readonly Frame[]): string[][] {
   return frames.flatMap(({ packet: got }) =>
-    got.kind === 'WELCOME' ? [got.payload.endpoints.map(({ id }) => id)] : []
+    got.kind === 'WELCOME' && got.payload.endpoints.length > 0
+      ? [got.payload.endpoints.map(({ id }) => id)]
+      : []
   )
 }
 

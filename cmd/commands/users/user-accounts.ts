@@ -193,7 +193,7 @@ async function listUsers(options: ClusterOptions): Promise<void> {
 }
 
 async function listBanned(options: ClusterOptions): Promise<void> {
-  const { readBans } = await import('@ringset/operations/operators/access-lists.ts')
+  const { readBans } = await import('@ringset/operations/backup/revocations/access-lists.ts')
   const { bans, isPartial } = await withControl(options, readBans)
   const users = bans.map(({ uid, sinceMs }) => ({ uid, since: new Date(sinceMs).toISOString() }))
   if (isPartial) notePartial()

@@ -483,7 +483,7 @@ export const kinds = {
    * leases, so that the next leader does not count from zero. Each list replaces the previous one.
    */
   OVERDUE_LEASES: kind(
-    156,
+    214,
     struct({
       leases: list(record({ transferId: name, transferBootId: id48(), silentMs: uint() }), 2_048)
     })

@@ -11,7 +11,6 @@
  */
 
 import { list, optional, struct, text, uint } from '@ringset/base/fields.ts'
-import type { RoutingTable } from '../table.ts'
 
 /** A key id, a hyphen, and the wall-clock time in ms at which the key was used. */
 export type KeyStamp = string
@@ -44,7 +43,7 @@ export const keyStampOf = (id: string, atMs: number): KeyStamp => `${id}-${Math.
 
 /** Whether the key that a stamp names had leaked when it was used. */
 export function isLeaked(
-  table: Pick<RoutingTable, 'leakedKeys'> | undefined,
+  table: { readonly leakedKeys?: readonly LeakedKey[] | undefined } | undefined,
   stamp: KeyStamp | undefined
 ): boolean {
   if (table?.leakedKeys === undefined || stamp === undefined) return false

@@ -92,6 +92,7 @@ describe('a valid file', () => {
     expect(config.cluster).toEqual({
       name: 'single',
       slotCount: 1024,
+      rebalanceConnections: true,
       tenants: [],
       carry: 'stamp',
       origins: [],

@@ -40,7 +40,7 @@ interface Deviation {
  * of its clients: those of its pool and, if clients prefer different zones, of its zone.
  */
 export class BalancePlan {
-  /** The connections of the own gateway above its share; negative below it. */
+  /** The connections of this gateway above its share; negative below it. */
   readonly surplus: number
   readonly #deviations: readonly Deviation[]
 

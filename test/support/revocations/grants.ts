@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { ignoring } from '@ringset/base/errors.ts'
+import { LeakOperator } from '@ringset/operations/backup/revocations/leak-operator.ts'
 import { KeyOperator } from '@ringset/operations/operators/key-operator.ts'
-import { LeakOperator } from '@ringset/operations/operators/leak-operator.ts'
 import { SettingsOperator } from '@ringset/operations/operators/settings-operator.ts'
 import { TenantOperator } from '@ringset/operations/operators/tenant-operator.ts'
 import { TOTP } from 'otpauth'

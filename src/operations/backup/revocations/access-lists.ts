@@ -6,8 +6,8 @@
 import { RingsetError } from '@ringset/base/errors.ts'
 import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
 import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
-import { bansIn } from '../backup/revocations/history.ts'
-import { type HistoryWithRows, readRunning } from '../backup/revocations/sources.ts'
+import { bansIn } from './history.ts'
+import { type HistoryWithRows, readRunning } from './sources.ts'
 
 /** Rejects with FEATURE_DISABLED before cluster version 4.1, whose nodes return fewer rows. */
 export async function readAccess(control: ClusterControl): Promise<HistoryWithRows> {

@@ -16,9 +16,9 @@ import { rolesScope } from '@ringset/routing-table/api-keys.ts'
 import { ArbiterCalls, operatorTimeoutMs } from '@ringset/server/services/control/arbiter-calls.ts'
 import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import type { ControlClient } from '@ringset/server/services/control/control-client.ts'
-import { type ChosenData, chosenDataOf } from '../backup/revocations/history.ts'
-import { holderOf } from '../backup/revocations/remaining-access.ts'
 import { readAccess } from './access-lists.ts'
+import { type ChosenData, chosenDataOf } from './history.ts'
+import { holderOf } from './remaining-access.ts'
 
 /** A current or former key. */
 export interface KnownKey {
