@@ -15,6 +15,7 @@ import type {
 } from '@ringset/operations/operators/set-operator.ts'
 import { slotsText } from '@ringset/operations/operators/slot-list.ts'
 import { secondsSince } from '@ringset/operations/operators/transfer-operator.ts'
+import { pauseText } from './output/plan-lines.ts'
 
 /** Context of a command that changes sets. */
 export interface SetScene {
@@ -107,8 +108,9 @@ function stoppedLines({ stopped }: RetiredSet): string[] {
   ]
 }
 
-export function movedText({ moved, total, seconds }: SetReport): string {
-  return `${moved} of ${total} slots moved in ${seconds.toFixed(1)} s`
+export function movedText(report: SetReport): string {
+  const { moved, total, seconds } = report
+  return `${moved} of ${total} slots moved in ${seconds.toFixed(1)} s${pauseText(report)}`
 }
 
 /** Tells the operator what remains to be done after an incomplete change. */

@@ -2,7 +2,7 @@ import { getOrInsert } from '@ringset/base/collections/lookup.ts'
 import { bytesText, clean, tableLines } from '@ringset/operations/cli/terminal.ts'
 import { bytesOf, type PlannedMove, usualMs } from '@ringset/operations/operators/move-sizes.ts'
 import { slotsText } from '@ringset/operations/operators/slot-list.ts'
-import type { MoveProgress } from '@ringset/operations/operators/slot-operator.ts'
+import type { MoveProgress, MoveReport } from '@ringset/operations/operators/slot-operator.ts'
 
 export const nothingToMove = 'nothing to move: every slot is in its target set'
 
@@ -27,8 +27,13 @@ export function planLines(plan: readonly PlannedMove[]): string[] {
   if (plan.some(({ sizeBytes }) => sizeBytes === undefined)) return lines
   return [
     ...lines,
-    `these slots hold about ${bytesText(bytesOf(plan))}, without copies of other slots' conversations; moving them takes roughly ${timeText(usualMs(plan))}`
+    `these slots hold about ${bytesText(bytesOf(plan))}, with their users' copies of conversations; moving them takes roughly ${timeText(usualMs(plan))}`
   ]
+}
+
+/** The end of a sentence about finished moves. Empty if their pause is not known. */
+export function pauseText({ longestPauseMs }: Pick<MoveReport, 'longestPauseMs'>): string {
+  return longestPauseMs === undefined ? '' : `, with a pause of at most ${longestPauseMs} ms`
 }
 
 /** The progress of moves, and the reasons why they wait. */

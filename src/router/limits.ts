@@ -74,6 +74,11 @@ export interface RouterLimits {
   readonly channelItems: number
   readonly channelBytes: number
   readonly channelWindow: number
+  /**
+   * The changes that the write log of a moving slot keeps. Beyond them, the copy starts over. With
+   * 0, slots move as they do before cluster version 4.1.
+   */
+  readonly movedChanges: number
   /** The first leader after a start waits at most this long for its witnesses: see `Fence`. */
   readonly witnessWaitMs: number
 }
@@ -115,5 +120,6 @@ export const defaultRouterLimits: RouterLimits = {
   channelItems: 512,
   channelBytes: 512 * 1024,
   channelWindow: 4,
+  movedChanges: 256 * 1024,
   witnessWaitMs: 3_000
 }

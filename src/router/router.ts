@@ -41,6 +41,8 @@ import {
 } from './messaging/retention/leader/deletion-extent.ts'
 import type { PendingDeletion } from './messaging/retention/leader/grace.ts'
 import { type SlotContents, scanSlots } from './moves/batches/slot-scan.ts'
+import { type MovingSessions, sampleSessions } from './moves/session-sample.ts'
+import type { SlotArrival } from './moves/slot-mover.ts'
 import type { RouterOptions, RouterStatus } from './router-options.ts'
 import { SlotLoads } from './slot-loads.ts'
 import { RouterMachine } from './state/router-machine.ts'
@@ -401,6 +403,15 @@ export class Router implements Role {
     const isHere = (slot: number): boolean =>
       ['owned', 'sealed'].includes(machine.ownership.state(rows, slot))
     scanSlots(this.#parts, slots.filter(isHere), done)
+  }
+
+  /** Estimates the conversations that would move with a slot. */
+  measureSessions(slot: number, done: (found: MovingSessions) => void): void {
+    sampleSessions(this.#parts, slot, done)
+  }
+
+  arrivals(slots: readonly number[]): SlotArrival[] {
+    return this.#leader.mover.arrivals(slots)
   }
 
   /** The health of the archive; undefined unless this replica leads, and the set has an archive. */

@@ -22,7 +22,9 @@ export {
   slotRowKey,
   slotRowName
 } from './state/rows/row-keys.ts'
+export { isCopied } from './state/rows/row-kind.ts'
 export type { RowReader } from './state/rows/row-table.ts'
+export { membersIn } from './state/sessions/members.ts'
 export { isContact } from './state/sessions/read-cursors.ts'
 export type { SessionRow } from './state/sessions/sessions.ts'
 export {

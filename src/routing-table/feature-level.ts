@@ -39,6 +39,8 @@ export const featureLevels = {
   // Version 4.1.0.
   /** Routers merge the revocation records of a name that has very many. */
   boundedRevocationLog: 10,
+  /** A moving slot has a write log, so that all of it is copied before the seal. */
+  streamedMoves: 10,
   /** A router leader tells the other replicas which gateway leases are overdue. */
   overdueLeases: 10,
   /** What an API key creates names that key, and stops working if the key is declared leaked. */

@@ -24,6 +24,7 @@ import { command } from '../../src/router/state/commands/command.ts'
 import { beginEntry, commands, finishEntry, writeCommand } from '../../src/router/state/commands.ts'
 import { encodeEra, eraKey } from '../../src/router/state/eras.ts'
 import { divergedKey } from '../../src/router/state/fence/resumption-state.ts'
+import { progressRow } from '../../src/router/state/moves/arrival-progress.ts'
 import type { SlotStep } from '../../src/router/state/ownership.ts'
 import { RouterMachine } from '../../src/router/state/router-machine.ts'
 import { emptyState } from '../../src/router/state/sessions/session-state.ts'
@@ -783,6 +784,28 @@ routerScript.push(
   }),
   step('boundRevocationLog', {}),
   writeAccount(503, { createdAtMs: 1, role: 'none', passwordHash: 'c' })
+)
+
+// A slot with a write log, and one that arrives through a write log.
+const tracked = { slot: ofRevoked.slot, move: 96 }
+const streamed = { slot: table.slotOf('dan'), move: 97 }
+const noMessages = { preview: 0, atMs: 0, ordinal: 0, members }
+const progress = { move: 97, source: 's2', log: 3, position: 4, copiedBytes: 5, servedAtMs: 6 }
+routerScript.push(
+  step('trackSlot', { ...tracked, capacity: 128 }),
+  writeAccount(504, { createdAtMs: 1, role: 'none', passwordHash: 'd' }),
+  step('untrackSlots', { slots: [tracked] }),
+  slotStep('rescue', streamed.move, 0, streamed.slot),
+  step('importRows', {
+    ...streamed,
+    rows: [progressRow(streamed.slot, { ...progress, step: 'orders', after: 'key' })]
+  }),
+  step('importSessions', {
+    ...streamed,
+    sessions: [{ ...copy, latest: 0, state: noMessages, senders: Buffer.alloc(0) }]
+  }),
+  step('importOrder', { ...streamed, uid: 'dan', count: 7 }),
+  step('unlistSessions', { ...streamed, sessions: [copy.session] })
 )
 
 const node = { nodeId: 'n7', address: '10.0.0.7:7000' }

@@ -2,6 +2,7 @@ import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import type { Ownership } from '../../src/router/state/ownership.ts'
 import { RouterMachine } from '../../src/router/state/router-machine.ts'
 import type { Tampering } from '../../src/verify/sim/tampering.ts'
+import type { World } from '../../src/verify/sim/world.ts'
 import type { Mutant } from './mutant.ts'
 
 const moves = {
@@ -81,21 +82,40 @@ export const moveMutants: readonly Mutant[] = [
         }
       })
   },
+  ...['session', 'kept-keys'].map(
+    (kind): Mutant => ({
+      name: `${kind}-change-not-logged`,
+      breaks: `A ${kind} row that changes during the copy of its slot is not copied again.`,
+      noticedBy: ['handover'],
+      world: { ...moves, mixed: false, replays: true, latencyMinMs: 2, latencyMeanMs: 8 },
+      tamper: () => ({
+        machine: machine => {
+          if (!(machine instanceof RouterMachine)) return machine
+          const { note } = machine.writeLog
+          Object.assign(machine.writeLog, { note: (key: string) => isOf(kind, key) || note(key) })
+          return machine
+        }
+      })
+    })
+  ),
   {
     name: 'batch-taken-as-plain',
     breaks: 'A slot with sessions moves with only its rows, like the empty slots of its batch.',
     noticedBy: ['sending-order', 'liveness', 'loss', 'copies', 'reassigned'],
     world: moves,
-    tamper: () =>
-      ofReads(read => ({ ...read, slots: read.slots?.map(slot => ({ ...slot, isPlain: true })) }))
+    tamper: world =>
+      ofReads(world, read => ({
+        ...read,
+        slots: read.slots?.map(slot => ({ ...slot, isPlain: true }))
+      }))
   },
   {
     name: 'ordinal-left-behind',
     breaks: 'The ordinal of a session does not move with the slot.',
     noticedBy: ['ordinals'],
     world: { ...moves, sets: 3 },
-    tamper: () =>
-      ofReads(read => ({
+    tamper: world =>
+      ofReads(world, read => ({
         ...read,
         sessions: read.sessions.map(session => ({
           ...session,
@@ -115,8 +135,8 @@ export const moveMutants: readonly Mutant[] = [
         { kind: 'crash', everyMs: 700 }
       ]
     },
-    tamper: () =>
-      ofReads(read => ({
+    tamper: world =>
+      ofReads(world, read => ({
         ...read,
         sessions: read.sessions.map(session => ({ ...session, senders: Buffer.alloc(0) })),
         rows: read.rows.filter(({ key }) => !isOf('dedup', key))
@@ -127,16 +147,22 @@ export const moveMutants: readonly Mutant[] = [
     breaks: 'Only the last 255 idempotency keys of a sender move with the slot.',
     noticedBy: ['kept-keys'],
     world: { ...moves, users: 2, replays: true },
-    tamper: () =>
-      ofReads(read => ({ ...read, rows: read.rows.filter(({ key }) => !isOf('kept-keys', key)) }))
+    tamper: world =>
+      ofReads(world, read => ({
+        ...read,
+        rows: read.rows.filter(({ key }) => !isOf('kept-keys', key))
+      }))
   },
   {
     name: 'index-left-behind',
     breaks: 'The session lists of users do not move with the slot.',
     noticedBy: ['liveness', 'copies', 'read-state'],
     world: moves,
-    tamper: () =>
-      ofReads(read => ({ ...read, rows: read.rows.filter(({ key }) => !isOf('user-page', key)) }))
+    tamper: world =>
+      ofReads(world, read => ({
+        ...read,
+        rows: read.rows.filter(({ key }) => !isOf('user-page', key))
+      }))
   },
   {
     name: 'ban-left-behind',
@@ -151,8 +177,11 @@ export const moveMutants: readonly Mutant[] = [
         { kind: 'changeUsers', everyMs: 100 }
       ]
     },
-    tamper: () =>
-      ofReads(read => ({ ...read, rows: read.rows.filter(({ key }) => !isOf('access', key)) }))
+    tamper: world =>
+      ofReads(world, read => ({
+        ...read,
+        rows: read.rows.filter(({ key }) => !isOf('access', key))
+      }))
   }
 ]
 
@@ -167,7 +196,9 @@ function ofOwnership(change: (ownership: Ownership) => void): Tampering {
   }
 }
 
-function ofReads(change: (read: Read) => Read): Tampering {
+/** Switches off the comparison at the handover, so that the checks of the users' view must notice. */
+function ofReads(world: object, change: (read: Read) => Read): Tampering {
+  ;(world as World).slotWatch.comparesRows = false
   return {
     packet: sent =>
       sent.kind === 'SLOT_READ_OK' ? { ...sent, payload: change(sent.payload) } : sent

@@ -28,6 +28,9 @@ const budget: Readonly<Record<string, number>> = {
   ANNOUNCE: 0.8,
   ANNOUNCE_OK: 0.8,
   LINK_PONG: 0.3,
+  // For two minutes after a gateway has started, the others compare their loads.
+  LOAD: 0.07,
+  LOAD_OK: 0.07,
   RENEW: 0.15,
   RENEW_OK: 0.15,
   WITNESS: 0.07,

@@ -55,7 +55,7 @@ export const slowIntegration = [
 /**
  * These files only measure. The work counts depend on batch sizes, and so on the machine's load.
  */
-const measurements = ['level-snapshot-stall', 'work-counts'].map(
+const measurements = ['large-slot', 'level-snapshot-stall', 'work-counts'].map(
   name => `test/long/${name}.test.ts`
 )
 

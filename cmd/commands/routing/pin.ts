@@ -13,7 +13,7 @@ import {
 import { slotsText } from '@ringset/operations/operators/slot-list.ts'
 import { type CarryOptions, SlotOperator } from '@ringset/operations/operators/slot-operator.ts'
 import type { Command } from 'commander'
-import { planLines, progressText } from '../../output/plan-lines.ts'
+import { pauseText, planLines, progressText } from '../../output/plan-lines.ts'
 
 interface PinOptions extends ClusterOptions {
   readonly group?: string
@@ -163,7 +163,7 @@ function whereLines(report: PinReport): string[] {
   const { total, moved, aborted, seconds } = report
   if (total === 0) return [placesText(report)]
   const lines = [
-    `${moved} of ${total} slots moved in ${seconds.toFixed(1)} s: ${placesText(report)}`
+    `${moved} of ${total} slots moved in ${seconds.toFixed(1)} s${pauseText(report)}: ${placesText(report)}`
   ]
   return aborted.length === 0 ? lines : [...lines, `aborted, not moved: ${slotsText(aborted)}`]
 }

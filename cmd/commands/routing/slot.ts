@@ -20,7 +20,7 @@ import {
   SlotOperator
 } from '@ringset/operations/operators/slot-operator.ts'
 import { type Command, InvalidArgumentError } from 'commander'
-import { nothingToMove, planLines, progressText } from '../../output/plan-lines.ts'
+import { nothingToMove, pauseText, planLines, progressText } from '../../output/plan-lines.ts'
 
 interface MoveOptions extends ClusterOptions, MovePace {
   readonly dryRun?: true
@@ -117,7 +117,9 @@ function reportLines(plan: readonly PlannedMove[], report: MoveReport): string[]
   const { moved, total, seconds, aborted } = report
   if (total === 0) return [nothingToMove]
   const sets = [...new Set(plan.map(({ to }) => to))].join(', ')
-  const lines = [`${moved} of ${total} slots moved to ${sets} in ${seconds.toFixed(1)} s`]
+  const lines = [
+    `${moved} of ${total} slots moved to ${sets} in ${seconds.toFixed(1)} s${pauseText(report)}`
+  ]
   if (aborted.length > 0) lines.push(`aborted, not moved: ${slotsText(aborted)}`)
   return lines
 }

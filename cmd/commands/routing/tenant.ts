@@ -20,7 +20,7 @@ import {
   type TenantReport
 } from '@ringset/operations/operators/tenant-operator.ts'
 import type { Command } from 'commander'
-import { planLines, progressText } from '../../output/plan-lines.ts'
+import { pauseText, planLines, progressText } from '../../output/plan-lines.ts'
 
 interface TenantOptions extends ClusterOptions, MovePace {
   readonly dryRun?: true
@@ -215,7 +215,9 @@ function reportLines({ tenant, commands }: TenantPlan, report: TenantReport): st
     { addTenant: 'added', removeTenant: 'removed' }[commands[0]!.type as string] ?? 'placed'
   return [
     ...Object.entries(newHandles).map(([uid, handle]) => clean(`${uid} is now @${handle}`)),
-    ...(total > 0 ? [`${moved} of ${total} slots moved in ${seconds.toFixed(1)} s`] : []),
+    ...(total > 0
+      ? [`${moved} of ${total} slots moved in ${seconds.toFixed(1)} s${pauseText(report)}`]
+      : []),
     ...(aborted.length > 0 ? [`aborted, not moved: ${slotsText(aborted)}`] : []),
     ...(isComplete ? [`tenant ${tenant} is ${done}`] : [])
   ]

@@ -1,6 +1,7 @@
 import { pause } from '@ringset/base/wait.ts'
 import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import { type ArbiterCalls, pollMs } from '@ringset/server/services/control/arbiter-calls.ts'
+import type { ClusterStatus } from '@ringset/server/services/control/cluster-status.ts'
 import { divisionWaits, moveWaits } from './move-waits.ts'
 
 /** With up to this many moves, the poller long-polls for a newer table instead of sleeping. */
@@ -24,6 +25,8 @@ const wholeLookAfterMs = 1_000
 export class MovePoller {
   /** Reasons why moves are waiting. */
   waits: readonly string[] = []
+  /** The last status of all nodes. It is read only while no move ends. */
+  status: ClusterStatus | undefined
   readonly #arbiters: ArbiterCalls<unknown>
   readonly #signal: AbortSignal | undefined
   /** Epoch of a table that contains all started moves. */
@@ -67,6 +70,7 @@ export class MovePoller {
       const whole = await this.#arbiters.look(this.#epoch)
       this.#stillSinceMs = performance.now()
       this.waits = [...moveWaits(whole.status), ...divisionWaits(whole)]
+      this.status = whole.status
       table = whole.table
     }
     this.#seen = Math.max(this.#seen, table?.epoch ?? 0)

@@ -38,7 +38,9 @@ export interface PinView {
   readonly moving: number
 }
 
-export interface PinReport extends PinView, Pick<MoveReport, 'moved' | 'aborted'> {
+export interface PinReport
+  extends PinView,
+    Pick<MoveReport, 'moved' | 'aborted' | 'longestPauseMs'> {
   /** The number of slots in the plan. */
   readonly total: number
   /** False if the request was a no-op. */
@@ -137,14 +139,14 @@ export class PinOperator {
     // Slots that arrived before the plan was made.
     const early = total - plan.length
     const { onProgress } = options
-    const { moved, aborted } = await this.#slots.carry(plan, {
+    const { moved, aborted, longestPauseMs } = await this.#slots.carry(plan, {
       ...options,
       onProgress: progress =>
         onProgress?.({ ...progress, moved: progress.moved + early, total: progress.total + early })
     })
     const view = viewOf(await this.#arbiters.table(), holder)
     const seconds = Math.round(performance.now() - startMs) / 1_000
-    return { ...view, moved: moved + early, total, aborted, changed, seconds }
+    return { ...view, moved: moved + early, total, aborted, changed, seconds, longestPauseMs }
   }
 }
 

@@ -37,7 +37,7 @@ class FakeCluster implements SetCluster {
   node(): ReturnType<SetCluster['node']> {
     const calls: ReturnType<SetCluster['node']>['calls'] = {
       changeAccess: async () => ({ epoch: 1 }),
-      measureSlots: async () => ({ slots: [], sizesBytes: [] }),
+      measureSlots: async () => ({ slots: [], sizesBytes: [], conversations: [], arrivals: [] }),
       moveSlots: async ({ slots, to }) => {
         const known = this.table.moves.map(({ slot }) => slot)
         const fresh = slots.filter(slot => !known.includes(slot))

@@ -208,10 +208,11 @@ export class SetOperator {
     const { atOnce, perSecond, signal, onMoves } = work
     let moved = 0
     let movedBytes = 0
+    let longestPauseMs: number | undefined
     for (;;) {
       const due = await plan()
       const total = moved + due.length
-      if (due.length === 0) return { moved, total, aborted: [] }
+      if (due.length === 0) return { moved, total, aborted: [], longestPauseMs }
       const [before, bytesBefore] = [moved, movedBytes]
       const options: CarryOptions = {
         atOnce,
@@ -226,8 +227,10 @@ export class SetOperator {
       }
       const report = await this.#slots.carry(due, options)
       moved += report.moved
+      longestPauseMs = Math.max(longestPauseMs ?? 0, report.longestPauseMs ?? 0) || undefined
       // Aborted moves are retried while at least one move succeeds.
-      if (signal?.aborted || report.moved === 0) return { moved, total, aborted: report.aborted }
+      if (signal?.aborted || report.moved === 0)
+        return { moved, total, aborted: report.aborted, longestPauseMs }
     }
   }
 

@@ -59,7 +59,7 @@ class FakeCluster implements SlotCluster {
 
   node(id: string): ReturnType<SlotCluster['node']> {
     const calls: ReturnType<SlotCluster['node']>['calls'] = {
-      measureSlots: async () => ({ slots: [], sizesBytes: [] }),
+      measureSlots: async () => ({ slots: [], sizesBytes: [], conversations: [], arrivals: [] }),
       moveSlots: async ({ slots, to }) => {
         this.#called(id, `move ${slots.length} ${to}`)
         this.epoch++

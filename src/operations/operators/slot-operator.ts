@@ -1,4 +1,5 @@
 import { RingsetError } from '@ringset/base/errors.ts'
+import { waitUntil } from '@ringset/base/wait.ts'
 import { pinNames, pinnedSlots } from '@ringset/routing-table/pins.ts'
 import { targetOwners } from '@ringset/routing-table/ring/ring.ts'
 import { ownersOf } from '@ringset/routing-table/runs.ts'
@@ -15,9 +16,17 @@ import {
   operatorTimeoutMs,
   type TableCluster
 } from '@ringset/server/services/control/arbiter-calls.ts'
+import type { ClusterStatus } from '@ringset/server/services/control/cluster-status.ts'
 import type { Callable } from '@ringset/server/services/control/control-source.ts'
 import { MovePoller } from './move-poller.ts'
-import { bytesOf, type PlannedMove, timeLeftMs, withSizes } from './move-sizes.ts'
+import {
+  arrivalsOf,
+  bytesOf,
+  type PlannedMove,
+  splitMove,
+  timeLeftMs,
+  withSizes
+} from './move-sizes.ts'
 import { MoveWindow } from './move-window.ts'
 
 /** The part of `ClusterControl` needed for slot moves. */
@@ -32,7 +41,7 @@ export interface MoveProgress {
   /** The bytes moved so far, and the total. Both are 0 if no sizes are known. */
   readonly movedBytes: number
   readonly totalBytes: number
-  /** An estimate from the speed so far. Missing until a slot has arrived. */
+  /** An estimate from the speed so far. Missing until some data has arrived. */
   readonly remainingMs?: number
   /** Reasons why moving slots are waiting. */
   readonly waits: readonly string[]
@@ -45,6 +54,8 @@ export interface MoveReport {
   readonly total: number
   /** How long the moves took. */
   readonly seconds: number
+  /** The longest time for which the users of a slot waited. Missing if no set has measured it. */
+  readonly longestPauseMs?: number | undefined
   /** Slots whose moves were aborted, ascending. */
   readonly aborted: readonly number[]
 }
@@ -78,6 +89,9 @@ export interface CarryOptions extends MovePace {
   readonly signal?: AbortSignal | undefined
   readonly onProgress?: ((progress: MoveProgress) => void) | undefined
 }
+
+/** How long to wait for a set to log a move that the routing table has ended. */
+const handoverMs = 1_000
 
 /** The upper limit for the number of slots in a command, and for `atOnce`. */
 export const slotsAtOnce = 1_024
@@ -131,7 +145,8 @@ export class SlotOperator {
 
   /** The moves with the sizes of their slots, where the sets report them. */
   async measure(plan: readonly PlannedMove[]): Promise<PlannedMove[]> {
-    return plan.length === 0 ? [] : await this.#measure(plan)
+    if (plan.length === 0) return []
+    return await withSizes(plan, (await this.#arbiters.look()).status, this.#nodeOf)
   }
 
   /**
@@ -141,21 +156,29 @@ export class SlotOperator {
   async carry(plan: readonly PlannedMove[], options: CarryOptions = {}): Promise<MoveReport> {
     const { wait = true, signal, onProgress } = options
     const startMs = performance.now()
-    const moves = await this.#measure(plan)
+    const status = plan.length === 0 ? undefined : (await this.#arbiters.look()).status
+    const moves = status === undefined ? [] : await withSizes(plan, status, this.#nodeOf)
     const window = new MoveWindow(moves, options)
     let underWay: PlannedMove[] = []
     const arrived: PlannedMove[] = []
     const aborted: number[] = []
     const poller = new MovePoller(this.#arbiters, signal)
     const all = { total: moves.length, totalBytes: bytesOf(moves) }
-    for (;;) {
+    const copiedBytes = new Map<number, number>()
+    for (let asked: unknown; ; ) {
       const next = signal?.aborted ? [] : window.take(underWay)
       if (next.length > 0) poller.began(await this.#begin(next))
       underWay = [...underWay, ...next]
+      // Slow moves report their progress as often as the poller reads the status.
+      if (onProgress !== undefined && poller.status !== undefined && poller.status !== asked) {
+        asked = poller.status
+        const found = await arrivalsOf(underWay, poller.status, this.#nodeOf, ['leader'])
+        for (const one of found) if (one.copiedBytes > 0) copiedBytes.set(one.slot, one.copiedBytes)
+      }
+      const counts = { moved: arrived.length, aborted: aborted.length, waits: poller.waits }
+      const elapsedMs = performance.now() - startMs
       const left = [...underWay, ...window.waiting]
-      const remainingMs = timeLeftMs(arrived, left, performance.now() - startMs)
-      const done = { moved: arrived.length, movedBytes: bytesOf(arrived), aborted: aborted.length }
-      onProgress?.({ ...all, ...done, ...(done.moved > 0 && { remainingMs }), waits: poller.waits })
+      onProgress?.({ ...all, ...counts, ...estimate(arrived, left, copiedBytes, elapsedMs) })
       const through = (underWay.length === 0 || !wait) && window.waiting.length === 0
       if (through || signal?.aborted) break
       const table = await poller.next(underWay.length)
@@ -170,13 +193,23 @@ export class SlotOperator {
     }
     const seconds = Math.round(performance.now() - startMs) / 1_000
     aborted.sort((a, b) => a - b)
-    return { moved: arrived.length, total: plan.length, seconds, aborted }
+    const longestPauseMs = status && (await this.#longestPause(arrived, poller.status ?? status))
+    const report = { moved: arrived.length, total: plan.length, seconds, aborted }
+    return longestPauseMs === undefined ? report : { ...report, longestPauseMs }
   }
 
-  async #measure(plan: readonly PlannedMove[]) {
-    if (plan.length === 0) return []
-    const { status } = await this.#arbiters.look()
-    return await withSizes(plan, status, id => this.#cluster.node(id))
+  readonly #nodeOf = (id: string) => this.#cluster.node(id)
+
+  /** Asks all replicas, because the leaders may have changed, and may be about to see the end. */
+  async #longestPause(arrived: readonly PlannedMove[], status: ClusterStatus) {
+    const look = async (isLast: boolean) => {
+      const found = await arrivalsOf(arrived, status, this.#nodeOf, ['leader', 'follower'])
+      const measured = new Set(found.flatMap(({ slot, pauseMs }) => (pauseMs > 0 ? slot : [])))
+      const isOpen = found.some(({ slot, isArriving }) => isArriving && !measured.has(slot))
+      return isOpen && !isLast ? undefined : found.map(({ pauseMs }) => pauseMs)
+    }
+    const pausesMs = await waitUntil(look, { timeoutMs: handoverMs, intervalMs: 20 })
+    return pausesMs?.reduce((a, b) => Math.max(a, b), 0) || undefined
   }
 
   /**
@@ -209,6 +242,26 @@ export class SlotOperator {
     }
     return epoch
   }
+}
+
+/** The bytes that have moved and the remaining time, with the slots that have partly arrived. */
+function estimate(
+  arrived: readonly PlannedMove[],
+  left: readonly PlannedMove[],
+  copiedBytes: ReadonlyMap<number, number>,
+  elapsedMs: number
+): Pick<MoveProgress, 'movedBytes' | 'remainingMs'> {
+  const done = [...arrived]
+  const rest = left.map(move => {
+    if (!copiedBytes.has(move.slot)) return move
+    const [part, remainder] = splitMove(move, copiedBytes.get(move.slot)!)
+    done.push(part)
+    return remainder
+  })
+  const movedBytes = bytesOf(done)
+  return done.length === 0
+    ? { movedBytes }
+    : { movedBytes, remainingMs: timeLeftMs(done, rest, elapsedMs) }
 }
 
 function mustHave(table: RoutingTable, slots: readonly number[]): void {

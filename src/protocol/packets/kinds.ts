@@ -61,7 +61,8 @@ import {
   startMs,
   storedMessage,
   uid,
-  visibility
+  visibility,
+  writeLogCursor
 } from './layouts.ts'
 import { errorPayload } from './link-payloads.ts'
 import { ackCodec, sendCodec } from './message-codecs.ts'
@@ -349,7 +350,16 @@ export const kinds = {
       /** Asks for any copies of the sessions, when recovering a lost set or resuming the caller. */
       ofCopies: optional(bool()),
       /** The slots of the batch, for the parts `seal`, `sizes` and `plain`. */
-      slots: batchSlots
+      slots: batchSlots,
+      /** How much of the slot's write log the caller has. A replica that has less refuses. */
+      cursor: added(optional(writeLogCursor), undefined),
+      /** For `changes`: the caller reads without pauses, so the backlog should shrink. */
+      isHurried: added(optional(bool()), undefined),
+      /** For `seal`: these slots are not sealed while many changes remain after their cursors. */
+      cursors: added(
+        optional(list(record({ slot: uint(), cursor: writeLogCursor }), 0xffff)),
+        undefined
+      )
     })
   ),
   /** `next` is the cursor for the next read, or empty at the end. */
@@ -389,6 +399,14 @@ export const kinds = {
           }),
           0xffff
         )
+      ),
+      /**
+       * For `changes` and `late`: the cursor after this page, and the number of keys that remain.
+       * `isReset` means that the caller's cursor is not in the log, so it must copy the whole slot.
+       */
+      changes: added(
+        optional(record({ cursor: writeLogCursor, backlog: uint(), isReset: bool() })),
+        undefined
       )
     })
   ),

@@ -358,8 +358,9 @@ export type AnyUserChange = (typeof allUserChanges)[number]
 /**
  * The parts that SLOT_READ can request. `sessions` lists the sessions with their latest msgids.
  * `messages` reads the messages in `ranges`, `journal` the full journal blocks, and `rows` all
- * other data once the slot is sealed (`seal`). `drop` discards the copy of the first range's
- * session, which conflicts with its home starting at `from`.
+ * other data once the slot is sealed (`seal`) or has a write log. `drop` discards the copy of the
+ * first range's session, which conflicts with its home starting at `from`. `changes` reads the
+ * write log, and `late` names the sessions that changed between the seal and the end of the move.
  */
 export const slotParts = [
   'sessions',
@@ -369,8 +370,14 @@ export const slotParts = [
   'journal',
   'sizes',
   'plain',
-  'drop'
+  'drop',
+  'changes',
+  'late'
 ] as const
+
+/** A position in the write log of a moving slot. `log` identifies the log, and is 0 for none. */
+export const writeLogCursor = record({ log: uint(), position: uint() })
+export type WriteLogCursor = ValueOf<typeof writeLogCursor>
 
 /** The slots in a batch. Omitted if the batch has only one slot. */
 export const batchSlots = optional(list(u16(), 0xffff))

@@ -6,7 +6,7 @@
  *
  * - STALE_SLOT, MOVED: the caller is behind, and needs a newer table.
  * - ROUTER_BEHIND: this router is behind, and the caller retries.
- * - SLOT_SEALED: the slot is frozen for a move.
+ * - SLOT_SEALED: the slot is frozen for a move, or `MoveThrottle` slows its writers.
  *
  * Invariant: a request is admitted only by a leader whose log owns the slot at exactly that
  * slotEpoch. The slot may still be sealed before the command commits, so the state machine checks
@@ -26,6 +26,7 @@ import type { RouterState } from '../state/router-state.ts'
 import type { RowReader } from '../state/rows/row-table.ts'
 import type { RowWork } from '../state/rows/row-work.ts'
 import type { LeaderHints } from './leader-hints.ts'
+import { MoveThrottle } from './move-throttle.ts'
 import type { SetCalls } from './set-calls.ts'
 
 /** The `push` section of the configuration. The values may change while the router runs. */
@@ -79,10 +80,12 @@ export function isBehind({ env, machine, rows }: RouterParts): boolean {
 
 /** The checks that request handlers make before they read or propose. */
 export class Admission {
+  readonly throttle: MoveThrottle
   readonly #parts: RouterParts
 
   constructor(parts: RouterParts) {
     this.#parts = parts
+    this.throttle = new MoveThrottle(parts)
   }
 
   /**

@@ -40,15 +40,16 @@ class Stage {
       parts: {
         env,
         calls: new SetCalls(env as never, hints as never, 'own'),
-        rows: {},
+        rows: new Map(),
         readRows: (_: unknown, found: (page: unknown) => void) =>
           found({ rows: keys.map(key => [key, Buffer.alloc(0)]), more: false }),
         machine: {
           sessions: { get: () => ({ latest: 0 }) },
-          catalog: { namesOf: () => ['presence'] }
+          catalog: { namesOf: () => [] }
         }
       },
-      routes: { route: () => ({ slot, localMembers: 0, targetSets: [] }) },
+      limits: { movedChanges: 0 },
+      routes: { route: () => ({ slot, localMembers: 0, targetSets: [] }), homeSlot: () => slot },
       proposals: {
         open: () => new ByteWriter(64),
         own: (done: (result: unknown) => void) => this.logged.push(done)
@@ -64,7 +65,11 @@ class Stage {
   /** A batch with one slot that has sessions. */
   batch(origin: Partial<BatchOrigin> = {}, sizeBytes = 50_000): SlotBatch {
     const slots = [{ slot, sizeBytes }]
-    return new SlotBatch({ setId: 's1', lost: false, move: 3, ...origin }, slots, this.ports)
+    return new SlotBatch(
+      { setId: 's1', lost: false, move: 3, isResumed: false, ...origin },
+      slots,
+      this.ports
+    )
   }
 
   cleaner(of: number): SlotCleaner {

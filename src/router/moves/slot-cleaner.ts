@@ -20,8 +20,8 @@ import { importedCopyRows, moveOfImportedCopy } from '../state/sessions/imported
 import { sessionKey } from '../state/sessions/sessions.ts'
 import { getMessage, msgidsOf, timelineKey } from '../state/sessions/timelines.ts'
 import { sessionsOfPage } from '../state/users/user-index.ts'
+import type { ArrivalPorts } from './arrival/arrival.ts'
 import type { OutboxScanner } from './outbox-scanner.ts'
-import type { ArrivalPorts } from './slot-arrival.ts'
 import { isDone, proposeStep } from './step-proposal.ts'
 
 const keysPerEntry = 500

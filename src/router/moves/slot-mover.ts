@@ -33,15 +33,16 @@ import { type EndpointId, routerEndpoint } from '@ringset/protocol/endpoint.ts'
 import type { Packet } from '@ringset/protocol/packets/packet.ts'
 import type { TableView } from '@ringset/routing-table/table-view.ts'
 import type { GapPuller } from '../leader/channels/gap-puller.ts'
-import type { CommandOf } from '../state/commands.ts'
+import { type CommandOf, writeCommand } from '../state/commands.ts'
+import { progressOf } from '../state/moves/arrival-progress.ts'
 import { ArbiterReports } from './arbiter-reports.ts'
+import type { ArrivalPorts } from './arrival/arrival.ts'
 import { BackgroundWork } from './background-work.ts'
 import { FinishedMoves } from './batches/finished-moves.ts'
-import { IncomingBatches } from './batches/incoming-batches.ts'
+import { IncomingBatches, type SlotPauses } from './batches/incoming-batches.ts'
 import { batchRead } from './batches/slot-batch.ts'
 import { EmptySetDetector } from './empty-set-detector.ts'
 import { type LoggedSlot, lastSteps } from './next-step.ts'
-import type { ArrivalPorts } from './slot-arrival.ts'
 import { SlotSource, type SourcePorts } from './slot-source.ts'
 import { proposeStep } from './step-proposal.ts'
 
@@ -60,10 +61,18 @@ const reminderMs = 1_000
 const comparePause = { leastMs: 50, mostMs: 400, msPerSlot: 0.1 }
 
 export interface MoverPorts
-  extends Omit<ArrivalPorts, 'turn' | 'replan' | 'background'>,
+  extends Omit<ArrivalPorts, 'turn' | 'replan' | 'background' | 'limits'>,
     SourcePorts {
   /** Whether an arbiter that could complete a move is reachable. */
   arbiterReachable(): boolean
+}
+
+/** The progress of a slot's move into this set: see the message of this name in control.proto. */
+export interface SlotArrival {
+  readonly slot: number
+  readonly copiedBytes: number
+  readonly isArriving: boolean
+  readonly pauseMs: number
 }
 
 /** Drives all moves into and out of this set while this replica leads. */
@@ -73,6 +82,7 @@ export class SlotMover {
   readonly #ports: ArrivalPorts & MoverPorts
   readonly #puller: GapPuller
   readonly #reports: ArbiterReports
+  readonly #pauses: SlotPauses = new Map()
   #incoming: IncomingBatches
   #ended: FinishedMoves
   #emptySet: EmptySetDetector
@@ -83,6 +93,7 @@ export class SlotMover {
   /** The value of `Ownership.changes` at the last comparison with the table. */
   #comparedChanges = -1
   #hasUnsettled = false
+  #isUntracking = false
   /**
    * Asks the router to call `resume` in this turn. Waiting for the next tick would prolong a seal.
    */
@@ -97,7 +108,7 @@ export class SlotMover {
     this.#puller = puller
     const { env, calls } = ports.parts
     this.#reports = new ArbiterReports(env, arbiters, () => calls.nextSequence())
-    this.#incoming = new IncomingBatches(this.#ports, ports.arbiterReachable)
+    this.#incoming = new IncomingBatches(this.#ports, ports.arbiterReachable, this.#pauses)
     this.#ended = new FinishedMoves(this.#ports, puller)
     this.#emptySet = this.#newDetector()
   }
@@ -105,7 +116,7 @@ export class SlotMover {
   onLeadership(): void {
     this.#emptySet = this.#newDetector()
     this.#incoming.stop()
-    this.#incoming = new IncomingBatches(this.#ports, this.#ports.arbiterReachable)
+    this.#incoming = new IncomingBatches(this.#ports, this.#ports.arbiterReachable, this.#pauses)
     this.onSplit()
     this.#stepping.clear()
     this.source.keep(() => false)
@@ -154,6 +165,22 @@ export class SlotMover {
     return view.table.moves.length > 0 || this.#hasUnsettled ? 0 : restMs
   }
 
+  /** What this replica knows about the moves of these slots into its set. */
+  arrivals(slots: readonly number[]): SlotArrival[] {
+    const { machine, rows } = this.#ports.parts
+    return slots.flatMap(slot => {
+      const state = machine.ownership.state(rows, slot)
+      const isArriving = state === 'importing' || state === 'imported'
+      const move = machine.ownership.move(rows, slot)
+      const progress = isArriving ? progressOf(rows, slot, move) : undefined
+      const pause = isArriving ? undefined : this.#pauses.get(slot)
+      const isCurrent = pause?.slotEpoch === machine.ownership.slotEpoch(rows, slot)
+      const pauseMs = isCurrent ? Math.ceil(pause.sealedMs) : 0
+      const copiedBytes = progress?.copiedBytes ?? 0
+      return isArriving || isCurrent ? { slot, copiedBytes, isArriving, pauseMs } : []
+    })
+  }
+
   /** Handles a response from the arbiters. */
   onAnswer(answer: Packet<'MOVE_REPORT_OK'> | Packet<'ERROR'>): void {
     if (this.#reports.onAnswer(answer) === true) this.#replan()
@@ -190,6 +217,24 @@ export class SlotMover {
     this.#incoming.update(view)
     this.#remind(view, imported)
     this.#ended.update(unsettled)
+    this.#untrack(view)
+  }
+
+  /** Ends the write logs whose moves are over in both the table and the log. */
+  #untrack(view: TableView): void {
+    const { parts, proposals } = this.#ports
+    const { machine, rows } = parts
+    const slots = machine.writeLog.tracked(rows).filter(({ slot, move }) => {
+      const isOver = view.epoch > move && view.move(slot)?.epoch !== move
+      return isOver && machine.ownership.state(rows, slot) !== 'sealed'
+    })
+    const writer = slots.length === 0 || this.#isUntracking ? undefined : proposals.open()
+    if (writer === undefined) return
+    writeCommand(writer, 'untrackSlots', { slots })
+    this.#isUntracking = true
+    proposals.own(() => {
+      this.#isUntracking = false
+    })
   }
 
   #propose(step: CommandOf<'slotSteps'>): void {

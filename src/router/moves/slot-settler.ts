@@ -8,19 +8,25 @@
  * Invariant: a home answers only once it routes by a table that names this set. Each message is
  * therefore either covered by the response or sent here later.
  *
+ * A large slot takes minutes. So the settler first asks the old set which sessions changed there
+ * after the seal, and renews those ahead of the others.
+ *
  * The settler also exchanges each session's read cursors with the set of the other member, who may
  * have moved at the same time.
  */
 
 import type { GapPuller, RenewalCaller } from '../leader/channels/gap-puller.ts'
+import type { SetCall } from '../leader/set-calls.ts'
 import { slotGroupRows } from '../messaging/groups/state/group-copies.ts'
 import { writeCommand } from '../state/commands.ts'
+import { type ArrivalProgress, progressOf } from '../state/moves/arrival-progress.ts'
 import { slotPrefix, slotRowName } from '../state/rows/row-keys.ts'
 import { sessionsOfPage } from '../state/users/user-index.ts'
-import type { ArrivalPorts } from './slot-arrival.ts'
+import type { ArrivalPorts } from './arrival/arrival.ts'
 import { isDone, proposeStep } from './step-proposal.ts'
 
-const pageBytes = 16 * 1024
+/** Small, because a gap that a user is waiting for is pulled after the sessions of a page. */
+const pageBytes = 4 * 1024
 const restMs = 100
 
 /** Brings the copies of one arrived slot up to date, on the leader. */
@@ -37,6 +43,11 @@ export class SlotSettler implements RenewalCaller {
   #open = 0
   /** Sessions whose state is still to be sent to the other member's set. */
   #statesToSend: string[] = []
+  /** Where to continue in the old set's write log. Undefined if that is not needed. */
+  #late: Pick<ArrivalProgress, 'source' | 'move' | 'log' | 'position'> | undefined
+  #isLarge = false
+  #lateCall: SetCall | undefined
+  #lateAtMs = 0
   #stopped = false
   #busy = false
   #restUntilMs = 0
@@ -53,6 +64,7 @@ export class SlotSettler implements RenewalCaller {
   }
 
   tick(): void {
+    if (this.#late !== undefined && this.#lateCall === undefined) this.#askLate(this.#late)
     if (this.#busy || this.#open > 0 || this.#ports.parts.env.nowMs() < this.#restUntilMs) return
     if (this.#statesToSend.length > 0) this.#sendStates()
     else if (this.#kinds.length === 0) this.#settle()
@@ -67,6 +79,30 @@ export class SlotSettler implements RenewalCaller {
   stop(): void {
     this.#stopped = true
     this.#puller.withdraw(this)
+    this.#ports.parts.calls.cancel(this.#lateCall)
+  }
+
+  /** The pages do not wait for this request, because the old set may have failed. */
+  #askLate(late: Pick<ArrivalProgress, 'source' | 'move' | 'log' | 'position'>): void {
+    const { env, calls } = this.#ports.parts
+    if (env.nowMs() < this.#lateAtMs) return
+    this.#lateAtMs = env.nowMs() + restMs
+    const { slot } = this
+    const { source, move, log, position } = late
+    const request = { slot, epoch: move, after: '', ranges: [], cursor: { log, position } }
+    this.#lateCall = calls.send(
+      source,
+      'SLOT_READ',
+      { ...request, part: 'late' },
+      { slot },
+      result => {
+        this.#lateCall = undefined
+        if (typeof result === 'string') return
+        const { rows, changes } = result
+        for (const { key } of rows) this.#renew(slotRowName(key).id)
+        this.#late = changes?.backlog ? { ...late, ...changes.cursor } : undefined
+      }
+    )
   }
 
   #read(): void {
@@ -84,6 +120,11 @@ export class SlotSettler implements RenewalCaller {
       this.#sendStates()
       this.#after = more ? (rows.at(-1)?.[0] ?? this.#after) : undefined
       if (!more) this.#kinds.shift()
+      else if (!this.#isLarge) {
+        const { machine, rows } = this.#ports.parts
+        this.#isLarge = true
+        this.#late = progressOf(rows, this.slot, machine.ownership.move(rows, this.slot))
+      }
     })
   }
 

@@ -4,10 +4,12 @@
  * answered from stored rows, so the transfer survives a leader change here. The parts are:
  *
  * - `sizes`: how large some slots are, so that the new set can form batches.
+ * - `changes`: starts the slot's write log, and returns the rows and sessions that it lists.
  * - `sessions`, `messages`, `journal`: the bulk of the data, readable while the slot is served.
  * - `seal`: freezes the slots through the log. Their users wait until the move ends.
  * - `rows`, `plain`: the remaining rows of one slot, or those of many slots without sessions. These
- *   rows change in place, so they are readable only after the seal.
+ *   rows change in place, so they are readable only with a write log or after the seal.
+ * - `late`: after the move, the sessions that changed while the slot was sealed.
  *
  * Recoveries use the same requests. The *survivor*, the one remaining replica of a lost set,
  * answers without being a leader. With `ofCopies`, a recovering set reads what this set stores of
@@ -49,6 +51,7 @@ import { sessionsOfPage } from '../state/users/user-index.ts'
 import { type SlotContents, scanSlots } from './batches/slot-scan.ts'
 import { setsMovingCopies } from './recovery/session-repair.ts'
 import { proposeStep } from './step-proposal.ts'
+import { canContinue, isNearEnd, readChanges } from './write-log-reader.ts'
 
 type SlotRead = Packet<'SLOT_READ'>
 type Answer = PayloadOf<'SLOT_READ_OK'>
@@ -74,6 +77,8 @@ export interface SealActivity {
 
 /** The size limit for a page of messages or rows. The first response has one page per row range. */
 const pageBytesMax = 64 * 1024
+/** Each session in a page costs both sets a point read, which delays their other users. */
+const sessionPageBytes = 8 * 1024
 const pageMessages = 500
 const readsMax = 128
 /** A slot up to this size is read in a single scan, instead of one scan per row kind. */
@@ -111,6 +116,8 @@ export class SlotSource {
     if (part === 'messages') this.#answer(from, request, this.#readMessages(from, request))
     else if (part === 'drop') this.#drop(from, request)
     else if (part === 'seal') this.#seal(from, request)
+    else if (part === 'changes') this.#answerChanges(from, request)
+    else if (part === 'late') this.#answerLate(from, request)
     else if (this.#reading >= readsMax) this.#refuse(from, request, 'OVERLOADED')
     else if (part === 'sizes' || part === 'plain') this.#scan(from, request)
     else if (part === 'rows') this.#answerRows(from, request, 'copied')
@@ -183,6 +190,13 @@ export class SlotSource {
     }
     if (payload.ofCopies && part !== 'sessions' && part !== 'messages') return 'BAD_PACKET'
     if (payload.ofCopies && isResuming) return this.#repairRefusal(callerSet, slot)
+    if (part === 'late') {
+      const isOwner = role === 'router' && view.owner(slot)?.setId === callerSet
+      // Sessions keep changing here until the log has the end of the move.
+      return isOwner && machine.ownership.state(rows, slot) !== 'sealed'
+        ? undefined
+        : 'ROUTER_BEHIND'
+    }
     const move = view.move(slot)
     if (move === undefined || move.epoch < payload.epoch) {
       return epoch > view.epoch ? 'ROUTER_BEHIND' : 'MOVED'
@@ -193,7 +207,11 @@ export class SlotSource {
       return view.set(view.owner(slot)!.setId)?.state === 'lost' ? undefined : 'MOVED'
     }
     // The state of the slot in the log does not matter: this is the only replica with data.
-    if (this.#ports.survives()) return undefined
+    if (this.#ports.survives()) return payload.cursor === undefined ? undefined : 'MOVED'
+    const head = payload.cursor && machine.writeLog.head(rows, { slot, move: move.epoch })
+    // A deposed leader may have less of the write log than the caller.
+    const isBehind = head?.id === payload.cursor?.log && head && head.end < payload.cursor!.position
+    if (isBehind) return 'NO_LEADER'
     const state = machine.ownership.state(rows, slot)
     if (state === 'sealed' && machine.ownership.move(rows, slot) === move.epoch) return undefined
     if (state !== 'owned') return 'MOVED'
@@ -201,7 +219,7 @@ export class SlotSource {
     // lists groups that its users do not need, and the new set must not copy those.
     const isLogged = slotTotal(machine.ownership.space(rows)) >= slotTotal(view.table!)
     if (!isLogged || machine.divisions.holds(rows, slot)) return 'OVERLOADED'
-    return part === 'rows' || part === 'plain' ? 'BAD_PACKET' : undefined
+    return part === 'plain' || (part === 'rows' && !payload.cursor) ? 'BAD_PACKET' : undefined
   }
 
   /**
@@ -256,11 +274,7 @@ export class SlotSource {
   /** Responds with the sizes of some of the slots. For `plain`, adds the plain slots' rows. */
   #scan(from: EndpointId, request: SlotRead): void {
     const { parts } = this.#ports
-    const header = {
-      ...headerOf(request),
-      kind: request.kind,
-      payload: request.payload
-    } as SlotRead
+    const header = detached(request)
     const { part, epoch: move } = request.payload
     const maxBytes = this.#pageBytes(from)
     const answer = (found: readonly SlotContents[]): Partial<Answer> => {
@@ -355,11 +369,7 @@ export class SlotSource {
   }
 
   #seal(from: EndpointId, request: SlotRead): void {
-    const header = {
-      ...headerOf(request),
-      kind: request.kind,
-      payload: request.payload
-    } as SlotRead
+    const header = detached(request)
     const slots = slotsOf(request)
     const answer = (): void => {
       const readAtMs = slots.reduce((ms, slot) => Math.max(ms, this.activity(slot).readAtMs), 0)
@@ -371,12 +381,83 @@ export class SlotSource {
       answer()
       return
     }
-    const step = { step: 'seal', slots, move: request.payload.epoch, epoch: 0 } as const
+    const { machine, rows } = this.#ports.parts
+    const { cursors = [], epoch: move } = request.payload
+    const isNear = ({ slot, cursor }: (typeof cursors)[number]): boolean =>
+      isNearEnd(machine.writeLog.head(rows, { slot, move }), cursor)
+    if (!cursors.every(isNear)) {
+      this.#answer(from, request, {})
+      return
+    }
+    const step = { step: 'seal', slots, move, epoch: 0 } as const
     const proposed = proposeStep(this.#ports, step, result => {
       if (isCommandError(result)) this.#refuse(from, header, result.error)
       else answer()
     })
     if (!proposed) this.#refuse(from, request, 'OVERLOADED')
+  }
+
+  /** Responds with a page of the slot's write log, after starting that log if necessary. */
+  #answerChanges(from: EndpointId, request: SlotRead): void {
+    const { parts, admission } = this.#ports
+    const { slot, epoch: move, cursor, isHurried = false } = request.payload
+    if (cursor === undefined) throw new RingsetError('BAD_PACKET', 'the cursor is missing')
+    const head = parts.machine.writeLog.head(parts.rows, { slot, move })
+    if (head === undefined) {
+      this.#track(from, request)
+      return
+    }
+    const isReset = !canContinue(head, cursor)
+    const start = isReset ? head.end : cursor.position
+    admission.throttle.observe(slot, head.end - start, isHurried)
+    const page = readChanges(parts, slot, {
+      from: start,
+      to: head.end,
+      maxBytes: this.#pageBytes(from)
+    })
+    const sessions = page.sessions.flatMap(session =>
+      this.#ports.routes.homeSlot(session) === slot
+        ? this.#ownState(slot, session)
+        : this.#copiesOf(slot, [session])
+    )
+    const next = { log: head.id, position: page.position }
+    const changes = { cursor: next, backlog: head.end - page.position, isReset }
+    this.#answer(from, request, { rows: page.rows, sessions, changes })
+  }
+
+  #track(from: EndpointId, request: SlotRead): void {
+    const { parts, proposals, limits } = this.#ports
+    const { slot, epoch: move } = request.payload
+    const header = detached(request)
+    const writer = proposals.open()
+    if (writer === undefined) {
+      this.#refuse(from, request, 'OVERLOADED')
+      return
+    }
+    writeCommand(writer, 'trackSlot', { slot, move, capacity: limits.movedChanges })
+    proposals.own(() => {
+      const isTracked = parts.machine.writeLog.head(parts.rows, { slot, move }) !== undefined
+      const refusal = this.#refusal(from, header) ?? (isTracked ? undefined : 'OVERLOADED')
+      if (refusal === undefined) this.#answerChanges(from, header)
+      else this.#refuse(from, header, refusal)
+    })
+  }
+
+  /** Names a page of sessions that changed after the seal, as the keys of empty rows. */
+  #answerLate(from: EndpointId, request: SlotRead): void {
+    const { machine, rows } = this.#ports.parts
+    const { slot, epoch: move, cursor } = request.payload
+    const head = machine.writeLog.head(rows, { slot, move })
+    if (head === undefined || cursor === undefined || !canContinue(head, cursor)) {
+      this.#answer(from, request, {})
+      return
+    }
+    const position = Math.min(cursor.position + pageMessages, head.count)
+    const keys = new Set(machine.writeLog.keys(rows, slot, cursor.position, position))
+    this.#answer(from, request, {
+      rows: [...keys].map(key => ({ key, value: Buffer.alloc(0) })),
+      changes: { cursor: { ...cursor, position }, backlog: head.count - position, isReset: false }
+    })
   }
 
   /**
@@ -499,13 +580,10 @@ export class SlotSource {
     const whole = after === ''
     const asked = whole ? ranges : ranges.filter(range => after.startsWith(range))
     if (asked.length === 0) throw new RingsetError('BAD_PACKET', 'invalid row cursor')
-    const header = {
-      ...headerOf(request),
-      kind: request.kind,
-      payload: request.payload
-    } as SlotRead
+    const header = detached(request)
     const { readRows } = this.#ports.parts
-    const maxBytes = this.#pageBytes(from)
+    const isThrottled = request.payload.cursor !== undefined && request.payload.part === 'sessions'
+    const maxBytes = this.#pageBytes(from, isThrottled ? sessionPageBytes : pageBytesMax)
     const done = (pages: readonly RowPage[]): void => {
       this.#reading--
       const refusal = this.#refusal(from, header)
@@ -535,6 +613,10 @@ export class SlotSource {
     })
   }
 }
+
+/** A request that may be answered in a later turn. */
+const detached = (request: SlotRead): SlotRead =>
+  ({ ...headerOf(request), kind: request.kind, payload: request.payload }) as SlotRead
 
 const slotsOf = ({ payload }: SlotRead): readonly number[] => payload.slots ?? [payload.slot]
 

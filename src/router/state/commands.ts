@@ -22,6 +22,7 @@ import { dropCommands } from './fence/drop-commands.ts'
 import { fenceCommands } from './fence/fence-commands.ts'
 import { legacyMergeCommands } from './fence/legacy-merge.ts'
 import { resumeCommands } from './fence/resume-commands.ts'
+import { streamingCommands } from './moves/streaming-commands.ts'
 import { splitList, tenantSlots } from './ownership.ts'
 import { divisionCommands } from './splits/division-commands.ts'
 
@@ -44,6 +45,7 @@ export const commands = {
   ...journalCommands,
   ...deadLetterCommands,
   ...slotCommands,
+  ...streamingCommands,
   ...divisionCommands,
   ...fenceCommands,
   ...resumeCommands,

@@ -505,3 +505,34 @@ describe('the recovery of a set that has gone back in time', () => {
     expect(recovery.send(ann, bob)).toBeGreaterThan(first)
   })
 })
+
+it('a set that is lost during a move leaves a complete and consistent index', () => {
+  const recovery = new Recovery()
+  const { world } = recovery
+  const others = uidsOf(before, 's3', 200).filter(uid => {
+    const home = parseSession(p2pSession(ann, uid)).routingKey
+    return home === uid
+  })
+  recovery.send(ann, bob)
+  recovery.goDeaf()
+  // The survivor misses these conversations, which fill more than a page of the index.
+  const peers = [bob, ...others.slice(0, 40)]
+  for (const peer of peers.slice(1)) recovery.send(peer, ann)
+  world.cut.add('arbiter/1')
+  world.pass(3_000)
+  const moves = [{ slot: before.slotOf(ann), to: 's2', epoch: 2 }]
+  world.adopt(compileTable({ ...before.table!, epoch: 2, moves }))
+  world.pass(1_000)
+  world.cut.delete('arbiter/1')
+  // The move goes on from the survivor. Keep it unsealed until then.
+  world.cut.add(world.leader('s1').endpoint)
+  recovery.lose('s1', () => 's2')
+  const request = { uid: ann, limit: 100, after: '' }
+  const answer = world.ask(
+    world.leader('s2').endpoint,
+    'CONVERSATIONS',
+    request,
+    world.routedBy(ann)
+  )
+  expect(answer.payload).toMatchObject({ total: peers.length })
+})

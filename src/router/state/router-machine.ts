@@ -40,6 +40,7 @@ export class RouterMachine extends RouterState implements StateMachine {
     this.keys.useSlotCount(slotCount)
     let space = this.ownership.spaceOfEntry(rows, slotCount, tenants)
     if (splits.length > 0) space = applySplits(this, rows, slotCount, splits)
+    rows.onWrite = this.writeLog.beginEntry(rows) ? this.writeLog.note : undefined
     const entry = { data, rows, wallMs, space }
     const results: unknown[] = []
     for (let i = 0; i < count; i++) {
@@ -50,6 +51,11 @@ export class RouterMachine extends RouterState implements StateMachine {
     reader.end()
     this.orders.update(entry)
     this.catalog.flush(rows)
+    if (rows.onWrite !== undefined) {
+      rows.onWrite = undefined
+      this.writeLog.endEntry(rows)
+      this.catalog.flush(rows)
+    }
     return results
   }
 

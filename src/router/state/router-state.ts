@@ -25,6 +25,8 @@ import { Eras } from './eras.ts'
 import { DeviceResets } from './fence/device-resets.ts'
 import { ResumptionState } from './fence/resumption-state.ts'
 import { SetHistory } from './fence/set-history.ts'
+import { arrivalRows } from './moves/arrival-progress.ts'
+import { WriteLog } from './moves/write-log.ts'
 import { Ownership } from './ownership.ts'
 import { RowCatalog } from './rows/row-kind.ts'
 import { StoredKeys } from './rows/stored-keys.ts'
@@ -132,6 +134,7 @@ export class RouterState {
   readonly permits: Permits
   readonly revocations: RevocationLog
   readonly orders: StoredOrders
+  readonly writeLog: WriteLog
   /** The index of the entry being applied, or else the last applied entry. 0 after startup. */
   index = 0
 
@@ -151,6 +154,7 @@ export class RouterState {
     this.sessions = new Sessions(catalog, this.ownership)
     catalog.addSlotRows(timelineRows)
     catalog.addSlotRows(importedCopyRows)
+    catalog.addSlotRows(arrivalRows)
     this.dedup = new Dedup(catalog, this.sessions)
     this.keptKeys = new KeptKeys(catalog)
     this.gaps = new Gaps(catalog)
@@ -184,6 +188,7 @@ export class RouterState {
     this.permits = new Permits(this.records)
     this.revocations = new RevocationLog(catalog, this)
     this.orders = new StoredOrders(this)
+    this.writeLog = new WriteLog(this)
   }
 
   /**

@@ -41,6 +41,7 @@ export const coveragePoints = [
   'set added',
   'set removed',
   'slot moved',
+  'handover compared',
   'slot unsealed',
   'arrival of a slot called off',
   // Rollbacks

@@ -195,6 +195,8 @@ class Run {
     if (world.exporter !== undefined) world.exporter.working = false
     if (world.replayer !== undefined) world.replayer.working = false
     if (world.scheduler !== undefined) world.scheduler.working = false
+    // The final checks need connections that stay where they are.
+    world.balance.isEnabled = false
     if (world.accessWatch.restricted.length > 0) this.#endBans(world)
     const byMs = world.kernel.nowMs() + calmMs
     this.#untilCalm(world, byMs)

@@ -4,6 +4,7 @@ import { endpointOf, observerEndpoint } from '@ringset/protocol/endpoint.ts'
 import { eraMessages } from '@ringset/protocol/eras.ts'
 import { p2pSession } from '@ringset/protocol/session.ts'
 import { SharedTables } from '@ringset/routing-table/shared-tables.ts'
+import { defaultBalanceSettings } from '@ringset/transfer'
 import { clientAddressOf, SimGates } from './cluster/sim-gates.ts'
 import { SimNetwork } from './cluster/sim-network.ts'
 import { operatorEndpoint } from './cluster/sim-operator.ts'
@@ -147,6 +148,7 @@ export class World {
   readonly tables = new SharedTables(64)
 
   readonly metrics: Metrics = noMetrics
+  readonly balance = { ...defaultBalanceSettings }
 
   #gatewayAddresses(): string[] {
     const { spare } = this.topology

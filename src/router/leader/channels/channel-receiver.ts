@@ -115,7 +115,16 @@ export class ChannelReceiver {
         channel.waiting.push({ from, header: headerOf(request) })
       return
     }
-    this.#propose(channel, from, request)
+    if (this.#isThrottled(request)) this.#ports.replies.error(from, request, 'OVERLOADED')
+    else this.#propose(channel, from, request)
+  }
+
+  /** Whether the batch has messages for a moving slot whose writers must wait. */
+  #isThrottled({ payload }: ChannelPacket): boolean {
+    const { throttle } = this.#ports.admission
+    if (!throttle.isActive) return false
+    const messages = payload.items.filter(({ message }) => !isState(message))
+    return !throttle.admitsMessages(messages.map(({ session }) => session))
   }
 
   /**

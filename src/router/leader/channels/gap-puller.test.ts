@@ -6,7 +6,7 @@ import { FakeRoleEnv } from '@ringset/test/support/fake-role-env.ts'
 import { message } from '@ringset/test/support/router-entries.ts'
 import { routerTable } from '@ringset/test/support/router-table.ts'
 import { describe, expect, it } from 'vitest'
-import type { ArrivalPorts } from '../../moves/slot-arrival.ts'
+import type { ArrivalPorts } from '../../moves/arrival/arrival.ts'
 import { SlotMover } from '../../moves/slot-mover.ts'
 import { commands } from '../../state/commands.ts'
 import type { SlotState } from '../../state/ownership.ts'
@@ -208,7 +208,7 @@ describe('copies to bring up to date with their home set', () => {
       newestSpace: () => table.table
     }
     const catalog = { slotRows: (name: string) => ({ kind: { name } }) }
-    Object.assign(stage.parts.machine, { ownership, catalog })
+    Object.assign(stage.parts.machine, { ownership, catalog, writeLog: { tracked: () => [] } })
     Object.assign(stage.parts, {
       readRows: (_: unknown, found: (read: unknown) => void) =>
         found({ rows: [['0001/user-page/0/a', Buffer.from([1, ...page.copy()])]], more: false })

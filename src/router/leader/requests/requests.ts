@@ -118,13 +118,15 @@ export class Requests {
   /** Admits a request other than APPEND, and lets its handler execute it. */
   take(from: EndpointId, request: Packet<HandledKind>, handler: WriteHandler): void {
     const { admission, proposer } = this.#with
+    const { throttle } = admission
     const { code, slot } = handler.admit(request)
     const { payload } = request
     const checksBan = !handler.skipsBanCheck && 'uid' in payload
     const refusal =
       code ??
       this.#tenantRefusal(from, request) ??
-      (checksBan && admission.isBanned(from, payload.uid) ? 'BANNED' : undefined)
+      (checksBan && admission.isBanned(from, payload.uid) ? 'BANNED' : undefined) ??
+      (throttle.isActive && !throttle.admits([slot]) ? 'SLOT_SEALED' : undefined)
     if (refusal !== undefined) this.#refuse(from, request, slot, refusal)
     else if ('execute' in handler) {
       handler.execute(request, from, result => this.settle(from, request, result))
@@ -152,6 +154,11 @@ export class Requests {
     const noRoom = this.#with.admission.room()
     if (noRoom !== undefined) {
       replies.error(from, request, noRoom)
+      return
+    }
+    const { throttle } = this.#with.admission
+    if (throttle.isActive && !throttle.admitsMessages([payload.session])) {
+      this.#refuse(from, request, route.slot, 'SLOT_SEALED')
       return
     }
     const { uid } = payload

@@ -1,8 +1,8 @@
 import { getOrInsert } from '@ringset/base/collections/lookup.ts'
 import type { TableView } from '@ringset/routing-table/table-view.ts'
 import type { SetCall } from '../../leader/set-calls.ts'
+import type { ArrivalPorts } from '../arrival/arrival.ts'
 import { firstStep } from '../next-step.ts'
-import type { ArrivalPorts } from '../slot-arrival.ts'
 import { proposeStep } from '../step-proposal.ts'
 import { nextBatch } from './next-batch.ts'
 import {
@@ -22,12 +22,17 @@ const sealsMax = 2
 const retryMs = 100
 /** A slot that could not move is measured again after this time. */
 const heldMs = 500
+/** The same for other slots. One that has grown while it waited must not be copied as if small. */
+const measuredMs = 10_000
 
 /** Unbatched slots that all need the same first step, or have already taken it. */
-interface Waiting extends BatchOrigin {
+interface Waiting extends Omit<BatchOrigin, 'isResumed'> {
   readonly step: 'import' | 'rescue' | undefined
   slots: number[]
 }
+
+/** Slot → how long its users waited in its last move into this set under this replica's lead. */
+export type SlotPauses = Map<number, { readonly slotEpoch: number; readonly sealedMs: number }>
 
 /** A batch and its initial slots. The batch ends when none of these slots is still arriving. */
 interface Running {
@@ -55,15 +60,17 @@ export class IncomingBatches {
   >()
   /** For each old set, the in-flight size request, or the time when the next request is due. */
   readonly #surveys = new Map<string, SetCall | number>()
+  readonly #pauses: SlotPauses
   #isStopped = false
 
   /** Starts with no batches. @param arbiterReachable whether an arbiter could complete a move. */
-  constructor(ports: ArrivalPorts, arbiterReachable: () => boolean) {
+  constructor(ports: ArrivalPorts, arbiterReachable: () => boolean, pauses: SlotPauses) {
+    this.#pauses = pauses
     const reserveSeal = (batch: SlotBatch): boolean => {
       if (this.#sealing.size < sealsMax && arbiterReachable()) this.#sealing.add(batch)
       return this.#sealing.has(batch)
     }
-    this.#ports = { ...ports, reserveSeal }
+    this.#ports = { ...ports, reserveSeal, releaseSeal: batch => this.#sealing.delete(batch) }
   }
 
   /** Reconciles with the table and the log, and starts more batches. */
@@ -71,7 +78,8 @@ export class IncomingBatches {
     for (const running of this.#running) this.#prune(view, running)
     const nowMs = this.#ports.parts.env.nowMs()
     for (const [slot, { move, isHeld, atMs }] of this.#measured) {
-      const isOutdated = view.move(slot)?.epoch !== move || (isHeld && nowMs - atMs > heldMs)
+      const isOutdated =
+        view.move(slot)?.epoch !== move || nowMs - atMs > (isHeld ? heldMs : measuredMs)
       if (isOutdated) this.#measured.delete(slot)
     }
     if (this.#hasRoom()) for (const waiting of this.#waiting(view)) this.#beginBatches(waiting)
@@ -114,10 +122,13 @@ export class IncomingBatches {
     this.#sealing.delete(batch)
     const taken = slots.filter(slot => stateOf(slot) === 'owned')
     if (batch.sealedAtMs === undefined || taken.length === 0) return
-    // The slots' users have waited this long, plus the latency of one packet.
+    // The slots' users have waited about this long.
     const sealedMs = Math.round((env.nowMs() - batch.sealedAtMs) * 10) / 10
     env.log.info('slot_taken', { slot: taken[0]!, count: taken.length, sealedMs })
     env.metrics.observe('router_slot_sealed_ms', sealedMs)
+    for (const slot of taken) {
+      this.#pauses.set(slot, { slotEpoch: machine.ownership.slotEpoch(rows, slot), sealedMs })
+    }
   }
 
   /**
@@ -192,7 +203,11 @@ export class IncomingBatches {
     const run = (): void => {
       this.#beginning.delete(batched)
       if (this.#isStopped) return
-      const batch = new SlotBatch({ move, setId, lost }, batched, this.#ports)
+      const batch = new SlotBatch(
+        { move, setId, lost, isResumed: step === undefined },
+        batched,
+        this.#ports
+      )
       this.#running.add({ batch, slots })
       this.#ports.replan()
     }

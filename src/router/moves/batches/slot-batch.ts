@@ -3,9 +3,10 @@
  * log entries in both sets and a new epoch of the routing table, which is too much to pay for each
  * of thousands of small slots. A batch shares one seal and one `imported` step. Its phases are:
  *
- * 1. `copying`: each slot with sessions is pre-copied by its own `SlotArrival`, in passes, until a
+ * 1. `copying`: each slot with sessions is pre-copied by its own `Arrival`, in passes, until a
  *    pass finds little to copy or `passesMax` is reached.
- * 2. `sealing`: the old set is asked to freeze the slots. From now on their users wait.
+ * 2. `sealing`: the old set is asked to freeze the slots. From now on their users wait. It refuses
+ *    if much has changed since the last pass, and the batch then returns to `copying`.
  * 3. `finishing`: the arrivals copy the rest. *Plain* slots, which have no sessions, are read now,
  *    many in one request.
  * 4. `imported`: that step is proposed. `SlotMover` reports it to the arbiters.
@@ -19,9 +20,13 @@
 import { assert } from '@ringset/base/errors.ts'
 import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import { batchShare } from '@ringset/protocol/work/batch-sizes.ts'
+import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
 import type { SetCall } from '../../leader/set-calls.ts'
 import { writeCommand } from '../../state/commands.ts'
-import { type ArrivalPorts, lagMessages, pauseMs, SlotArrival } from '../slot-arrival.ts'
+import { progressOf } from '../../state/moves/arrival-progress.ts'
+import { type Arrival, type ArrivalPorts, pauseMs } from '../arrival/arrival.ts'
+import { ScannedArrival } from '../arrival/scanned-arrival.ts'
+import { StreamedArrival } from '../arrival/streamed-arrival.ts'
 import { isDone, proposeStep } from '../step-proposal.ts'
 
 type Answer = PayloadOf<'SLOT_READ_OK'>
@@ -35,6 +40,8 @@ export interface BatchOrigin {
   readonly setId: string
   /** Whether the set is lost. One replica then serves its remaining data, which is frozen. */
   readonly lost: boolean
+  /** Whether an earlier leader has begun to import the slots. */
+  readonly isResumed: boolean
 }
 
 export interface BatchPorts extends ArrivalPorts {
@@ -43,9 +50,9 @@ export interface BatchPorts extends ArrivalPorts {
    * @returns false if the batch must not be sealed yet.
    */
   reserveSeal(batch: SlotBatch): boolean
+  releaseSeal(batch: SlotBatch): void
 }
 
-const passesMax = 8
 /** Maximum plain slots per request. Their rows fill about one page. */
 const plainSlotsMax = 1_024
 
@@ -64,10 +71,10 @@ export class SlotBatch {
   readonly origin: BatchOrigin
   /** The slots still arriving in this batch. Their logged state must be `importing`. */
   readonly slots: Set<number>
-  /** When the old set confirmed the seal, or undefined if it has not yet. */
+  /** When the seal was requested, or undefined if the old set has not confirmed it yet. */
   sealedAtMs: number | undefined
   readonly #ports: BatchPorts
-  readonly #arrivals = new Map<number, SlotArrival>()
+  readonly #arrivals = new Map<number, Arrival>()
   /** The plain slots whose rows have not been proposed yet. */
   readonly #unread = new Set<number>()
   #phase: 'copying' | 'sealing' | 'finishing' | 'imported'
@@ -79,7 +86,7 @@ export class SlotBatch {
 
   /**
    * Begins a batch.
-   * @param slots the slots to move. A slot of unknown size gets its own `SlotArrival`.
+   * @param slots the slots to move. A slot of unknown size gets its own `Arrival`.
    */
   constructor(origin: BatchOrigin, slots: readonly BatchedSlot[], ports: BatchPorts) {
     this.origin = origin
@@ -89,9 +96,18 @@ export class SlotBatch {
     const isSealed = slots.some(({ isSealed }) => isSealed)
     if (origin.lost) this.#phase = 'finishing'
     else this.#phase = isSealed ? 'sealing' : 'copying'
-    for (const { slot, isPlain, sizeBytes } of slots) {
-      if (isPlain) this.#unread.add(slot)
-      else this.#addArrival(slot, sizeBytes)
+    const { env, rows } = ports.parts
+    const mayStream =
+      ports.limits.movedChanges > 0 && hasLevel(env.table().table, featureLevels.streamedMoves)
+    for (const { slot, isPlain, isSealed, sizeBytes } of slots) {
+      // Only the write log can say which of the rows that have arrived were deleted since.
+      const progress = origin.isResumed ? progressOf(rows, slot, origin.move) : undefined
+      if (isSealed && progress?.servedAtMs) {
+        const sinceMs = env.nowMs() - Math.max(env.wallMs() - progress.servedAtMs, 0)
+        this.sealedAtMs = Math.min(this.sealedAtMs ?? sinceMs, sinceMs)
+      }
+      if (isPlain && progress === undefined) this.#unread.add(slot)
+      else this.#addArrival(slot, !origin.lost && (mayStream || progress !== undefined), sizeBytes)
     }
   }
 
@@ -110,10 +126,12 @@ export class SlotBatch {
     if (this.slots.size === 0) this.#ports.parts.calls.cancel(this.#call)
   }
 
-  #addArrival(slot: number, sizeBytes?: number): SlotArrival {
+  #addArrival(slot: number, isStreamed: boolean, sizeBytes?: number): Arrival {
     const { move, setId, lost } = this.origin
     const source = { setId, lost, share: batchShare(sizeBytes) }
-    const arrival = new SlotArrival({ slot, move }, source, this.#ports, this.#advance)
+    const Kind = isStreamed ? StreamedArrival : ScannedArrival
+    const arrival = new Kind({ slot, move }, source, this.#ports, this.#advance)
+    arrival.restart()
     this.#arrivals.set(slot, arrival)
     return arrival
   }
@@ -128,7 +146,7 @@ export class SlotBatch {
     else if (this.#allAre('complete')) this.#finish()
   }
 
-  #allAre(stage: SlotArrival['stage']): boolean {
+  #allAre(stage: Arrival['stage']): boolean {
     return [...this.#arrivals.values()].every(arrival => arrival.stage === stage)
   }
 
@@ -139,8 +157,8 @@ export class SlotBatch {
   #endPass(): void {
     if (!this.#allAre('copied')) return
     const arrivals = [...this.#arrivals.values()]
-    const copied = arrivals.reduce((sum, arrival) => sum + arrival.copied, 0)
-    const isCaughtUp = copied <= lagMessages || this.#passes + 1 >= passesMax
+    const lag = arrivals.reduce((sum, arrival) => sum + arrival.lag, 0)
+    const isCaughtUp = lag <= 1 || arrivals.some(({ passesMax }) => this.#passes + 1 >= passesMax)
     if (isCaughtUp && !this.#ports.reserveSeal(this)) {
       this.#waited = arrivals.length > 0
       return
@@ -155,21 +173,40 @@ export class SlotBatch {
   }
 
   #seal(): void {
-    this.#ask('seal', [...this.slots], () => {
-      this.#phase = 'finishing'
-      this.sealedAtMs = this.#ports.parts.env.nowMs()
-      for (const arrival of [...this.#arrivals.values()]) arrival.copyRest()
-      this.#advance()
+    const askedAtMs = this.#ports.parts.env.nowMs()
+    const cursors = [...this.#arrivals].flatMap(([slot, { cursor }]) =>
+      cursor ? { slot, cursor } : []
+    )
+    const request = batchRead('seal', [...this.slots], this.origin.move)
+    this.#ask(cursors.length > 0 ? { ...request, cursors } : request, ({ sealed }) => {
+      if (sealed) {
+        this.#phase = 'finishing'
+        this.sealedAtMs ??= askedAtMs
+        for (const arrival of [...this.#arrivals.values()]) arrival.copyRest()
+        this.#advance()
+      } else if (cursors.length > 0) {
+        this.#phase = 'copying'
+        this.#ports.releaseSeal(this)
+        for (const arrival of [...this.#arrivals.values()]) arrival.copyAgain()
+      } else this.#pause()
     })
   }
 
-  /** Reads and imports plain slots. A slot that has gained a session gets a `SlotArrival`. */
+  /** Reads and imports plain slots. A slot that has gained a session gets an `Arrival`. */
   #readPlain(): void {
-    this.#ask('plain', [...this.#unread].slice(0, plainSlotsMax), ({ slots = [], rows }) => {
+    const request = batchRead('plain', [...this.#unread].slice(0, plainSlotsMax), this.origin.move)
+    this.#ask(request, ({ sealed, slots = [], rows }, call) => {
+      if (!sealed) {
+        this.#ports.parts.calls.avoid(call)
+        this.#pause()
+        return
+      }
       const read = slots.filter(({ slot }) => this.#unread.has(slot))
       const plain = read.flatMap(({ slot, isPlain }) => (isPlain ? slot : []))
       if (!this.#importPlain(plain, rows)) return
-      const added = read.flatMap(({ slot, isPlain }) => (isPlain ? [] : this.#addArrival(slot)))
+      const added = read.flatMap(({ slot, isPlain }) =>
+        isPlain ? [] : this.#addArrival(slot, false)
+      )
       for (const { slot } of read) this.#unread.delete(slot)
       for (const arrival of added) arrival.copyRest()
       this.#advance()
@@ -212,19 +249,14 @@ export class SlotBatch {
     else this.#pause()
   }
 
-  /**
-   * Sends SLOT_READ to the old set.
-   * @param onSealed called only with a response from a replica on which all these slots are sealed.
-   */
-  #ask(part: 'seal' | 'plain', slots: number[], onSealed: (answer: Answer) => void): void {
+  /** Sends SLOT_READ to the old set. After a failure, `tick` retries. */
+  #ask(request: PayloadOf<'SLOT_READ'>, onAnswer: (answer: Answer, call: SetCall) => void): void {
     const { calls } = this.#ports.parts
-    const { setId, move } = this.origin
-    const request = batchRead(part, slots, move)
+    const { setId } = this.origin
     this.#call = calls.send(setId, 'SLOT_READ', request, { slot: request.slot }, (result, call) => {
       this.#call = undefined
-      if (typeof result !== 'string' && result.sealed) return onSealed(result)
-      if (typeof result !== 'string' && part === 'plain') calls.avoid(call)
-      this.#pause()
+      if (typeof result === 'string') this.#pause()
+      else onAnswer(result, call)
     })
     if (this.#call === undefined) this.#pause()
   }

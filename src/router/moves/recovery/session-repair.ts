@@ -27,7 +27,7 @@ import type { SharedPorts } from '../../leader/shared-ports.ts'
 import type { CommandName, CommandOf } from '../../state/commands.ts'
 import { slotRowKey, slotRowName } from '../../state/rows/row-keys.ts'
 import { messagesOf, readMessage, type SessionRef } from '../../state/sessions/timelines.ts'
-import { targetSetsOf } from '../slot-arrival.ts'
+import { targetSetsOf } from '../arrival/scanned-arrival.ts'
 import { type PrefixPage, propose, readPage, type Steps, slotsWithRows } from '../steps.ts'
 import { attachmentsPrefix, orphanedAttachments } from './orphaned-attachments.ts'
 

@@ -7,7 +7,7 @@
  * 2. `publishMessage` makes it the session's newest message, counts it and reports it for delivery.
  *
  * They are separate because a slot move stores the bulk of the messages in advance, and publishes
- * them only after the old set has sealed (frozen) the slot.
+ * them only with the session's state.
  *
  * Invariants: a move may repeat step 1, so it must be idempotent. Step 2 runs in msgid order, which
  * the callers ensure. Any new effect of a message belongs in one of the two steps.
@@ -61,7 +61,7 @@ export function applyMessage(
 
 /**
  * The first step of applying a message: it writes the rows that depend only on the message. Readers
- * do not see them yet. A slot move runs this step before the seal, and may repeat it.
+ * do not see them yet. A slot move runs this step early, and may repeat it.
  * @param isPlain whether the message is known to be a content message outside any thread.
  */
 export function storeMessage(
@@ -133,9 +133,9 @@ function freeRecalled(
 
 /**
  * The second step of applying a message: it makes a stored message the newest of its session,
- * counts it and reports it for delivery. A slot move runs this step after the seal. A copy that has
- * no member yet takes the result from the old set instead: see `advanceSession`. The messages of a
- * group always pass both steps at once.
+ * counts it and reports it for delivery. A slot move runs this step with the session's state. A copy
+ * that has no member yet takes the result from the old set instead: see `advanceSession`. The
+ * messages of a group always pass both steps at once.
  */
 export function publishMessage(
   state: RouterState,

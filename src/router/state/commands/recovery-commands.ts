@@ -11,7 +11,7 @@ import { arrivalCommand, arriving, importGroupMessage } from './slot-commands.ts
 
 /**
  * The commands that read other sets' copies into a slot of a lost set, whose surviving replica may
- * lack acknowledged messages. See `SlotArrival`.
+ * lack acknowledged messages. See `ScannedArrival`.
  */
 export const recoveryCommands = {
   /** Extends sessions of the slot with messages from the copies of another set. */

@@ -14,6 +14,7 @@ import {
 import { oneSetTable } from '@ringset/test/support/router-table.ts'
 import { describe, expect, it } from 'vitest'
 import { writeCommand } from '../commands.ts'
+import { progressRow } from '../moves/arrival-progress.ts'
 import { RouterMachine } from '../router-machine.ts'
 import { newState } from '../sessions/sessions.ts'
 import { timelineKey } from '../sessions/timelines.ts'
@@ -116,6 +117,19 @@ describe('a session that arrives with its slot', () => {
       ordinal: 7,
       members: [ann, { ...bob, seen: 0 }]
     })
+  })
+
+  it('keeps a read cursor that is newer than the one in a page from before the seal', () => {
+    const { apply, state } = arriving()
+    const progress = { ...head, source: 's2', log: 1, position: 0, copiedBytes: 0, servedAtMs: 0 }
+    const rows = [progressRow(slot, { ...progress, step: 'sessions', after: '' })]
+    const readTo = (readTo: number) => {
+      const { members, ...counts } = newState()
+      return { ...counts, members: members.map(member => ({ ...member, readTo })) }
+    }
+    apply(writer => writeCommand(writer, 'importRows', { ...head, rows }))
+    apply(messages(1, 8), sessions(8, readTo(7)), sessions(8, readTo(5)))
+    expect(state().members.map(member => member.readTo)).toEqual([7, 7])
   })
 
   it('shows users who had a part of it here the rest, in order', () => {

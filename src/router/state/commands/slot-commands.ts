@@ -13,9 +13,11 @@ import {
   dropFromPairThreads,
   forgetPairThreads
 } from '../../messaging/threads/state/thread-rules.ts'
+import { isStreamingIn } from '../moves/arrival-progress.ts'
 import { type SlotStep, slotSteps } from '../ownership.ts'
 import type { RouterState } from '../router-state.ts'
 import { numberOf, type SlotRowName, slotRowName } from '../rows/row-keys.ts'
+import { rowOwners } from '../rows/row-owners.ts'
 import { noteImportedCopy } from '../sessions/imported-copies.ts'
 import { membersIn } from '../sessions/members.ts'
 import { takeCounts, takeMembers } from '../sessions/session-state.ts'
@@ -132,7 +134,12 @@ export const slotCommands = {
     number: 19,
     layout: struct({ ...arriving, sessions: list(movedSession) }),
     apply(state, { sessions, ...arrival }, entry) {
-      for (const moved of sessions) importSession(state, entry, arrival, moved)
+      const isStreamed = isStreamingIn(state.ownership, entry.rows, arrival.slot)
+      for (const moved of sessions) {
+        const row = state.sessions.get(entry.rows, moved.slot, moved.session)
+        importSession(state, entry, arrival, isStreamed ? withNewerCursors(moved, row) : moved)
+        if (isStreamed) state.orders.note(row)
+      }
     }
   }),
 
@@ -141,10 +148,12 @@ export const slotCommands = {
     number: 14,
     layout: struct({ ...arriving, rows: movedRows }),
     apply(state, { slot, rows }, entry) {
+      const isOrdered = keepsOrders(state, entry, slot)
       for (const { key, value } of rows) {
         const name = slotRowName(key)
         assert(name.slot === slot, 'an imported row belongs to the arriving slot', { slot })
         replaceRow(state, entry, name, value.length === 0 ? undefined : Buffer.from(value))
+        if (isOrdered) noteMemberRow(state, entry, name)
       }
     }
   }),
@@ -251,6 +260,19 @@ function isImporting(
   return ownership.state(rows, slot) === 'importing' && ownership.move(rows, slot) === move
 }
 
+/** Whether users of an arriving slot may have sort indexes, which imports must keep up to date. */
+function keepsOrders({ orders, ownership }: RouterState, { rows }: AppliedEntry, slot: number) {
+  return orders.isUsed(rows) && isStreamingIn(ownership, rows, slot)
+}
+
+/** A member's row for a session, such as its settings, may change its place in the list. */
+function noteMemberRow(state: RouterState, { rows }: AppliedEntry, { kind, id }: SlotRowName) {
+  const { of, move } = state.catalog.slotRows(kind).kind
+  if (of !== rowOwners.member || move !== 'copied') return
+  const uid = of.nameOf(id)
+  state.orders.note(state.sessions.at(rows, id.slice(0, -uid.length - 1)), uid)
+}
+
 /**
  * Whether the slot moved away in this epoch, and no arriving slot could lose rows to a deletion.
  */
@@ -300,6 +322,18 @@ export function importGroupMessage(
   if (row.slot !== slot && isBreak(message) && message.msgid % eraMessages !== 0) return
   applyMessage(state, entry, row, row.localMembers, message.msgid, timelineRow(stored))
   state.gaps.filled(entry.rows, row.session, message.msgid)
+}
+
+/**
+ * A state that was read before the seal may be older than the read cursors that this set has got
+ * through a channel since. The other member may have seen those, so they must not go back.
+ */
+function withNewerCursors(moved: MovedSession, { state }: SessionRow): MovedSession {
+  const members = moved.state.members.map((member, i) => ({
+    ...member,
+    readTo: Math.max(member.readTo, state.members[i]!.readTo)
+  }))
+  return { ...moved, state: { ...moved.state, members } }
 }
 
 /** Imports a session, extending any existing copy. A session homed here only gains the member. */

@@ -41,6 +41,7 @@ const housekeeping: Record<string, readonly CommandName[]> = {
   ],
   sinks: ['advanceSink', 'settleBatch', 'trimJournal', 'trimSetAside', 'refillArchive'],
   indexes: ['buildOrder', 'settleBuckets', 'markLeftGroups', 'relisted'],
+  moves: ['trackSlot', 'untrackSlots'],
   tasks: ['maintainRecords', 'endRestrictionTask']
 }
 

@@ -24,8 +24,10 @@ export interface Row {
 /**
  * What happens to a row when its slot moves to another set; see docs/internals/slot-moves.md.
  *
- * - `copied`: it is copied unchanged after the seal, and deleted in the old set.
- * - `appended`: like `copied`, but new rows have higher keys, so most are copied before the seal.
+ * - `copied`: it is copied unchanged, again whenever it changes, and deleted in the old set. Only the
+ *   slot's owner may write it.
+ * - `appended`: like `copied`, but new rows have higher keys, so even a move without a write log
+ *   copies most of them before the seal.
  * - `discarded`: it is deleted in the old set, and not copied.
  * - `derived`: each copy of a session computes it from its messages. It is never copied, and is
  *   deleted with the copy.
@@ -38,6 +40,9 @@ type Move =
   | { readonly move: 'session'; readonly name: 'session' }
   | { readonly move: 'message'; readonly name: 'timeline' }
 export type MoveRule = Move['move']
+
+/** Whether a move copies rows with this rule byte for byte. */
+export const isCopied = (move: MoveRule): boolean => move === 'copied' || move === 'appended'
 
 /** A kind of row whose keys are `<slot>/<name>/<id>`. */
 export type SlotRowKind = RowFormat &

@@ -57,6 +57,8 @@ export class RowWork implements WorkMeter {
 /** Wraps the rows while entries are applied, translating keys and counting the work. */
 export class CountedRows implements Rows {
   readonly rows: Rows
+  /** Called with the key of each row that is written or deleted. */
+  onWrite: ((key: string) => void) | undefined
   readonly #work: RowWork
   readonly #keys: { of(key: string): string }
 
@@ -71,16 +73,19 @@ export class CountedRows implements Rows {
   }
 
   put(key: string, value: Buffer | LiveRow): void {
+    this.onWrite?.(key)
     this.rows.put(this.#keys.of(key), value)
   }
 
   add(key: string, value: Buffer): void {
     this.#work.bytes += prices.writtenRow
+    this.onWrite?.(key)
     this.rows.add(this.#keys.of(key), value)
   }
 
   delete(key: string): void {
     this.#work.bytes += prices.writtenRow
+    this.onWrite?.(key)
     this.rows.delete(this.#keys.of(key))
   }
 }

@@ -1,6 +1,7 @@
 import type { ByteReader, ByteWriter } from '@ringset/base/bytes.ts'
 import { hardLimits, type SessionState } from '@ringset/protocol/packets/layouts.ts'
 import { routingKeyOf } from '@ringset/protocol/session.ts'
+import { slotOfKey } from '@ringset/routing-table/slot-of.ts'
 import type { Ownership } from '../ownership.ts'
 import { slotRowKey } from '../rows/row-keys.ts'
 import type { Row, RowCatalog } from '../rows/row-kind.ts'
@@ -103,6 +104,11 @@ export class Sessions extends SlotTable<SessionRow> {
     const name = routingKeyOf(session)
     const home = name === undefined ? slot : this.#ownership.loggedSlot(rows, slot, name)
     return this.load(rows, session, sessionKey(home, session))
+  }
+
+  /** Like `get`, in the home slot according to the log. The session must be well-formed. */
+  at(rows: RowReader, session: string): SessionRow {
+    return this.get(rows, slotOfKey(routingKeyOf(session)!, this.#ownership.space(rows)), session)
   }
 
   /** A session's row; undefined unless it is in the cache. */

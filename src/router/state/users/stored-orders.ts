@@ -6,6 +6,7 @@ import type { Attempt, Rows } from '@ringset/raft'
 import { type SlotSpace, slotOfKey } from '@ringset/routing-table/slot-of.ts'
 import type { UserRef, UserSettings } from '../../messaging/conversations/state/user-settings.ts'
 import type { GroupTables } from '../../messaging/groups/state/group-participant.ts'
+import { isStreamingIn } from '../moves/arrival-progress.ts'
 import type { Ownership } from '../ownership.ts'
 import type { Participant } from '../participants/participant.ts'
 import { rulesOf } from '../participants/session-rules.ts'
@@ -115,7 +116,8 @@ export function positionIn(user: UserRef, key: string): ListPosition {
 /**
  * A time-ordered index for users with many conversations. It contains their direct conversations
  * and the groups that they have left. It omits their current groups, so that a message to a group
- * writes no row for each member. It matches the copies in this set, and does not move with a slot.
+ * writes no row for each member. It matches the copies in this set, so a slot's new set builds its
+ * own.
  */
 export class StoredOrders {
   readonly #tables: Tables
@@ -207,6 +209,7 @@ export class StoredOrders {
   /** Corrects the noted positions, at the end of an entry. */
   update({ rows, space }: Entry): void {
     if (this.#noted.size === 0) return
+    const { ownership } = this.#tables
     const { hashes } = this.#filter.ofGroup(rows)
     while (this.#noted.size > 0) {
       const { row, uid: only } = this.#noted.shift()!
@@ -215,8 +218,9 @@ export class StoredOrders {
       for (const uid of id.type === 'p2p' ? id.members : [only!]) {
         if (!hashes.has(hashOf(uid))) continue
         const slot = slotOfKey(uid, space)
-        const state = this.#tables.ownership.state(rows, slot)
-        if (state !== 'owned' && state !== 'sealed') continue
+        const state = ownership.state(rows, slot)
+        if (state !== 'owned' && state !== 'sealed' && !isStreamingIn(ownership, rows, slot))
+          continue
         const order = this.#orders.ofSlot(rows, slot, uid)
         if (order.pairs + order.groups > 0) this.#place(rows, { slot, uid }, order, row)
       }

@@ -19,7 +19,7 @@ import {
 import { defaultRouterLimits, Router } from '@ringset/router'
 import { isDrainedReplica } from '@ringset/routing-table/zones.ts'
 import {
-  defaultBalanceSettings,
+  type defaultBalanceSettings,
   defaultTransferLimits,
   defaultTransferTimes,
   Transfer
@@ -44,6 +44,7 @@ interface RoleContext extends ProcessContext {
   readonly tampering: Tampering
   readonly gates: SimGates
   readonly replicaWatch: ReplicaWatch
+  readonly balance: typeof defaultBalanceSettings
   readonly trafficWatch: TrafficWatch
   readonly transferWatch: TransferWatch | undefined
 }
@@ -84,7 +85,8 @@ const tinyLimits = {
   scannedSessions: 0,
   unorderedSessions: 1,
   channelItems: 2,
-  channelWindow: 1
+  channelWindow: 1,
+  movedChanges: 64
 }
 
 /**
@@ -184,6 +186,8 @@ function addRouter(process: NodeProcess, plan: PlanOf<'router'>, identity: Ident
     },
     limits: {
       ...(tiny && tinyLimits),
+      // During an upgrade from 4.0, slots move without a write log.
+      ...(process.world.swarm.mixed && { movedChanges: 0 }),
       ...(largeGroups && { largeGroupAbove: 2 }),
       ...((amendments || retention) && amendmentLimits),
       retention: graced,
@@ -249,7 +253,7 @@ function addTransfer(process: NodeProcess, plan: PlanOf<'transfer'>, identity: I
     clientAddresses: [clientAddressOf(plan.id)],
     hashApiKey: key => key,
     limits: defaultTransferLimits,
-    balance: defaultBalanceSettings,
+    balance: process.world.balance,
     times: {
       ...defaultTransferTimes,
       heartbeatMinMs: 1_000,

@@ -245,16 +245,22 @@ function judgePins({ table, epoch }: TableView): void {
   }
 }
 
+/** What an entry has changed. A deleted row has no value. */
+export interface Effect {
+  hash: number
+  readonly writes: [key: string, value: Buffer | undefined][]
+}
+
 /** A state machine that reports the changes of each entry. */
 export class WatchedMachine implements StateMachine {
   readonly #machine: StateMachine
-  readonly #onApplied: (index: number, entry: Buffer, effect: number) => void
+  readonly #onApplied: (index: number, entry: Buffer, effect: Effect) => void
   #rows: Rows | undefined
-  #effect = 0
+  #effect: Effect = { hash: 0, writes: [] }
 
   constructor(
     machine: StateMachine,
-    onApplied: (index: number, entry: Buffer, effect: number) => void
+    onApplied: (index: number, entry: Buffer, effect: Effect) => void
   ) {
     this.#machine = machine
     this.#onApplied = onApplied
@@ -266,7 +272,7 @@ export class WatchedMachine implements StateMachine {
 
   apply(index: number, data: Buffer, rows: Rows): unknown[] {
     this.#rows = rows
-    this.#effect = 0
+    this.#effect = { hash: 0, writes: [] }
     const results = this.#machine.apply(index, data, this.#watched)
     this.#onApplied(index, data, this.#effect)
     return results
@@ -299,6 +305,8 @@ export class WatchedMachine implements StateMachine {
 
   #changed(key: string, value: Buffer | undefined): void {
     const hash = crc32OfString(key)
-    this.#effect = (this.#effect + (value === undefined ? ~hash : crc32(value, hash))) | 0
+    const effect = this.#effect
+    effect.hash = (effect.hash + (value === undefined ? ~hash : crc32(value, hash))) | 0
+    effect.writes.push([key, value])
   }
 }

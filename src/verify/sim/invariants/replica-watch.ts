@@ -3,7 +3,7 @@ import { crc32 } from '@ringset/base/crc32.ts'
 import type { RaftMessage, ReplicaApi, ReplicaId, ReplicaStore } from '@ringset/raft'
 import type { ClusterContext, SimProcess } from '../cluster/sim-process.ts'
 import type { Site } from '../tampering.ts'
-import { SimFailure } from './invariants.ts'
+import { type Effect, SimFailure } from './invariants.ts'
 import type { MemberWatch } from './member-watch.ts'
 import type { SlotWatch } from './slot-watch.ts'
 
@@ -244,12 +244,12 @@ export class ReplicaWatch {
   }
 
   /** Called when a replica applies an entry. */
-  applied(api: ReplicaApi, site: Site, index: number, data: Buffer, effect: number): void {
+  applied(api: ReplicaApi, site: Site, index: number, data: Buffer, effect: Effect): void {
     const { group, replicaId } = site
     const by = `${group}/${replicaId}`
-    const entry = { data: crc32(data), effect, by, term: api.term() }
+    const entry = { data: crc32(data), effect: effect.hash, by, term: api.term() }
     const first = this.#world.invariants.applied(group, index, entry)
-    this.#world.slotWatch.applied(site, first)
+    this.#world.slotWatch.applied(site, first, effect.writes)
     if (first) {
       this.#judgeDisks(api, index, data, site)
     }

@@ -1,10 +1,13 @@
+import { getOrInsert } from '@ringset/base/collections/lookup.ts'
 import type { RouterMachine, SlotState } from '@ringset/router/rows'
 import type { SimContext } from '../context.ts'
 import type { MoveStep } from '../faults/move-steps.ts'
 import type { StepKiller } from '../faults/step-killer.ts'
 import type { Site } from '../tampering.ts'
 import { slotCount } from '../topology.ts'
-import { SimFailure } from './invariants.ts'
+import { type GroupRows, handoverFault } from './handover-check.ts'
+import { type Effect, SimFailure } from './invariants.ts'
+import { freshState } from './router-rows.ts'
 
 interface SlotContext extends SimContext {
   readonly stepKiller: StepKiller | undefined
@@ -16,8 +19,13 @@ interface Change {
   readonly slotEpoch: number
 }
 
-/** Checks that a slot never has two owners, according to the logs of the groups (I-3). */
+/**
+ * Checks that a slot never has two owners, according to the logs of the groups (I-3), and that it is
+ * handed over with all its rows.
+ */
 export class SlotWatch {
+  /** False for a mutant that must get past the handover, to test a later check. */
+  comparesRows = true
   readonly #world: SlotContext
   /** Replica → changes of the entry that it is applying. */
   readonly #changes = new Map<string, Change[]>()
@@ -25,6 +33,10 @@ export class SlotWatch {
   readonly #states = new Map<number, Map<string, Change>>()
   readonly #abandoned = new Set<string>()
   readonly #newestEpoch = new Map<number, number>()
+  /** Group → its rows after the newest entry that any replica has applied. */
+  readonly #rows = new Map<string, Map<string, Buffer>>()
+  /** `slot move` → the old set, and its rows at the seal. */
+  readonly #seals = new Map<string, { readonly group: string; readonly rows: GroupRows }>()
 
   constructor(world: SlotContext) {
     this.#world = world
@@ -46,10 +58,40 @@ export class SlotWatch {
    * Called when a replica applies an entry.
    * @param first whether this replica is the first in its group to apply the entry.
    */
-  applied({ group, replicaId }: Site, first: boolean): void {
+  applied({ group, replicaId }: Site, first: boolean, writes: Effect['writes']): void {
     const changes = this.#changes.get(`${group}/${replicaId}`)?.splice(0)
     if (changes === undefined || !first || this.#abandoned.has(group)) return
+    const rows = getOrInsert(this.#rows, group, () => new Map<string, Buffer>())
+    for (const [key, value] of writes) {
+      if (value === undefined) rows.delete(key)
+      else rows.set(key, value)
+    }
     for (const change of changes) this.#judge(group, change)
+    if (changes.length > 0 && this.comparesRows) this.#judgeHandovers(group, rows, changes)
+  }
+
+  #judgeHandovers(group: string, rows: GroupRows, changes: readonly Change[]): void {
+    const [sealed, imported] = (['sealed', 'imported'] as const).map(wanted =>
+      changes.flatMap(({ slot, state }) => (state === wanted ? slot : []))
+    ) as [number[], number[]]
+    if (sealed.length + imported.length === 0) return
+    const { ownership } = freshState()
+    const idOf = (slot: number): string => `${slot} ${ownership.move(rows, slot)}`
+    const seal = { group, rows: sealed.length > 0 ? new Map(rows) : rows }
+    for (const slot of sealed) this.#seals.set(idOf(slot), seal)
+    const bySeal = new Map<GroupRows, number[]>()
+    for (const slot of imported) {
+      const source = this.#seals.get(idOf(slot))
+      this.#seals.delete(idOf(slot))
+      // The survivor of a lost set may have less than was sealed.
+      if (source === undefined || this.#abandoned.has(source.group)) continue
+      getOrInsert(bySeal, source.rows, () => []).push(slot)
+    }
+    for (const [sourceRows, slots] of bySeal) {
+      const fault = handoverFault(slots, sourceRows, rows)
+      if (fault !== undefined) throw new SimFailure('handover', `in ${group}, ${fault}`)
+      this.#world.marks.hit('handover compared')
+    }
   }
 
   #judge(group: string, change: Change): void {

@@ -90,6 +90,11 @@ export class GroupCopies {
     return this.#copy(rows, group).slots.some(slot => this.#isHere(rows, slot))
   }
 
+  /** Whether this very slot needs the copy. That is known only once its division is complete. */
+  isNeededBy(rows: RowReader, slot: number, session: string): boolean {
+    return rows.get(slotRowKey(slot, slotGroupRows.name, session)) !== undefined
+  }
+
   /** The slots in this set that may have listings of the group. */
   slotsOf(rows: RowReader, group: GroupRef): number[] {
     const space = this.#state.ownership.space(rows)

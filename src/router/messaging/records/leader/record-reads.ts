@@ -58,7 +58,7 @@ function* findRecords(
   return { records, more: page.more || page.rows.length > limit }
 }
 
-/** Serves RECORDS_FIND incrementally. During a slot move, both sets return the slot's records. */
+/** Serves RECORDS_FIND incrementally. At a handover, both sets return the slot's records. */
 export function* findLocalRecords(
   parts: RouterParts,
   { key, after, limit }: PayloadOf<'RECORDS_FIND'>
@@ -76,7 +76,8 @@ export function* findLocalRecords(
   const records = names.flatMap(([found, owner]) => {
     const slot = env.table().slotOf(owner)
     const state = machine.ownership.state(rows, slot)
-    const isHere = state !== 'gone' && state !== 'none'
+    // A slot that is still being copied may have records that its owner has deleted.
+    const isHere = state === 'owned' || state === 'sealed' || state === 'imported'
     return (isHere && machine.records.get(rows, { slot, owner }, found)) || []
   })
   const more = page.more || page.rows.length > limit
