@@ -144,6 +144,11 @@ export class Budget {
     return this.#usedSeats < (this.#owner.pacing.seats ?? Infinity)
   }
 
+  /** Whether more than three quarters of the seats are in use. */
+  get isCrowded(): boolean {
+    return this.#usedSeats > (3 / 4) * (this.#owner.pacing.seats ?? Infinity)
+  }
+
   /** The time until the bucket has a token again. */
   get debtMs(): number {
     return this.#bucket.waitMs

@@ -127,6 +127,11 @@ export class SetLoad implements ObservedQueue {
     )
   }
 
+  /** Whether the set is silent, and has been for at least this long. */
+  isSilentFor(durationMs: number): boolean {
+    return this.#silentMs >= durationMs && this.isSilent
+  }
+
   get admitsSignals(): boolean {
     return this.delayMs <= signalDelayMs
   }

@@ -17,6 +17,11 @@ export class TenantReads {
     this.#work = work
   }
 
+  /** Whether reads of this tenant are waiting for others to finish. */
+  hasWaiting(tenant: string): boolean {
+    return tenant !== noTenant && this.#limiter.of(tenant).hasWaiters
+  }
+
   /**
    * Starts a read as soon as the tenant is below its concurrency limit.
    * @param start starts the read. It must call `end` exactly once, when the read finishes.

@@ -165,7 +165,10 @@ export class HookedSends {
     const unlessStored = (result: RouteResult<'APPEND'>): void =>
       request.send(parseSession(message.session).routingKey, 'APPEND_CHECK', message, checked => {
         const stored = checked instanceof RingsetError ? undefined : checked.payload.stored
-        request.finish(stored === undefined ? result : duplicateOf(stored))
+        // After an error, an unanswered attempt of this request may have stored the message.
+        const retried =
+          result instanceof RingsetError ? result.outcome === 'unknown' : result.payload.retried
+        request.finish(stored === undefined ? result : duplicateOf(stored, retried))
       })
     if (verdict instanceof RingsetError) {
       unlessStored(verdict)
@@ -227,6 +230,6 @@ function withRewrite(message: Message, { type, body, mentions, files: named }: R
   return { ...message, type, body, header }
 }
 
-function duplicateOf(stored: Stored): RouteResult<'APPEND'> {
-  return packet('APPEND_OK', { ...stored, duplicate: true })
+function duplicateOf(stored: Stored, retried = false): RouteResult<'APPEND'> {
+  return packet('APPEND_OK', { ...stored, duplicate: true, ...(retried && { retried }) })
 }

@@ -214,7 +214,9 @@ export class Logic implements Role {
   #checkedMessage(from: EndpointId, message: PayloadOf<'APPEND'>): string {
     const { session, uid, body } = message
     const routingKey = checkedKeyOf(session, uid)
-    if (body.length > this.#options.bodyLimitBytes) throw new RingsetError('BODY_TOO_LARGE')
+    // A scheduled message has a permit. Its size was checked when it was scheduled.
+    if (body.length > this.#options.bodyLimitBytes && !message.header?.permit)
+      throw new RingsetError('BODY_TOO_LARGE')
     checkMessage(message)
     const { notice, rewritten, previewOf, onBehalfOf, permit } = message.header ?? plainHeader
     if (notice || rewritten) throw new RingsetError('UNSUPPORTED_MESSAGE')

@@ -3,6 +3,7 @@
 export { findReaders } from './group-readers.ts'
 export { HistoryReads } from './history-reads.ts'
 export {
+  answerAfterRetries,
   carriesMessage,
   forwardedRefusal,
   isOutage,

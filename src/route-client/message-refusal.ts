@@ -1,6 +1,7 @@
 import { type ErrorCode, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
 import type { KindName } from '@ringset/protocol/packets/kinds.ts'
+import type { Packet } from '@ringset/protocol/packets/packet.ts'
 
 /** The errors for a slot that is moving or has moved. */
 export const slotRefusals: ReadonlySet<ErrorCode> = new Set(['MOVED', 'STALE_SLOT', 'SLOT_SEALED'])
@@ -45,4 +46,21 @@ export function forwardedRefusal(error: RingsetError, maybeDone: boolean): Rings
  */
 export function isOutage(code: ErrorCode, retryAfterMs: number): boolean {
   return code === 'SET_UNAVAILABLE' && retryAfterMs > 0
+}
+
+/**
+ * Marks a duplicate as `retried` if an earlier attempt of the same request went unanswered, because
+ * that attempt may be the one that stored the message. Each process that retries must call this.
+ */
+export function afterRetries<T extends { duplicate: boolean; retried?: boolean | undefined }>(
+  result: T,
+  maybeDone: boolean
+): T {
+  return result.duplicate && maybeDone ? { ...result, retried: true } : result
+}
+
+/** Like `afterRetries`, for the response to a request of any kind. */
+export function answerAfterRetries<P extends Packet>(received: P, maybeDone: boolean): P {
+  if (!maybeDone || received.kind !== 'APPEND_OK') return received
+  return { ...received, payload: afterRetries(received.payload, true) }
 }

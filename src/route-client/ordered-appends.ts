@@ -2,7 +2,7 @@ import { getOrInsert } from '@ringset/base/collections/lookup.ts'
 import { isFinalRefusal, RingsetError } from '@ringset/base/errors.ts'
 import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import { parseSession } from '@ringset/protocol/session.ts'
-import { forwardedRefusal } from './message-refusal.ts'
+import { answerAfterRetries, forwardedRefusal } from './message-refusal.ts'
 import type { RouteClient } from './route-client.ts'
 import type { RequestOptions, RouteEnv, RouteResult } from './route-types.ts'
 import { OrderedMessage, SendWindow } from './send-window.ts'
@@ -17,7 +17,8 @@ class Append extends OrderedMessage {
   readonly message: BackendMessage
   readonly deadlineAtMs: number
   readonly onDone: (result: RouteResult<'APPEND'>) => void
-  signal: RequestOptions<'APPEND'>['signal']
+  /** The options that the route client gets with each attempt. */
+  options: Pick<RequestOptions<'APPEND'>, 'signal' | 'waitsForSet' | 'isCrowded'> = {}
   /** Whether an earlier attempt went unanswered, so that the message may still be stored. */
   maybeDone = false
   /** The next call in the queue for the send window. */
@@ -61,10 +62,11 @@ export class OrderedAppends {
   }
 
   /** Queues a message behind earlier ones of its session. Needs a table. Throws BAD_SESSION. */
-  append(message: BackendMessage, { deadlineMs, signal, onDone }: RequestOptions<'APPEND'>): void {
+  append(message: BackendMessage, options: RequestOptions<'APPEND'>): void {
+    const { deadlineMs, signal, waitsForSet, isCrowded, onDone } = options
     const queue = this.#queueOf(message.session)
     const append = new Append(message, this.#env.nowMs() + deadlineMs, onDone)
-    append.signal = signal
+    append.options = { signal, waitsForSet, isCrowded }
     if (queue.first === undefined) queue.first = append
     else queue.last!.next = append
     queue.last = append
@@ -123,11 +125,12 @@ export class OrderedAppends {
     const window = Math.max(order.window, minWindow)
     const payload = { ...message, order: { ...order, window, connSeq: 0 } }
     this.#route.request({ key: queue.routingKey }, 'APPEND', payload, {
+      ...append.options,
       deadlineMs,
-      signal: append.signal,
       onDone: result => {
-        if (!(result instanceof RingsetError)) this.#finish(queue, append, result)
-        else if (result.code === 'OUT_OF_ORDER') {
+        if (!(result instanceof RingsetError)) {
+          this.#finish(queue, append, answerAfterRetries(result, append.maybeDone))
+        } else if (result.code === 'OUT_OF_ORDER') {
           append.maybeDone ||= result.facts.doubtful === true
           queue.window.failed(append, 'due')
         } else {

@@ -40,6 +40,7 @@ import { type Packet, workOf } from '@ringset/protocol/packets/packet.ts'
 import { noteEffect } from '@ringset/protocol/work/effects.ts'
 import { prices } from '@ringset/protocol/work/work.ts'
 import {
+  answerAfterRetries,
   carriesMessage,
   isOutage,
   isRetriedInTransit,
@@ -74,6 +75,10 @@ const waitsForLeader = new Set<ErrorCode>([
  */
 const serviceReads = new Set<RequestKind>(['RECORDS_READ', 'NAMES', 'LOOKUP'])
 
+/** How long a search for a leader lasts before `isCrowded` applies. Elections are shorter. */
+const crowdedAfterMs = 2_000
+const crowdedCheckMs = 250
+
 /** Failures that a newer table may resolve. */
 const waitsForTable = new Set<ErrorCode>([
   'NO_TABLE',
@@ -91,6 +96,9 @@ export class RouteClient {
   readonly #flows: SetFlows
   readonly #quotas: SetQuotas
   readonly #outages: SetOutages
+  /** The sets that have no known leader, and since when. */
+  #searches = new Map<SetFlow, number>()
+  #checkedAtMs = 0
   #sequence = 0
   #requests = 0
   #sends = 0
@@ -133,8 +141,8 @@ export class RouteClient {
 
   /**
    * Sends `payload` to the leader of the target's set and retries until a response, a final error
-   * or the deadline. A request for a slot of a set that is down fails on the next tick. Throws
-   * NO_TABLE for a key without a table.
+   * or the deadline. A request for a slot of a set that is down fails on the next tick, unless it
+   * has `waitsForSet`. Throws NO_TABLE for a key without a table.
    */
   request<K extends RequestKind>(
     target: RouteTarget,
@@ -166,6 +174,8 @@ export class RouteClient {
     pending.meter = options.meter
     pending.signal = options.signal
     pending.spansSlots = options.spansSlots
+    pending.waitsForSet = options.waitsForSet
+    pending.isCrowded = options.isCrowded
     this.#pending.add(pending)
     quota.pending++
     quota.budget.sent()
@@ -257,9 +267,25 @@ export class RouteClient {
 
   tick(): void {
     this.#outages.update()
-    if (this.#pending.size === 0) return
+    if (this.#pending.size === 0 && this.#searches.size === 0) return
+    if (this.#env.nowMs() >= this.#checkedAtMs + crowdedCheckMs) this.#relieveCrowded()
     this.#pending.advance(this.#env.nowMs(), this.#onDue)
     for (const flow of this.#flows.all()) this.#pump(flow)
+  }
+
+  /** See `RequestOptions.isCrowded`. With only one set, there is no other traffic to protect. */
+  #relieveCrowded(): void {
+    const nowMs = this.#env.nowMs()
+    const searching = [...this.#flows.all()].filter(flow => flow.isProbing)
+    this.#checkedAtMs = nowMs
+    this.#searches = new Map(searching.map(flow => [flow, this.#searches.get(flow) ?? nowMs]))
+    if (searching.length === 0 || this.#env.table().table?.sets.length === 1) return
+    for (const pending of this.#pending.values()) {
+      const sinceMs = (pending.flow && this.#searches.get(pending.flow)) ?? nowMs
+      // The probes stay, because they find out when the set is back.
+      if (nowMs - sinceMs < crowdedAfterMs || pending.flow!.isProbe(pending)) continue
+      if (pending.isCrowded?.()) this.#failFast(pending)
+    }
   }
 
   /** Fails all requests with CANCELLED (outcome unknown). */
@@ -363,20 +389,23 @@ export class RouteClient {
 
   /**
    * Whether a request must fail fast because its set is down. The circuit breaker's own probes are
-   * exempt, and so is background work addressed to a whole set, such as lease renewals.
+   * exempt, and so are requests that ask to wait, and background work addressed to a whole set,
+   * such as lease renewals.
    */
-  #mustFailFast({ setId, flow, payload }: Pending): boolean {
-    if (setId !== undefined || flow === undefined) return false
+  #mustFailFast({ setId, flow, payload, waitsForSet }: Pending): boolean {
+    if (setId !== undefined || flow === undefined || waitsForSet) return false
     return this.isDown(flow.setId) && !this.#outages.probes.has(payload)
   }
 
   #failFast(pending: Pending): void {
     const isInDoubt =
       (pending.maybeDone || pending.phase === 'sent') && !serviceReads.has(pending.kind)
-    this.#finish(
-      pending,
-      isInDoubt ? new RingsetError('TIMEOUT') : this.#outages.error(pending.flow!.setId)
-    )
+    const set = pending.flow!.setId
+    // Clients of all versions retry after TIMEOUT. The fact `set` tells it from a real timeout.
+    const error = isInDoubt
+      ? new RingsetError('TIMEOUT', undefined, { set })
+      : this.#outages.error(set)
+    this.#finish(pending, error)
   }
 
   #queue(pending: Pending, flow: SetFlow): void {
@@ -455,7 +484,10 @@ export class RouteClient {
   #onAnswer(pending: Pending, from: EndpointId, received: Packet): void {
     this.#noteLeader(pending, from, received)
     if (pending.sends > 1) pending.quota.budget.succeededAfter(pending.code)
-    this.#finish(pending, received as RouteResult<RequestKind>)
+    this.#finish(
+      pending,
+      answerAfterRetries(received, pending.maybeDone) as RouteResult<RequestKind>
+    )
   }
 
   /** Records the sender of a response as the set's leader, since only leaders execute requests. */
@@ -571,6 +603,10 @@ export class RouteClient {
 
   #expire(pending: Pending): void {
     const { flow } = pending
+    if (pending.waitsForSet && !pending.maybeDone && flow && this.isDown(flow.setId)) {
+      this.#finish(pending, this.#outages.error(flow.setId))
+      return
+    }
     const reason = flow?.reason(pending, this.#flows.probeLimit(flow)) ?? pending.code
     const code = pending.maybeDone ? 'TIMEOUT' : reason
     const facts = { sends: pending.sends, lastCode: pending.code }

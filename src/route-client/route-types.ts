@@ -52,6 +52,14 @@ export interface RequestOptions<K extends RequestKind> {
    * after an error in `slotRefusals`, because only the caller can split it.
    */
   readonly spansSlots?: boolean | undefined
+  /** Whether the request keeps retrying while its set is down, instead of failing fast. */
+  readonly waitsForSet?: boolean | undefined
+  /**
+   * Whether the caller is short of a resource that its requests to all sets share. The request then
+   * fails fast once its set has had no known leader for a while, even if the set is not known to be
+   * down.
+   */
+  readonly isCrowded?: (() => boolean) | undefined
   /**
    * Called exactly once, no later than one tick after the deadline. It is called synchronously only
    * if the request is refused immediately with OVERLOADED.

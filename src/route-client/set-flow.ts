@@ -51,6 +51,8 @@ export class Pending implements PendingEntry {
   meter: WorkMeter | undefined
   signal: RequestOptions<RequestKind>['signal']
   spansSlots: boolean | undefined
+  waitsForSet: boolean | undefined
+  isCrowded: RequestOptions<RequestKind>['isCrowded']
   /** The flow of the set that currently owns the slot. */
   flow: SetFlow | undefined
   /** `queued` is waiting for the window, `sent` is in flight, and `waiting` is backing off. */
@@ -273,6 +275,10 @@ export class SetFlow {
   /** Whether requests are searching for the leader. */
   get isProbing(): boolean {
     return this.#probes.size > 0
+  }
+
+  isProbe(pending: Pending): boolean {
+    return this.#probes.has(pending)
   }
 
   /** Whether requests are waiting for room in the window. */

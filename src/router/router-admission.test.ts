@@ -142,6 +142,13 @@ describe('bad input', () => {
     expect(log.length).toBe(code === 'OK' ? before + 1 : before)
   })
 
+  it('leaves a message that was scheduled under a higher size limit to its permit', () => {
+    const world = new RouterWorld(oneSetTable(), ['s1'], { limits: { bodyBytes: 100 } })
+    const message = { ...good, body: Buffer.alloc(101, 'x'), header: { ...plainHeader, permit: 7 } }
+    const answer = world.ask(leader, 'APPEND', message, world.sessionHeader('ann', 'bob'))
+    expect(codeOf(answer), 'the permit does not exist').toBe('DUPLICATE_EXPIRED')
+  })
+
   it.each([
     ['another slot than the key has', { slot: 1 }],
     ['no slot', { slot: noSlot }],

@@ -139,6 +139,13 @@ export const requestErrors = {
     'The set that hosts this user, group or room is down.',
     'Retry later. Other sets may still be available.'
   ),
+  SET_INTERRUPTED: entry(
+    1059,
+    'unknown',
+    true,
+    'The set went down while the request was on its way. The request may have taken effect.',
+    'Retry later, with the same key if it was a message, or pass `waitForSet`.'
+  ),
   SET_OVERLOADED: temporaryRefusal(
     91,
     "The session's home set is overloaded.",

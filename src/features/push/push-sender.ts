@@ -1,5 +1,6 @@
 import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
 import type { Instruments } from '@ringset/base/ports.ts'
+import { within } from '@ringset/base/wait.ts'
 import { FailureLog } from '@ringset/net/failure-log.ts'
 import type { Notification, NotificationRef } from '@ringset/protocol/push/notification-kinds.ts'
 import type { PushPayload } from '@ringset/protocol/push/payload.ts'
@@ -13,6 +14,11 @@ import type { Subscriptions } from './subscriptions.ts'
  * A notification that has waited longer than this is reread: its message may have been recalled.
  */
 const freshMs = 1_000
+/**
+ * How long an attempt waits for each read from a set. A set that hangs must not hold the requests
+ * to a push service, or make that service count as slow.
+ */
+const setAnswerMs = 1_000
 /** After this many failed requests in a row, `doctor` warns. */
 const failuresToWarn = 3
 /**
@@ -101,13 +107,18 @@ export class PushSender {
     const { reread, nameOf, isProduction } = this.#options
     if (!isProduction()) return { isHostFault: false }
     const { uid, deviceId, session, msgid } = queued
-    const notification =
-      waitedMs > freshMs ? await reread({ uid, deviceId, session, msgid }) : queued
+    const read = async () => ({
+      notification: waitedMs > freshMs ? await reread({ uid, deviceId, session, msgid }) : queued
+    })
+    const current = await within(setAnswerMs, read())
+    if (current === undefined) return { isHostFault: false, retryAfterMs: 0 }
+    const { notification } = current
     if (notification === undefined) return { isHostFault: false }
     const subscription = JSON.parse(notification.subscription) as Subscription
     const client = this.#options.clients[subscription.service]
     if (client === undefined) return { isHostFault: false }
-    const fromName = notification.isWithdrawn ? undefined : await nameOf(notification.from)
+    const { from, isWithdrawn } = notification
+    const fromName = isWithdrawn ? undefined : ((await within(setAnswerMs, nameOf(from))) ?? from)
     const payload = payloadOf(notification, client.payloadBytes, fromName)
     const shortened = () => payloadOf(notification, shortPayloadBytes, fromName)
     return await this.deliver(subscription, payload, shortened)

@@ -34,11 +34,10 @@ export const hasEnded = ({ state }: ScheduledRecord): boolean =>
   state === 'sent' || state === 'cancelled'
 
 /** Returns an item's first due time. Messages that must stay in order are due one poll apart. */
-export const turnOf = ({ atMs, after }: ScheduledRecord): number =>
-  atMs + (after?.count ?? 0) * duePollMs
+const turnOf = ({ atMs, after }: ScheduledRecord): number => atMs + (after?.count ?? 0) * duePollMs
 
 /** A failure notice goes to the user's own notes, whose routing key is the uid. */
-const permitOwnerOf = ({ owner, value }: StoredItem): string =>
+export const permitOwnerOf = ({ owner, value }: StoredItem): string =>
   value.state === 'failed' ? owner : parseSession(value.session).routingKey
 
 const partKey = (id: string, value: ScheduledRecord, index: number): string =>

@@ -18,13 +18,13 @@ import { isLeaked } from '@ringset/routing-table/access/leaked-keys.ts'
 import { isProduction } from '@ringset/routing-table/lineage.ts'
 import type { TableView } from '@ringset/routing-table/table-view.ts'
 import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
-import { taskRetryMs } from '@ringset/server/services/foundation/records/records.ts'
+import { duePollMs, taskRetryMs } from '@ringset/server/services/foundation/records/records.ts'
 import {
   type Confirmation,
   hasEnded,
+  permitOwnerOf,
   ScheduleStore,
-  type StoredItem,
-  turnOf
+  type StoredItem
 } from './schedule-store.ts'
 
 /** How long a message is retried while the hook is failing. */
@@ -112,6 +112,17 @@ function unsentContent({ key: id, value: { session, error = '' } }: StoredItem):
 }
 
 /**
+ * How long a message waits for its predecessor: until the poll after the predecessor's next run. A
+ * task is postponed by `taskRetryMs` when it starts, so one with about that delay is running now.
+ */
+function pauseAfter(earlier: StoredItem, nowMs: number): number {
+  const leftMs = earlier.dueAtMs - nowMs
+  const isRunning = Math.abs(leftMs - taskRetryMs) < duePollMs
+  // Half an interval makes the message due at the next poll, however long this run has taken.
+  return isRunning || leftMs <= 0 ? duePollMs / 2 : Math.min(leftMs + duePollMs, taskRetryMs)
+}
+
+/**
  * Sends the reminders and the scheduled messages that are due (ADR 380). A task may run any number
  * of times, even in several processes at once. Each run first settles the previous attempt.
  */
@@ -127,7 +138,7 @@ export class ScheduleTasks {
   /** Registers the task handlers in this process. */
   handle(): void {
     this.#store.handlePermits()
-    this.#context.records.onDue(this.#store.items, item => this.#run(item))
+    this.#context.records.onDue(this.#store.items, item => this.#run(item), permitOwnerOf)
   }
 
   /**
@@ -156,10 +167,8 @@ export class ScheduleTasks {
     if (hold) return await this.#fail(due, hold)
     const lateMs = clock.wallMs() - due.value.atMs
     if (lateMs > scheduleLimits.lateMs) return await this.#fail(due, 'SCHEDULE_MISSED')
-    if (await this.#followsAnother(due)) {
-      const waitedMs = clock.wallMs() - turnOf(due.value)
-      return await this.#pause(due, Math.min(waitedMs / 4, taskRetryMs))
-    }
+    const earlier = await this.#predecessorOf(due)
+    if (earlier) return await this.#pause(due, pauseAfter(earlier, clock.wallMs()))
     const { session } = due.value
     await this.#attempt(
       due,
@@ -263,15 +272,16 @@ export class ScheduleTasks {
     await this.#store.update(item, { permit: undefined }, nowMs + (pauseMs ?? backoffMs))
   }
 
-  /** Whether an earlier message with the same conversation and time is still waiting. */
-  async #followsAnother({ owner, value }: StoredItem): Promise<boolean> {
+  /** The previous message with the same conversation and time, if it is still waiting. */
+  async #predecessorOf({ owner, value }: StoredItem): Promise<StoredItem | undefined> {
     let { after } = value
     for (let i = 0; after !== undefined && i < predecessorsMax; i++) {
-      const earlier = (await this.#store.items.get(owner, after.id))?.value
-      if (earlier?.atMs !== value.atMs || earlier.writtenAtMs >= value.writtenAtMs) return false
-      if (earlier.state !== 'cancelled') return earlier.state === 'waiting'
+      const item = await this.#store.items.get(owner, after.id)
+      const earlier = item?.value
+      if (earlier?.atMs !== value.atMs || earlier.writtenAtMs >= value.writtenAtMs) break
+      if (earlier.state !== 'cancelled') return earlier.state === 'waiting' ? item : undefined
       after = earlier.after
     }
-    return false
+    return undefined
   }
 }

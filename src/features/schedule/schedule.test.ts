@@ -284,6 +284,15 @@ it('messages with one time keep their order, and a repeated request adds none', 
   expect(world.textsIn(session)).toEqual(['c', 'A', 'd', 'b'])
 })
 
+it('messages with one time follow each other within a poll, however late they are', async () => {
+  const world = new World()
+  const ids = ['a', 'b', 'c', 'd', 'e']
+  for (const id of ids) await world.add(id)
+  await world.pass(hourMs + 300_000)
+  for (let i = 1; i < ids.length; i++) await world.pass(2_000)
+  expect(world.textsIn(session)).toEqual(ids)
+})
+
 it('keeps the attachments of a message until a week after its time, or until its cancellation', async () => {
   const world = new World()
   const files = world.memory.records.collection(fileRecords.file)

@@ -23,6 +23,19 @@ overEach('a client with a backlog', () => {
     await until('told', () => under.closed.length === 1)
   })
 
+  it('receives a message that was stored under higher limits, and what follows it', async () => {
+    const frameBytes = 512 * 1024
+    const limits = { frameBytes, softBacklogBytes: frameBytes / 4, hardBacklogBytes: frameBytes }
+    const under = await start({ limits })
+    const [raw, connId] = await enter(under)
+    const large = push(1024 * 1024)
+    const history = packet('HISTORY_OK', { ...large.payload.pages[0]!, stale: false })
+    const sent = [large, history, packet('LINK_PONG', {})]
+    expect(sent.map(one => under.listener.send(connId, one))).toEqual([true, true, true])
+    for (const { kind } of sent) await raw.first(kind)
+    expect(under.closed).toEqual([])
+  })
+
   it('that stays above the soft limit is closed after a timeout', async () => {
     const limits = { softBacklogBytes: 50_000, slowMs: 300, closingMs: 300 }
     const under = await start({ limits })

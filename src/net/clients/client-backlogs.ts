@@ -1,6 +1,9 @@
 import type { ClientLimits } from './client-limits.ts'
 import type { ClientLink } from './client-link.ts'
 
+/** Room for the largest stored message in a push, and in each of a user's concurrent reads. */
+const exemptBytesMax = 8 * 1024 * 1024
+
 interface Measures {
   /** Called when a client reads too slowly. */
   onSlow(link: ClientLink): void
@@ -35,13 +38,25 @@ export class ClientBacklogs {
    * be sent. `none`: the connection must be closed.
    */
   roomFor(link: ClientLink, nowMs: number): 'little' | 'none' {
-    if (link.stream.backlogBytes > this.#limits.hardBacklogBytes) return 'none'
+    if (link.stream.backlogBytes - link.exemptBytes > this.#limits.hardBacklogBytes) return 'none'
     if (!this.#slow.has(link)) this.#slow.set(link, nowMs)
     return 'little'
   }
 
-  sent(link: ClientLink): void {
-    if (link.stream.backlogBytes > this.#behindBytes) this.#behind.add(link)
+  /**
+   * Records a queued frame. One that takes half of the hard limit by itself is exempt from the
+   * connection's limits until the backlog is small again. It holds a message that was stored under
+   * higher limits, and would otherwise disconnect its reader at each attempt.
+   * @param beforeBytes the size of the backlog without the frame.
+   */
+  sent(link: ClientLink, beforeBytes: number): void {
+    const { backlogBytes } = link.stream
+    if (backlogBytes > this.#behindBytes) this.#behind.add(link)
+    if (beforeBytes <= this.#limits.softBacklogBytes) link.exemptBytes = 0
+    const frameBytes = backlogBytes - beforeBytes
+    if (frameBytes > this.#limits.hardBacklogBytes / 2) {
+      link.exemptBytes = Math.min(link.exemptBytes + frameBytes, exemptBytesMax)
+    }
   }
 
   closing(link: ClientLink): void {
@@ -58,7 +73,8 @@ export class ClientBacklogs {
     const { softBacklogBytes, slowMs } = this.#limits
     for (const [link, sinceMs] of this.#slow) {
       if (link.stream.backlogBytes <= softBacklogBytes) this.#slow.delete(link)
-      else if (nowMs - sinceMs > slowMs) this.#measures.onSlow(link)
+      else if (nowMs - sinceMs > slowMs * (1 + link.exemptBytes / softBacklogBytes))
+        this.#measures.onSlow(link)
     }
     this.#relieve(links)
   }

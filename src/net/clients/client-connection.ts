@@ -15,6 +15,8 @@ export interface ClientConnectionLimits {
 
 export interface ClientConnectionOptions {
   readonly limits?: Partial<ClientConnectionLimits> | undefined
+  /** Aborts the attempt to connect. It has no effect on an open connection. */
+  readonly signal?: AbortSignal | undefined
   /** Called before the other events, which may fire before `connect` resolves. */
   onOpen?(connection: ClientConnection): void
   onPacket(packet: Packet): void
@@ -42,8 +44,8 @@ export interface ClientTransports {
    * thousands of connections are cheap.
    */
   readonly turn: WriteTurn
-  /** Rejects with UNREACHABLE, RATE_LIMITED, or CONFIG_INVALID for a bad address. */
-  open(address: string): Promise<Transport>
+  /** Rejects with UNREACHABLE, RATE_LIMITED, or CONFIG_INVALID for a bad address, or if aborted. */
+  open(address: string, signal?: AbortSignal): Promise<Transport>
 }
 
 /** A client's connection to a gateway. It carries stamped packets without interpreting them. */
@@ -62,7 +64,7 @@ export class ClientConnection implements StreamOwner {
     address: string,
     options: ClientConnectionOptions
   ): Promise<ClientConnection> {
-    const transport = await transports.open(address)
+    const transport = await transports.open(address, options.signal)
     const connection = new ClientConnection(transport, transports.turn, options)
     options.onOpen?.(connection)
     transport.start?.()

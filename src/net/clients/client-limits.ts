@@ -2,7 +2,7 @@ import { hardLimits } from '@ringset/protocol/packets/layouts.ts'
 
 /** Limits on a `ClientListener`. All have defaults. */
 export interface ClientLimits {
-  /** The maximum frame size for an authenticated client, in either direction. */
+  /** The maximum size of a frame that an authenticated client sends. */
   readonly frameBytes: number
   /** The limits on frame size and on total bytes before authentication. */
   readonly greetingFrameBytes: number

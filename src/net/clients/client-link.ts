@@ -35,6 +35,8 @@ export class ClientLink implements StreamOwner, PacedLink {
   state: 'greeting' | 'authenticated' | 'closing' = 'greeting'
   uid: string | undefined
   paused = false
+  /** The part of the backlog that its limits do not count: see `ClientBacklogs.sent`. */
+  exemptBytes = 0
   /** The number of inputs received before sign-in or while closing: see `unpaidInputsMax`. */
   unpaidInputs = 0
   /** When the connection entered its current state. */

@@ -25,6 +25,7 @@ import type { Instruments } from '@ringset/base/ports.ts'
 import type { TenantWork } from '@ringset/limits'
 import type { ClientEvents, ClientLinks } from '@ringset/protocol/client-links.ts'
 import { encodeFrame, linkIndex } from '@ringset/protocol/packets/frame.ts'
+import { hardLimits } from '@ringset/protocol/packets/layouts.ts'
 import {
   answer,
   errorPayload,
@@ -225,7 +226,10 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
     metrics.count(packetMetrics.toClients[sent.kind])
     if (link.polling !== undefined && !isPush(sent) && sent.kind !== 'NOTICE') link.polling.hurry()
     const queued = this.#send(link, sent)
-    this.#backlogs.sent(link)
+    this.#backlogs.sent(link, backlogBytes)
+    if (!queued && link.stream.transport.writable) {
+      this.#options.log.error('client_frame_too_large', { kind: sent.kind, uid: link.uid })
+    }
     if (sent.kind === 'ERROR') this.#refused(link, errorCodeOf(sent.payload.code))
     return queued
   }
@@ -240,7 +244,8 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
   }
 
   #send(link: ClientLink, sent: Packet): boolean {
-    const { frameBytes } = this.#limits
+    // `limits.frameBytes` bounds only what clients send: stored data may be larger.
+    const { frameBytes } = hardLimits
     const clusterTag = this.#options.clusterTag()
     if (sent !== this.#repeated) {
       this.#repeated = sent

@@ -46,13 +46,17 @@ export function contextTrusting(ca: string | undefined): SecureContext | undefin
  */
 export function gatewaySockets(ca?: string, localAddress?: () => string): ClientTransports {
   const secureContext = contextTrusting(ca)
-  return { turn: sharedTurn, open: address => open(address, secureContext, localAddress?.()) }
+  return {
+    turn: sharedTurn,
+    open: (address, signal) => open(address, secureContext, localAddress?.(), signal)
+  }
 }
 
 async function open(
   address: string,
   secureContext: SecureContext | undefined,
-  localAddress: string | undefined
+  localAddress: string | undefined,
+  signal: AbortSignal | undefined
 ): Promise<Transport> {
   const isTls = address.startsWith('tls://')
   const { host, port } = parseAddress(isTls ? address.slice('tls://'.length) : address)
@@ -68,7 +72,12 @@ async function open(
   }
   try {
     const tcp = { onread, ...(localAddress && { localAddress }) }
-    const socket = await dialServer({ host, port }, isTls ? { secureContext } : undefined, tcp)
+    const socket = await dialServer(
+      { host, port },
+      isTls ? { secureContext } : undefined,
+      tcp,
+      signal
+    )
     transport = new SocketTransport(socket)
     return transport
   } catch (thrown) {

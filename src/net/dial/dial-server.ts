@@ -16,7 +16,8 @@ const connectTimeoutMs = 5_000
 export async function dialServer(
   to: HostPort,
   tls: Pick<ConnectionOptions, 'secureContext'> | undefined,
-  tcp: Pick<TcpNetConnectOpts, 'onread' | 'localAddress'> = {}
+  tcp: Pick<TcpNetConnectOpts, 'onread' | 'localAddress'> = {},
+  signal?: AbortSignal
 ): Promise<Socket> {
   const identity: ConnectionOptions = {
     servername: isIP(to.host) ? '' : to.host,
@@ -24,9 +25,16 @@ export async function dialServer(
   }
   const connect = (at: HostPort): Socket =>
     tls ? connectTls({ ...at, ...tcp, ...tls, ...identity }) : connectTcp({ ...at, ...tcp })
-  const socket = (await dial(to, { connect, timeoutMs: connectTimeoutMs })).setNoDelay()
+  const socket = (await dial(to, { connect, timeoutMs: connectTimeoutMs, signal })).setNoDelay()
   if (tls === undefined) return socket
   const timer = setTimeout(() => socket.destroy(new Error('timeout')), connectTimeoutMs)
-  await once(socket, 'secureConnect').finally(() => clearTimeout(timer))
-  return socket
+  try {
+    await once(socket, 'secureConnect', { signal })
+    return socket
+  } catch (error) {
+    socket.destroy()
+    throw error
+  } finally {
+    clearTimeout(timer)
+  }
 }

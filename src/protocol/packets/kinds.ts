@@ -67,7 +67,7 @@ import {
 import { errorPayload } from './link-payloads.ts'
 import { ackCodec, sendCodec } from './message-codecs.ts'
 import { recordKinds } from './record-kinds.ts'
-import { requestKinds, rewritten } from './request-kinds.ts'
+import { requestKinds, retried, rewritten } from './request-kinds.ts'
 import { retentionKinds } from './retention-kinds.ts'
 import { roomKinds } from './room-kinds.ts'
 import { userDataKinds } from './user-data-kinds.ts'
@@ -95,9 +95,17 @@ const send = struct(
   sendCodec(hardLimits, messageHeader, hasKey)
 )
 const ack = struct(
-  { clientMsgId: uint(), session, msgid: uint(), duplicate: bool(), atMs: uint(), rewritten },
+  {
+    clientMsgId: uint(),
+    session,
+    msgid: uint(),
+    duplicate: bool(),
+    atMs: uint(),
+    rewritten,
+    retried
+  },
   undefined,
-  ackCodec(hardLimits, bool(), rewritten)
+  ackCodec(hardLimits, bool(), rewritten, retried)
 )
 /** The sessions that the cursors cover: see share.ts. */
 const share = uintTo(shareMax)

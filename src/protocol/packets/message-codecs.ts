@@ -150,12 +150,14 @@ interface AckFields {
   duplicate: boolean
   atMs: number
   rewritten?: { type: number; body: Buffer } | undefined
+  retried?: boolean | undefined
 }
 
 export const ackCodec = (
   limits: Limits,
   bool: Codec<boolean>,
-  rewritten: Codec<AckFields['rewritten']>
+  rewritten: Codec<AckFields['rewritten']>,
+  retried: Codec<AckFields['retried']>
 ): Codec<AckFields> => ({
   write(w, ack) {
     w.varint(ack.clientMsgId)
@@ -164,6 +166,7 @@ export const ackCodec = (
     bool.write(w, ack.duplicate)
     w.varint(ack.atMs)
     rewritten.write(w, ack.rewritten)
+    retried.write(w, ack.retried)
   },
   read(r) {
     const clientMsgId = r.varint()
@@ -176,7 +179,8 @@ export const ackCodec = (
       msgid,
       duplicate,
       atMs: r.varint(),
-      rewritten: rewritten.read(r)
+      rewritten: rewritten.read(r),
+      retried: retried.read(r)
     }
   }
 })

@@ -118,7 +118,19 @@ const append = struct(
 const registered = struct({ newerConnSeq: uint(), position, isRolledBack, guest: guestStatus })
 /** Set by a logic if a hook has changed the message. */
 export const rewritten = added(optional(rewrittenBody), undefined)
-const appended = struct({ msgid: uint(), duplicate: bool(), atMs: uint(), rewritten, hookMs })
+/** Set on a duplicate if an unanswered attempt of the same request may have stored the message. */
+export const retried = added(optional(bool()), undefined)
+/** For a duplicate: whether the stored message has the request's device id, if that is known. */
+const sameDevice = added(optional(bool()), undefined)
+const appended = struct({
+  msgid: uint(),
+  duplicate: bool(),
+  atMs: uint(),
+  rewritten,
+  hookMs,
+  retried,
+  sameDevice
+})
 /**
  * With `copy`, reads the copy in `uid`'s set instead of the session's home. With `received`, reads
  * only the periods in which the user was a member, as SYNC does.

@@ -22,7 +22,7 @@ import {
 } from '@ringset/test/support/router-entries.ts'
 import { oneSetTable } from '@ringset/test/support/router-table.ts'
 import fc from 'fast-check'
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import { RouterMachine } from './router-machine.ts'
 import { getMessage } from './sessions/timelines.ts'
 
@@ -155,6 +155,24 @@ function ownership(all: boolean): Buffer {
 function runAll(machine: RouterMachine, rows: MapRows, entries: readonly Buffer[]): unknown[][] {
   return entries.map((data, i) => machine.apply(i + 1, data, rows))
 }
+
+it('keeps the rows of short-lived back ends in memory only within its cache size', () => {
+  const rereadsAfter = (senders: number): number => {
+    const machine = machineOf(256 * 1024)
+    const rows = new MapRows()
+    const sendAs = (i: number, index: number) => {
+      const order = { stream: i, position: 1, after: 0, window: 1, connSeq: 0 }
+      const message = { from: 'ann', to: 'bob', deviceId: `back end ${i}`, clientMsgId: 1, order }
+      return machine.apply(index, entryOf(append(table, message)), rows)
+    }
+    machine.apply(1, entryOf(ownAll), rows)
+    for (let i = 1; i <= senders; i++) sendAs(i, i + 1)
+    const get = vi.spyOn(rows, 'get')
+    expect(sendAs(1, senders + 2)).toMatchObject([{ msgid: 1, duplicate: true }])
+    return get.mock.calls.filter(([key]) => key.includes('back end 1')).length
+  }
+  expect([rereadsAfter(30), rereadsAfter(1_200)]).toEqual([0, 1])
+})
 
 describe('router machine against a model', () => {
   it('answers appends as the model does, and its timelines are contiguous', () => {

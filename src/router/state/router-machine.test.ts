@@ -103,8 +103,8 @@ describe('append', () => {
     harness.apply(one)
     harness.machine.reset()
     expect(harness.apply(one, one)).toEqual([
-      { msgid: 1, duplicate: true, atMs: entryWallMs },
-      { msgid: 1, duplicate: true, atMs: entryWallMs }
+      { msgid: 1, duplicate: true, atMs: entryWallMs, sameDevice: true },
+      { msgid: 1, duplicate: true, atMs: entryWallMs, sameDevice: true }
     ])
     expect(harness.seen).toHaveLength(1)
   })

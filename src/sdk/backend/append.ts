@@ -9,6 +9,7 @@ import { plainHeader } from '@ringset/protocol/packets/message-header.ts'
 import type { BackendMessage } from '@ringset/route-client'
 import { sessionOf } from '../client/client-arguments.ts'
 import { encodeAmendment } from '../client/conversations/amendments.ts'
+import type { IdScope } from '../client/sending/duplicate.ts'
 import { idOfKey } from '../client/sending/message-key.ts'
 import { freshDeviceId } from './fresh-ids.ts'
 
@@ -114,8 +115,17 @@ function sessionAt(uid: string, place: { readonly to?: unknown }, call: string):
   return sessionOf(uid, place, `${call}.to`)
 }
 
+/** Who else may have used the identity that `AppendIdentity` has given to a message. */
+export function idScopeOf({ minWindow, hasKey }: BackendMessage): IdScope {
+  // Only the ids that the application chooses have a `minWindow`.
+  if (minWindow !== undefined) return 'shared'
+  return hasKey ? 'device' : 'call'
+}
+
 /** The largest difference between two successive message ids. */
 const idStepMax = 1_000_000_000
+/** The most keys that are sent under one device id. */
+const deviceKeysMax = 10_000
 
 /**
  * Assigns a device id and a message id to each message. If the caller supplies none, the device id
@@ -124,10 +134,16 @@ const idStepMax = 1_000_000_000
  * Processes restored from the same memory snapshot share a device and the same random numbers. A
  * router would mistake a message with the same id for a retry, so the ids increase in steps derived
  * from the nanosecond clock.
+ *
+ * No two calls send the same key to a session under the same device id. The device id of a stored
+ * message therefore shows which call stored it.
  */
 export class AppendIdentity {
   #deviceId = freshDeviceId()
   #lastId = 0
+  /** The device id of keyed messages, and the keys that it has been used for. */
+  #keyDeviceId = this.#deviceId
+  readonly #usedKeys = new Set<string>()
 
   /** Switches to a new device id. */
   renew(): void {
@@ -135,9 +151,19 @@ export class AppendIdentity {
     this.#lastId = 0
   }
 
-  #ids(key: string | undefined): Pick<BackendMessage, 'deviceId' | 'clientMsgId' | 'hasKey'> {
+  #ids(
+    session: string,
+    key: string | undefined
+  ): Pick<BackendMessage, 'deviceId' | 'clientMsgId' | 'hasKey'> {
     if (key !== undefined) {
-      return { deviceId: this.#deviceId, clientMsgId: idOfKey(key), hasKey: true }
+      const clientMsgId = idOfKey(key)
+      const used = `${clientMsgId} ${session}`
+      if (this.#usedKeys.has(used) || this.#usedKeys.size >= deviceKeysMax) {
+        this.#keyDeviceId = freshDeviceId()
+        this.#usedKeys.clear()
+      }
+      this.#usedKeys.add(used)
+      return { deviceId: this.#keyDeviceId, clientMsgId, hasKey: true }
     }
     if (this.#lastId + idStepMax >= firstKeyId) this.renew()
     this.#lastId += 1 + process.hrtime()[1]
@@ -156,7 +182,7 @@ export class AppendIdentity {
       msgid,
       options.emoji ?? options.body
     )
-    return { ...amendment, uid, ...this.#ids(key) }
+    return { ...amendment, uid, ...this.#ids(amendment.session, key) }
   }
 
   /** Throws INVALID_ARGUMENT, BAD_UID, BAD_SESSION, BODY_TOO_LARGE. */
@@ -175,7 +201,8 @@ export class AppendIdentity {
     }
     const header = marks ? { ...(plain ?? plainHeader), ...marks } : plain
     const place = { session, uid, ...encoded, header }
-    if (deviceId === undefined && clientMsgId === undefined) return { ...place, ...this.#ids(key) }
+    if (deviceId === undefined && clientMsgId === undefined)
+      return { ...place, ...this.#ids(session, key) }
     if (key !== undefined) {
       throw rules.invalid('append.key', 'given without `deviceId` and `clientMsgId`', key)
     }

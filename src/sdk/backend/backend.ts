@@ -23,7 +23,7 @@ export type { PublishOptions, RoomChange, RoomInfo, RoomSettings } from './backe
 export type { AppendAllOptions, AppendResult, AppendStream } from './calls/append-stream.ts'
 export type { GroupOptions } from './calls/backend-group.ts'
 export { allAnswered, type ItemResult } from './calls/batches.ts'
-export type { TracedCall } from './calls/call.ts'
+export type { BackendCallOptions, TracedCall } from './calls/call.ts'
 export { createToken } from './create-token.ts'
 export {
   type Handler,

@@ -36,10 +36,12 @@ import type {
 import { readHistory } from '../client/receiving/received-message.ts'
 import type { RoomSent } from '../client/rooms/room-api.ts'
 import { roomName } from '../client/rooms/room-arguments.ts'
+import { duplicateOf } from '../client/sending/duplicate.ts'
 import {
   AppendIdentity,
   type AppendOptions,
   type EditOptions,
+  idScopeOf,
   type ReactionOptions,
   type RecallOptions
 } from './append.ts'
@@ -47,7 +49,14 @@ import * as rooms from './backend-rooms.ts'
 import { type AppendAllOptions, type AppendStream, appendStream } from './calls/append-stream.ts'
 import { backendGroup, type GroupOptions } from './calls/backend-group.ts'
 import { type ItemResult, readBatch } from './calls/batches.ts'
-import { type Answer, type BackendLink, type Call, CallPath, closedError } from './calls/call.ts'
+import {
+  type Answer,
+  type BackendCallOptions,
+  type BackendLink,
+  type Call,
+  CallPath,
+  closedError
+} from './calls/call.ts'
 import { freshId48 } from './fresh-ids.ts'
 import type { Handler, ServeOptions } from './handlers/handler-api.ts'
 import type { LogicClientEvents } from './known-nodes.ts'
@@ -136,7 +145,7 @@ export class BackendCalls {
    * await logic.append({ uid: 'shop', to: 'ann', body: 'Shipped', key: 'order-17-shipped' })
    * ```
    */
-  append(message: AppendOptions, options?: CallOptions): Promise<Sent> {
+  append(message: AppendOptions, options?: BackendCallOptions): Promise<Sent> {
     return this.path.run('append', options, call =>
       this.#store(call, this.#identity.message(message))
     )
@@ -144,7 +153,7 @@ export class BackendCalls {
 
   /**
    * Appends any number of messages with bounded memory, and yields their results in order. It reads
-   * at most 1,000 messages ahead. After yielding a result with an `error`, the iteration throws
+   * `readAhead` messages ahead. After yielding a result with an `error`, the iteration throws
    * that error; resending from that message keeps each session in order. Leaving the loop stops
    * sending. After an abort or `close`, the iteration throws CANCELLED.
    * @example
@@ -170,7 +179,7 @@ export class BackendCalls {
    * Replaces a message's content.
    * @throws MESSAGE_NOT_FOUND, NOT_AUTHOR, MESSAGE_RECALLED, BODY_TOO_LARGE
    */
-  edit(change: EditOptions, options?: CallOptions): Promise<void> {
+  edit(change: EditOptions, options?: BackendCallOptions): Promise<void> {
     return this.#amend('edit', change, options)
   }
 
@@ -178,24 +187,24 @@ export class BackendCalls {
    * Erases a message for all members.
    * @throws MESSAGE_NOT_FOUND, NOT_AUTHOR
    */
-  recall(change: RecallOptions, options?: CallOptions): Promise<void> {
+  recall(change: RecallOptions, options?: BackendCallOptions): Promise<void> {
     return this.#amend('recall', change, options)
   }
 
   /** Adds a member's reaction. Rejects with MESSAGE_NOT_FOUND and TOO_MANY_REACTIONS. */
-  react(change: ReactionOptions, options?: CallOptions): Promise<void> {
+  react(change: ReactionOptions, options?: BackendCallOptions): Promise<void> {
     return this.#amend('react', change, options)
   }
 
   /** Removes a member's reaction. Rejects with MESSAGE_NOT_FOUND. */
-  unreact(change: ReactionOptions, options?: CallOptions): Promise<void> {
+  unreact(change: ReactionOptions, options?: BackendCallOptions): Promise<void> {
     return this.#amend('unreact', change, options)
   }
 
   async #amend(
     kind: Parameters<AppendIdentity['amendment']>[0],
     change: RecallOptions,
-    options: CallOptions | undefined
+    options: BackendCallOptions | undefined
   ): Promise<void> {
     await this.path.run(kind, options, call =>
       this.#store(call, this.#identity.amendment(kind, change))
@@ -205,12 +214,13 @@ export class BackendCalls {
   async #store(call: Call, message: BackendMessage): Promise<Sent> {
     const { session } = message
     try {
-      const { msgid, duplicate, atMs } = await call.start<'APPEND'>(
+      const answer = await call.start<'APPEND'>(
         [routingKeyOf(session)],
         options => this.#appends.append(message, options),
         true
       )
-      return { session, msgid, duplicate, atMs }
+      const { msgid, atMs } = answer
+      return { session, msgid, atMs, ...duplicateOf(answer, idScopeOf(message)) }
     } catch (error) {
       const code = error instanceof RingsetError && (error.facts.reason ?? error.code)
       // Unless the caller chose the id, only a clone of this process can have used a higher id.
@@ -236,7 +246,7 @@ export class BackendCalls {
    * Returns a session's retention policy.
    * @throws BAD_SESSION
    */
-  retention(session: string, options?: CallOptions): Promise<Retention> {
+  retention(session: string, options?: BackendCallOptions): Promise<Retention> {
     return this.path.run('retention', options, call => this.#retention(call, session))
   }
 
@@ -247,7 +257,7 @@ export class BackendCalls {
   setRetention(
     session: string,
     policy: Patch<RetentionPolicy>,
-    options?: CallOptions
+    options?: BackendCallOptions
   ): Promise<Retention> {
     return this.path.run('setRetention', options, call =>
       this.#retention(call, session, policy ?? {})
@@ -258,7 +268,7 @@ export class BackendCalls {
    * Returns a user's storage usage on the routers, and the quota.
    * @throws BAD_UID
    */
-  storage(uid: string, options?: CallOptions): Promise<StorageUsage> {
+  storage(uid: string, options?: BackendCallOptions): Promise<StorageUsage> {
     return this.path.run('storage', options, call =>
       call.request(rules.uid(uid, 'storage.uid'), 'STORAGE', { uid })
     )
@@ -279,7 +289,7 @@ export class BackendCalls {
    */
   latest(
     sessions: readonly string[],
-    options?: CallOptions
+    options?: BackendCallOptions
   ): Promise<ItemResult<Cursor, 'session'>[]> {
     return this.path.run('latest', options, call =>
       readBatch(call, sessionList(sessions, 'latest.sessions'), {
@@ -296,7 +306,10 @@ export class BackendCalls {
    * instead.
    * @throws BAD_UID
    */
-  lookup(uids: readonly string[], options?: CallOptions): Promise<ItemResult<UserRoutes, 'uid'>[]> {
+  lookup(
+    uids: readonly string[],
+    options?: BackendCallOptions
+  ): Promise<ItemResult<UserRoutes, 'uid'>[]> {
     return this.path.run('lookup', options, call =>
       readBatch(call, uidList(uids, 'lookup.uids'), {
         field: 'uid',
@@ -313,7 +326,7 @@ export class BackendCalls {
    * Closes all connections of a user, who may reconnect. Returns the count.
    * @throws BAD_UID, USER_CHANGED
    */
-  kick(uid: string, options?: CallOptions): Promise<number> {
+  kick(uid: string, options?: BackendCallOptions): Promise<number> {
     return this.path.run('kick', options, async call => {
       return (await this.#changeUser(call, uid, 'kick')).connections
     })
@@ -325,7 +338,7 @@ export class BackendCalls {
    * `SignOutUser` of the server API.
    * @throws BAD_UID, USER_CHANGED
    */
-  signOut(uid: string, options?: CallOptions): Promise<number> {
+  signOut(uid: string, options?: BackendCallOptions): Promise<number> {
     return this.path.run('signOut', options, async call => {
       if (isBotUid(rules.uid(uid, 'signOut.uid'))) {
         throw rules.invalid(
@@ -343,7 +356,7 @@ export class BackendCalls {
    * the user was already banned. `append` and `history` on behalf of the user still work.
    * @throws BAD_UID, USER_CHANGED
    */
-  ban(uid: string, options?: CallOptions): Promise<boolean> {
+  ban(uid: string, options?: BackendCallOptions): Promise<boolean> {
     return this.path.run('ban', options, async call => {
       return (await this.#changeUser(call, uid, 'ban')).changed
     })
@@ -353,7 +366,7 @@ export class BackendCalls {
    * Lifts a user's ban. Returns false when the user was not banned.
    * @throws BAD_UID, USER_CHANGED, UID_RETIRED
    */
-  unban(uid: string, options?: CallOptions): Promise<boolean> {
+  unban(uid: string, options?: BackendCallOptions): Promise<boolean> {
     return this.path.run('unban', options, async call => {
       return (await this.#changeUser(call, uid, 'unban')).changed
     })
@@ -369,7 +382,7 @@ export class BackendCalls {
     to: ConversationId,
     from: number,
     limit: number,
-    options?: CallOptions
+    options?: BackendCallOptions
   ): Promise<History> {
     return this.path.run('history', options, call =>
       this.#readHistory(call, uid, to, historyFields({ uid, from, limit }, 'history'))
@@ -385,7 +398,7 @@ export class BackendCalls {
     to: ConversationId,
     before: number,
     limit: number,
-    options?: CallOptions
+    options?: BackendCallOptions
   ): Promise<History> {
     return this.path.run('historyBefore', options, call => {
       historyFields({ uid, from: before, limit }, 'historyBefore')
@@ -421,7 +434,7 @@ export class BackendCalls {
     words: string,
     range: Omit<SearchRange, 'openGroups'> = {},
     prefix?: string,
-    options?: CallOptions
+    options?: BackendCallOptions
   ): Promise<SearchPage> {
     return this.path.run('search', options, call => {
       if (prefix !== undefined) rules.text(32)(prefix, 'search.prefix')
@@ -439,7 +452,7 @@ export class BackendCalls {
     uid: string,
     after = '',
     roomSlots?: RoomSlots,
-    options?: CallOptions
+    options?: BackendCallOptions
   ): Promise<ExportPage> {
     return this.path.run('exportUser', options, call =>
       exportPage(this.#userData(call), rules.uid(uid, 'exportUser.uid'), after, roomSlots)
@@ -451,7 +464,7 @@ export class BackendCalls {
    * the background, even after a crash: `erasure` shows when it has finished. It cannot be undone.
    * @throws BAD_UID, USER_CHANGED
    */
-  eraseUser(uid: string, options?: CallOptions): Promise<Erasure> {
+  eraseUser(uid: string, options?: BackendCallOptions): Promise<Erasure> {
     return this.path.run('eraseUser', options, async call => {
       await beginErasure(this.#userData(call), rules.uid(uid, 'eraseUser.uid'))
       return await readErasure(this.#userData(call), uid).catch(error => {
@@ -464,7 +477,7 @@ export class BackendCalls {
    * Returns the progress of `eraseUser`.
    * @throws BAD_UID
    */
-  erasure(uid: string, options?: CallOptions): Promise<Erasure> {
+  erasure(uid: string, options?: BackendCallOptions): Promise<Erasure> {
     return this.path.run('erasure', options, call =>
       readErasure(this.#userData(call), rules.uid(uid, 'erasure.uid'))
     )
@@ -474,7 +487,7 @@ export class BackendCalls {
    * Sends a message to the listeners of a room, even a read-only one. Calls that are not awaited
    * may be reordered. Rejects with ROOM_BUSY above the room's rate limit.
    */
-  publish(message: rooms.PublishOptions, options?: CallOptions): Promise<RoomSent> {
+  publish(message: rooms.PublishOptions, options?: BackendCallOptions): Promise<RoomSent> {
     return this.path.run('publish', options, call => {
       const publication = rooms.publicationOf(message)
       return call.request(publication.room, 'ROOM_PUBLISH', publication)
@@ -488,7 +501,7 @@ export class BackendCalls {
   configureRoom(
     room: string,
     change: rooms.RoomChange,
-    options?: CallOptions
+    options?: BackendCallOptions
   ): Promise<rooms.RoomSettings> {
     return this.path.run('configureRoom', options, async call =>
       rooms.roomSettingsOf(
@@ -501,7 +514,7 @@ export class BackendCalls {
    * Returns a room's settings, listener count and retained messages.
    * @throws BAD_ROOM
    */
-  roomInfo(name: string, options?: CallOptions): Promise<rooms.RoomInfo> {
+  roomInfo(name: string, options?: BackendCallOptions): Promise<rooms.RoomInfo> {
     return this.path.run('roomInfo', options, async call => {
       const room = roomName(name, 'roomInfo.room')
       return rooms.roomInfoOf(room, await call.request(room, 'ROOM_READ', { room }))
@@ -516,7 +529,7 @@ export class BackendCalls {
    * const { first } = await logic.sequence('orders', 100)
    * ```
    */
-  sequence(name: string, count = 1, options?: CallOptions): Promise<NumberRange> {
+  sequence(name: string, count = 1, options?: BackendCallOptions): Promise<NumberRange> {
     return this.path.run('sequence', options, call =>
       call.request(name, 'SEQUENCE', sequenceFields({ name, count }, 'sequence'))
     )
@@ -532,7 +545,7 @@ export class BackendCalls {
   changeUser(
     uid: string,
     change: AnyUserChange,
-    options?: CallOptions
+    options?: BackendCallOptions
   ): Promise<PayloadOf<'USER_CHANGE_OK'>> {
     return this.path.run('changeUser', options, call => this.#changeUser(call, uid, change))
   }
@@ -555,8 +568,9 @@ export class BackendCalls {
  * without a proxy or a lookup call. After a table or leader change, a request may need one more
  * hop. Every method rejects with a RingsetError whose `outcome` tells whether the call may have
  * taken effect. It is safe to retry an `append` with the same ids. Besides the codes that it lists,
- * each method can fail with INVALID_ARGUMENT, TIMEOUT, CANCELLED and OVERLOADED. The last argument
- * of every method takes a `signal`, and a `timeoutMs` for the whole call.
+ * each method can fail with INVALID_ARGUMENT, TIMEOUT, CANCELLED and OVERLOADED, and during an
+ * outage with SET_UNAVAILABLE and SET_INTERRUPTED. The last argument of every method takes a
+ * `signal`, a `timeoutMs` for the whole call, and `waitForSet`.
  * @example
  * ```ts
  * const credentialFile = '.ringset/credential'
@@ -589,7 +603,7 @@ export class LogicClient extends BackendCalls {
    * immediately when no address can work (UNAUTHENTICATED, WRONG_PORT …), otherwise after
    * `deadlineMs` (UNREACHABLE, NO_TABLE), and with CANCELLED when the client is closed.
    */
-  ready(options?: CallOptions): Promise<void> {
+  ready(options?: BackendCallOptions): Promise<void> {
     return this.path.run('ready', options, call => this.#links.connected(call.leftMs()))
   }
 
@@ -598,7 +612,7 @@ export class LogicClient extends BackendCalls {
    * outdated. Rejects like `ready`.
    * @throws BAD_UID
    */
-  route(uid: string, options?: CallOptions): Promise<UserRoute> {
+  route(uid: string, options?: BackendCallOptions): Promise<UserRoute> {
     return this.path.run('route', options, async call => {
       rules.uid(uid, 'route.uid')
       const view = await call.table()
@@ -619,7 +633,7 @@ export class LogicClient extends BackendCalls {
   }
 
   /** Returns the cluster's tenants, sorted by prefix. Rejects like `ready`. */
-  tenants(options?: CallOptions): Promise<readonly Tenant[]> {
+  tenants(options?: BackendCallOptions): Promise<readonly Tenant[]> {
     return this.path.run('tenants', options, async call => (await call.table()).table!.tenants)
   }
 
@@ -635,7 +649,7 @@ export class LogicClient extends BackendCalls {
   serve(
     handlers: Readonly<Record<string, Handler>>,
     settings: ServeOptions = {},
-    options?: CallOptions
+    options?: BackendCallOptions
   ): Promise<void> {
     return this.path.run('serve', options, call => this.#links.serve(handlers, settings, call))
   }

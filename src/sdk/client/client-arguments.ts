@@ -108,7 +108,7 @@ export function clientOptions(given: ClientOptions, platform: Platform): Checked
   return { ...checked, entry }
 }
 
-const callFields = { signal: optional(rules.signal), timeoutMs: optional(rules.durationMs) }
+export const callFields = { signal: optional(rules.signal), timeoutMs: optional(rules.durationMs) }
 export const callOptions = fields(callFields)
 
 const sendFields = fields({

@@ -45,6 +45,7 @@ export class ClientCore {
   readonly #book: AddressBook
   readonly #inbox: Inbox
   readonly #outbox: Outbox
+  #dialing: AbortController | undefined
   readonly #catchUp: CatchUp
   readonly #renewal: TokenRenewal
   readonly #bootId: number
@@ -270,7 +271,9 @@ export class ClientCore {
     // The entry point may have used up part of the timeout, in every attempt over a slow link.
     this.#dueAtMs = this.#env.nowMs() + connectTimeoutMs
     this.#address = this.#book.next()
+    this.#dialing = new AbortController()
     this.#env.dial(this.#address, {
+      signal: this.#dialing.signal,
       onOpen: link => {
         if (!current()) {
           link.close()
@@ -459,6 +462,8 @@ export class ClientCore {
   #dropConnection(): void {
     this.#attempt++
     this.#queuedAs = undefined
+    this.#dialing?.abort()
+    this.#dialing = undefined
     this.#link?.close()
     this.#link = undefined
     this.#catchUp.disconnected()

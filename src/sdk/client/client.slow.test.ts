@@ -123,7 +123,7 @@ describe.each(platforms)('a client in %s', platform => {
     await until('the second message', () => harness.gateway.timeline.length === 2)
     harness.gateway.mute = false
     harness.gateway.cutAll()
-    expect(await cut).toMatchObject({ msgid: 2, duplicate: true })
+    expect(await cut).toMatchObject({ msgid: 2, duplicate: false })
     expect(harness.gateway.timeline).toHaveLength(2)
     expect(states).toEqual(['connected', 'connecting', 'connected'])
     expect(harness.gateway.connects[1]!.connSeq).toBeGreaterThan(

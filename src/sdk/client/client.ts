@@ -128,13 +128,12 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
     const room = (): string | undefined => options.room ?? this.#rooms.first
     this.fetch = platform.fetch
     const entryApi = entry && new EntryApi(entry, platform.schemes, room, this.fetch)
-    const claim = (id: string): void => this.#device.claim(id)
     this.#signIn = new SignIn({
       ...options,
       entry: entryApi,
       book: this.#book,
       clock,
-      claim,
+      claim: id => this.#device.claim(id),
       database: place.database
     })
     this.#outage = new Outage(entryApi, clock)
@@ -371,6 +370,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
   async close(): Promise<void> {
     await this.#receiver.close()
     this.#end(new RingsetError('CANCELLED', 'the client was closed'))
+    this.#signIn.cancel()
     // Save again, because the listener may have finished more messages after a kick.
     this.#receiver.saveCursors()
     await this.#saved?.close()

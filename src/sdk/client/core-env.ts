@@ -25,6 +25,8 @@ export interface ClientLink {
 }
 
 export interface DialEvents {
+  /** Aborts the attempt, if it has not opened a connection yet. No events follow then. */
+  readonly signal?: AbortSignal | undefined
   onOpen(link: ClientLink): void
   onPacket(packet: Packet): void
   /** Called when the attempt fails or the connection closes. No further events follow. */

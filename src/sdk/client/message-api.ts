@@ -206,8 +206,16 @@ export interface OutgoingStatus {
 export interface Sent {
   readonly session: string
   readonly msgid: number
-  /** True if an earlier attempt had already succeeded. */
+  /**
+   * True if an earlier call with the same key had stored the message. Retries within this call do
+   * not count, unless `uncertain` is set.
+   */
   readonly duplicate: boolean
+  /**
+   * Set, together with `duplicate`, if it cannot be known whether an earlier call stored the
+   * message or an unanswered attempt of this call did. The message is stored once in either case.
+   */
+  readonly uncertain?: true
   /** What was stored instead of the given content, if a hook of the cluster has changed it. */
   readonly rewritten?: Content
   /** As in `Message`. */

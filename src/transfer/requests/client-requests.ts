@@ -61,6 +61,11 @@ const historyMessages = 1_000
  * without it one user could keep the set busy.
  */
 const readsAtOnce = 4
+/**
+ * Above these amounts of unanswered requests per connection and of unanswered messages per user,
+ * a silent set's messages are returned to the client. They are a quarter of a client's window.
+ */
+const crowded = { requests: 250, heldBytes: 256 * 1024 }
 /** The head count at which a SYNC stops reading parts, so that all heads fit into one PONG. */
 const headsMax = 5_000
 
@@ -241,7 +246,8 @@ export class ClientRequests {
         this.#env.metrics.observe('transfer_ack_ms', this.#env.nowMs() - heardAtMs)
         this.#heldBytes.add(connection.uid, -costBytes)
         this.#submitted(connection, request, result)
-      }
+      },
+      () => connection.inFlight > crowded.requests || this.#heldBytes.get(uid) > crowded.heldBytes
     )
   }
 
@@ -262,8 +268,10 @@ export class ClientRequests {
       return
     }
     const { clientMsgId, session } = request.payload
-    const { msgid, duplicate, atMs, rewritten } = result.payload
-    const ack = { clientMsgId, session, msgid, duplicate, atMs, rewritten }
+    const { msgid, duplicate, atMs, rewritten, sameDevice } = result.payload
+    // No retry can have stored a message that is from another device.
+    const retried = sameDevice === false ? undefined : result.payload.retried
+    const ack = { clientMsgId, session, msgid, duplicate, atMs, rewritten, retried }
     this.#env.metrics.count('transfer_acks_total')
     this.#links.send(connection.connId, answer(request, 'ACK', ack))
   }
@@ -332,13 +340,16 @@ export class ClientRequests {
 
   #read(read: Read): boolean {
     if (read.connection.phase !== 'open') return false
-    const tenant = this.#env.tenantWork?.tenantOf(read.connection.uid) ?? noTenant
-    this.#tenantReads.run(tenant, end => {
+    this.#tenantReads.run(this.#tenantOf(read.connection.uid), end => {
       read.end = end
       if (read.connection.phase === 'open') this.#startRead(read)
       else this.#finished(read, 0)
     })
     return true
+  }
+
+  #tenantOf(uid: string): string {
+    return this.#env.tenantWork?.tenantOf(uid) ?? noTenant
   }
 
   #startRead(read: Read): void {
@@ -426,9 +437,10 @@ export class ClientRequests {
       (result, workBytes) => {
         const failed = result instanceof RingsetError
         connection.inFlight--
-        // After a transient failure, fail the user's queued requests too. Otherwise each would wait
-        // for a whole timeout in turn.
-        if (failed && errorCodes[result.code].retry) this.#failWaiting(uid, result)
+        // After a transient failure of the user's own set, fail the queued requests too. Otherwise
+        // each would wait for a whole timeout in turn.
+        const isTransient = failed && errorCodes[result.code].retry
+        if (isTransient && this.#caller.isLocal(kind, payload)) this.#failWaiting(uid, result)
         const copiesBytes = kind === 'GROUP_CHANGE' ? this.#workOfCopies(uid) : 0
         this.#finished(read, costOf(result, workBytes) + copiesBytes)
         const isOpen = connection.phase === 'open'
@@ -439,7 +451,8 @@ export class ClientRequests {
         }
         if (isOpen && failed) this.fail(connection, request, result)
         onDone?.(undefined)
-      }
+      },
+      () => this.#reads.hasWaiting(uid) || this.#tenantReads.hasWaiting(this.#tenantOf(uid))
     )
   }
 

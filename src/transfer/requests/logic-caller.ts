@@ -10,7 +10,8 @@
  * - Each request completes exactly once. If an attempt may have stored a message (`maybeDone`), the
  *   error never claims that nothing happened.
  * - The requests for one set fill at most a quarter of the queue, so a dead set leaves room for the
- *   others (I-5 in docs/architecture.md).
+ *   others (I-5 in docs/architecture.md). A request to another set that is silent also ends early
+ *   if its user needs the room: see `IsCrowded`.
  */
 
 import { restMs } from '@ringset/base/collections/tick-list.ts'
@@ -34,6 +35,7 @@ import { type Packet, packet, workOf } from '@ringset/protocol/packets/packet.ts
 import type { RoleEnv } from '@ringset/protocol/role.ts'
 import { routingKeyOf } from '@ringset/protocol/session.ts'
 import {
+  answerAfterRetries,
   carriesMessage,
   isOutage,
   isRetriedInTransit,
@@ -49,6 +51,12 @@ export type LogicRequest = RequestWith<'gateways'>
 export type LogicResult<K extends LogicRequest> = Packet<`${K}_OK`> | RingsetError
 /** @param workBytes the total work reported for all attempts: see `workOf`. */
 type Done<K extends LogicRequest> = (result: LogicResult<K>, workBytes: number) => void
+
+/**
+ * Whether a request's user is short of a resource that the request holds, and that the user's
+ * requests to all sets share.
+ */
+type IsCrowded = () => boolean
 
 type CallerEnv = Pick<RoleEnv, 'bootId' | 'metrics' | 'nowMs' | 'random' | 'send' | 'table'>
 
@@ -121,6 +129,7 @@ class Call implements PendingEntry {
    */
   lateAtMs: number | undefined = undefined
   code: ErrorCode = 'UNREACHABLE'
+  isCrowded: IsCrowded | undefined = undefined
 
   constructor(
     sequence: number,
@@ -180,18 +189,19 @@ export class LogicCaller {
     return this.#callsTo(this.#setOfSession(session), nowMs).load.retryAfterMs(sender, nowMs)
   }
 
-  /** @param onDone called exactly once, and synchronously only if the queue is full. */
+  /** @param onDone called exactly once, and synchronously only if there is no room. */
   request<K extends LogicRequest>(
     kind: K,
     payload: PayloadOf<K>,
     deadlineMs: number,
-    onDone: Done<K>
+    onDone: Done<K>,
+    isCrowded?: IsCrowded
   ): void {
     const nowMs = this.#env.nowMs()
     const set = this.#callsTo(this.#homeSet(kind, payload), nowMs)
     const { quota, load, deferred } = set
     const bytes = kind === 'APPEND' ? messageBytes(payload as PayloadOf<'APPEND'>) : 0
-    if (!this.#hasRoom(quota, bytes)) {
+    if (!this.#hasRoom(quota, bytes) || this.#mustYield(set, isCrowded)) {
       // Report a silent set as unavailable: OVERLOADED would pause the client's other messages too.
       if (load.isSilent) onDone(new RingsetError('SET_UNAVAILABLE'), 0)
       else onDone(new RingsetError('OVERLOADED', undefined, { retryAfterMs: 200 }), 0)
@@ -208,6 +218,7 @@ export class LogicCaller {
     // Meter only the local set, so that another set's failure does not count against it.
     const isLocal = set === this.#sets.get(this.#options.setId)
     if (isLocal && !this.#mayNeedOtherSet(kind, payload)) call.lateAtMs = nowMs + servedWithinMs
+    call.isCrowded = isCrowded
     this.#calls.add(call)
     quota.pending++
     call.sizeBytes = bytes
@@ -217,6 +228,20 @@ export class LogicCaller {
       deferred.add(call)
       this.#wake(call, nowMs + deferMaxMs)
     } else this.#start(call)
+  }
+
+  /** Whether only the gateway's own set is needed to answer a request. */
+  isLocal(kind: LogicRequest, payload: PayloadOf<LogicRequest>): boolean {
+    return (
+      this.#homeSet(kind, payload) === this.#options.setId && !this.#mayNeedOtherSet(kind, payload)
+    )
+  }
+
+  /** Whether a request must make room for its user's requests to other sets. */
+  #mustYield(set: SetCalls, isCrowded: IsCrowded | undefined): boolean {
+    // Without pending requests, the silence may be over, and only a new request can show that.
+    if (!set.load.isSilentFor(this.#options.attemptMs / 2) || set.quota.pending === 0) return false
+    return set !== this.#sets.get(this.#options.setId) && isCrowded?.() === true
   }
 
   #callsTo(setId: string, nowMs: number): SetCalls {
@@ -304,7 +329,7 @@ export class LogicCaller {
         call.kind === 'APPEND' && call.set === this.#sets.get(this.#options.setId)
       if (isOwnMessage && call.isFirst)
         this.#options.onMessageAnswered?.(Math.max(tookMs - hookMs, 0))
-      this.#finish(call, received as LogicResult<LogicRequest>)
+      this.#finish(call, answerAfterRetries(received, call.maybeDone) as LogicResult<LogicRequest>)
     } else return false
     if (call.set.deferred.size > 0) this.#startDeferred(call.set)
     return true
@@ -361,7 +386,10 @@ export class LogicCaller {
       this.#picker.failed(call.sentTo)
       this.#settle(call)
     }
-    if (now < call.deadlineAtMs && !call.set.quota.budget.take(now)) this.#wake(call, now + 50)
+    if (this.#mustYield(call.set, call.isCrowded)) {
+      this.#finish(call, new RingsetError(call.maybeDone ? 'TIMEOUT' : 'SET_UNAVAILABLE'))
+    } else if (now < call.deadlineAtMs && !call.set.quota.budget.take(now))
+      this.#wake(call, now + 50)
     else this.#attempt(call)
   }
 

@@ -76,6 +76,10 @@ export class WorkQueue<T> {
     this.#limiter.of(uid).end(expectedBytes, costBytes)
   }
 
+  hasWaiting(uid: string): boolean {
+    return this.#limiter.of(uid).hasWaiters
+  }
+
   /** Removes all waiting requests of a user. */
   withdraw(uid: string): T[] {
     const waiters = this.#limiter.of(uid).withdraw() as QueuedRequest<T>[]

@@ -145,7 +145,8 @@ class ChaosRun {
       roll,
       signal,
       onEvent: event => this.#reportEvent(event),
-      onHit: ({ ledGroups, nodes }) => {
+      onHit: ({ ledGroups, nodes, sets }) => {
+        this.#workload?.flood(sets, scenario.workload.flood)
         if (scenario.expect.firstAckMs === undefined) return
         const lost = nodes.flatMap(node => gatewaysOn(node, arena.cluster.config))
         for (const set of ledGroups) this.#workload?.probe(set, lost)

@@ -183,6 +183,11 @@ export const scenarioSchema = z.strictObject({
       calibrate: z.boolean().default(true),
       /** Share of messages with more than 1,000 bytes, up to 48 KiB. */
       largeMessages: share.default(0.01),
+      /**
+       * The number of conversations in a failed set that one user of another set writes to. That
+       * user's other traffic must still meet the liveness rule.
+       */
+      flood: z.number().int().min(1).max(2_000).optional(),
       /** Devices per second that disconnect and reconnect. */
       reconnectsPerSecond: z.number().min(0).max(1_000).default(0.5),
       /** New devices of existing users per second; at most one for each user. */

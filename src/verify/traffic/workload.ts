@@ -35,6 +35,13 @@ const promptLoginMs = 6_000
 const offlineMaxMs = 3_000
 const probeEveryMs = 60
 const probesMax = 20
+/**
+ * The times of a flood, from the start of the outage. It stays below a user's rate limit, and keeps
+ * the outbox full for longer than the liveness rule allows.
+ */
+const floodStartMs = 2_000
+const floodEveryMs = 8
+const floodEndMs = 23_000
 
 /**
  * Users on real connections and logic clients. They work at a fixed rate that does not depend on
@@ -213,6 +220,33 @@ export class Workload {
       if (await within(probeEveryMs, Promise.race(sends))) break
     }
     await Promise.all(sends)
+  }
+
+  /**
+   * Fills one user's outbox with messages to `count` groups that are homed in the failed sets. The
+   * groups do not exist, so nothing is stored. The user's regular messages are judged as always.
+   */
+  flood(sets: readonly string[], count = 0): void {
+    const isUp = (set: string): boolean => !sets.includes(set)
+    const path = this.#pairs
+      .all()
+      .find(({ senderSet, homeSet }) => isUp(senderSet) && isUp(homeSet))
+    if (count === 0 || path === undefined) return
+    const { signal } = this.#driver
+    const { client } = this.#devices.of(path.sender)[0]!
+    const names = Array.from(
+      { length: 16 * count },
+      (_, i) => `${this.#options.prefix ?? ''}flood-${i}`
+    )
+    const groups = names.filter(name => !isUp(this.setOf(name))).slice(0, count)
+    const endMs = performance.now() + floodEndMs
+    const send = async (group: string, i: number): Promise<void> => {
+      await pause(floodStartMs + i * floodEveryMs)
+      const timeoutMs = endMs - performance.now()
+      if (timeoutMs >= 1 && !signal.aborted)
+        await client.send({ group }, '.', { timeoutMs, signal })
+    }
+    this.#driver.track(Promise.allSettled(groups.map(send)).then(() => {}))
   }
 
   /** Starts no new operations, and waits for those in progress. */

@@ -40,9 +40,9 @@ describe('the logic client for Python', () => {
     expect(stderr).toMatch(/Ran 8 tests.*OK/s)
   })
 
-  it('queues a burst for as long as its set makes progress', async () => {
+  it('queues a burst for as long as its set makes progress, and handles outages', async () => {
     const { stderr } = await python(join(root, 'test/integration/python/bursts_test.py'))
-    expect(stderr).toMatch(/Ran 3 tests.*OK/s)
+    expect(stderr).toMatch(/Ran 6 tests.*OK/s)
   })
 
   it('has correct types', async () => {

@@ -45,7 +45,9 @@ class Vectors(unittest.TestCase):
         at_ms = 1_700_000_000_000
         welcome = Welcome("n1", {"router/s1/1": 0}, [Hint("s1", 2, 9)])
         self.assertEqual(packets.read_welcome(payload("WELCOME")), welcome)
-        self.assertEqual(packets.read_append_ok(payload("APPEND_OK")), (300, False, at_ms))
+        self.assertEqual(
+            packets.read_append_ok(payload("APPEND_OK")), packets.Appended(300, False, at_ms, None)
+        )
         devices = [Device("phone-1", "mobile", "t1", at_ms)]
         self.assertEqual(packets.read_lookup_ok(payload("LOOKUP_OK")), {"ann": devices})
         self.assertEqual(packets.read_latest_ok(payload("LATEST_OK")), {"p2p/ann/bob": 299})

@@ -143,7 +143,9 @@ export class Requests {
     const { payload } = request
     const route = this.#routeOfMessage(from, payload)
     checkDeviceId(payload.deviceId)
-    if (payload.body.length > limits.bodyBytes) throw new RingsetError('BODY_TOO_LARGE')
+    // A message with a permit was accepted when it was scheduled, perhaps under a higher limit.
+    if (payload.body.length > limits.bodyBytes && payload.header?.permit === undefined)
+      throw new RingsetError('BODY_TOO_LARGE')
     // Validate the message here too, because logic clients send requests directly, bypassing the
     // logic's checks.
     checkMessage(payload)

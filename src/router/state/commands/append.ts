@@ -78,6 +78,8 @@ export interface AppendResult {
   readonly msgid: number
   readonly duplicate: boolean
   readonly atMs: number
+  /** For a duplicate: whether the stored message has the same device id, if that is known. */
+  readonly sameDevice?: boolean
 }
 
 /** Routing data that the leader adds to an append. */
@@ -549,7 +551,8 @@ function duplicateResult(
   const isComparable = !isErased && first.header?.rewritten !== true
   if (isComparable && !encodeMessage(repeated).equals(kept))
     return commandError('MESSAGE_ID_REUSED')
-  return { msgid, duplicate: true, atMs: first.atMs }
+  const result = { msgid, duplicate: true, atMs: first.atMs }
+  return isErased ? result : { ...result, sameDevice: first.deviceId === again.deviceId }
 }
 
 /**

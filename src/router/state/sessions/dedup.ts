@@ -62,7 +62,8 @@ const scratch = new ByteWriter()
  * as new, unless `KeptKeys` has it.
  *
  * A sender's state is in the row of its session while it is small and recent, so that most messages
- * change only that row. Otherwise it has a row in this table.
+ * change only that row. Otherwise it has a row in this table. A back end that sends one message
+ * and exits leaves two such rows, which stay in memory only as long as the shared cache has room.
  */
 export class Dedup extends SlotTable<DedupRow> {
   readonly #sessions: Sessions

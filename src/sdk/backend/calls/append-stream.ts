@@ -1,10 +1,13 @@
 import type { RingsetError } from '@ringset/base/errors.ts'
 import * as rules from '@ringset/protocol/arguments.ts'
 import type { Sent } from '../../client/api.ts'
-import { callOptions } from '../../client/client-arguments.ts'
-import type { CallOptions } from '../../client/message-api.ts'
 import { pipeline, type Source } from '../../client/sending/pipeline.ts'
 import type { AppendOptions } from '../append.ts'
+import { type BackendCallOptions, backendCallOptions } from './call.ts'
+
+/** A larger buffer could reach the route client's limit for one set, which fails the stream. */
+const readAheadMax = 20_000
+const readAheadRule = rules.optional(rules.integer(1, readAheadMax))
 
 /** The result of one message of `appendAll`. */
 export type AppendResult =
@@ -12,12 +15,17 @@ export type AppendResult =
   | { readonly message: AppendOptions; readonly sent?: undefined; readonly error: RingsetError }
 
 /** The options of `appendAll`. `timeoutMs` applies to each message. */
-export interface AppendAllOptions extends CallOptions {
+export interface AppendAllOptions extends BackendCallOptions {
   /**
    * If true, sending continues after a message fails. If you resend the failed message, it is
    * stored after the messages that followed it.
    */
   readonly continueOnError?: boolean | undefined
+  /**
+   * The most messages that are read from the source but not yielded yet, up to 20,000. While one
+   * message waits for its set, this many later ones are sent. Default: 1,000.
+   */
+  readonly readAhead?: number | undefined
 }
 
 /**
@@ -38,11 +46,16 @@ type OnFailure = (error: unknown) => void
  */
 export function appendStream(
   messages: Source<AppendOptions>,
-  { continueOnError = false, ...options }: AppendAllOptions,
+  { continueOnError = false, readAhead, ...options }: AppendAllOptions,
   closed: AbortSignal,
-  append: (message: AppendOptions, options: CallOptions, onFailure?: OnFailure) => Promise<Sent>
+  append: (
+    message: AppendOptions,
+    options: BackendCallOptions,
+    onFailure?: OnFailure
+  ) => Promise<Sent>
 ): AppendStream {
-  const { signal, timeoutMs } = callOptions(options, 'appendAll.options')
+  const { signal, ...each } = backendCallOptions(options, 'appendAll.options')
+  readAheadRule(readAhead, 'appendAll.options.readAhead')
   rules.flag(continueOnError, 'appendAll.options.continueOnError')
   const send = async (
     message: AppendOptions,
@@ -51,14 +64,14 @@ export function appendStream(
   ): Promise<AppendResult> => {
     const onFailure = continueOnError ? undefined : halt
     try {
-      return { message, sent: await append(message, { signal, timeoutMs }, onFailure) }
+      return { message, sent: await append(message, { ...each, signal }, onFailure) }
     } catch (error) {
       // The call may have failed before sending any request.
       onFailure?.(error)
       return { message, error: error as RingsetError }
     }
   }
-  const results = pipeline('appendAll.messages', messages, send, [signal, closed])
+  const results = pipeline('appendAll.messages', messages, send, [signal, closed], readAhead)
   let drained: Promise<number> | undefined
   const then: AppendStream['then'] = (resolve, reject) => {
     drained ??= drain(results)

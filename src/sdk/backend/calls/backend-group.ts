@@ -14,13 +14,16 @@ import type { BackendLink, Call, CallPath } from './call.ts'
 export interface GroupOptions {
   readonly uid?: string | undefined
   readonly key?: string | undefined
+  /** As in `BackendCallOptions`, for all calls of the handle. */
+  readonly waitForSet?: boolean | undefined
 }
 
 type Method = Exclude<keyof Group, 'name' | 'session'>
 
 const groupFields = rules.fields({
   uid: rules.optional(rules.uid, ''),
-  key: rules.optional(rules.key)
+  key: rules.optional(rules.key),
+  waitForSet: rules.optional(rules.flag)
 })
 
 /** The index of each method's `CallOptions` argument. The compiler checks that it comes last. */
@@ -57,7 +60,7 @@ export function backendGroup(
   name: string,
   options: GroupOptions
 ): Group {
-  const { uid, key } = groupFields(options, 'group.options')
+  const { uid, key, waitForSet } = groupFields(options, 'group.options')
   const identify = changeIds(key)
   const sendIn =
     (call: Call): GroupCall =>
@@ -70,7 +73,7 @@ export function backendGroup(
   for (const method of Object.keys(optionsAt) as Method[]) {
     group[method] = (...given: unknown[]) => {
       const { signal, timeoutMs } = (given[optionsAt[method]] ?? {}) as CallOptions
-      return path.run(`group.${method}`, { signal, timeoutMs }, call => {
+      return path.run(`group.${method}`, { signal, timeoutMs, waitForSet }, call => {
         const handle = new GroupHandle(name, sendIn(call))
         return Reflect.apply(handle[method], handle, given)
       })

@@ -8,6 +8,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { BackendCalls } from '../logic-client.ts'
 import { Backlog } from './backlog.ts'
 import { allAnswered } from './batches.ts'
+import type { BackendLink } from './call.ts'
 
 const deadlineMs = 1_000
 
@@ -19,6 +20,11 @@ class World {
   sealedSlot = -1
   /** If set, messages with this text are rejected, and ordering within a session is enforced. */
   refusedText: string | undefined
+  /** If set, messages are deduplicated. It has the device that stored each id. */
+  devices: Map<number, string> | undefined
+  knowsDevices = true
+  /** The number of the next responses that are lost. */
+  losesAnswers = 0
   readonly stored: string[] = []
   readonly sent: Packet[] = []
   readonly calls: BackendCalls
@@ -27,7 +33,7 @@ class World {
   #msgid = 0
   #position = 0
 
-  constructor() {
+  constructor(link: Partial<BackendLink> = {}) {
     const env: RouteEnv = {
       nowMs: () => performance.now(),
       random: new Prng(1),
@@ -49,11 +55,15 @@ class World {
       backlog,
       deadlineMs,
       ready: async () => {},
-      isClosed: () => false
+      isClosed: () => false,
+      ...link
     })
     setInterval(() => {
-      for (const [to, request] of this.#inbox.splice(0, this.perTick))
-        route.onPacket(to, this.#answer(to, request))
+      for (const [to, request] of this.#inbox.splice(0, this.perTick)) {
+        const response = this.#answer(to, request)
+        if (this.losesAnswers > 0) this.losesAnswers--
+        else route.onPacket(to, response)
+      }
       route.tick()
     }, 10)
   }
@@ -82,6 +92,18 @@ class World {
     this.route.onTable()
   }
 
+  /** Stops a set, and marks its routers as down in the table. An empty name ends the outage. */
+  stop(setId: string): void {
+    const table = this.view.table!
+    const sets = table.sets.map(set => {
+      const state = set.id === setId ? 'down' : 'up'
+      return { ...set, routers: set.routers.map(one => ({ ...one, bootId: 1, state }) as const) }
+    })
+    this.downSet = setId
+    this.view = compileTable({ ...table, epoch: table.epoch + 1, sets })
+    this.route.onTable()
+  }
+
   #answer(to: string, request: Packet): Packet {
     const refuse = (code: ErrorCode) => answer(request, 'ERROR', errorPayload(code))
     if (request.slot === this.sealedSlot) return refuse('SLOT_SEALED')
@@ -91,6 +113,14 @@ class World {
       if (`${body}` === this.refusedText) return refuse('TOO_MANY_KEYS')
       this.#position = order!.position
       this.stored.push(`${body}`)
+    }
+    if (request.kind === 'APPEND' && this.devices !== undefined) {
+      const { clientMsgId, deviceId } = request.payload
+      const first = this.devices.get(clientMsgId)
+      this.devices.set(clientMsgId, first ?? deviceId)
+      const sameDevice = this.knowsDevices ? first === deviceId : undefined
+      if (first)
+        return answer(request, 'APPEND_OK', { msgid: 1, duplicate: true, atMs: 1, sameDevice })
     }
     if (request.kind !== 'LOOKUP')
       return answer(request, 'APPEND_OK', { msgid: ++this.#msgid, duplicate: false, atMs: 1 })
@@ -178,6 +208,94 @@ describe('a burst', () => {
     world.downSet = ''
     expect(await within(deadlineMs, world.note(ofS1))).toBe(1)
     expect(world.sent).toHaveLength(length + 1)
+  })
+})
+
+describe('an outage', () => {
+  it('fails calls fast, and never with TIMEOUT', async () => {
+    world.stop('s2')
+    const options = { timeoutMs: 120_000 }
+    expect(await within(1_200, world.note(ofS2, options))).toBe('SET_INTERRUPTED')
+    expect(await within(20, world.note(ofS2, options))).toBe('SET_UNAVAILABLE')
+  })
+
+  it.each([
+    [true, 290],
+    [false, 0]
+  ])('that is not known yet ends the calls of a crowded caller (%s)', async (isCrowded, ended) => {
+    const service = new World({
+      backlog: undefined as never,
+      charge: (_, send) => send(undefined, () => isCrowded)
+    })
+    service.downSet = 's2'
+    const codes: unknown[] = []
+    for (const uid of uidsOf(service.view, 's2', 300))
+      void service.note(uid, { timeoutMs: 10_000 }).then(code => codes.push(code))
+    await vi.advanceTimersByTimeAsync(4_000)
+    expect(Math.min(codes.length, 290)).toBe(ended)
+  })
+
+  it('is waited for with waitForSet, up to the timeout', async () => {
+    world.stop('s2')
+    await vi.advanceTimersByTimeAsync(1_200)
+    const patient = world.note(ofS2, { waitForSet: true })
+    const limited = world.note(ofS2, { waitForSet: true, timeoutMs: 5_000 })
+    expect(await within(4_900, Promise.race([limited, 'open']))).toBe('open')
+    expect(await within(5_000, limited)).toMatch(/^(TIMEOUT|SET_UNAVAILABLE)$/)
+    world.stop('')
+    expect(await within(4_000, patient)).toBe(1)
+  })
+
+  it('lets a waiting stream serve other sets up to its buffer, and then finish in order', async () => {
+    world.stop('s2')
+    const messages = names(600).map((body, i) => ({
+      uid: 'shop',
+      group: i % 2 ? ofS1 : ofS2,
+      body
+    }))
+    const options = { timeoutMs: 120_000, waitForSet: true, readAhead: 400 }
+    const results: unknown[] = []
+    const consume = async () => {
+      for await (const { message, error } of world.calls.appendAll(messages, options))
+        results.push(error ?? message)
+    }
+    const consumed = consume()
+    await vi.advanceTimersByTimeAsync(10_000)
+    const toS1 = world.sent.filter(
+      one => one.kind === 'APPEND' && one.payload.session.endsWith(ofS1)
+    )
+    expect([toS1.length, results.length]).toEqual([200, 0])
+    world.stop('')
+    await within(5_000, consumed)
+    expect(results).toEqual(messages)
+  })
+})
+
+describe('a result', () => {
+  /** Sends a message. A set that is frozen receives it several times. */
+  async function send(key: string | undefined, isFrozen: boolean) {
+    world.devices ??= new Map()
+    world.perTick = isFrozen ? 0 : Number.POSITIVE_INFINITY
+    const message = { uid: ofS1, to: ofS1, body: 'x', ...(key && { key }) }
+    const sending = world.calls.append(message, { timeoutMs: 10_000 })
+    await vi.advanceTimersByTimeAsync(3_000)
+    world.losesAnswers = Number(isFrozen)
+    world.perTick = Number.POSITIVE_INFINITY
+    const { duplicate, uncertain } = await within(100, sending)
+    return uncertain ? 'uncertain' : duplicate
+  }
+
+  it('is a duplicate only after an earlier call, whatever the client has retried', async () => {
+    expect(await send(undefined, true)).toBe(false)
+    expect(await send('a', true)).toBe(false)
+    expect(await send('a', true)).toBe(true)
+    expect(await send('a', false)).toBe(true)
+  })
+
+  it('is uncertain after a retry, if the router cannot tell who stored the message', async () => {
+    world.knowsDevices = false
+    expect(await send('a', true)).toBe('uncertain')
+    expect(await send('a', false)).toBe(true)
   })
 })
 

@@ -12,15 +12,34 @@
 import type { TracingChannel } from 'node:diagnostics_channel'
 import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
+import * as rules from '@ringset/protocol/arguments.ts'
 import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/protocol/packets/kinds.ts'
-import type { WorkMeter } from '@ringset/protocol/work/work.ts'
-import type { RequestOptions, RouteClient, RouteEnv } from '@ringset/route-client'
+import {
+  outageError,
+  type RequestOptions,
+  type RouteClient,
+  type RouteEnv
+} from '@ringset/route-client'
 import type { TableView } from '@ringset/routing-table/table-view.ts'
-import { callOptions } from '../../client/client-arguments.ts'
+import { callFields } from '../../client/client-arguments.ts'
 import { aborted, refuseIfAborted } from '../../client/client-ended.ts'
 import type { CallOptions } from '../../client/message-api.ts'
 import { onAbort, unlessAborted } from '../../client/promises.ts'
 import type { Backlog, RoutingKey } from './backlog.ts'
+
+/** The options of every call of a back end. */
+export interface BackendCallOptions extends CallOptions {
+  /**
+   * If true, the call waits while its set is down, until `timeoutMs` (by default a day). Otherwise
+   * it fails at once, with SET_UNAVAILABLE or SET_INTERRUPTED.
+   */
+  readonly waitForSet?: boolean | undefined
+}
+
+export const backendCallOptions = rules.fields({
+  ...callFields,
+  waitForSet: rules.optional(rules.flag)
+})
 
 /** The message of the tracing channel `ringset:logic-client`. */
 export interface TracedCall {
@@ -51,8 +70,14 @@ export interface BackendLink {
    * Charges a request to the caller on whose behalf a service acts, and may delay it. Only the link
    * in a node has this method.
    */
-  charge?<T>(isMessage: boolean, send: (meter?: WorkMeter) => Promise<T>): Promise<T>
+  charge?<T>(
+    isMessage: boolean,
+    send: (meter?: Payer['meter'], isCrowded?: Payer['isCrowded']) => Promise<T>
+  ): Promise<T>
 }
+
+/** The options of a request that depend on the caller who is charged for it. */
+type Payer = Pick<RequestOptions<RequestKind>, 'meter' | 'isCrowded'>
 
 export type Answer<K extends RequestKind> = PayloadOf<AnswerKind<K>>
 type Send<K extends RequestKind> = (options: RequestOptions<K>) => void
@@ -63,6 +88,8 @@ const maxCalls = 100_000
  * Extra time for the route client to report a timeout first, since its error includes the cause.
  */
 const graceMs = 50
+/** The default timeout of a call that waits for its set. */
+const waitMs = 86_400_000
 const timerMaxMs = 2 ** 31 - 1
 
 export function closedError(): RingsetError {
@@ -85,7 +112,8 @@ export class CallPath {
   }
 
   async #run<T>(method: string, given: unknown, body: (call: Call) => Promise<T>): Promise<T> {
-    const options: CallOptions = given === undefined ? {} : callOptions(given, `${method}.options`)
+    const options: BackendCallOptions =
+      given === undefined ? {} : backendCallOptions(given, `${method}.options`)
     const { signal } = options
     refuseIfAborted(signal)
     if (this.#calls >= maxCalls) {
@@ -107,8 +135,11 @@ export class Call {
   onFailure: ((error: unknown) => void) | undefined
   readonly #link: BackendLink
   readonly #deadlineAtMs: number | undefined
+  readonly #waitsForSet: boolean | undefined
 
-  constructor(link: BackendLink, { signal, timeoutMs }: CallOptions) {
+  constructor(link: BackendLink, options: BackendCallOptions) {
+    const { signal, waitForSet, timeoutMs = waitForSet ? waitMs : undefined } = options
+    this.#waitsForSet = waitForSet
     this.#link = link
     this.signal = signal
     this.#deadlineAtMs = timeoutMs && performance.now() + timeoutMs
@@ -150,11 +181,14 @@ export class Call {
     send: Send<K>,
     isMessage = false
   ): Promise<Answer<K>> {
-    const run = async (meter?: WorkMeter): Promise<Answer<K>> => {
+    const run = async (
+      meter?: Payer['meter'],
+      isCrowded?: Payer['isCrowded']
+    ): Promise<Answer<K>> => {
       const sinceMs = performance.now()
       await this.#link.ready(this.leftMs())
       if (this.signal?.aborted) throw aborted(this.signal)
-      return await this.#inTurn(keys, send, sinceMs, meter)
+      return await this.#inTurn(keys, send, sinceMs, { meter, isCrowded })
     }
     return this.#link.charge?.(isMessage, run) ?? run()
   }
@@ -163,7 +197,7 @@ export class Call {
     keys: readonly RoutingKey[],
     send: Send<K>,
     sinceMs: number,
-    meter: WorkMeter | undefined
+    payer: Payer
   ): Promise<Answer<K>> {
     return new Promise((resolve, reject) => {
       const place = this.#link.backlog?.placeOf(keys)
@@ -192,7 +226,9 @@ export class Call {
       }
       const start = (done?: (isServed: boolean) => void): void => {
         startedMs = clockStartMs()
-        const onDone: RequestOptions<K>['onDone'] = result => {
+        const onDone: RequestOptions<K>['onDone'] = given => {
+          // A node's services answer clients, which know an interruption only as TIMEOUT.
+          const result = place && isInterruption(given) ? interrupted(given) : given
           const isError = result instanceof RingsetError
           if (isError && !signal.aborted) this.onFailure?.(result)
           end()
@@ -204,7 +240,7 @@ export class Call {
           const deadlineMs = this.leftMs(startedMs)
           if (this.#link.isClosed()) throw closedError()
           if (deadlineMs <= 0) throw notStarted()
-          send({ deadlineMs, meter, signal, onDone })
+          send({ ...payer, deadlineMs, signal, waitsForSet: this.#waitsForSet, onDone })
         } catch (error) {
           fail(error)
           done?.(false)
@@ -224,6 +260,15 @@ export class Call {
 /** Whether an error is a router's non-retryable rejection, which shows that its set is serving. */
 const isDecision = ({ code, outcome }: RingsetError): boolean =>
   outcome === 'not-done' && !errorCodes[code].retry
+
+/** Whether a request has failed fast after an unanswered attempt, because its set is down. */
+const isInterruption = (result: unknown): result is RingsetError =>
+  result instanceof RingsetError && result.code === 'TIMEOUT' && result.facts.set !== undefined
+
+function interrupted({ facts }: RingsetError): RingsetError {
+  const outage = outageError(`${facts.set}`)
+  return new RingsetError('SET_INTERRUPTED', outage.message, outage.facts)
+}
 
 const notStarted = (): RingsetError =>
   new RingsetError('OVERLOADED', 'the call timed out before its request could be sent')

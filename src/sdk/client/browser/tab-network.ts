@@ -168,6 +168,7 @@ export class TabNetwork implements Network, Tabs {
     }
     const current = (): boolean => this.#ownEvents === events
     this.#dialGateway(routes, {
+      signal: events.signal,
       onOpen: link => {
         if (!current()) {
           link.close()

@@ -73,6 +73,7 @@ export class EntryApi {
   readonly #room: () => string | undefined
   readonly #fetch: Fetch | undefined
   #position = 0
+  #connecting = new AbortController()
 
   /**
    * @param urls the URLs of the entry points of one cluster.
@@ -111,15 +112,22 @@ export class EntryApi {
 
   gateways(token: string): Promise<Gateways> {
     const query = { schemes: this.#schemes, room: this.#room() }
-    const options = { query, timeoutMs: signInTimeoutMs }
+    const options = { query, timeoutMs: signInTimeoutMs, signal: this.#connecting.signal }
     return this.#call<Gateways>('GET', 'gateways', options, token, isGateways)
   }
 
   /** Rejects with NO_ENTRY_POINT if there is no response. */
   async ping(): Promise<void> {
-    await this.#call('GET', 'sign-in', { timeoutMs: pingTimeoutMs }, undefined).catch(error => {
+    const options = { timeoutMs: pingTimeoutMs, signal: this.#connecting.signal }
+    await this.#call('GET', 'sign-in', options, undefined).catch(error => {
       if (error.code === 'NO_ENTRY_POINT') throw error
     })
+  }
+
+  /** Aborts the pending calls of `login`, `renew`, `gateways` and `ping`. */
+  cancel(): void {
+    this.#connecting.abort()
+    this.#connecting = new AbortController()
   }
 
   /** The URL of the entry point in use. */
@@ -194,7 +202,7 @@ export class EntryApi {
 
   #post(path: string, fields: object, timeoutMs = signInTimeoutMs): Promise<SignedIn> {
     const body = { ...fields, schemes: this.#schemes, room: this.#room() }
-    const options = { body, idempotent: true, timeoutMs }
+    const options = { body, idempotent: true, timeoutMs, signal: this.#connecting.signal }
     return this.#call<SignedIn>('POST', path, options, undefined, isSignedIn)
   }
 }

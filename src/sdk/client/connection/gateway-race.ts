@@ -25,6 +25,7 @@ export function connectFirst(
 ): void {
   let watch: StallWatch | undefined
   race(transports, routes, {
+    signal: events.signal,
     onOpen: link => {
       const { address, relay, send, close } = link
       watch = new StallWatch(address!, {
@@ -73,12 +74,12 @@ export function probe(
   onAnswer: (address: string) => void
 ): () => void {
   let opened: ClientLink | undefined
-  let hasEnded = false
+  const ended = new AbortController()
   race(transports, routes.slice(0, probedRoutesMax), {
+    signal: ended.signal,
     onOpen: link => {
       opened = link
-      if (hasEnded) link.close()
-      else link.send(packet('LINK_PING', {}))
+      link.send(packet('LINK_PING', {}))
     },
     onPacket: ({ kind }) => {
       if (kind === 'LINK_PONG') onAnswer(opened!.address!)
@@ -87,7 +88,7 @@ export function probe(
     onClose: () => {}
   })
   return () => {
-    hasEnded = true
+    ended.abort()
     opened?.close()
   }
 }
@@ -103,31 +104,42 @@ function race(transports: ClientTransports, routes: readonly Route[], events: Di
   let started = 0
   let winner: ClientConnection | undefined
   let timer: ReturnType<typeof setTimeout> | undefined
+  /** One for each attempt that has not opened yet. */
+  const attempts = new Set<AbortController>()
+  let isOver = false
+
+  /** Ends all attempts except the winner's. */
+  const end = (): void => {
+    isOver = true
+    clearTimeout(timer)
+    events.signal?.removeEventListener('abort', end)
+    for (const pending of attempts) pending.abort()
+    for (const other of opened) if (other !== winner) other.close()
+  }
 
   const start = (): void => {
     clearTimeout(timer)
     const route = routes[started]
-    if (route === undefined || winner !== undefined) return
+    if (route === undefined || isOver) return
     started++
     timer = setTimeout(start, staggerMs)
     attempt(route)
   }
 
   const fail = (route: Route, error: RingsetError): void => {
-    if (winner !== undefined) return
+    if (isOver) return
     errors.set(route, error)
     if (errors.size < started) return
     if (started < routes.length) start()
     else {
-      clearTimeout(timer)
+      end()
       events.onClose(errors.get(routes.find(route => typeof route === 'string')) ?? error)
     }
   }
 
   const win = (connection: ClientConnection, ends: Pick<ClientLink, 'address' | 'relay'>): void => {
     winner = connection
-    clearTimeout(timer)
-    for (const other of opened) if (other !== connection) other.close()
+    end()
     events.onOpen({ ...ends, send: sent => connection.send(sent), close: () => connection.close() })
   }
 
@@ -135,12 +147,16 @@ function race(transports: ClientTransports, routes: readonly Route[], events: Di
     const isDirect = typeof route === 'string'
     let own: ClientConnection | undefined
     let answerTimer: ReturnType<typeof setTimeout> | undefined
+    const pending = new AbortController()
+    attempts.add(pending)
     const hasWon = (): boolean => own !== undefined && own === winner
     ClientConnection.connect(transports, isDirect ? route : route.relay, {
+      signal: pending.signal,
       onOpen: connection => {
+        attempts.delete(pending)
         own = connection
         opened.add(connection)
-        if (winner !== undefined) connection.close()
+        if (isOver) connection.close()
         else if (isDirect) win(connection, { address: route })
         else {
           connection.send(packet('RELAY', { addresses: [...route.gateways] }))
@@ -150,7 +166,7 @@ function race(transports: ClientTransports, routes: readonly Route[], events: Di
       onPacket: received => {
         clearTimeout(answerTimer)
         if (hasWon()) events.onPacket(received)
-        else if (isDirect || winner !== undefined || received.kind !== 'RELAY_OK') own?.close()
+        else if (isDirect || isOver || received.kind !== 'RELAY_OK') own?.close()
         else win(own!, { address: received.payload.address, relay: route.relay })
       },
       onClose: error => {
@@ -160,5 +176,7 @@ function race(transports: ClientTransports, routes: readonly Route[], events: Di
       }
     }).catch(error => fail(route, asRingsetError(error)))
   }
+  if (events.signal?.aborted) return
+  events.signal?.addEventListener('abort', end)
   start()
 }

@@ -1,6 +1,7 @@
 import { RingsetError } from '@ringset/base/errors.ts'
 import { platformBytes } from '@ringset/base/platform-bytes.ts'
 import { backoffMs, withJitter } from '@ringset/base/retry/backoff.ts'
+import { pause, signalWithTimeout } from '@ringset/base/wait.ts'
 import type { WriteTurn } from '@ringset/net/packet-stream.ts'
 import { isBusyStatus, retryAfterMsOf } from '@ringset/net/retry-after.ts'
 import {
@@ -92,11 +93,14 @@ export function sendByFetch(headers: Readonly<Record<string, string>> = {}): Pol
 export async function openPolling(
   http: PollingHttp,
   turn: WriteTurn,
-  address: string
+  address: string,
+  abort?: AbortSignal
 ): Promise<Transport> {
   const url = address.replace(/^ws/, 'http')
   const head = { operation: pollingOperations.open, secret: new Uint8Array(secretBytes), offset: 0 }
-  const signal = AbortSignal.timeout(openTimeoutMs)
+  const signal = abort
+    ? signalWithTimeout(abort, openTimeoutMs)
+    : AbortSignal.timeout(openTimeoutMs)
   const request = { ...byPost(encodePollingRequest(head)), signal }
   const response = await http.send(url, request).catch(cause => {
     throw new RingsetError('UNREACHABLE', `cannot connect to ${url}: ${cause}`, { address }, cause)
@@ -160,6 +164,8 @@ class PollingClientTransport implements Transport {
   #endPause = (): void => {}
   #state: 'open' | 'ending' | 'closed' = 'open'
   readonly #requests = new Set<AbortController>()
+  /** Ends the pauses between attempts. */
+  readonly #closed = new AbortController()
 
   /** Continues an opened connection. @param opened the body of the response to `open`. */
   constructor(http: PollingHttp, turn: WriteTurn, url: string, opened: Uint8Array) {
@@ -194,6 +200,7 @@ class PollingClientTransport implements Transport {
     if (this.#state === 'closed') return
     this.#state = 'closed'
     for (const request of this.#requests) request.abort()
+    this.#closed.abort()
     this.#endPause()
     this.#place?.leave()
     this.owner.closed()
@@ -336,7 +343,7 @@ class PollingClientTransport implements Transport {
       }
       if (delayMs === undefined) return undefined
       // Avoid a timer if there is no delay, because a hidden tab may run it a minute late.
-      if (delayMs > 0) await new Promise(resolve => setTimeout(resolve, delayMs))
+      if (delayMs > 0) await pause(delayMs, this.#closed.signal)
     }
     return undefined
   }

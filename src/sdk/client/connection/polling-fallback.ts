@@ -77,7 +77,7 @@ export class PollingFallback {
   ) {
     this.#sockets = sockets
     const { turn } = sockets
-    this.#polling = { turn, open: address => openPolling(http, turn, address) }
+    this.#polling = { turn, open: (address, signal) => openPolling(http, turn, address, signal) }
     this.#mode = mode
     this.#times = times
     this.#probeMs = times.firstProbeMs
@@ -93,6 +93,7 @@ export class PollingFallback {
     let winner: ClientTransports | undefined
     let timer: ReturnType<typeof setTimeout> | undefined
     this.#failures++
+    events.signal?.addEventListener('abort', () => clearTimeout(timer))
 
     const tryNext = (): void => {
       clearTimeout(timer)
@@ -101,6 +102,7 @@ export class PollingFallback {
       if (untried.length > 0) timer = setTimeout(tryNext, this.#times.otherAfterMs)
       const observed = this.#observe(transports, events)
       const raced: DialEvents = {
+        signal: events.signal,
         onOpen: link => {
           clearTimeout(timer)
           winner ??= transports

@@ -120,6 +120,11 @@ export class SignIn {
     throw new RingsetError('NO_GATEWAY', 'the entry point has no gateway for the user')
   }
 
+  /** Aborts the pending requests for tokens and gateways. */
+  cancel(): void {
+    this.#options.entry?.cancel()
+  }
+
   /** Revokes the sign-in at the entry point, if the entry point is reachable. */
   async end(): Promise<void> {
     const { entry, renewal: given, log } = this.#options
@@ -210,7 +215,7 @@ export class SignIn {
       },
       error => {
         this.#hasFreshGateways = false
-        log.warn('client_entry_failed', { error: `${error}` })
+        if (error.code !== 'CANCELLED') log.warn('client_entry_failed', { error: `${error}` })
         if (book.isEmpty) throw error
       }
     )
@@ -222,6 +227,7 @@ export class SignIn {
     if (newer || !this.#isUsable || book.isEmpty) return await this.#renew()
     if (!this.#hasFreshGateways || book.isExhausted) {
       this.#renew().catch(error => {
+        if (error.code === 'CANCELLED') return
         this.#options.log.warn('client_entry_failed', { error: `${error}` })
       })
     }

@@ -21,6 +21,9 @@ export function webSocketDialer(
   polling: PollingMode
 ): Network['dial'] {
   const turn = new WriteTurn(run => queueMicrotask(run))
-  const sockets = { turn, open: (address: string) => openWebSocket(create, address) }
+  const sockets = {
+    turn,
+    open: (address: string, signal?: AbortSignal) => openWebSocket(create, address, signal)
+  }
   return new PollingFallback(sockets, http, polling).dial
 }

@@ -17,6 +17,8 @@ export interface StandardWebSocket {
   onclose: ((event: never) => void) | null
   send(bytes: Uint8Array<ArrayBuffer>): void
   close(): void
+  /** Only in the package `ws`, whose `close` waits 30 s for a server that does not respond. */
+  terminate?(): void
 }
 
 type Message = Uint8Array<ArrayBuffer>
@@ -32,7 +34,11 @@ const connectTimeoutMs = 5_000
  * Connects to `ws://host:port/path` or `wss://…`. Rejects with UNREACHABLE, or CONFIG_INVALID for a
  * bad address.
  */
-export function openWebSocket(create: CreateWebSocket, address: string): Promise<Transport> {
+export function openWebSocket(
+  create: CreateWebSocket,
+  address: string,
+  signal?: AbortSignal
+): Promise<Transport> {
   return new Promise((resolve, reject) => {
     let socket: StandardWebSocket
     try {
@@ -42,6 +48,7 @@ export function openWebSocket(create: CreateWebSocket, address: string): Promise
     }
     const fail = (): void => {
       clearTimeout(timer)
+      signal?.removeEventListener('abort', fail)
       socket.onopen = null
       socket.close()
       // Browsers do not expose the reason to the page.
@@ -52,8 +59,11 @@ export function openWebSocket(create: CreateWebSocket, address: string): Promise
     socket.onclose = fail
     socket.onopen = () => {
       clearTimeout(timer)
+      signal?.removeEventListener('abort', fail)
       resolve(new WebSocketClientTransport(socket))
     }
+    if (signal?.aborted) fail()
+    else signal?.addEventListener('abort', fail)
   })
 }
 
@@ -147,7 +157,8 @@ class WebSocketClientTransport implements Transport {
   destroy(): void {
     if (this.#closed) return
     this.#closed = true
-    this.#socket.close()
+    if (this.#socket.terminate) this.#socket.terminate()
+    else this.#socket.close()
     this.owner.closed()
   }
 

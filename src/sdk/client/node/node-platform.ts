@@ -13,15 +13,15 @@ import { processWarnings } from './process-warnings.ts'
 /** Connects to addresses of all schemes. The WebSocket library is loaded when it is needed. */
 export function nodeTransports(outbound = new Outbound()): ClientTransports {
   const sockets = gatewaySockets(outbound.ca)
-  const openWeb = async (address: string) =>
-    (await import('./node-web-sockets.ts')).webSockets(undefined, outbound).open(address)
-  const openTcp = async (address: string) => {
-    const tunnel = await outbound.tunnelTo(address)
-    return tunnel === undefined ? await sockets.open(address) : new SocketTransport(tunnel)
+  const openWeb = async (address: string, signal?: AbortSignal) =>
+    (await import('./node-web-sockets.ts')).webSockets(undefined, outbound).open(address, signal)
+  const openTcp = async (address: string, signal?: AbortSignal) => {
+    const tunnel = await outbound.tunnelTo(address, signal)
+    return tunnel === undefined ? await sockets.open(address, signal) : new SocketTransport(tunnel)
   }
   return {
     turn: sockets.turn,
-    open: address => (isWebSocket(address) ? openWeb(address) : openTcp(address))
+    open: (address, signal) => (isWebSocket(address) ? openWeb : openTcp)(address, signal)
   }
 }
 

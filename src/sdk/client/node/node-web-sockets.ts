@@ -21,8 +21,8 @@ export function webSockets(
   outbound = new Outbound()
 ): ClientTransports {
   const trust = { secureContext: contextTrusting(outbound.ca), agent: outbound.agent }
-  const open: ClientTransports['open'] = async address => {
-    const connection = await outbound.connectTo(address)
+  const open: ClientTransports['open'] = async (address, signal) => {
+    const connection = await outbound.connectTo(address, signal)
     // The proxy at this IP address may not reach the gateway, so avoid it until it succeeds.
     const restore = avoid({
       host: connection?.remoteAddress ?? '',
@@ -47,7 +47,7 @@ export function webSockets(
         cause ??= error
       })
     }
-    return await openWebSocket(create, address).catch((error: RingsetError) => {
+    return await openWebSocket(create, address, signal).catch((error: RingsetError) => {
       connection?.destroy()
       if (cause === undefined || cause instanceof RingsetError) throw cause ?? error
       throw new RingsetError(error.code, `${error.message}: ${cause.message}`, error.facts, cause)

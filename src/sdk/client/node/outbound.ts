@@ -65,18 +65,22 @@ export class Outbound {
    * Connects to a gateway through the proxy configured in the environment, with TLS if its scheme
    * requires it. Resolves with undefined if no proxy applies. Rejects with UNREACHABLE.
    */
-  tunnelTo(address: string): Promise<Socket | undefined> {
-    return this.#connect(address, false)
+  tunnelTo(address: string, signal?: AbortSignal): Promise<Socket | undefined> {
+    return this.#connect(address, false, signal)
   }
 
   /**
    * Like `tunnelTo`, but without a proxy it connects directly, unless the application has an agent.
    */
-  connectTo(address: string): Promise<Socket | undefined> {
-    return this.#connect(address, this.agent === undefined)
+  connectTo(address: string, signal?: AbortSignal): Promise<Socket | undefined> {
+    return this.#connect(address, this.agent === undefined, signal)
   }
 
-  async #connect(address: string, mayDial: boolean): Promise<Socket | undefined> {
+  async #connect(
+    address: string,
+    mayDial: boolean,
+    signal?: AbortSignal
+  ): Promise<Socket | undefined> {
     let socket: Socket | undefined
     try {
       const proxy = this.#proxyOf(address)
@@ -87,7 +91,12 @@ export class Outbound {
       const port = Number(url.port || (isSecure ? 443 : 80))
       const secureContext = contextTrusting(this.ca)
       if (proxy === undefined)
-        return await dialServer({ host, port }, isSecure ? { secureContext } : undefined)
+        return await dialServer(
+          { host, port },
+          isSecure ? { secureContext } : undefined,
+          {},
+          signal
+        )
       socket = (await openTunnel(proxy, host, port, connectTimeoutMs)).setNoDelay()
       if (!isSecure) return socket
       socket = connectTls({ socket, host, secureContext, servername: isIP(host) ? '' : host })

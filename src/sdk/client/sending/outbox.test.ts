@@ -80,6 +80,58 @@ class Harness {
   }
 }
 
+describe('an outbox with a set that is down', () => {
+  const floods = [
+    { count: 1_100, sizeBytes: 10 },
+    { count: 20, sizeBytes: 60_000 }
+  ]
+  /** Fills the outbox, and returns a function that lets time pass while the gateway refuses. */
+  function flood(harness: Harness, { count, sizeBytes }: (typeof floods)[number]) {
+    for (let i = 0; i < count; i++) harness.add('x'.repeat(sizeBytes), `dead ${i}`, 600_000)
+    let answered = 0
+    return (ms: number, isBack = false): void => {
+      for (let passedMs = 0; passedMs < ms; passedMs += 50) {
+        for (const { length } = harness.sent; answered < length; answered++) {
+          if (isBack || harness.sent[answered]!.session === 'healthy') harness.ack(answered)
+          else harness.refuse(answered, 'SET_UNAVAILABLE', 250)
+        }
+        harness.pass(50)
+      }
+    }
+  }
+
+  it.for(floods)('serves other sessions behind $count messages of $sizeBytes bytes', size => {
+    const harness = new Harness()
+    const pass = flood(harness, size)
+    harness.add('next', 'healthy')
+    pass(100)
+    expect(harness.ends).toEqual([{ name: 'next', msgid: 1, code: undefined }])
+  })
+
+  it.for(floods)('retries $count messages slowly, and quickly once the set is back', size => {
+    const harness = new Harness()
+    const pass = flood(harness, size)
+    pass(10_000)
+    const before = harness.sent.length
+    pass(30_000)
+    const retriedBytes = (harness.sent.length - before) * (size.sizeBytes + 256)
+    expect(retriedBytes / 30).toBeGreaterThan(8_000)
+    expect(retriedBytes / 30).toBeLessThan(20_000)
+    pass(6_000, true)
+    expect(harness.ends.filter(({ code }) => code === undefined)).toHaveLength(size.count)
+  })
+
+  it('keeps half of its capacity for other sessions', () => {
+    const harness = new Harness({ queued: 10 })
+    harness.add('first', 'dead')
+    harness.refuse(0, 'TIMEOUT')
+    for (let i = 0; i < 10; i++) harness.add('more', 'dead')
+    harness.add('next', 'healthy')
+    expect(harness.ends.map(({ code }) => code)).toEqual(Array(6).fill('OVERLOADED'))
+    expect(harness.sent.at(-1)!.name).toBe('next')
+  })
+})
+
 describe('an outbox', () => {
   it('uses the id of the key for keyed messages', () => {
     const harness = new Harness({}, 5)

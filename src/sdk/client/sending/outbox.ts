@@ -10,6 +10,7 @@
  * - Each message completes exactly once: acknowledged, refused for good, cancelled, or at its
  *   deadline. Under overload, a backlogged message may fail shortly before its deadline.
  * - While an attempt may have taken effect (`inDoubt`), a refusal is not reported as "not sent".
+ * - Sessions whose set does not answer leave the shared window to the others: see `StalledQueues`.
  */
 
 import { Link, LinkedSet } from '@ringset/base/collections/linked-set.ts'
@@ -22,9 +23,10 @@ import type { MessageOrder } from '@ringset/protocol/message-order.ts'
 import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import { hardLimits } from '@ringset/protocol/packets/layouts.ts'
 import type { MessageHeader } from '@ringset/protocol/packets/message-header.ts'
-import { isOutage, refusal } from '@ringset/route-client/message-refusal.ts'
+import { afterRetries, isOutage, refusal } from '@ringset/route-client/message-refusal.ts'
 import { OrderedMessage, SendWindow } from '@ringset/route-client/send-window.ts'
 import { notSent } from '../client-ended.ts'
+import { StalledQueues } from './stalled-queues.ts'
 import { Throttle } from './throttle.ts'
 
 /** A message's result: its permanent position in its session, or an error. */
@@ -32,13 +34,16 @@ export type SendResult = PayloadOf<'ACK'> | RingsetError
 
 export interface OutboxOptions {
   /**
-   * The limit on all unacknowledged messages. A session may use half of what the other sessions
-   * leave free, so that an unavailable set does not stop the sessions of other sets.
+   * The limit on the unacknowledged messages of all sessions that are not stalled. A session may
+   * use half of what the other sessions leave free.
    */
   readonly total: number
   /** Sending pauses while the unacknowledged bodies total at least this size. */
   readonly totalBytes: number
-  /** The maximum number of waiting messages. Further messages are rejected. */
+  /**
+   * The maximum number of waiting and stalled messages. Further messages are rejected, and those of
+   * a stalled session already at half of it.
+   */
   readonly queued: number
   /** Time without an acknowledgement after which a message is resent on the same connection. */
   readonly repeatMs: number
@@ -152,6 +157,7 @@ export class Outbox {
   readonly #throttle = new Throttle()
   /** Queues that are waiting for the throttle to allow sending. */
   readonly #throttled = new Set<SessionQueue>()
+  readonly #stalled: StalledQueues<SessionQueue>
   #highestPosition = 0
   #queued = 0
   #unackedBytes = 0
@@ -178,6 +184,7 @@ export class Outbox {
     this.#stream = stream
     this.#options = options
     this.#wheel = new TimerWheel<Outgoing>(nowMs, 50, 64)
+    this.#stalled = new StalledQueues(nowMs)
     this.#baseId = firstId
     this.#highestId = firstId - 1
     this.#idCeiling = idCeiling
@@ -222,11 +229,13 @@ export class Outbox {
    * later, exactly once.
    */
   add(item: Outgoing): void {
-    if (this.#queued >= this.#options.queued) {
+    const known = this.#queues.get(item.session)
+    const share = known !== undefined && this.#stalled.has(known) ? 1 / 2 : 1
+    if (this.#queued + this.#stalled.messages >= share * this.#options.queued) {
       item.onDone(new RingsetError('OVERLOADED', 'too many messages are waiting to be sent'), item)
       return
     }
-    const queue = this.#queues.get(item.session) ?? this.#newQueue(item.session)
+    const queue = known ?? this.#newQueue(item.session)
     queue.waiting.add(item.waitingLink)
     this.#queued++
     this.#offer(queue)
@@ -240,7 +249,11 @@ export class Outbox {
       for (const queue of this.#throttled) this.#due.add(queue)
       this.#throttled.clear()
     }
-    if (this.#due.size > 0 && !this.#repeatDue(nowMs, send)) return
+    for (let queue = this.#stalled.next(nowMs); queue; queue = this.#stalled.next(nowMs)) {
+      this.#due.add(queue)
+      if (!this.#repeatQueue(queue, nowMs, send)) return
+    }
+    for (const queue of this.#due) if (!this.#repeatQueue(queue, nowMs, send)) return
     for (let queue = this.#ready.first; queue; queue = this.#ready.first) {
       while (!this.#isFull() && this.#isReady(queue)) {
         const item = queue.waiting.first!
@@ -257,6 +270,7 @@ export class Outbox {
         this.#highestPosition = Math.max(this.#highestPosition, item.position)
         this.#bySequence.set(item.sequence, item)
         this.#unackedBytes += item.body.length
+        this.#stalled.count(queue, 1, item.body.length)
         if (this.#transmit(queue, item, nowMs, send)) continue
         this.#due.add(queue)
         return
@@ -273,7 +287,8 @@ export class Outbox {
     this.#throttle.answered(item.session)
     const queue = this.#queues.get(item.session)!
     if (queue.window.messages[0] === item) queue.progressAtMs = nowMs
-    this.#finish(item, ack)
+    this.#stalled.release(queue, queue.window.messages, true)
+    this.#finish(item, afterRetries(ack, item.inDoubt > 1))
   }
 
   /** Handles an ERROR response to a message. Returns false if the sequence number is unknown. */
@@ -304,7 +319,9 @@ export class Outbox {
     item.isDeferred = true
     const limitMs = isOutage(code, retryAfterMs) ? outageMsPerMessage * this.unacked : maxBackoffMs
     const ownMs = Math.min(backoffMs(item.failures++, minBackoffMs, maxBackoffMs), limitMs)
-    this.#queues.get(item.session)!.window.failed(item, 'backoff')
+    const queue = this.#queues.get(item.session)!
+    queue.window.failed(item, 'backoff')
+    this.#stalled.refused(queue, code, queue.window.messages)
     const isNew = item.refusedWith !== code
     item.refusedWith = code
     if (isNew) item.onRefused?.(item.session)
@@ -339,7 +356,8 @@ export class Outbox {
       }
     }
     this.#wheel.advance(nowMs, this.#onWake)
-    return this.#due.size > 0 || !this.#ready.isEmpty || this.#throttled.size > 0
+    const hasParked = this.#throttled.size > 0 || this.#stalled.hasParked
+    return this.#due.size > 0 || !this.#ready.isEmpty || hasParked
   }
 
   /** All messages without an acknowledgement, in the order of `add` within a session. */
@@ -373,17 +391,15 @@ export class Outbox {
     else this.#ready.add(queue.readyLink)
   }
 
-  /** Resends the messages that are due. Returns false if the connection accepts no more data. */
-  #repeatDue(nowMs: number, send: Send): boolean {
-    for (const queue of this.#due) {
-      for (let item = queue.window.nextDue(); item; item = queue.window.nextDue()) {
-        if (this.#parkIfThrottled(queue, item, nowMs)) break
-        if (this.#shedIfTooLate(item, nowMs)) continue
-        if (!this.#transmit(queue, item, nowMs, send)) return false
-      }
-      this.#due.delete(queue)
-      this.#offer(queue)
+  /** Resends a queue's due messages. Returns false if the connection accepts no more data. */
+  #repeatQueue(queue: SessionQueue, nowMs: number, send: Send): boolean {
+    for (let item = queue.window.nextDue(); item; item = queue.window.nextDue()) {
+      if (this.#parkIfThrottled(queue, item, nowMs)) break
+      if (this.#shedIfTooLate(item, nowMs)) continue
+      if (!this.#transmit(queue, item, nowMs, send)) return false
     }
+    this.#due.delete(queue)
+    this.#offer(queue)
     return true
   }
 
@@ -415,6 +431,7 @@ export class Outbox {
   }
 
   #parkIfThrottled(queue: SessionQueue, { session }: Outgoing, nowMs: number): boolean {
+    if (this.#stalled.park(queue, nowMs)) return true
     if (!this.#throttle.isClosed(nowMs) || !this.#throttle.covers(session)) return false
     this.#throttled.add(queue)
     return true
@@ -444,8 +461,13 @@ export class Outbox {
   }
 
   #isFull(): boolean {
-    const { total, totalBytes } = this.#options
-    return this.#bySequence.size >= total || this.#unackedBytes >= totalBytes
+    const usedBytes = this.#unackedBytes - this.#stalled.sizeBytes
+    return this.#free <= 0 || usedBytes >= this.#options.totalBytes
+  }
+
+  /** The number of messages that the shared window still has room for. */
+  get #free(): number {
+    return this.#options.total - this.#bySequence.size + this.#stalled.messages
   }
 
   #isReady(queue: SessionQueue): boolean {
@@ -453,23 +475,24 @@ export class Outbox {
     if (next === undefined) return false
     if (next.clientMsgId === 0 && queue.nextId >= this.#idCeiling) return false
     const { window, nextId } = queue
-    if (window.messages.length >= this.#options.total - this.#bySequence.size) return false
+    if (window.messages.length >= this.#free) return false
     return window.admits(next.clientMsgId || nextId)
   }
 
   /** Returns false if the connection accepts no more data. The message then stays `due`. */
-  #transmit({ window }: SessionQueue, item: Outgoing, nowMs: number, send: Send): boolean {
+  #transmit(queue: SessionQueue, item: Outgoing, nowMs: number, send: Send): boolean {
     if (item.body.length > this.#bodyLimitBytes) {
       // Fail the message locally, because the gateway would close the connection on every attempt.
       this.#giveUp(item, new RingsetError('BODY_TOO_LARGE'))
       return true
     }
-    const order = window.orderOf(item)
+    const order = queue.window.orderOf(item)
     if (!send(item, order, nowMs)) {
       this.#wake(item, item.deadlineAtMs)
       return false
     }
-    window.sent(item, order)
+    queue.window.sent(item, order)
+    this.#stalled.sent(queue, item.body.length)
     item.inDoubt++
     this.#wake(item, Math.min(nowMs + this.#options.repeatMs, item.deadlineAtMs))
     this.#throttle.sent(item.session, nowMs)
@@ -483,6 +506,7 @@ export class Outbox {
     else if (this.#bySequence.get(item.sequence) === item) {
       this.#bySequence.delete(item.sequence)
       this.#unackedBytes -= item.body.length
+      this.#stalled.count(queue, -1, item.body.length)
       queue.window.remove(item, !(result instanceof RingsetError))
       if (queue.window.messages.length > 0) this.#due.add(queue)
     } else return
@@ -500,6 +524,7 @@ export class Outbox {
    */
   #dropIfEmpty(queue: SessionQueue, session: string): void {
     if (!queue.waiting.isEmpty || queue.window.messages.length > 0) return
+    this.#stalled.release(queue, [], false)
     if (this.#queues.size <= this.#options.total) return
     this.#queues.delete(session)
     this.#baseId = Math.max(this.#baseId, queue.nextId)

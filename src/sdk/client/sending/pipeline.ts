@@ -2,8 +2,8 @@ import { invalid } from '@ringset/protocol/arguments.ts'
 import { refuseIfAborted } from '../client-ended.ts'
 import { onAbort } from '../promises.ts'
 
-/** The maximum number of messages whose result the application has not taken yet. */
-const openMax = 1_000
+/** The default limit on messages whose result the application has not taken yet. */
+const defaultOpenMax = 1_000
 
 export type Source<T> = Iterable<T> | AsyncIterable<T>
 
@@ -26,19 +26,21 @@ export function pipeline<T, R>(
   name: string,
   source: Source<T>,
   send: Send<T, R>,
-  signals: readonly (AbortSignal | undefined)[]
+  signals: readonly (AbortSignal | undefined)[],
+  openMax = defaultOpenMax
 ): AsyncGenerator<R, undefined> {
   const given = source as Partial<Iterable<T> & AsyncIterable<T>> | undefined
   if (!given?.[Symbol.asyncIterator] && !given?.[Symbol.iterator]) {
     throw invalid(name, 'an iterable of messages', source)
   }
-  return results(source, send, signals)
+  return results(source, send, signals, openMax)
 }
 
 async function* results<T, R>(
   source: Source<T>,
   send: Send<T, R>,
-  signals: readonly (AbortSignal | undefined)[]
+  signals: readonly (AbortSignal | undefined)[],
+  openMax: number
 ): AsyncGenerator<R, undefined> {
   for (const signal of signals) refuseIfAborted(signal)
   const open: { readonly stop: AbortController; result?: Promise<R> }[] = []

@@ -21,6 +21,7 @@ import { onAbort } from '../promises.ts'
 import { DecodedBody } from '../receiving/received-message.ts'
 import type { SavedState } from '../store/saved-state.ts'
 import type { StoredValues } from '../store/store.ts'
+import { duplicateOf } from './duplicate.ts'
 import { freshKeyId, freshStream, idOfKey } from './message-key.ts'
 import { defaultOutboxOptions, Outbox, Outgoing, type SendResult } from './outbox.ts'
 import { pipeline, type Source } from './pipeline.ts'
@@ -296,7 +297,7 @@ export class Sender {
     if (result instanceof RingsetError) item.reject?.(result)
     else if (item.resolve !== undefined) {
       this.#options.onSent(session)
-      item.resolve(sentOf(session, result))
+      item.resolve(sentOf(item, result))
     }
     this.items.settle(item, result, this.#options.isShown(session))
     this.#announce(item, result)
@@ -313,7 +314,7 @@ function statusOf(item: Outgoing, result: SendResult | undefined): OutgoingStatu
   const message = new UnsentView(item)
   if (result === undefined) return { message, state: 'waiting' }
   if (result instanceof RingsetError) return { message, state: 'failed', error: result }
-  return { message, state: 'sent', sent: sentOf(item.session, result) }
+  return { message, state: 'sent', sent: sentOf(item, result) }
 }
 
 class UnsentView extends DecodedBody implements OutgoingMessage {
@@ -337,7 +338,8 @@ function keptForNextRun(cause: RingsetError): RingsetError {
   return new RingsetError('CANCELLED', text, { reason, kept: true }, cause)
 }
 
-function sentOf(session: string, { msgid, duplicate, atMs, rewritten }: PayloadOf<'ACK'>): Sent {
-  const sent = { session, msgid, duplicate, atMs }
+function sentOf({ session, key }: Outgoing, ack: PayloadOf<'ACK'>): Sent {
+  const { msgid, atMs, rewritten } = ack
+  const sent = { session, msgid, atMs, ...duplicateOf(ack, key === undefined ? 'call' : 'shared') }
   return rewritten ? { ...sent, rewritten: decodeBody(rewritten).content } : sent
 }

@@ -1,4 +1,5 @@
 // The tests that need no cluster: dart run test/store_test.dart
+import 'dart:async';
 import 'dart:convert';
 import 'dart:io';
 import 'dart:math';
@@ -6,9 +7,14 @@ import 'dart:math';
 import 'package:ringset/ringset.dart';
 import 'package:ringset/src/clock.dart';
 import 'package:ringset/src/generated/types.dart' show Event, SyncResponse;
+import 'package:ringset/src/net/account.dart';
+import 'package:ringset/src/net/calls.dart';
+import 'package:ringset/src/net/transport.dart';
+import 'package:ringset/src/platform/platform.dart';
 import 'package:ringset/src/replica/apply.dart';
 import 'package:ringset/src/replica/history.dart';
 import 'package:ringset/src/replica/replica.dart';
+import 'package:ringset/src/sender.dart';
 import 'package:ringset/src/store/store.dart';
 
 import 'check.dart';
@@ -403,6 +409,39 @@ void main() => runTests({
     client = await open('eve');
     same([client.outbox.value.length, (await store.read('outbox/')).length], [0, 0]);
     await client.close();
+  },
+  'conversations in a set that hangs or is down do not stop the others': (_) async {
+    for (final (hangs, count) in [(true, 8), (false, 300)]) {
+      final server = await HttpServer.bind(InternetAddress.loopbackIPv4, 0);
+      final arrived = Completer<void>();
+      var requests = 0;
+      server.listen((request) async {
+        final isHealthy = (await utf8.decodeStream(request)).contains('group/healthy');
+        requests++;
+        if (isHealthy && !arrived.isCompleted) arrived.complete();
+        if (hangs) return;
+        request.response
+          ..statusCode = 503
+          ..close().ignore();
+      });
+      final replica = await Replica.open(MemoryStore(), const StoreLimits());
+      await replica.change(() => replica.device.uid = 'ann');
+      final api = Server.at(api: 'http://127.0.0.1:${server.port}');
+      final transport = Transport(PlatformHttp(null));
+      final account = Account(api, transport, replica, TokenSource('ann', () async => 'token'));
+      final sender = Sender(Calls(api, transport, account), replica, (_) {});
+      for (final name in [for (var i = 0; i < count; i++) 'dead$i', 'healthy']) {
+        await sender.add('group/$name', const Content(text: 'x'), null, []);
+      }
+      sender.isOnline = true;
+      // A request that hangs times out after 15 s.
+      await arrived.future.timeout(const Duration(seconds: 12));
+      same(requests < count + 100, true, 'retries are paced');
+      sender.isOnline = false;
+      transport.network.cancel();
+      transport.closing.cancel();
+      await server.close(force: true);
+    }
   },
   'a sign-in is retried after the time that a proxy asks for': (_) async {
     final proxy = await HttpServer.bind(InternetAddress.loopbackIPv4, 0);

@@ -28,14 +28,17 @@ _BODY_BYTES = 1024 * 1024
 _KEY_BYTES = 1024
 _ID_STEP_BITS = 30
 _TIMEOUT_MAX_S = 86_400
+_DEVICE_KEYS = 10_000
 
 
 @dataclass(frozen=True)
 class Sent:
     msgid: int
     duplicate: bool
-    """An earlier attempt or call has stored the message."""
+    """An earlier call with the same key has stored the message. A call's retries do not count."""
     at_ms: int
+    uncertain: bool = False
+    """Set with `duplicate` if an unanswered attempt of this call may have stored it instead."""
 
 
 @dataclass(frozen=True)
@@ -44,6 +47,7 @@ class Settings:
     credential: Credential
     name: str
     timeout_s: float
+    wait_for_set: bool = True
 
 
 class _Identity:
@@ -51,6 +55,9 @@ class _Identity:
 
     The copies of a process that are restored from a snapshot of its memory have one identity. Ids
     therefore rise in random steps: a router would take a message with an equal id for a retry.
+
+    No two calls send the same key to a session under the same device id. The device id of a stored
+    message therefore shows which call stored it.
     """
 
     def __init__(self) -> None:
@@ -58,6 +65,8 @@ class _Identity:
         self._stream = secrets.randbits(48)
         self._positions = itertools.count(1)
         self._last_id = 0
+        self._key_device_id = self.device_id
+        self._used_keys: set[tuple[str, int]] = set()
 
     @property
     def has_ids(self) -> bool:
@@ -66,6 +75,13 @@ class _Identity:
     def next_id(self) -> int:
         self._last_id += 1 + secrets.randbits(_ID_STEP_BITS)
         return self._last_id
+
+    def device_for_key(self, session: str, key_id: int) -> str:
+        if (session, key_id) in self._used_keys or len(self._used_keys) >= _DEVICE_KEYS:
+            self._key_device_id = str(uuid.uuid4())
+            self._used_keys.clear()
+        self._used_keys.add((session, key_id))
+        return self._key_device_id
 
     def next_order(self) -> Order:
         return Order(self._stream, next(self._positions))
@@ -76,7 +92,7 @@ class Calls:
 
     def __init__(self, settings: Settings) -> None:
         self.dialer = Dialer(settings.credential)
-        self._routing = Routing(settings.addresses, self.dialer, settings.name)
+        self._routing = Routing(settings.addresses, self.dialer, settings.name, settings.wait_for_set)
         self.counters = self._routing.counters
         self.instance: Instance | None = None
         self._name = settings.name
@@ -141,16 +157,22 @@ class Calls:
             if self._identity is None or not self._identity.has_ids:
                 self._identity = _Identity()
             identity = self._identity
-            ids = identity.device_id, key_id or identity.next_id()
+            if key_id is None:
+                ids = identity.device_id, identity.next_id()
+            else:
+                ids = identity.device_for_key(session, key_id), key_id
             payload = packets.append(session, uid, *ids, body, identity.next_order())
             try:
-                answer = await self._routing.call(route_key, Kind.APPEND, payload, deadline)
+                request = await self._routing.finished(route_key, Kind.APPEND, payload, deadline)
             except RingsetError as error:
                 # Only a copy of this process can have stored a later message of the identity.
                 if error.code == "DUPLICATE_EXPIRED" and self._identity is identity:
                     self._identity = None
                 raise
-        return Sent(*packets.read_append_ok(answer))
+        answer = packets.read_append_ok(Reader(request.answer or b""))
+        if not answer.duplicate or key is None or (request.in_doubt and answer.same_device):
+            return Sent(answer.msgid, False, answer.at_ms)
+        return Sent(answer.msgid, True, answer.at_ms, request.in_doubt and answer.same_device is None)
 
     async def latest(self, sessions: list[str], timeout_s: float | None) -> Batch[int]:
         read = packets.read_latest_ok

@@ -30,6 +30,7 @@ class _Client:
         ca_file: str | PathLike[str] | None = None,
         name: str = "python",
         timeout_s: float = 10,
+        wait_for_set: bool = True,
     ) -> None:
         if isinstance(addresses, str) or not addresses:
             raise RingsetError("INVALID_ARGUMENT", "addresses must be a list of HOST:PORT")
@@ -40,7 +41,8 @@ class _Client:
         if path is None or (credential_file is None) == (ca_file is None):
             raise RingsetError("INVALID_ARGUMENT", "pass credential_file, or key and ca_file")
         credential = Credential(os.path.abspath(path), None if key is None else checked(key, 1024))
-        self._settings = Settings(tuple(addresses), credential, checked(name, 120), timeout_s)
+        name = checked(name, 120)
+        self._settings = Settings(tuple(addresses), credential, name, timeout_s, wait_for_set)
         self._threads: dict[tuple[int, int], IoThread] = {}
         self._is_closed = False
 
@@ -48,7 +50,7 @@ class _Client:
         """`pickle` and `copy` make a new client with the same arguments, and so with other ids."""
         settings = self._settings
         arguments = settings.addresses, settings.credential.path, settings.name, settings.timeout_s
-        return _rebuild, (type(self), *arguments, settings.credential.key)
+        return _rebuild, (type(self), *arguments, settings.credential.key, settings.wait_for_set)
 
     @property
     def counters(self) -> Counters:
@@ -80,10 +82,11 @@ def _rebuild(
     name: str,
     timeout_s: float,
     key: str | None = None,
+    wait_for_set: bool = True,
 ) -> _Client:
     if key is not None:
         return kind(addresses, key=key, ca_file=path, name=name, timeout_s=timeout_s)
-    return kind(addresses, path, name=name, timeout_s=timeout_s)
+    return kind(addresses, path, name=name, timeout_s=timeout_s, wait_for_set=wait_for_set)
 
 
 class LogicClient(_Client):
@@ -94,7 +97,8 @@ class LogicClient(_Client):
 
     `addresses` are the peer ports of some nodes, as HOST:PORT. `credential_file` is written by
     `ringset deploy pki issue backend NAME`. `timeout_s` limits each call, with all its retries. Each method
-    also takes a `timeout_s` of its own. Cancelling a call's task stops its retries.
+    also takes a `timeout_s` of its own. Cancelling a call's task stops its retries. While a
+    set is down, its calls wait until their timeout, or fail fast if `wait_for_set` is false.
 
     A client that only serves handlers needs no credential: give it an API `key`, and the public
     file pki/ca.pem as `ca_file`. Its other calls raise FORBIDDEN.

@@ -27,6 +27,7 @@ CODES: dict[str, tuple[int, bool, bool, str, str]] = {
     "ORIGIN_REFUSED": (59, False, False, "The web page's origin is not allowed to access the cluster.", "Add the page's origin to `cluster.origins`."),
     "MOVED": (63, False, True, "This set does not own the slot.", "Reroute the request using the routing table in the response."),
     "SET_UNAVAILABLE": (67, False, True, "The set that hosts this user, group or room is down.", "Retry later. Other sets may still be available."),
+    "SET_INTERRUPTED": (1059, True, True, "The set went down while the request was on its way. The request may have taken effect.", "Retry later, with the same key if it was a message, or pass `waitForSet`."),
     "SET_OVERLOADED": (91, False, True, "The session's home set is overloaded.", "Retry after the delay given in the response. Other sets are not affected."),
     "NO_TABLE": (68, False, True, "The process has no routing table yet.", "Wait for the arbiters to elect a leader."),
     "DISK_NEARLY_FULL": (73, False, True, "Free disk space on the leader is below `storage.reserveBytes`.", "Free up disk space, or lower `storage.reserveBytes`. See docs/operate/troubleshooting.md."),

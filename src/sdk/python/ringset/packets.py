@@ -1,6 +1,6 @@
 """The payloads that a logic client sends and reads."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import astuple, dataclass
 from enum import IntEnum
 
@@ -209,8 +209,25 @@ def read_error(reader: Reader) -> Refusal:
     return Refusal(error, reader.uint(), _hint(reader.record()) if reader.u8() else None)
 
 
-def read_append_ok(reader: Reader) -> tuple[int, bool, int]:
-    return reader.uint(), reader.u8() == 1, reader.uint()
+@dataclass(frozen=True)
+class Appended:
+    msgid: int
+    duplicate: bool
+    at_ms: int
+    same_device: bool | None
+    """For a duplicate: whether the stored message has the request's device id, if that is known."""
+
+
+def read_append_ok(reader: Reader) -> Appended:
+    def added(read: Callable[[], int | Reader]) -> int | Reader | None:
+        return None if reader.is_over or reader.u8() == 0 else read()
+
+    msgid, duplicate, at_ms = reader.uint(), reader.u8() == 1, reader.uint()
+    # The fields `rewritten`, `hookMs` and `retried` are set only by a logic.
+    for read in (reader.record, reader.uint, reader.u8):
+        added(read)
+    same_device = added(reader.u8)
+    return Appended(msgid, duplicate, at_ms, None if same_device is None else same_device == 1)
 
 
 def read_lookup_ok(reader: Reader) -> dict[str, list[Device]]:

@@ -26,6 +26,7 @@ _FIRST_BACKOFF_S = 0.01
 _LAST_BACKOFF_S = 0.25
 _SEARCH_S = 0.25
 _SEED_TURNS = 4
+_OUTAGE_S = 1.0
 _DEADLINE_MAX_MS = 0xFFFF
 SLOT_REFUSALS = {"MOVED", "STALE_SLOT", "SLOT_SEALED"}
 _ASK_ANOTHER = {"NOT_LEADER", "NO_LEADER", "ROUTER_BEHIND", "TIMEOUT", "UNREACHABLE", "WRONG_NODE"}
@@ -101,12 +102,17 @@ class Listener(Protocol):
 
 
 class Routing:
-    def __init__(self, seeds: Sequence[str], dialer: Dialer, name: str) -> None:
+    def __init__(
+        self, seeds: Sequence[str], dialer: Dialer, name: str, wait_for_set: bool = True
+    ) -> None:
         self.table: Table | None = None
         self.counters = Counters()
         self.listener: Listener | None = None
         """Also gets the events of the links."""
         self._seeds = list(seeds)
+        self._waits_for_set = wait_for_set
+        self._failing_since: dict[str, float] = {}
+        """For each set, the time of its first failed attempt since its last answer."""
         self._dialer = dialer
         self._boot_id = secrets.randbelow(2**48 - 1) + 1
         self._hello = packets.hello(name, self._boot_id)
@@ -206,6 +212,13 @@ class Routing:
     async def call(
         self, key: str, kind: Kind, payload: bytes, deadline: Deadline, spans_slots: bool = False
     ) -> Reader:
+        request = await self.finished(key, kind, payload, deadline, spans_slots)
+        return Reader(request.answer or b"")
+
+    async def finished(
+        self, key: str, kind: Kind, payload: bytes, deadline: Deadline, spans_slots: bool = False
+    ) -> Request:
+        """Like `call`, but returns the answered request."""
         self._require_certificate()
         table = await self.ready(deadline.at)
         sequence = next(self._sequences)
@@ -219,10 +232,20 @@ class Routing:
         finally:
             del self._pending[request.sequence]
         if request.answer is not None:
-            return Reader(request.answer)
+            return request
         if request.in_doubt or request.link:
             raise RingsetError("TIMEOUT", f"no answer; attempts: {request.sends}")
+        if self._is_down(self._set_of(key)):
+            raise _outage(self._set_of(key), request)
         raise request.error
+
+    def _is_down(self, set_id: str) -> bool:
+        """Both signs are needed: the table may be outdated, and attempts also fail in an election."""
+        since = self._failing_since.get(set_id)
+        if since is None or self.table is None or _now() - since < _OUTAGE_S:
+            return False
+        voters = [each for each in self.table.routers.get(set_id, ()) if each.is_voter]
+        return 2 * sum(each.is_up for each in voters) <= len(voters)
 
     async def close(self) -> None:
         self._is_closed = True
@@ -251,6 +274,7 @@ class Routing:
             return
         if frame.kind == request.kind + 1:
             request.answer = frame.payload
+            self._failing_since.pop(self._set_of(request.key), None)
             for name, index in link.endpoints.items():
                 if index == frame.sender and name.startswith("router/"):
                     set_id, _, replica_id = name.removeprefix("router/").rpartition("/")
@@ -306,6 +330,10 @@ class Routing:
         untried = [each for each in routers if each not in request.failed]
         if not untried:
             self._may_be_stale = True
+            self._failing_since.setdefault(set_id, _now())
+            # Each call tries all routers first, and so finds a set that is back.
+            if not self._waits_for_set and self._is_down(set_id):
+                raise _outage(set_id, request)
             if not routers:
                 request.error = RingsetError("SET_UNAVAILABLE", f"{set_id} has no router")
             return await self._pause(request, 0)
@@ -439,6 +467,12 @@ class Routing:
                 if addresses := [each.address for each in routers if each.address]:
                     self._link(random.choice(addresses))
             await asyncio.sleep(_SEARCH_S)
+
+
+def _outage(set_id: str, request: Request) -> RingsetError:
+    may_have_effect = request.in_doubt and request.kind in (Kind.APPEND, Kind.SEQUENCE)
+    code = "SET_INTERRUPTED" if may_have_effect else "SET_UNAVAILABLE"
+    return RingsetError(code, f"set {set_id} is down")
 
 
 def _now() -> float:

@@ -24,10 +24,9 @@ export const raft = z.strictObject({
 
 export const limits = z.strictObject({
   frameBytes: bytes({
-    // A client that is catching up receives 256 KiB of messages at a time. If the messages are
-    // short, the names in them add significant overhead.
     range: { initial: mib, min: 512 * kib, max: 16 * mib },
-    about: 'Largest frame on a client connection. Links between nodes have a separate limit.',
+    about:
+      'Largest frame that a client may send. Stored messages are delivered whatever their size.',
     tradeOff: 'One client can occupy this much memory.'
   }),
   bodyBytes: bytes({

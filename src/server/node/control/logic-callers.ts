@@ -25,13 +25,19 @@ export class LogicCallers {
     setId: string,
     kind: K,
     payload: PayloadOf<K>,
-    { deadlineMs, meter, onDone }: RequestOptions<K>
+    { deadlineMs, meter, isCrowded, onDone }: RequestOptions<K>
   ): void {
-    this.#of(setId).request(kind, payload, deadlineMs, (result, workBytes) => {
-      if (meter !== undefined) meter.bytes += workBytes
-      if (meter !== undefined && !(result instanceof Error)) noteEffect(meter, kind, payload)
-      onDone(result as never)
-    })
+    this.#of(setId).request(
+      kind,
+      payload,
+      deadlineMs,
+      (result, workBytes) => {
+        if (meter !== undefined) meter.bytes += workBytes
+        if (meter !== undefined && !(result instanceof Error)) noteEffect(meter, kind, payload)
+        onDone(result as never)
+      },
+      isCrowded
+    )
   }
 
   onPacket(from: EndpointId, received: Packet): void {

@@ -203,11 +203,12 @@ export class RouteHandler extends RouteRole {
   ): Promise<Exclude<RouteResult<K>, Error>> {
     return chargedRequest(
       false,
-      meter =>
+      (meter, isCrowded) =>
         new Promise((resolve, reject) => {
           request({
             deadlineMs,
             meter,
+            isCrowded,
             onDone: result => {
               if (result instanceof Error) reject(result)
               else resolve(result as Exclude<RouteResult<K>, Error>)

@@ -170,6 +170,7 @@ export class EntryPoints {
       tasks,
       setIds: () => setsWithRecords(keeper.view()),
       tenantOf: owner => tenantOf(owner, keeper.view().table?.tenants ?? [])?.id ?? '',
+      setOf: owner => keeper.view().owner(keeper.view().slotOf(owner))?.setId ?? '',
       findDue: (setId, after) =>
         routes.callSet(setId, 'RECORDS_DUE', { after, wallMs: Math.floor(routes.records.wallMs()) })
     })

@@ -145,6 +145,11 @@ export class KeyCaller implements Caller {
     }
   }
 
+  /** Whether most of the concurrent calls that the caller may have are in progress. */
+  isCrowded(callClass: CallClass): boolean {
+    return this.callsOf(callClass).isCrowded
+  }
+
   /** Charges extra calls. A batch may overdraw the token bucket, which makes later calls wait. */
   charge(calls: number): void {
     this.callsOf('plain').charge(calls)

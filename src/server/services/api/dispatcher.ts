@@ -288,6 +288,7 @@ export class Dispatcher {
     const { method, connection } = incoming
     const work = caller.begin(classOf(method))
     const leave = caller.enter(classOf(method))
+    work.hasFewCallsLeft = () => caller.isCrowded(classOf(method))
     // The response stays in memory until the client has read it.
     const closed = new Promise<void>(connection.onClose)
     if (!hasEffects(method) && method !== ServerApi.method.sync) {

@@ -21,6 +21,16 @@ const _filesMax = 10;
 const _contentBytesMax = 1 << 20;
 const _requestsAtOnce = 4;
 
+/// Retries have their own limit, so that the conversations of a set that is down cannot occupy all
+/// requests. The pause after a failed retry keeps them well below the user's rate limit.
+const _retriesAtOnce = 2;
+const _retryInterval = Duration(milliseconds: 200);
+
+/// A message without an answer after this long stops counting towards `_requestsAtOnce`, because
+/// its set may hang. At most `_overdueMax` requests are exempt in this way.
+const _overdueAfter = Duration(seconds: 1);
+const _overdueMax = 64;
+
 /// Each read cursor is an entry in the log of a set, so those of one conversation are combined.
 const _readInterval = Duration(seconds: 2);
 
@@ -48,7 +58,11 @@ final class Sender {
 
   /// The read cursors that the server has, and that the list does not show yet.
   final _confirmedReads = <String, int>{};
-  int _requests = 0;
+
+  /// The lanes that count towards `_requestsAtOnce`, `_retriesAtOnce` and `_overdueMax`.
+  final _requests = <String>{};
+  final _retries = <String>{};
+  final _overdue = <String>{};
 
   /// Ends the pauses; null while the client is not online.
   Cancellation? _online;
@@ -59,6 +73,7 @@ final class Sender {
     if (isOnline == (_online != null)) return;
     _online?.cancel();
     _fresh.clear();
+    _failures.clear();
     _online = isOnline ? Cancellation() : null;
     pump();
   }
@@ -138,19 +153,38 @@ final class Sender {
   void pump() {
     _uploading.forEach((one, upload) => _keyOf(one) == null ? upload.cancel() : null);
     _confirmedReads.removeWhere((key, _) => _replica.reads[key] == null);
+    final due = <String, Future<Duration> Function()>{};
     for (final one in _replica.outbox.rows.values) {
-      if (one.msgid == null && one.error == null) _start(one.session, () => _send(one));
+      if (one.msgid == null && one.error == null) due[one.session] ??= () => _send(one);
     }
     for (final MapEntry(:key, :value) in _replica.reads.rows.entries) {
-      if (_confirmedReads[key] != value) _start(key, () => _sendRead(key, value));
+      if (_confirmedReads[key] != value) due[key] = () => _sendRead(key, value);
+    }
+    _failures.removeWhere((lane, _) => !due.containsKey(lane) && !_busy.contains(lane));
+    // The lanes with the fewest failures retry first, so that each gets its turn.
+    final failed = due.keys.where(_failures.containsKey).toList()
+      ..sort((a, b) => _failures[a]!.compareTo(_failures[b]!));
+    for (final lane in due.keys) {
+      if (_requests.length >= _requestsAtOnce) break;
+      if (!_failures.containsKey(lane)) _start(lane, _requests, due[lane]!);
+    }
+    for (final lane in failed) {
+      if (_retries.length >= _retriesAtOnce) break;
+      _start(lane, _retries, due[lane]!);
     }
   }
 
-  /// [request] returns the pause after its success.
-  void _start(String lane, Future<Duration> Function() request) {
+  /// [request] returns the pause after its success. It holds a place in [pool].
+  void _start(String lane, Set<String> pool, Future<Duration> Function() request) {
     final online = _online;
-    if (online == null || _requests >= _requestsAtOnce || !_busy.add(lane)) return;
-    _requests++;
+    if (online == null || !_busy.add(lane)) return;
+    pool.add(lane);
+    final overdue = Timer(_overdueAfter, () {
+      final isUploading = _uploading.keys.any((one) => one.session == lane);
+      if (isUploading || _overdue.length >= _overdueMax || !_requests.remove(lane)) return;
+      _overdue.add(lane);
+      pump();
+    });
     unawaited(() async {
       Duration pause;
       try {
@@ -161,8 +195,11 @@ final class Sender {
           _replica.outbox.rows.values.where((one) => one.session == lane).map((one) => one.id),
         );
         pause = backoff(_failures[lane] = (_failures[lane] ?? 0) + 1, coded(error));
+        if (pool == _retries) await online.pause(_retryInterval);
       }
-      _requests--;
+      overdue.cancel();
+      pool.remove(lane);
+      _overdue.remove(lane);
       if (pause > Duration.zero) {
         pump();
         await online.pause(pause);

@@ -60,6 +60,18 @@ describe('the budget of a user', () => {
     expect(ended.filter(name => /^\d+$/.test(name))).toEqual(['0', '1', '2', '3'])
   })
 
+  it('tells a request when other calls are short of the seat that it holds', async () => {
+    const checks: (() => boolean)[] = []
+    const hang = () =>
+      chargedRequest(false, (_, isCrowded) => new Promise(() => checks.push(isCrowded!)))
+    call('ann', 'first', hang)
+    await pass(100)
+    expect(checks[0]!()).toBe(false)
+    for (let i = 0; i < userPacing.seats; i++) call('ann', 'more', hang)
+    await pass(100)
+    expect(checks[0]!()).toBe(true)
+  })
+
   it('refuses no accepted call, and none that waits only for a slow set', async () => {
     const slow = () => chargedRequest(false, () => new Promise(done => setTimeout(done, 5_000)))
     for (let i = 0; i < 2 * userPacing.seats; i++) call('ann', 'slow', slow)

@@ -65,6 +65,8 @@ export class CallWork implements Waiter {
   messages = 0
   /** The call's side effects so far: see `afterEffect`. */
   effect: Effect | undefined
+  /** Whether the caller is close to its limit on concurrent calls. */
+  hasFewCallsLeft = (): boolean => false
   readonly #payer: Payer
   readonly #steps = new Queue<Step>()
   /**
@@ -162,13 +164,16 @@ export class CallWork implements Waiter {
   }
 
   /** See `chargedRequest`. */
-  async request<T>(isMessage: boolean, send: (meter: WorkMeter) => Promise<T>): Promise<T> {
+  async request<T>(
+    isMessage: boolean,
+    send: (meter: WorkMeter, isCrowded: () => boolean) => Promise<T>
+  ): Promise<T> {
     const meter: WorkMeter = { bytes: 0 }
     const sendOnce = (): Promise<T> => {
       this.accept()
       this.requests++
       if (isMessage) this.messages++
-      return uncharged(() => send(meter))
+      return uncharged(() => send(meter, this.#isCrowded))
     }
     try {
       const answer = await (isMessage
@@ -180,6 +185,12 @@ export class CallWork implements Waiter {
       this.debit(meter.bytes)
       if (this.effect !== 'data') this.effect = meter.effect ?? this.effect
     }
+  }
+
+  /** Whether other calls of the payer lack a seat that this one may hold. */
+  readonly #isCrowded = (): boolean => {
+    const { tenant, tenantReads } = this.#payer
+    return this.hasFewCallsLeft() || this.#budget.isCrowded || tenantReads.hasWaiting(tenant)
   }
 
   #asTenantRead<T>(send: () => Promise<T>): Promise<T> {
@@ -275,7 +286,7 @@ export function uncharged<T>(run: () => T): T {
  */
 export function chargedRequest<T>(
   isMessage: boolean,
-  send: (meter: WorkMeter | undefined) => Promise<T>
+  send: (meter: WorkMeter | undefined, isCrowded?: () => boolean) => Promise<T>
 ): Promise<T> {
   return currentWork()?.request(isMessage, send) ?? send(undefined)
 }

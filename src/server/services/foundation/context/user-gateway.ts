@@ -72,11 +72,12 @@ export class UserGateway {
   ): Promise<PayloadOf<AnswerKind<K>>> {
     const request = packet(kind, payload) as Packet<UserRequest>
     const allowed = (await this.admit(request.payload.uid, request)).payload as PayloadOf<K>
-    const send = (meter: WorkMeter | undefined) =>
+    const send = (meter: WorkMeter | undefined, isCrowded?: () => boolean) =>
       new Promise<unknown>((resolve, reject) =>
         this.ports.callLogic(slot, kind, allowed, {
           deadlineMs: callDeadlineMs,
           meter,
+          isCrowded,
           onDone: (result: RingsetError | { readonly payload: unknown }) =>
             result instanceof RingsetError ? reject(result) : resolve(result.payload)
         })

@@ -199,7 +199,13 @@ it('tasks that hang do not delay those of another collection, and are aborted', 
   const due = () => [...stored.values()].filter(({ dueAtMs }) => dueAtMs <= Date.now())
   const findDue = async () => ({ records: due(), next: '' })
   onTestFinished(
-    records.start({ log: silentLog, setIds: () => ['s1'], tenantOf: () => '', findDue })
+    records.start({
+      log: silentLog,
+      setIds: () => ['s1'],
+      tenantOf: () => '',
+      setOf: () => 's1',
+      findDue
+    })
   )
   await vi.advanceTimersByTimeAsync(duePollMs)
   await quick.put('ann', '', 0, { dueAtMs: 1 })
@@ -337,4 +343,24 @@ it('withholds scheduled items from clocks that are days ahead, unless all stay a
   expect([dueFor(0), dueFor(-2 * dayMs)]).toEqual([0, 1])
   world.pass(30_000)
   expect(dueFor(0)).toBe(2)
+})
+
+it('runs the tasks for healthy sets while those for another set hang', async () => {
+  vi.useFakeTimers()
+  onTestFinished(() => void vi.useRealTimers())
+  const { records, stored } = new MemoryRecords()
+  const tasks = records.collection({ name: 'sends', scope: 'shared', schema, hasTasks: true })
+  const done: number[] = []
+  const send = async ({ value }: { value: number }) =>
+    value === 2 ? new Promise<void>(() => {}) : void done.push(value)
+  records.onDue(tasks, send, ({ value }) => `in s${value}`)
+  for (let i = 0; i < 20; i++) await tasks.put('ann', `${i}`, 2, { dueAtMs: 1 })
+  await tasks.put('ann', 'last', 1, { dueAtMs: 1 })
+  const findDue = async () => ({ records: [...stored.values()], next: '' })
+  const setOf = (owner: string) => (owner === 'in s2' ? 's2' : 's1')
+  onTestFinished(
+    records.start({ log: silentLog, setIds: () => ['s1'], tenantOf: () => '', setOf, findDue })
+  )
+  await vi.advanceTimersByTimeAsync(duePollMs)
+  expect(done).toEqual([1])
 })

@@ -25,6 +25,8 @@ export interface DueSource {
   setIds(): readonly string[]
   /** The id of an owner's tenant; empty if it has none. */
   tenantOf(owner: string): string
+  /** The id of the set that stores an owner's records. */
+  setOf(owner: string): string
   findDue(setId: string, after: string): Promise<PayloadOf<'RECORDS_DUE_OK'>>
 }
 
@@ -53,6 +55,7 @@ const retiredTasks = ['index-backfill', 'group-backfill']
 /** The durable store of the services: see docs/internals/records.md. */
 export class Records {
   readonly #port: RecordPort
+  readonly #targets = new Map<string, (task: StoredRecord) => string>()
   readonly #handlers = new Map<string, Handler<StoredRecord>>()
   readonly #erasers: ((uid: string) => Promise<void>)[] = []
   /** Maps each handler to the layout for which it last ran or is running. */
@@ -99,8 +102,15 @@ export class Records {
    * Sets the task handler for a collection. The handler runs at least once for each due record, on
    * any entry point. If it resolves, the record is deleted, unless it was written in the meantime.
    * If it rejects or takes longer than `taskTimeoutMs`, it runs again.
+   * @param targetOf the other owner that a task writes to. Tasks are queued by that owner's set
+   *   too, so that a set which hangs delays only the tasks that need it.
    */
-  onDue<T>(collection: Collection<T>, handler: Handler<Item<T>>): void {
+  onDue<T>(
+    collection: Collection<T>,
+    handler: Handler<Item<T>>,
+    targetOf?: (task: Item<T>) => string
+  ): void {
+    if (targetOf) this.#targets.set(collection.name, task => targetOf(collection.decode(task)))
     this.#handlers.set(collection.name, (task, signal) => handler(collection.decode(task), signal))
   }
 
@@ -147,7 +157,7 @@ export class Records {
       const find = async (after: string) =>
         isStopped ? { records: [], next: '' } : source.findDue(setId, after)
       // Ignore errors, because the health checks already report unresponsive sets.
-      const found = await this.#queueDue(find, lanes, setId, handle).catch(() => 0)
+      const found = await this.#queueDue(find, lanes, setId, handle, source.setOf).catch(() => 0)
       pauses.set(setId, Math.floor(found / duePerPoll))
     }
     const timer = setInterval(() => {
@@ -182,7 +192,8 @@ export class Records {
     find: FindDue,
     lanes: TaskLanes,
     setId: string,
-    handle: (collection: string, record: StoredRecord) => Promise<void>
+    handle: (collection: string, record: StoredRecord) => Promise<void>,
+    setOf = (_owner: string): string => ''
   ): Promise<number> {
     let found = 0
     let after = ''
@@ -191,7 +202,8 @@ export class Records {
       for (const record of records) {
         const { owner, key, version } = record
         const { collection } = parseRecordKey(key)
-        const lane = `${setId}/${this.#handlers.has(collection) ? collection : ''}`
+        const sets = `${setId}/${setOf(this.#targetOf(collection, record))}`
+        const lane = `${sets}/${this.#handlers.has(collection) ? collection : ''}`
         lanes.add(lane, owner, JSON.stringify([owner, key, version]), () =>
           handle(collection, record)
         )
@@ -200,6 +212,15 @@ export class Records {
       after = next
     } while (after !== '')
     return found
+  }
+
+  #targetOf(collection: string, record: StoredRecord): string {
+    try {
+      return this.#targets.get(collection)?.(record) ?? record.owner
+    } catch {
+      // A damaged record must not block those behind it. Its handler reports the error.
+      return record.owner
+    }
   }
 
   /**

@@ -84,6 +84,9 @@ extension type const ErrorCode(String name) {
   /// The set that hosts this user, group or room is down.
   static const setUnavailable = ErrorCode('SET_UNAVAILABLE');
 
+  /// The set went down while the request was on its way. The request may have taken effect.
+  static const setInterrupted = ErrorCode('SET_INTERRUPTED');
+
   /// The session's home set is overloaded.
   static const setOverloaded = ErrorCode('SET_OVERLOADED');
 

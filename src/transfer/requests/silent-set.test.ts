@@ -1,0 +1,57 @@
+import { errorCodeOf } from '@ringset/base/error-codes/error-codes.ts'
+import { packet } from '@ringset/protocol/packets/packet.ts'
+import { TransferHarness } from '@ringset/test/support/transfer-harness.ts'
+import { describe, expect, it } from 'vitest'
+
+function start() {
+  const harness = new TransferHarness()
+  const { uid, foreigner } = harness
+  const connId = harness.online()
+  const errors = () =>
+    harness.links.take(connId, 'ERROR').map(({ payload }) => errorCodeOf(payload.code))
+  const read = (session: string, sequence: number) =>
+    harness.client(
+      connId,
+      packet('RETENTION', { uid, session, version: 0 }, { bootId: 9, sequence })
+    )
+  return { harness, connId, errors, read, own: `group/${uid}`, dead: `group/${foreigner}` }
+}
+
+describe('a gateway, while another set hangs,', () => {
+  it.for([
+    { count: 1_000, sizeBytes: 10, kept: 250 },
+    { count: 18, sizeBytes: 60_000, kept: 4 }
+  ])(
+    'returns most of $count messages to a client that needs the room',
+    ({ count, sizeBytes, kept }) => {
+      const { harness, connId, errors, own, dead } = start()
+      for (let i = 1; i <= count; i++) harness.send(connId, i, Buffer.alloc(sizeBytes), dead)
+      harness.pass(2_100)
+      expect(errors()).toEqual(Array(count - kept).fill('TIMEOUT'))
+      harness.take('APPEND')
+      harness.send(connId, count + 1, Buffer.alloc(sizeBytes), dead)
+      expect(errors()).toEqual(['SET_UNAVAILABLE'])
+      harness.send(connId, count + 2, Buffer.alloc(sizeBytes), own)
+      expect(harness.take('APPEND').map(({ packet }) => packet.payload.session)).toEqual([own])
+    }
+  )
+
+  it('keeps retrying a few messages, and says so if one turns out to be a duplicate', () => {
+    const { harness, connId, errors, dead } = start()
+    harness.send(connId, 1, Buffer.from('hi'), dead)
+    harness.pass(10_000)
+    expect(errors()).toEqual([])
+    const stored = { msgid: 1, duplicate: true, atMs: 1 }
+    harness.reply(harness.take('APPEND').at(-1)!, 'APPEND_OK', stored)
+    expect(harness.links.take(connId, 'ACK')[0]!.payload.retried).toBe(true)
+  })
+
+  it("frees a user's read slots, and fails no request for another set", () => {
+    const { harness, errors, read, own, dead } = start()
+    for (let i = 1; i <= 20; i++) read(dead, i)
+    read(own, 21)
+    harness.pass(2_200)
+    expect(harness.take('RETENTION').map(({ packet }) => packet.payload.session)).toContain(own)
+    expect(errors().length).toBeGreaterThan(16)
+  })
+})
