@@ -42,7 +42,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true })
 })
 
-/** Sends 100 messages a second during `work`. Returns the longest wait for an acknowledgement. */
+/** Sends 100 messages per second during `work`. Returns the longest wait for a response. */
 async function longestWaitMs(
   messageOf: (n: number) => { uid: string; to: string },
   work: () => Promise<unknown>

@@ -196,7 +196,7 @@ function ofOwnership(change: (ownership: Ownership) => void): Tampering {
   }
 }
 
-/** Switches off the comparison at the handover, so that the checks of the users' view must notice. */
+/** Switches off the comparison at the handover, so that a check of the users' view must notice. */
 function ofReads(world: object, change: (read: Read) => Read): Tampering {
   ;(world as World).slotWatch.comparesRows = false
   return {

@@ -133,8 +133,8 @@ function freeRecalled(
 
 /**
  * The second step of applying a message: it makes a stored message the newest of its session,
- * counts it and reports it for delivery. A slot move runs this step with the session's state. A copy
- * that has no member yet takes the result from the old set instead: see `advanceSession`. The
+ * counts it and reports it for delivery. A slot move runs this step with the session's state. A
+ * copy that has no member yet takes the result from the old set instead: see `advanceSession`. The
  * messages of a group always pass both steps at once.
  */
 export function publishMessage(

@@ -24,8 +24,8 @@ export interface Row {
 /**
  * What happens to a row when its slot moves to another set; see docs/internals/slot-moves.md.
  *
- * - `copied`: it is copied unchanged, again whenever it changes, and deleted in the old set. Only the
- *   slot's owner may write it.
+ * - `copied`: it is copied unchanged, again whenever it changes, and deleted in the old set. Only
+ *   the slot's owner may write it.
  * - `appended`: like `copied`, but new rows have higher keys, so even a move without a write log
  *   copies most of them before the seal.
  * - `discarded`: it is deleted in the old set, and not copied.

@@ -144,7 +144,8 @@ class Report:
 
 def hello(name: str, boot_id: int) -> bytes:
     endpoints = uint(1) + sized(bytes([OWN_ENDPOINT]) + text(f"logic/{name}"))
-    return text(name) + u48(boot_id) + bytes([_LOGIC_CLIENT]) + endpoints + uint(0)
+    # No secret ids, no padding and no place.
+    return text(name) + u48(boot_id) + bytes([_LOGIC_CLIENT]) + endpoints + bytes(3)
 
 
 def append(

@@ -20,8 +20,8 @@ interface Change {
 }
 
 /**
- * Checks that a slot never has two owners, according to the logs of the groups (I-3), and that it is
- * handed over with all its rows.
+ * Checks that a slot never has two owners, according to the logs of the groups (I-3), and that it
+ * is handed over with all its rows.
  */
 export class SlotWatch {
   /** False for a mutant that must get past the handover, to test a later check. */
