@@ -64,13 +64,30 @@ async function untilDetour({ network }: NetworkUnderTest): Promise<void> {
   })
 }
 
-it('a path that drops large packets counts as unreachable, even without traffic', async () => {
-  const { a, c, wire, proxy } = await triangle()
+// The lower limit drops the ClientHello too, as an MTU fault does with a post-quantum key share.
+// With the longer timeout, the other end gives up first.
+it.each([
+  [3_000, 3_000],
+  [200, 1_000],
+  [200, 3_000]
+])('an idle path that drops over %i bytes is unreachable (%i ms)', async (maxBytes, timeoutMs) => {
+  const { a, c, wire, proxy } = await triangle({ limits: { handshakeTimeoutMs: timeoutMs } })
   await c.network.close()
   install(a, { b: `127.0.0.1:${(proxy.address() as AddressInfo).port}` })
-  wire.drops = (_, sizeBytes) => sizeBytes > 3_000
+  wire.drops = (_, sizeBytes) => sizeBytes > maxBytes
   await until('reported', () => a.network.paths.unreachableHosts().length > 0 || a.peers.length > 2)
   expect(a.peers).toEqual(['b up', 'b down'])
+})
+
+it('the machine of a frozen process is not unreachable', async () => {
+  const a = await start({ nodeId: 'a', endpoints: ['a'], limits: { handshakeTimeoutMs: 400 } })
+  const frozen = createServer({ pauseOnConnect: true }, socket => socket.unref())
+  onTestFinished(() => void frozen.close())
+  await once(frozen.listen(0, '127.0.0.1'), 'listening')
+  install(a, { b: `127.0.0.1:${(frozen.address() as AddressInfo).port}` })
+  a.network.interest('b')
+  await until('two attempts', () => (a.counts.get('link_failures_total') ?? 0) > 1)
+  expect(a.network.paths.unreachableHosts()).toEqual([])
 })
 
 describe('a detour', { timeout: 60_000 }, () => {

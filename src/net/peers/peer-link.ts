@@ -17,6 +17,7 @@ import { LinkUse } from '@ringset/routing-table/link-use.ts'
 import type { TableView } from '@ringset/routing-table/table-view.ts'
 import type { DialedAddress } from '../address.ts'
 import { LinkProgress, progressPing } from '../detours/link-progress.ts'
+import { closesWithin } from '../dial/close-probe.ts'
 import { clientPeer, type LinkFaults } from '../faults/link-faults.ts'
 import { PacketStream, type StreamOwner, type WriteTurn } from '../packet-stream.ts'
 import { identityOf, type Principal } from '../tls/credential.ts'
@@ -163,6 +164,9 @@ export class PeerLink implements StreamOwner, ProcessLink {
   #statedDelaysMs = 0
   #suspectedAtMs = 0
   #padAtMs = 0
+  /** Whether a step of connecting has taken more than half of its timeout. */
+  #isOverdue = false
+  #hasPeerClosedProbe = false
 
   constructor(host: LinkHost, socket: TLSSocket, turn: WriteTurn, origin: LinkOrigin) {
     const dialed = 'address' in origin
@@ -194,11 +198,14 @@ export class PeerLink implements StreamOwner, ProcessLink {
   }
 
   /**
-   * Whether the peer completed the TLS handshake of this outgoing connection, and then did not
-   * answer HELLO. Its process runs, so the path has probably lost the large packets.
+   * Whether the TLS handshake or HELLO of this outgoing connection timed out although the peer's
+   * process runs. The path has then probably lost the large packets.
    */
   get hasLostHello(): boolean {
-    return this.certificate !== undefined && this.failure === 'HANDSHAKE_TIMEOUT'
+    const isPeerRunning = this.certificate !== undefined || this.#hasPeerClosedProbe
+    // If the peer's own timeout expires first, it may close the connection without a reason.
+    const hasPeerGivenUp = this.#isOverdue && this.openedAtMs === 0 && this.failure === undefined
+    return isPeerRunning && (this.failure === 'HANDSHAKE_TIMEOUT' || hasPeerGivenUp)
   }
 
   /** Whether the peer belongs to the cluster: it is a node, or this side dialed it. */
@@ -314,6 +321,7 @@ export class PeerLink implements StreamOwner, ProcessLink {
     } else if (this.#state !== 'open') {
       const timeoutMs = stretchedMs(limits.handshakeTimeoutMs, 2 * this.#host.lagMs())
       if (nowMs - this.#sinceMs > timeoutMs) this.fail('HANDSHAKE_TIMEOUT')
+      else if (nowMs - this.#sinceMs > limits.handshakeTimeoutMs / 2) this.#onOverdue(timeoutMs / 4)
     } else if (this.#isSilent(nowMs, limits)) {
       this.hasTimedOut = true
       this.destroy()
@@ -325,6 +333,21 @@ export class PeerLink implements StreamOwner, ProcessLink {
       this.stream.flush()
       this.#keepAlive(nowMs, limits)
     }
+  }
+
+  /**
+   * A ClientHello with a post-quantum key share fills an IP packet. So a path that drops large
+   * packets stalls the TLS handshake just as a frozen peer does, and only small ones tell which it
+   * is. The probe ends early enough for a peer that has just resumed to complete the handshake.
+   */
+  #onOverdue(probeTimeoutMs: number): void {
+    if (this.#isOverdue || this.isProbed || this.#host.purpose !== 'node') return
+    this.#isOverdue = true
+    const { remoteAddress: host, remotePort: port } = this.socket
+    if (this.#state !== 'connecting' || host === undefined || port === undefined) return
+    void closesWithin({ host, port }, probeTimeoutMs).then(hasClosed => {
+      this.#hasPeerClosedProbe = hasClosed
+    })
   }
 
   #isSilent(nowMs: number, limits: PeerLimits): boolean {
