@@ -72,7 +72,7 @@ export function backupSourceOf(options: SourceOptions): BackupSource {
 export async function withBackupFolder<T>(
   backup: string,
   options: SourceOptions,
-  work: (directory: string, stored?: ObtainedBackup['stored']) => Promise<T>
+  work: (directory: string, obtained?: ObtainedBackup) => Promise<T>
 ): Promise<T> {
   if (!isBackupName(backup)) return await work(backupFolder(backup))
   const scratch = scratchFolder(options.data)
@@ -81,7 +81,7 @@ export async function withBackupFolder<T>(
     const obtained = await obtainBackup(backupSourceOf(options), backup, scratch)
     if (!options.json)
       for (const text of signatureWarnings(obtained)) note(`warning: ${clean(text)}`)
-    return await work(obtained.folder, obtained.stored)
+    return await work(obtained.folder, obtained)
   } finally {
     cleanUp()
   }

@@ -62,10 +62,11 @@ async function runVerify(backup: string, options: SourceOptions): Promise<void> 
   const { manifest, signature } = await withBackupFolder(
     backup,
     options,
-    async (folder, stored) => ({
-      manifest: (await verifyBackup(folder)).reader.manifest,
-      signature: stored?.signature
-    })
+    async (folder, obtained) => {
+      const { manifest } = (await verifyBackup(folder)).reader
+      if (obtained?.passedOver) throw obtained.passedOver
+      return { manifest, signature: obtained?.stored?.signature }
+    }
   )
   const verdict = exclusionsOf(manifest).length === 0 ? 'complete and undamaged' : 'undamaged'
   if (options.json) printJson({ ...reportOf(backup, manifest), signature })

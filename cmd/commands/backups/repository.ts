@@ -12,6 +12,7 @@ import { openObjectStore } from '@ringset/operations/backup/repository/object-st
 import { downgradeBackupOf, levelOf } from '@ringset/operations/backup/repository/prune.ts'
 import { Repository } from '@ringset/operations/backup/repository/repository.ts'
 import { runBackup } from '@ringset/operations/backup/repository/run-backup.ts'
+import { isSigned } from '@ringset/operations/backup/repository/signatures.ts'
 import { exclusionsOf } from '@ringset/operations/backup/verify-backup.ts'
 import { exitCodeOf, exitCodes, reportFailure } from '@ringset/operations/cli/failure.ts'
 import {
@@ -319,12 +320,15 @@ async function runList(options: RepositoryOptions): Promise<void> {
   const forDowngrade = [...new Set(complete.map(one => one.clusterId))].map(id =>
     downgradeBackupOf(complete.filter(one => one.clusterId === id))
   )
-  const backups = found.map(one => ({
-    ...one,
-    version: one.position?.version ?? null,
-    clusterVersion: one.complete ? clusterVersionOf(levelOf(one)) : null,
-    keptForDowngrade: forDowngrade.includes(one)
-  }))
+  const backups = found.map(one => {
+    const level = one.complete ? levelOf(one) : undefined
+    return {
+      ...one,
+      version: one.position?.version ?? null,
+      clusterVersion: level === undefined ? null : clusterVersionOf(level),
+      keptForDowngrade: forDowngrade.includes(one)
+    }
+  })
   if (options.json) return printJson({ backups })
   if (backups.length === 0) return print('The repository has no backup.')
   const rows = backups.map(backup =>
@@ -352,9 +356,13 @@ async function runList(options: RepositoryOptions): Promise<void> {
     printText(`${clean(name)} is kept for a downgrade to version ${clusterVersion}.`)
   const warning = backups.map(one => replacementWarning(backups, one)).find(Boolean)
   if (warning) note(`warning: ${clean(warning)}`)
-  for (const { name, atMs } of backups) {
-    if (atMs > Date.now() + 60_000)
-      note(`warning: the clock was wrong when these backups were named: ${clean(name)}`)
+  for (const backup of backups) {
+    const name = clean(backup.name)
+    if (backup.complete && backup.position === undefined)
+      note(`warning: backups/${name}/position is missing or damaged`)
+    if (backup.atMs <= Date.now() + 60_000) continue
+    const doubt = isSigned(backup) ? '' : ', unless somebody else has planted them'
+    note(`warning: the clock was wrong when these backups were named${doubt}: ${name}`)
   }
 }
 

@@ -7,6 +7,7 @@ import {
   fetchBackup,
   findBackup,
   laterBackups,
+  passedOverError,
   replacementWarning,
   successorsFirst,
   unsignedError
@@ -59,6 +60,8 @@ export interface ObtainedBackup {
   readonly folder: string
   /** Undefined if the operator has named a folder, rather than a backup in the repository. */
   readonly stored?: StoredBackup | undefined
+  /** Set if `latest` has passed over a newer backup. */
+  readonly passedOver?: RingsetError | undefined
 }
 
 /** Unless `wanted` is already a folder, authenticates the backup and fetches it into `work`. */
@@ -71,8 +74,10 @@ export async function obtainBackup(
   const opened = await source.open(work)
   if (opened === undefined)
     throw new RingsetError('USAGE', 'specify the repository with --repository')
-  const backup = await findBackup(opened.repository, wanted, source.untilMs)
-  return await fetch(source, opened, backup, work, false)
+  const all = await opened.repository.backups()
+  const backup = await findBackup({ backups: async () => all }, wanted, source.untilMs)
+  const passedOver = wanted === 'latest' ? passedOverError(all, backup, source.untilMs) : undefined
+  return { ...(await fetch(source, opened, backup, work, false)), passedOver }
 }
 
 /** What the operator must know before trusting a backup from the repository. */
@@ -148,8 +153,34 @@ export async function obtainLaterBackup(
     // A backup that claims to be the current one is either forged, or has the current secrets.
     if (precedes.has(backup)) missed.push({ backup, error })
   }
+  for (const backup of possibleSuccessors(all, claimed, chosen)) {
+    const error = unsignedError(backup)
+    if (await opened!.repository.hasLostSignature(backup)) missed.push({ backup, error })
+    warnings.push(
+      `${error.message}. If its cluster was restored from this one, it has later secrets and revocations, which this restore lacks.`
+    )
+  }
   const [first] = missed
   return { backup: later, failure: first && unreadableSecrets(first.backup, first.error) }
+}
+
+/**
+ * The newest backup of each later cluster that seems unrelated to a signed backup, but whose list
+ * of ancestors anyone may have emptied. It may also be the empty replacement of a lost cluster.
+ */
+function possibleSuccessors(
+  all: readonly StoredBackup[],
+  related: readonly Pick<StoredBackup, 'clusterId'>[],
+  chosen: Pick<StoredBackup, 'atMs'> & Partial<StoredBackup>
+): StoredBackup[] {
+  if (!isSigned(chosen)) return []
+  const verified = all.filter(({ signature }) => signature === 'valid')
+  const known = new Set([...related, ...verified].map(({ clusterId }) => clusterId))
+  const later = all
+    .filter(one => one.isComplete && one.atMs > chosen.atMs)
+    .filter(one => !isSigned(one) && !known.has(one.clusterId))
+    .sort((a, b) => a.atMs - b.atMs)
+  return [...new Map(later.map(one => [one.clusterId, one])).values()]
 }
 
 /**

@@ -280,6 +280,50 @@ it('warns about a newer backup whose signature and position were removed', async
   expect(await restore('latest')).toMatchObject({ atMs: 2, warnings })
 })
 
+it.for(['missing', 'stripped'])('a check reports a newest position that is %s', async how => {
+  const path = `backups/${nameOf(3)}/position`
+  if (how === 'missing') objects.delete(path)
+  else editJson(path, () => ({ epoch: 0, entries: 0 }))
+  await expect(checkBackup(open(keys), {})).rejects.toThrow(path)
+  const source = { open: async () => ({ repository: open(keys) }), identities: identity }
+  const work = mkdtempSync(join(root, 'work-'))
+  const { passedOver } = await obtainBackup({ ...source, onProgress() {} }, 'latest', work)
+  expect(passedOver?.message).toContain(path)
+})
+
+it("removing a successor's ancestors does not bring earlier secrets back unnoticed", async () => {
+  const signers = await deriveSigningKeys(await generateIdentity())
+  await backUp(6, { signers, clusterId: 'bb', to: signers[0]!.recipient })
+  const path = `backups/${nameOf(6, 'bb')}`
+  // This is also what the empty replacement of a lost cluster looks like.
+  editJson(`${path}/position`, old => ({ ...old, ancestors: [] }))
+  const warnings = [expect.stringContaining(nameOf(6, 'bb'))]
+  expect(await restore(nameOf(3))).toMatchObject({ warnings })
+  await expect(restore('latest')).rejects.toThrow(`${nameOf(6, 'bb')} (not signed with your key)`)
+  editJson(`${path}/position`, old => ({ ...old, signatures: undefined }))
+  await expect(restore(nameOf(3))).rejects.toThrow('Earlier secrets may be compromised')
+  objects.delete(`${path}/position`)
+  await expect(restore(nameOf(3))).rejects.toThrow('Earlier secrets may be compromised')
+  editJson(`${path}/index`, old => ({ ...old, sums: undefined }))
+  expect(await restore(nameOf(3))).toMatchObject({ warnings })
+})
+
+it('neither junk nor an index with huge sizes stops pruning', async () => {
+  const huge = Array.from({ length: 5_000 }, () => [fileId(9), 8e12] as [string, number])
+  await open([]).complete(nameOf(8), { format: 1, recipients: [], entries: [], files: huge })
+  objects.set(`backups/${nameOf(9)}/index`, Buffer.from('x'))
+  objects.set('files/aa/plain/unused.0', Buffer.from('x'))
+  const junk: string[] = []
+  const policy = { keepLast: 4, keepDaily: 0, keepWeekly: 0, keepMonthly: 0 }
+  const own = { name: nameOf(3), clusterId: 'aa', atMs: 3 }
+  await prune(open(keys), own, ['files/aa/plain/unused.0'], policy, name => junk.push(name))
+  expect([junk, objects.has('files/aa/plain/unused.0')]).toEqual([[nameOf(9)], false])
+  // Nor is either of them kept for a downgrade, although neither has a feature level.
+  expect(await pruneTo(2)).toEqual([nameOf(9), nameOf(8)])
+  objects.set(`backups/${nameOf(2)}/index`, Buffer.from('x'))
+  await expect(pruneTo(2)).rejects.toMatchObject({ code: 'BACKUP_DAMAGED' })
+})
+
 it('an unsigned backup needs the option, and its secrets are marked as unverified', async () => {
   objects.clear()
   await backUp(1, { signers: [] })

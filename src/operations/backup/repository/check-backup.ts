@@ -1,6 +1,6 @@
 import { RingsetError } from '@ringset/base/errors.ts'
 import { groupFileName } from '../backup-folder.ts'
-import { unsignedError } from './fetch-backup.ts'
+import { passedOverError, unsignedError } from './fetch-backup.ts'
 import { filesPrefix, partsOf, type Repository, type StoredBackup } from './repository.ts'
 import { isSigned } from './signatures.ts'
 
@@ -45,14 +45,20 @@ export async function checkBackup(
       'the repository has no complete backup of this cluster'
     )
   }
+  const passedOver = passedOverError(all, backup)
+  if (passedOver !== undefined) throw passedOver
   const { name, clusterId, objects } = backup
   const { entries, files, recipients, sums } = await repository.index(backup)
   const isExcused =
     wanted.hasNewKeys && !all.some(one => one.clusterId === clusterId && isSigned(one))
   if (repository.keys.length > 0 && !isSigned(backup) && !isExcused) throw unsignedError(backup)
-  const parts = entries.flatMap(([, sizeBytes], i) => partsOf(`backups/${name}/${i}`, sizeBytes))
-  const lost = parts.find(part => !objects.includes(part))
-  if (lost) throw new RingsetError('BACKUP_DAMAGED', `the repository is missing ${lost}`)
+  // Expand one entry or file at a time, because an unsigned index can claim billions of parts.
+  const parts = entries.flatMap(([, sizeBytes], i) => {
+    const own = partsOf(`backups/${name}/${i}`, sizeBytes)
+    const lost = own.find(part => !objects.includes(part))
+    if (lost) throw new RingsetError('BACKUP_DAMAGED', `the repository is missing ${lost}`)
+    return own
+  })
   const partSums = sums?.entries.flat()
   const sumOf = new Map(parts.map((part, i) => [part, partSums?.[i]]))
   const verify = (part: string) => repository.verify(part, sumOf.get(part))
@@ -65,7 +71,8 @@ export async function checkBackup(
     }
     await verifySample(verify, parts, wanted.suspect)
   } else {
-    for (const part of [...parts, ...files.flatMap(partsOfFile)]) await verify(part)
+    for (const part of parts) await verify(part)
+    for (const file of files) for (const part of partsOfFile(file)) await verify(part)
   }
   const known = wanted.setIds?.map(groupFileName)
   if (known && entries.some(([entry]) => entry.startsWith('set-') && !known.includes(entry))) {

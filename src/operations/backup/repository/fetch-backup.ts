@@ -52,7 +52,7 @@ export async function findBackup(
   // already have made a backup.
   if (newest.every(({ clusterId }) => familyOf(backup).includes(clusterId))) return backup
   const names = successorsFirst(candidates, newest)
-    .map(({ name }) => name)
+    .map(one => (hasValid && !isSigned(one) ? `${one.name} (not signed with your key)` : one.name))
     .join(', ')
   const warnings = newest.flatMap(one => replacementWarning(candidates, one) ?? [])
   throw new RingsetError(
@@ -116,6 +116,29 @@ export function laterBackups(all: readonly StoredBackup[], chosen: DatedBackup):
     // Within one cluster, compare by log position, which is correct even if the clock was wrong.
     return at >= 0 && backup.clusterId === chosen.clusterId ? i < at : backup.atMs > chosen.atMs
   })
+}
+
+/**
+ * Returns an error if `latest` was made before a backup that ranks below it only by a position that
+ * is missing or not authentic.
+ */
+export function passedOverError(
+  all: readonly StoredBackup[],
+  latest: StoredBackup,
+  untilMs = Date.now()
+): RingsetError | undefined {
+  const newer = all.find(
+    one =>
+      one.isComplete &&
+      one.clusterId === latest.clusterId &&
+      one.atMs > latest.atMs &&
+      one.atMs <= untilMs &&
+      (one.position === undefined || (isSigned(latest) && !isSigned(one)))
+  )
+  if (newer === undefined) return undefined
+  const path = `backups/${newer.name}/position`
+  const text = `${path} is missing, damaged or not signed, so the latest usable backup is the older ${latest.name}`
+  return new RingsetError('BACKUP_DAMAGED', text, { path, remedy: 'Make a new backup.' })
 }
 
 /** The error for a backup that no available key has signed. */

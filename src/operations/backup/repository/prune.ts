@@ -1,6 +1,7 @@
+import { RingsetError } from '@ringset/base/errors.ts'
 import { oldestLevel } from '@ringset/routing-table/feature-level.ts'
 import type { BackupSettings } from '@ringset/server/config/schema/backup-schema.ts'
-import { filesPrefix, partsOf, type Repository, type StoredBackup } from './repository.ts'
+import { type BackupIndex, filesPrefix, type Repository, type StoredBackup } from './repository.ts'
 import { isSigned } from './signatures.ts'
 
 const dayMs = 86_400_000
@@ -32,9 +33,9 @@ export function keptOf<T extends Pick<StoredBackup, 'atMs'>>(backups: T[], polic
 /** The highest feature level of version 4.0.0, the last that did not record a backup's level. */
 const lastUnrecordedLevel = 9
 
-/** A feature level that is high enough to restore the backup. */
-export function levelOf({ position }: Positioned): number {
-  return position?.level ?? (position?.ancestors ? lastUnrecordedLevel : oldestLevel)
+/** A feature level that is high enough to restore the backup. Unknown without its position. */
+export function levelOf({ position }: Positioned): number | undefined {
+  return position && (position.level ?? (position.ancestors ? lastUnrecordedLevel : oldestLevel))
 }
 
 /**
@@ -43,7 +44,7 @@ export function levelOf({ position }: Positioned): number {
  * @param backups the complete backups of one cluster, newest first.
  */
 export function downgradeBackupOf<T extends Positioned>(backups: readonly T[]): T | undefined {
-  return backups.find(backup => levelOf(backup) < levelOf(backups[0]!))
+  return backups.find(backup => (levelOf(backup) ?? Infinity) < (levelOf(backups[0]!) ?? 0))
 }
 
 /**
@@ -51,12 +52,14 @@ export function downgradeBackupOf<T extends Positioned>(backups: readonly T[]): 
  * @param newest the backup that was just verified.
  * @param earlierFiles the file objects that existed before that backup started. Newer objects may
  * belong to a concurrent run.
+ * @param onJunk called with the name of each unsigned backup whose index cannot be read.
  */
 export async function prune(
   repository: Repository,
   newest: Pick<StoredBackup, 'name' | 'clusterId' | 'atMs'>,
   earlierFiles: Iterable<string>,
-  policy: Policy
+  policy: Policy,
+  onJunk: (name: string) => void = () => {}
 ): Promise<string[]> {
   const all = (await repository.backups()).filter(backup => backup.clusterId === newest.clusterId)
   const complete = all.filter(({ isComplete }) => isComplete)
@@ -71,16 +74,36 @@ export async function prune(
     backup => !backup.isComplete && Math.abs(newest.atMs - backup.atMs) < abandonedMs
   )
   for (const backup of all) if (backup.name === newest.name) kept.add(backup)
-  const unused = new Set(running.length > 0 ? [] : earlierFiles)
+  const used = new Set<string>()
   // Read all indexes first, so that a damaged index aborts pruning before anything is deleted.
   for (const backup of kept) {
-    const { files, recipients } = await repository.index(backup)
-    const prefix = filesPrefix(backup.clusterId, recipients)
-    for (const [id, size] of files)
-      for (const part of partsOf(prefix + id, size)) unused.delete(part)
+    const index = await indexOf(repository, backup)
+    if (index === undefined) onJunk(backup.name)
+    const prefix = filesPrefix(backup.clusterId, index?.recipients ?? [])
+    for (const [id] of index?.files ?? []) used.add(prefix + id)
   }
+  // Go by the objects that exist, because the sizes in a forged index can claim billions of parts.
+  const unused = [...(running.length > 0 ? [] : earlierFiles)].filter(
+    part => !used.has(part.replace(/\.\d+$/, ''))
+  )
   const old = all.filter(backup => !kept.has(backup) && !running.includes(backup))
   for (const backup of old) await repository.remove(backup)
   for (const object of unused) await repository.store.remove(object)
   return old.map(({ name }) => name)
+}
+
+/** Undefined for junk, which anyone can add to a signed repository and must not stop pruning. */
+async function indexOf(
+  repository: Repository,
+  backup: StoredBackup
+): Promise<BackupIndex | undefined> {
+  try {
+    return await repository.index(backup)
+  } catch (error) {
+    if (!(error instanceof RingsetError) || error.code === 'REPOSITORY_FAILED') throw error
+    if (repository.keys.length > 0 && !isSigned(backup)) return undefined
+    if (error.code !== 'BACKUP_DAMAGED') throw error
+    const remedy = `Old backups are kept until you repair or delete backups/${backup.name}.`
+    throw new RingsetError(error.code, error.message, { ...error.facts, remedy }, error)
+  }
 }

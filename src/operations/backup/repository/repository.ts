@@ -141,12 +141,21 @@ export class Repository {
   /** Reads a backup's index. That of a signed backup is authentic, and has `sums`. */
   async index(backup: Pick<StoredBackup, 'name' | 'position' | 'signature'>): Promise<BackupIndex> {
     const { name, position, signature } = backup
-    const path = `backups/${name}/index`
     if (signature === 'invalid') throw altered(`backups/${name}/position`)
-    const content = await this.#read(
-      path,
-      isSigned(backup) ? (position?.indexSum ?? '') : undefined
-    )
+    if (isSigned(backup)) return await this.#index(name, position?.indexSum ?? '')
+    return { ...(await this.#index(name)), sums: undefined }
+  }
+
+  /** Whether a backup was signed when it was made, and its signature is now broken or missing. */
+  async hasLostSignature({ name, signature }: StoredBackup): Promise<boolean> {
+    if (signature !== 'none') return signature === 'invalid'
+    return (await this.#index(name).catch(() => undefined))?.sums !== undefined
+  }
+
+  /** @param sum the authentic checksum of a signed index. */
+  async #index(name: string, sum?: string): Promise<BackupIndex> {
+    const path = `backups/${name}/index`
+    const content = await this.#read(path, sum)
     let json: { format?: number }
     try {
       json = { ...JSON.parse(`${gunzipSync(content, { maxOutputLength: indexMaxBytes })}`) }
@@ -156,8 +165,8 @@ export class Repository {
     if (typeof json.format === 'number' && json.format > 1)
       throw new RingsetError('FORMAT_TOO_NEW', `${name} was written by a newer version`)
     const { data } = indexSchema.safeParse(json)
-    if (data === undefined || (isSigned(backup) && data.sums === undefined)) throw damaged(path)
-    return isSigned(backup) ? data : { ...data, sums: undefined }
+    if (data === undefined || (sum !== undefined && data.sums === undefined)) throw damaged(path)
+    return data
   }
 
   /** Signs a backup whose parts are stored, and marks it as complete. */

@@ -36,7 +36,7 @@ export interface BackupRun extends CreatedBackup {
   readonly repaired: number
   /** Names of the deleted backups. */
   readonly pruned: readonly string[]
-  /** See `replacementWarning`. */
+  /** See `replacementWarning`, and `onJunk` of `prune`. */
   readonly warning: string | undefined
 }
 
@@ -77,8 +77,13 @@ export async function runBackup(
       }
     })
     const { name, copied, repaired, earlierFiles } = upload
-    const pruned = await prune(repository, { name, clusterId, atMs }, earlierFiles, settings)
-    const warning = replacementWarning(await repository.backups(), { clusterId, atMs })
+    const own = { name, clusterId, atMs }
+    const warnings: string[] = []
+    const pruned = await prune(repository, own, earlierFiles, settings, junk =>
+      warnings.push(`backups/${junk} is neither signed nor readable: delete it.`)
+    )
+    const replaced = replacementWarning(await repository.backups(), own)
+    const warning = [replaced ?? [], warnings].flat().join(' ') || undefined
     return { ...created, name, copied, repaired, pruned, warning }
   } catch (error) {
     await upload.abandon().catch(() => {})
