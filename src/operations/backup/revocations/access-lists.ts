@@ -21,8 +21,8 @@ export async function readAccess(control: ClusterControl): Promise<HistoryWithRo
  * set has no leader, or that slots are moving.
  */
 export async function readBans(control: ClusterControl) {
-  const [{ isComplete }, replicas] = await readAccess(control)
-  const byUid = new Map(replicas.flatMap(bansIn).map(ban => [ban.uid, ban]))
+  const [{ table, isComplete }, replicas] = await readAccess(control)
+  const byUid = new Map(bansIn(table, replicas).map(ban => [ban.uid, ban]))
   const bans = [...byUid.values()].sort((a, b) => (a.uid < b.uid ? -1 : 1))
   return { bans, isPartial: !isComplete }
 }

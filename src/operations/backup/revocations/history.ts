@@ -10,6 +10,7 @@ import {
 import { isGroup, parseSession } from '@ringset/protocol/session.ts'
 import { decodeRecord, slotRowName } from '@ringset/router/rows'
 import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
+import { ownersOf } from '@ringset/routing-table/runs.ts'
 import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import { detachedMachine } from '@ringset/server/node/backup/whole-log.ts'
 import type { ResponseOf } from '@ringset/server/services/control/control-source.ts'
@@ -135,9 +136,25 @@ export function historyOf(
   }
 }
 
+/**
+ * The router replicas, without their rows of slots that another set owns. Those are left over from
+ * a move, or copied ahead of one, and may be stale. They count only if the owner was not read.
+ */
+function ownedRows(table: RoutingTable, replicas: readonly ReplicaData[]): ReplicaData[] {
+  const owners = ownersOf(table.runs)
+  const routers = replicas.filter(({ set }) => set !== '')
+  const read = new Set(routers.map(({ set }) => set))
+  return routers.map(replica => {
+    const counts = (owner = '') => owner === replica.set || !read.has(owner)
+    const rows = [...replica.rows].filter(([key]) => counts(owners[slotRowName(key).slot]))
+    return { ...replica, rows: new Map(rows) }
+  })
+}
+
 export function chosenDataOf(history: History, replicas: readonly ReplicaData[]): ChosenData {
   const routers = replicas.filter(({ set }) => set !== '')
-  const records = routers.flatMap(recordsIn).flatMap(({ dueAtMs, isTask, value, ...place }) => {
+  const owned = ownedRows(history.table, replicas)
+  const records = owned.flatMap(recordsIn).flatMap(({ dueAtMs, isTask, value, ...place }) => {
     return isTask || isUnexpired(dueAtMs)
       ? { ...place, value: recordFields(revocationRecords.log, value) ?? {} }
       : []
@@ -145,7 +162,9 @@ export function chosenDataOf(history: History, replicas: readonly ReplicaData[])
   // Several sets may have a copy of a group. Only its home has the invitation.
   const copies = routers.flatMap(groupsIn).sort((a, b) => a.version - b.version)
   const invitations = new Map(
-    copies.flatMap(({ name, invitation }) => (invitation ? [[name, invitation] as const] : []))
+    owned
+      .flatMap(groupsIn)
+      .flatMap(({ name, invitation }) => (invitation ? [[name, invitation] as const] : []))
   )
   const groups = new Map<string, GroupFacts>()
   for (const { name, createdAtMs, owner, dissolved } of copies) {
@@ -159,13 +178,16 @@ export function chosenDataOf(history: History, replicas: readonly ReplicaData[])
 export const isUnexpired = (untilMs: number): boolean => untilMs === 0 || untilMs > Date.now()
 
 /** The banned users in these rows, each with the wall-clock time of the ban. */
-export function bansIn({ set, rows }: ReplicaData): { uid: string; sinceMs: number }[] {
+export function bansIn(
+  table: RoutingTable,
+  replicas: readonly ReplicaData[]
+): { uid: string; sinceMs: number }[] {
   const { access } = detachedMachine()
-  return (set === '' ? [] : [...rows.keys()].map(slotRowName)).flatMap(
-    ({ slot, kind, id: uid }) => {
+  return ownedRows(table, replicas).flatMap(({ rows }) =>
+    [...rows.keys()].map(slotRowName).flatMap(({ slot, kind, id: uid }) => {
       const sinceMs = kind === 'access' ? access.bannedSinceMs(rows, slot, uid) : 0
       return sinceMs > 0 ? { uid, sinceMs } : []
-    }
+    })
   )
 }
 
