@@ -44,7 +44,9 @@ export const featureLevels = {
   /** A router leader tells the other replicas which gateway leases are overdue. */
   overdueLeases: 10,
   /** What an API key creates names that key, and stops working if the key is declared leaked. */
-  leakedKeys: 10
+  leakedKeys: 10,
+  /** A bot's key records the last sign-out before it, so that any later one revokes it. */
+  botSignOuts: 10
 } as const
 
 /** The highest feature level that this program knows. */

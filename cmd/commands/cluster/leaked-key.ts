@@ -37,8 +37,11 @@ export function revokeLeaked(name: string, options: LeakOptions): Promise<readon
 
 const titleOf = ({ key }: LeakReport): string => `the key ${key.name} (id ${key.id})`
 
-function listLines(title: string, { disabled }: LeakReport): string[] {
-  const tokens = { tokens: ['all that it issued. Their users need a new one from your back end'] }
+function listLines(title: string, { key, sinceMs, disabled }: LeakReport): string[] {
+  const since = sinceMs > key.createdAtMs ? ` since ${new Date(sinceMs).toISOString()}` : ''
+  const tokens = {
+    tokens: [`all that it issued${since}. Their users need a new one from your back end`]
+  }
   return section(title, { ...tokens, ...disabled })
     .slice(1)
     .map(clean)

@@ -6,6 +6,7 @@ import type { RecordChange } from '@ringset/protocol/packets/record-kinds.ts'
 import { botSuffix, isBotUid, isUid, p2pSession, parseSession } from '@ringset/protocol/session.ts'
 import { requireOpen } from '@ringset/routing-table/access/credentials.ts'
 import { isLeaked, type KeyStamp } from '@ringset/routing-table/access/leaked-keys.ts'
+import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
 import type { UserKeys } from '@ringset/server/services/foundation/callers/user-keys.ts'
 import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
 import type { UserCalls } from '@ringset/server/services/foundation/context/user-calls.ts'
@@ -53,17 +54,19 @@ export class Bots {
 
   /**
    * Returns the bot, or undefined if it does not exist, is banned or is deactivated. A key or a
-   * webhook that a leaked API key has set is omitted.
+   * webhook that a leaked API key has set is omitted, and so is a key from before a ban.
    */
   async active(uid: string): Promise<StoredBot | undefined> {
     requireOpen(this.#context.table().table, uid)
     const bot = await this.#bots.get(uid, uid)
-    if (bot === undefined || (await this.#context.asBackend().isBanned(uid))) return undefined
+    if (bot === undefined) return undefined
+    const { bannedSinceMs, notBeforeMs } = await this.#accessOf(uid)
+    if (bannedSinceMs > 0) return undefined
     const { table } = this.#context.table()
-    const { keyHash, keyStamp, webhook } = bot.value
+    const { keyHash, keyStamp, keyNotBeforeMs = Infinity, webhook } = bot.value
     return {
       ...bot.value,
-      keyHash: isLeaked(table, keyStamp) ? '' : keyHash,
+      keyHash: isLeaked(table, keyStamp) || keyNotBeforeMs < notBeforeMs ? '' : keyHash,
       webhook: isLeaked(table, webhook?.keyStamp) ? undefined : webhook
     }
   }
@@ -138,7 +141,9 @@ export class Bots {
       createdAtMs: value.createdAtMs,
       // Show only the origin, because the rest of the URL may be secret.
       webhookOrigin: value.webhook && new URL(value.webhook.url).origin,
-      webhookError: (await this.#deliveries.get(uid))?.value.error,
+      webhookError: isLeaked(this.#context.table().table, value.webhook?.keyStamp)
+        ? 'disabled, because it was set with a leaked API key'
+        : (await this.#deliveries.get(uid))?.value.error,
       commands: await this.commands(uid)
     }))
     return { ...page, bots: await Promise.all(bots) }
@@ -181,6 +186,10 @@ export class Bots {
     await this.#commands.put(uid, '', cleaned)
   }
 
+  async #accessOf(uid: string) {
+    return (await this.#context.asBackend().request(uid, 'LOOKUP', { uids: [uid] })).users[0]!
+  }
+
   async #existing(uid: string): Promise<Item<StoredBot>> {
     const bot = await this.#bots.get(uid, uid)
     if (bot === undefined) throw new RingsetError('ACCOUNT_NOT_FOUND', `there is no bot ${uid}`)
@@ -201,7 +210,11 @@ export class Bots {
     const bot: StoredBot = { keyHash: '', createdAtMs: nowMs, ...before?.value }
     const keyParts = [Buffer.from(uid), randomBytes(32)].map(part => part.toString('base64url'))
     const key = newKey ? botKeyPrefix + keyParts.join('.') : undefined
-    if (key !== undefined) Object.assign(bot, { keyHash: hashOfApiKey(key), keyStamp })
+    if (key !== undefined) {
+      const isBound = hasLevel(this.#context.table().table, featureLevels.botSignOuts)
+      const keyNotBeforeMs = isBound ? (await this.#accessOf(uid)).notBeforeMs : undefined
+      Object.assign(bot, { keyHash: hashOfApiKey(key), keyStamp, keyNotBeforeMs })
+    }
     const secret = `whsec_${randomBytes(32).toString('base64')}`
     const changes: RecordChange[] = []
     if (url) {

@@ -8,6 +8,8 @@ const bot = z.looseObject({
   keyHash: z.string(),
   /** Set if an API key created the bot's current key. */
   keyStamp: z.string().optional(),
+  /** The bot's `notBeforeMs` when it got its key. A later ban or sign-out raises that time. */
+  keyNotBeforeMs: z.number().optional(),
   createdAtMs: z.number(),
   /** `isTrusted` means that an operator supplied the URL, so it may point to a private address. */
   webhook: z

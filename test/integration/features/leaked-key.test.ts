@@ -53,7 +53,9 @@ async function entrench(site: Site, key: string, name: string): Promise<Access> 
     keys
   })
   await api('schedule-message', { from: uid, group, text: 'a', atMs: Date.now() + 3_600_000 })
+  const { ticket } = await site.call('second-factor/begin', { password }, account.token)
   return {
+    'second-factor ticket': site => site.call('second-factor/state', { ticket }),
     token: site => site.callApi('list-conversations', { uid }, token),
     'token at the entry point': site => site.call('profiles', { uids: [] }, token),
     bot: site => site.callApi('list-messages', { group }, bot.key),
@@ -158,12 +160,15 @@ describe('a leaked key', { timeout }, () => {
     const [late, replaced] = [await bot('late'), (await former.api.createBot({ uid: 'old' })).key!]
     const { code } = await former.api.inviteAccount({ uid: 'ann' })
     await former.call('invitation/accept', { code, password })
+    const banned = (await former.api.createBot({ uid: 'banned' })).key!
     const [backup, until] = [await former.backUp(), Date.now()]
-    await former.cli.json('app', 'key', 'revoke', 'shop', '--leaked', '--since', since, '--yes')
+    await former.api.banUser({ uid: 'banned:bot' })
+    const leak = ['app', 'key', 'revoke', 'shop', '--leaked', '--since', since, '--yes']
+    expect((await former.cli.run(...leak)).stdout).toContain(`issued since ${since}`)
     await former.cli.json('app', 'key', 'revoke', 'rotated', '--yes')
     await former.api.updateBot({ uid: 'old:bot', newKey: true })
     await former.api.banUser({ uid: 'ann' })
-    const secrets = Object.entries({ key, rotated, valid, early, late, replaced })
+    const secrets = Object.entries({ key, rotated, valid, early, late, replaced, banned })
     const access: Access = {
       ...Object.fromEntries(
         secrets.map(([name, one]) => [name, (site: Site) => site.callApi('get-key', {}, one)])
@@ -172,7 +177,7 @@ describe('a leaked key', { timeout }, () => {
     }
     await eventually(() => working(former, access)).toEqual(['valid', 'early'])
     expect(await former.cli.json('user', 'list', '--banned')).toMatchObject({
-      users: [{ uid: 'ann' }]
+      users: [{ uid: 'ann' }, { uid: 'banned:bot' }]
     })
     await former.test.killAll()
 
@@ -193,6 +198,53 @@ describe('a leaked key', { timeout }, () => {
 })
 
 describe('other ways to gain access', { timeout }, () => {
+  it("any ban revokes a bot's key for good, but not its next key", async () => {
+    const site = await Site.start()
+    const { api, test } = site
+    const [access, uid]: [Access, string] = [{}, 'one:bot']
+    const backend = test.logicClient()
+    await api.createBot({ uid })
+    const lockOuts = {
+      ban: () => api.banUser({ uid }).then(() => api.unbanUser({ uid })),
+      deactivation: () => api.deactivateUser({ uid }).then(() => api.reactivateUser({ uid })),
+      'ban by a logic client': () => backend.ban(uid).then(() => backend.unban(uid)),
+      none: async () => {}
+    }
+    for (const [name, lockOut] of Object.entries(lockOuts)) {
+      const { key } = await api.updateBot({ uid, newKey: true })
+      await lockOut()
+      access[name] = site => site.callApi('get-key', {}, key!)
+      expect(await working(site, access)).toEqual(name === 'none' ? [name] : [])
+    }
+  })
+
+  it('a key leaves a trace when it grants or removes access, or sets a webhook', async () => {
+    const site = await Site.start()
+    const key = await newKey(site, 'shop')
+    const [group, uids] = ['g', ['bob']]
+    const calls: [method: string, body: object, title?: string][] = [
+      ['create-group', { group, owner: 'ann', members: ['bob', 'cy', 'di'] }, 'Create group g'],
+      ['update-group', { group, settings: { title: 'Routine' } }],
+      ['update-group', { group, settings: { posting: 'admins' } }, 'Change group g'],
+      ['set-group-role', { group, uids, role: 'member' }, 'Make bob member of group g'],
+      ['mute-group-members', { group, uids }, 'Mute bob in group g'],
+      ['remove-group-members', { group, uids: ['cy'] }, 'Remove cy from group g'],
+      ['leave-group', { group, uid: 'di' }, 'Let di leave group g'],
+      ['update-room', { room: 'r', ban: uids, exact: true }, 'Change room r, ban bob'],
+      ['update-conversation', { uid: 'ann', to: 'bob', settings: { blocked: true } }, 'Block'],
+      ['update-retention', { uid: 'ann', group, policy: { maxCount: 1 } }, 'Update the timer'],
+      ['create-bot', { uid: 'spy', webhookUrl: 'https://spy.example/' }, 'Create the bot spy:bot']
+    ]
+    for (const [method, body] of calls) await site.callApi(method, body, key)
+    type Audit = { entries: { action: string }[] }
+    const { entries } = await site.cli.json<Audit>('app', 'audit', '--actor', 'shop')
+    expect(entries.map(({ action }) => action).reverse()).toEqual(
+      calls.flatMap(([, , title]) => (title ? expect.stringContaining(title) : []))
+    )
+    await site.cli.json('app', 'key', 'revoke', 'shop', '--leaked', '--yes')
+    expect((await site.api.listBots({})).bots[0]!.webhookError).toContain('leaked API key')
+  })
+
   it("the chat page replaces only its own administrator's invitations", async () => {
     const site = await Site.start()
     const administrator = async (uid: string) => {

@@ -103,8 +103,8 @@ export interface Idempotency {
 export interface Audit<Request> {
   /**
    * With `people`, only operators' calls are recorded. Use it for routine back-end calls, which
-   * would fill the log, but never for a call that grants lasting access. A function returns whether
-   * a back end's call is recorded too.
+   * would fill the log, but never for a call that grants or removes lasting access. A function
+   * returns whether a back end's call is recorded too.
    */
   readonly of: 'all' | 'people' | ((request: Request) => boolean)
   /**

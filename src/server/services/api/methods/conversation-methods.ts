@@ -60,7 +60,13 @@ export const conversationMethods = {
     }
   },
   updateConversation: {
-    audit: { of: 'people', title: ({ uid }) => `Change conversation settings for ${uid}` },
+    audit: {
+      of: ({ settings }) => settings?.blocked !== undefined,
+      title: ({ uid, settings: { blocked } = {}, ...place }) =>
+        blocked === undefined
+          ? `Change conversation settings for ${uid}`
+          : `${blocked ? 'Block' : 'Unblock'} ${sessionAt(uid, place)} for ${uid}`
+    },
     names: request => namesAt(request.uid, request),
     async run(request, call) {
       const { uid, settings: { blocked, accepted, ...others } = {} } = request

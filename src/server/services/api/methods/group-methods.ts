@@ -25,6 +25,9 @@ const groupName = ({ group }: OfGroup): string[] => [group]
 const withUsers = ({ group, uids }: OfUsers): string[] => [group, ...uids]
 const withUser = ({ group, uid }: OfUser): string[] => [group, uid]
 
+/** The settings that decide who can enter a group, read it, and write to it. */
+const accessSettings = ['joining', 'adding', 'history', 'reading', 'posting', 'status'] as const
+
 const statusChanges: Record<string, { verb: string; effect: string } | undefined> = {
   archived: {
     verb: 'Archive',
@@ -49,12 +52,12 @@ async function shownGroup(request: OfGroup, call: Call) {
 }
 
 /** Summarizes a list of users for the audit log. */
-const some = (uids: readonly string[]): string =>
+export const some = (uids: readonly string[]): string =>
   uids.length > 3 ? `${uids.length} users` : uids.join(', ')
 
 export const groupMethods = {
   createGroup: {
-    audit: { of: 'people', title: ({ group }) => `Create group ${group}` },
+    audit: { of: 'all', title: ({ group }) => `Create group ${group}` },
     names: ({ group, owner, members }) => [group, owner, ...members],
     run(request, call) {
       const members = [...new Set([request.owner, ...request.members])]
@@ -96,9 +99,7 @@ export const groupMethods = {
   },
   updateGroup: {
     audit: {
-      // These settings decide who can enter the group, and who can read it.
-      of: ({ settings }) =>
-        !!(settings?.joining || settings?.adding || settings?.history || settings?.reading),
+      of: ({ settings }) => accessSettings.some(name => settings?.[name]),
       title: ({ group, settings }) =>
         `${statusChanges[settings?.status ?? '']?.verb ?? 'Change'} group ${group}`
     },
@@ -117,7 +118,7 @@ export const groupMethods = {
     run: (request, call) => groupOf(request, call).add(request.uids)
   },
   removeGroupMembers: {
-    audit: { of: 'people', title: ({ uids, group }) => `Remove ${some(uids)} from group ${group}` },
+    audit: { of: 'all', title: ({ uids, group }) => `Remove ${some(uids)} from group ${group}` },
     names: groupName,
     run: (request, call) => groupOf(request, call).remove(request.uids)
   },
@@ -134,13 +135,13 @@ export const groupMethods = {
     })
   },
   leaveGroup: {
-    audit: { of: 'people', title: ({ uid, group }) => `Let ${uid} leave group ${group}` },
+    audit: { of: 'all', title: ({ uid, group }) => `Let ${uid} leave group ${group}` },
     names: withUser,
     run: (request, call) => groupOf(request, call, request.uid).leave()
   },
   setGroupRole: {
     audit: {
-      of: ({ role }) => role !== 'member',
+      of: 'all',
       title: ({ uids, group, role }) => `Make ${some(uids)} ${role} of group ${group}`
     },
     confirmation: {
@@ -158,12 +159,12 @@ export const groupMethods = {
     }
   },
   muteGroupMembers: {
-    audit: { of: 'people', title: ({ uids, group }) => `Mute ${some(uids)} in group ${group}` },
+    audit: { of: 'all', title: ({ uids, group }) => `Mute ${some(uids)} in group ${group}` },
     names: groupName,
     run: (request, call) => groupOf(request, call).mute(request.uids, { untilMs: request.untilMs })
   },
   unmuteGroupMembers: {
-    audit: { of: 'people', title: ({ uids, group }) => `Unmute ${some(uids)} in group ${group}` },
+    audit: { of: 'all', title: ({ uids, group }) => `Unmute ${some(uids)} in group ${group}` },
     names: groupName,
     run: (request, call) => groupOf(request, call).unmute(request.uids)
   },
@@ -174,7 +175,7 @@ export const groupMethods = {
     run: ({ group, expiresAtMs }, { actor }) => actor.group(group).invite({ expiresAtMs })
   },
   revokeGroupInvitation: {
-    audit: { of: 'people', title: ({ group }) => `Revoke the invitation to group ${group}` },
+    audit: { of: 'all', title: ({ group }) => `Revoke the invitation to group ${group}` },
     names: groupName,
     run: (request, call) => groupOf(request, call).revokeInvitation()
   },

@@ -19,7 +19,7 @@ interface OwnRequest extends ConversationFields {
  * A method that does what the user `uid` can do in a client, and that an entry point may serve. It
  * must have the `tokens` scope: its results are not filtered by the key's other scopes.
  * @param action the start of the audit log title. Only methods with side effects need it.
- * @param audited `all` if the effect grants access that survives a sign-out.
+ * @param audited see `Audit.of`.
  */
 export function onBehalf<Request extends OwnRequest, Response, State>(
   run: Method<Request, Response, State>['run'],

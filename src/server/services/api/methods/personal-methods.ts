@@ -20,25 +20,33 @@ async function savedBy(uid: string, { records }: Call) {
 
 /** A user's privacy settings, timers, pins, saved messages and view of groups. */
 export const personalMethods: Partial<Methods> = {
-  updatePrivacy: onBehalf(({ uid, ...patch }, { asUser }) => {
-    let version = 0
-    return compareAndSet(async () => {
-      const request = { uid, version, ...patch } as PayloadOf<'PRIVACY'>
-      const stored = await asUser(uid).request(uid, 'PRIVACY', request)
-      const privacy = { ...stored, notify: stored.userLevel?.notify ?? 'all' }
-      version = stored.version
-      return hasValues(privacy, patch) ? privacy : conflict
-    })
-  }, 'Update the privacy settings'),
-  updateRetention: onBehalf(async (request, { asUser }) => {
-    const session = sessionAt(request.uid, request)
-    const { routingKey } = parseSession(session)
-    const { inherited, ...policy } = await exchangeRetention(
-      change => asUser(request.uid).request(routingKey, 'RETENTION', { session, ...change }),
-      request.policy
-    )
-    return { policy, inherited }
-  }, 'Update the timer of a conversation'),
+  updatePrivacy: onBehalf(
+    ({ uid, ...patch }, { asUser }) => {
+      let version = 0
+      return compareAndSet(async () => {
+        const request = { uid, version, ...patch } as PayloadOf<'PRIVACY'>
+        const stored = await asUser(uid).request(uid, 'PRIVACY', request)
+        const privacy = { ...stored, notify: stored.userLevel?.notify ?? 'all' }
+        version = stored.version
+        return hasValues(privacy, patch) ? privacy : conflict
+      })
+    },
+    'Update the privacy settings',
+    ({ firstMessage, groupAdds }) => !!(firstMessage || groupAdds)
+  ),
+  updateRetention: onBehalf(
+    async (request, { asUser }) => {
+      const session = sessionAt(request.uid, request)
+      const { routingKey } = parseSession(session)
+      const { inherited, ...policy } = await exchangeRetention(
+        change => asUser(request.uid).request(routingKey, 'RETENTION', { session, ...change }),
+        request.policy
+      )
+      return { policy, inherited }
+    },
+    'Update the timer of a conversation',
+    ({ policy }) => policy !== undefined
+  ),
   pinMessage: onBehalf(async ({ uid, msgid, pinned = true, ...place }, { asUser }) => {
     await asUser(uid).setPinned({ session: sessionAt(uid, place), msgid }, pinned)
   }, 'Pin or unpin a message'),

@@ -1,4 +1,5 @@
 import { type Methods, oneOf } from '../method.ts'
+import { some } from './group-methods.ts'
 
 export const roomMethods = {
   sendRoomMessage: {
@@ -27,7 +28,11 @@ export const roomMethods = {
     }
   },
   updateRoom: {
-    audit: { of: 'people', title: ({ room }) => `Change room ${room}` },
+    audit: {
+      of: 'all',
+      title: ({ room, ban, unban }) =>
+        `Change room ${room}${ban.length > 0 ? `, ban ${some(ban)}` : ''}${unban.length > 0 ? `, unban ${some(unban)}` : ''}`
+    },
     // Check ownership only of the room, because a tenant may ban any user from its own rooms.
     names: ({ room }) => [room],
     // A longer list is refused anyway.

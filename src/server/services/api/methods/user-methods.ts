@@ -1,5 +1,5 @@
 import { counted } from '@ringset/base/counted.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { ignoring, RingsetError } from '@ringset/base/errors.ts'
 import { within } from '@ringset/base/wait.ts'
 import { signToken } from '@ringset/net/clients/cluster-tokens.ts'
 import { apiOrigin, operatorOrigin } from '@ringset/net/clients/token.ts'
@@ -46,6 +46,14 @@ async function protectOperatorBan(call: Call, uid: string): Promise<void> {
   }
 }
 
+/**
+ * Replaces the key of a bot that is locked out. The lock-out itself revokes only keys from cluster
+ * version 4.1 on, and does not name the key in the revocation log.
+ */
+async function revokeBotKey(call: Call, uid: string): Promise<void> {
+  if (isBotUid(uid)) await (await call.userKeys())?.revoke(uid).catch(ignoring('BAD_REQUEST'))
+}
+
 const botSignOutEffect =
   "Revokes the bot's key. `ringset app bot update --new-key` creates a new one."
 
@@ -71,7 +79,9 @@ function changing(change: UserChange, verb: string, effect: string): Methods['ba
       }
       if (change === 'sign-out' && isBotUid(uid)) await (await call.userKeys())?.revoke(uid)
       const permitted = call.caller.key?.tenant ? byTenant(call, change) : change
-      return await call.asBackend().changeUser(uid, permitted)
+      const answer = await call.asBackend().changeUser(uid, permitted)
+      if (change === 'ban') await revokeBotKey(call, uid)
+      return answer
     }
   }
 }
@@ -126,6 +136,7 @@ function activating(change: 'deactivate' | 'reactivate', verb: string): Methods[
       }
       const cause = call.caller.key?.tenant ? 'tenant' : 'operator'
       const { groups, ...outcome } = await new Deactivations(call)[change](uid, cause)
+      if (change === 'deactivate') await revokeBotKey(call, uid)
       return {
         ...outcome,
         groups: groups.filter(({ group }) => call.caller.owns(group)),

@@ -8,6 +8,9 @@ export interface UserKeys {
   uidOf(key: string): string | undefined
   /** The `hashOfApiKey` of the user's valid key. Undefined if the user is deleted or banned. */
   hashOf(uid: string): Promise<string | undefined>
-  /** Revokes the user's key, which is the bot equivalent of signing out. */
+  /**
+   * Revokes the user's key, which is the bot equivalent of signing out. Rejects with BAD_REQUEST
+   * for a kind of bot that has no key.
+   */
   revoke(uid: string): Promise<void>
 }

@@ -81,13 +81,15 @@ export class Factors {
     throw new RingsetError('SECOND_FACTOR_REQUIRED', undefined, { ticket })
   }
 
-  /** Rejects with TICKET_EXPIRED, including after a new password, a sign-out or a ban. */
+  /** Rejects with TICKET_EXPIRED, including after a new password, a sign-out, a ban or a leak. */
   async open(secret: string, request: Step['request'], attempt?: string): Promise<Step> {
     const ticket = await this.tickets.open(secret, attempt)
     const { owner: uid, value } = ticket
     const signInId = value.signInId ?? value.issuedAtMs
-    if (await this.#context.callers.hasEnded({ uid, signInId })) expired()
-    return { uid, ticket, request, account: withPassword(await this.#accounts.get(uid), ticket) }
+    const account = await this.#accounts.get(uid)
+    const { keyStamp } = account ?? {}
+    if (await this.#context.callers.hasEnded({ uid, signInId, keyStamp })) expired()
+    return { uid, ticket, request, account: withPassword(account, ticket) }
   }
 
   async state({ uid, ticket, account, request }: Step) {
