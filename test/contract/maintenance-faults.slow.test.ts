@@ -223,6 +223,22 @@ it('of two simultaneous stops without a lease, at most one succeeds', async () =
   expect(world.nodes.m1!.isRunning || world.nodes.m2!.isRunning).toBe(true)
 })
 
+it.each(['before', 'during'])('a failed command keeps a drain from %s its own', async when => {
+  const drain = () => world.connect().node('g').calls.drainTransfer({ transfer: 'g', force: false })
+  if (when === 'before') await drain()
+  const steps: string[] = []
+  const stops = new Stops(world.connect(async step => void steps.push(step)))
+  const failed = stops.afterDrain(['g'], async () => {
+    if (when === 'during') await drain()
+    steps.length = 0
+    throw new Error('refused')
+  })
+  await expect(failed).rejects.toThrow('refused')
+  expect(world.nodes.g!.isDraining).toBe(true)
+  // A sample would delay the refusal while any node is frozen.
+  expect(steps).toEqual(['undrainTransfer request', 'undrainTransfer response'])
+})
+
 it('a forced restart ignores the refusal', async () => {
   crash('m3')
   await settled(restart(world.connect(), ['m1'], { force: true }))

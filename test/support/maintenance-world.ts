@@ -8,6 +8,7 @@ import { pause } from '@ringset/base/wait.ts'
 import { featureLevels } from '@ringset/routing-table/feature-level.ts'
 import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import { parseConfig } from '@ringset/server/config/config.ts'
+import { DrainClaims } from '@ringset/server/node/control/drain-handler.ts'
 import { MaintenanceGuard } from '@ringset/server/node/control/maintenance-guard.ts'
 import type {
   ClusterControl,
@@ -63,6 +64,7 @@ const blank = statusWith({
 export interface ModelNode {
   isRunning: boolean
   isDraining: boolean
+  claims: DrainClaims
   /** Whether it runs version 4.0, which has neither the new calls nor fencing. */
   isOld: boolean
   /** If true, it does not come back after a restart. */
@@ -117,6 +119,7 @@ export class MaintenanceWorld {
     await pause(restartMs)
     if (node.isBroken) return
     node.bootId++
+    node.claims = new DrainClaims()
     Object.assign(node, { isRunning: true, isDraining: false, isOld: this.startsOld })
   }
 
@@ -163,7 +166,8 @@ export class MaintenanceWorld {
         this.#atLeader(id, done => this.#arbiter.arbiter.changes.renewLease(holder, done)),
       stop: (_graceful, restart) => this.stop(id, restart)
     })
-    return { isRunning: true, isDraining: false, isOld: false, isBroken: false, bootId: 1, guard }
+    const flags = { isRunning: true, isDraining: false, isOld: false, isBroken: false }
+    return { ...flags, claims: new DrainClaims(), bootId: 1, guard }
   }
 
   #calls(id: string): Partial<ControlCalls> {
@@ -185,6 +189,11 @@ export class MaintenanceWorld {
     if (node.isOld) return old
     return {
       ...old,
+      drainTransfer({ claim }) {
+        node.claims.add(claim)
+        return setDraining(true)
+      },
+      undrainTransfer: ({ claim }) => setDraining(!node.claims.withdraw(claim) && node.isDraining),
       renewMaintenanceLease: request => node.guard.renewLease(request),
       checkStop: request => node.guard.checkStop(request).then(() => ({})),
       stopIfSafe: request => node.guard.stopIfSafe(request).then(() => ({}))

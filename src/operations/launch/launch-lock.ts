@@ -28,15 +28,18 @@ export async function withLaunchLock<T>(folder: DataFolder, work: () => Promise<
 
 /**
  * Runs `work` while no other command changes the folder's files or restarts its processes. Commands
- * in other folders are excluded by the maintenance lease. Throws ALREADY_RUNNING immediately.
+ * in other folders are excluded by the maintenance lease. Unlike that lease, the lock does not
+ * expire, because nothing could fence a suspended holder's writes to the folder. Throws
+ * ALREADY_RUNNING immediately.
  */
 export async function withFolderLock<T>(folder: DataFolder, work: () => Promise<T>): Promise<T> {
   const { rollLockFile } = folder
   // Try twice, because the first attempt may only remove a dead process's lock.
   if (!tryLock(rollLockFile) && !tryLock(rollLockFile)) {
-    const text = `another \`ringset node restart\`, \`ringset set\` or drill is working on ${folder.root}`
+    const pid = textOf(rollLockFile)?.split(' ')[0] ?? 'unknown'
+    const text = `another \`ringset node restart\`, \`ringset set\` or drill is working on ${folder.root} (pid ${pid})`
     throw new RingsetError('ALREADY_RUNNING', text, {
-      remedy: 'Wait for it to finish, and then retry.'
+      remedy: 'Wait for it to finish, and then retry. If it is suspended, resume or end it.'
     })
   }
   try {

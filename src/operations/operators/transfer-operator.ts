@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { pause } from '@ringset/base/wait.ts'
 import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
@@ -47,6 +48,8 @@ export interface DrainOptions {
   readonly threshold?: number | undefined
   /** Drain even if no other gateway of the set is up. */
   readonly force?: boolean | undefined
+  /** Lets `withdrawDrains` undo this request. */
+  readonly isRevocable?: boolean | undefined
   readonly onProgress?: ((progress: DrainProgress) => void) | undefined
 }
 
@@ -61,6 +64,7 @@ const stalledMs = 1_000
 export class TransferOperator {
   readonly #cluster: DrainedCluster
   readonly #timeoutMs: number
+  readonly #revocable: { node: DrainedNode; transfer: string; claim: string }[] = []
 
   /**
    * @param timeoutMs how long to wait for the next connection to close, in addition to the drain
@@ -80,7 +84,9 @@ export class TransferOperator {
     const { overMs, threshold = 0, force = false, onProgress } = options
     const startMs = performance.now()
     const { node, nodeId } = await this.#nodeOf(id)
-    const { changed } = await node.calls.drainTransfer({ transfer: id, overMs, force })
+    const claim = options.isRevocable ? randomUUID() : undefined
+    if (claim !== undefined) this.#revocable.push({ node, transfer: id, claim })
+    const { changed } = await node.calls.drainTransfer({ transfer: id, overMs, force, claim })
     const bound = (overMs ?? usualWindowMs) + this.#timeoutMs
     let total = 0
     let left = Number.POSITIVE_INFINITY
@@ -107,6 +113,15 @@ export class TransferOperator {
       }
       await pause(pollMs)
     }
+  }
+
+  /**
+   * Undoes the revocable drains, except those that somebody else has asked for too. It takes no
+   * sample, which would wait for any frozen node. Never rejects.
+   */
+  async withdrawDrains(): Promise<void> {
+    const requests = this.#revocable.splice(0)
+    await Promise.allSettled(requests.map(({ node, ...own }) => node.calls.undrainTransfer(own)))
   }
 
   /** Throws TRANSFER_UNKNOWN, UNREACHABLE. */

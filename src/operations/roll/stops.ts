@@ -76,8 +76,8 @@ export class Stops {
   }
 
   /**
-   * Drains these gateways, and then runs `stop`. If either fails, it undoes the drains, because the
-   * node may still be running.
+   * Drains these gateways, and then runs `stop`. If either fails, it undoes its own drains, because
+   * the node may still be running.
    * @param isOptional if true, a failed drain does not prevent the stop: the remaining clients then
    *   reconnect when the node stops.
    */
@@ -93,13 +93,13 @@ export class Stops {
     try {
       // Wait for all drains, so that none starts after it was undone.
       const drains = await Promise.allSettled(
-        gateways.map(gateway => operator.drain(gateway, { onProgress }))
+        gateways.map(gateway => operator.drain(gateway, { onProgress, isRevocable: true }))
       )
       const failed = drains.find(drain => drain.status === 'rejected')
       if (failed !== undefined && !isOptional) throw failed.reason
       return await stop()
     } catch (error) {
-      for (const gateway of gateways) await operator.undrain(gateway).catch(() => {})
+      await operator.withdrawDrains()
       throw error
     }
   }

@@ -162,7 +162,7 @@ export const operationErrors = {
   REPLICA_DOWN: temporaryRefusal(
     134,
     'The replica has not responded recently.',
-    'Start its node, wait until `ringset status` shows the replica as ok, and retry the command.'
+    'Start its node if it is stopped, or else repair its network. Wait until `ringset status` shows the replica as ok, and retry the command.'
   ),
   REPLICA_QUARANTINED: temporaryRefusal(
     135,
@@ -187,7 +187,7 @@ export const operationErrors = {
   QUORUM_AT_RISK: temporaryRefusal(
     139,
     'The change would leave the Raft group without a reachable majority.',
-    'First restart the other replicas, or add and promote a new one.'
+    'Bring back the unavailable replicas or links, or add and promote a new replica. Do not stop those that work.'
   ),
   MAINTENANCE_LEASE_LOST: refusal(
     1055,

@@ -1,3 +1,4 @@
+import { getOrInsert } from '@ringset/base/collections/lookup.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
 import type { RequestOf, ResponseOf } from '#services/control/control-source.ts'
 import type { NodeParts } from '../node-parts.ts'
@@ -9,6 +10,7 @@ type Gateway = NodeRoles['transfers'][number]
 export class DrainHandler {
   readonly #parts: NodeParts
   readonly #gateways: readonly Gateway[]
+  readonly #claims = new Map<string, DrainClaims>()
 
   constructor(parts: NodeParts, gateways: readonly Gateway[]) {
     this.#parts = parts
@@ -19,7 +21,7 @@ export class DrainHandler {
    * @returns false when the gateway was already draining. Throws TRANSFER_UNKNOWN, LAST_TRANSFER,
    * and UNREACHABLE while the node stops.
    */
-  drain({ transfer: id, overMs, force }: RequestOf<'drainTransfer'>): boolean {
+  drain({ transfer: id, overMs, force, claim }: RequestOf<'drainTransfer'>): boolean {
     const gateway = this.#gateway(id)
     const { departure } = gateway.role
     if (departure.stopping) {
@@ -27,16 +29,18 @@ export class DrainHandler {
     }
     if (!force && !departure.leaving) this.#mustNotBeLast(gateway)
     const changed = this.#run(gateway, () => departure.drain(overMs, force))
+    getOrInsert(this.#claims, id, () => new DrainClaims()).add(claim)
     if (changed) this.#parts.log.info('transfer_drains', { transfer: id, force })
     return changed
   }
 
   /** Throws TRANSFER_UNKNOWN. */
-  undrain(id: string): ResponseOf<'undrainTransfer'> {
+  undrain({ transfer: id, claim }: RequestOf<'undrainTransfer'>): ResponseOf<'undrainTransfer'> {
     const gateway = this.#gateway(id)
     const { departure } = gateway.role
     const moved = departure.moved ?? 0
-    const changed = this.#run(gateway, () => departure.undrain())
+    const ends = getOrInsert(this.#claims, id, () => new DrainClaims()).withdraw(claim)
+    const changed = ends && this.#run(gateway, () => departure.undrain())
     if (changed) this.#parts.log.info('transfer_drain_ended', { transfer: id, moved })
     return { changed, moved, connections: gateway.role.connections }
   }
@@ -65,5 +69,28 @@ export class DrainHandler {
     const states = others.map(other => `, ${other.id} is ${other.state}`).join('')
     const text = `${id} is the last gateway of set ${set} that accepts clients${states}`
     throw new RingsetError('LAST_TRANSFER', text, { set })
+  }
+}
+
+/**
+ * Who has asked for the drain of one gateway. A command that undoes its own drain, possibly long
+ * after it has lost the maintenance lease, must not end one that somebody else relies on.
+ */
+export class DrainClaims {
+  readonly #claims = new Set<string | undefined>()
+
+  /** @param claim undefined for a drain that lasts until an operator ends it. */
+  add(claim: string | undefined): void {
+    this.#claims.add(claim)
+  }
+
+  /**
+   * Returns whether the drain must end.
+   * @param claim undefined ends the drain, whoever has asked for it.
+   */
+  withdraw(claim: string | undefined): boolean {
+    if (claim !== undefined) return this.#claims.delete(claim) && this.#claims.size === 0
+    this.#claims.clear()
+    return true
   }
 }

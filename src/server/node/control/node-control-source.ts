@@ -84,7 +84,7 @@ export function nodeControlSource(
     changeReplica: async ({ set, replica, change }) =>
       operatorOf(parts, roles, set).change(changeOf(memberChanges, change), replica),
     drainTransfer: async command => ({ changed: drains.drain(command) }),
-    undrainTransfer: async ({ transfer }) => drains.undrain(transfer),
+    undrainTransfer: async command => drains.undrain(command),
     drainZone: async ({ zone, nodes }) => ({
       epoch: await changes.changeZone('drain', zone, nodes)
     }),
