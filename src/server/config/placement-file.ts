@@ -14,7 +14,9 @@ const schema = z.object({
   movedFrom: z.string().optional(),
   /** The nodes before that move, as `node@host:port`. They may belong to another cluster now. */
   formerPeers: z.array(z.string()).default([]),
-  /** The epoch at which the routing table first listed these roles at `address`: see `NodePlace`. */
+  /**
+   * The epoch at which the routing table first listed these roles at `address`: see `NodePlace`.
+   */
   listed: z.object({ epoch: z.int().min(0), endpoints: z.array(z.string()) }).optional(),
   /** Set if the directory is a copy; says how that was detected. */
   copyReason: z.string().optional()
