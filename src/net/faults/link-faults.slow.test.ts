@@ -128,6 +128,17 @@ describe('a link that is cut', () => {
     await until('the second', () => b.received.length === 2)
   })
 
+  it('ends when it is listed after a fault that does not flap', () => {
+    const time = new FaultTime()
+    const faults = new LinkFaults(time)
+    faults.set([fault({ delayMs: 5 }), fault({ cut: true, flapMs: 100, address: 'b:1' })])
+    faults.set([fault({ cut: true, address: 'b:1' })])
+    time.advance(100)
+    expect(faults.hides('b:1')).toBe(true)
+    faults.stop()
+    expect([faults.size, faults.hides('b:1')]).toEqual([0, false])
+  })
+
   it('affects no other link', async () => {
     const { a, b, set } = await pair()
     const c = await startNetwork({ nodeId: 'c', endpoints: ['z'] })

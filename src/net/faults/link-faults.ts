@@ -40,7 +40,7 @@ export class LinkFaults {
   #faults: readonly LinkFault[] = []
   /** The flapping faults whose link is currently up. */
   readonly #resting = new Set<LinkFault>()
-  #cancelFlaps: (() => void)[] = []
+  readonly #cancelFlaps = new Map<LinkFault, () => void>()
 
   constructor(ports: FaultPorts) {
     this.#ports = ports
@@ -54,20 +54,21 @@ export class LinkFaults {
   /** Replaces all faults. */
   set(faults: readonly LinkFault[]): void {
     if (JSON.stringify(faults) === JSON.stringify(this.#faults)) return
-    for (const cancel of this.#cancelFlaps) cancel()
-    this.#cancelFlaps = []
+    for (const cancel of this.#cancelFlaps.values()) cancel()
+    this.#cancelFlaps.clear()
     this.#resting.clear()
     this.#faults = faults
-    for (const [i, fault] of faults.entries()) if (fault.flapMs > 0) this.#flap(i, fault)
+    for (const fault of faults) if (fault.flapMs > 0) this.#flap(fault)
     this.#apply()
   }
 
-  #flap(i: number, fault: LinkFault): void {
-    this.#cancelFlaps[i] = this.#ports.after(fault.flapMs, () => {
+  #flap(fault: LinkFault): void {
+    const cancel = this.#ports.after(fault.flapMs, () => {
       if (!this.#resting.delete(fault)) this.#resting.add(fault)
-      this.#flap(i, fault)
+      this.#flap(fault)
       this.#apply()
     })
+    this.#cancelFlaps.set(fault, cancel)
   }
 
   /**
