@@ -96,8 +96,9 @@ export function reportHandOver({ set, from, to, term, gapMs }: HandOverReport): 
 function reportAdded(report: ChangeReport): void {
   const done = report.changed ? 'is now a learner' : 'is already a learner'
   print(`${report.set}: ${placeText(report)} ${done}; ${membersText(report)}`)
-  const command = report.set === 'arbiter' ? 'arbiter promote' : `set replica promote ${report.set}`
-  note(`next: ringset ${command} ${report.replica}`)
+  const { set, replica } = report
+  if (set === 'arbiter') note(`next: ringset node arbiter promote ${replica}`)
+  else note(`next: ringset set replica promote ${set} ${replica}`)
 }
 
 function reportPromoted(report: ChangeReport): void {

@@ -75,20 +75,27 @@ groups:
         annotations:
           summary: "Set fenced: {{ $labels.subject }}"
           description: "Restore its latest data directories, or run `ringset recover`."
+      - alert: RingsetHistoryAbandoned
+        expr: max by (cluster, subject) (ringset_health_finding{code="HistoryAbandoned"})
+        for: 0m
+        labels: { severity: critical }
+        annotations:
+          summary: "History abandoned: {{ $labels.subject }}"
+          description: "Keep the node's data, and export the messages: ringset recover."
       - alert: RingsetAccessClosed
         expr: max by (cluster, subject) (ringset_health_finding{code="AccessClosed"})
         for: 0m
         labels: { severity: critical }
         annotations:
           summary: "Access closed: {{ $labels.subject }}"
-          description: "Rerun the interrupted `ringset restore` or `ringset recover`."
+          description: "Rerun the interrupted `ringset recover` or `ringset restore`."
       - alert: RingsetSlotsClosed
         expr: max by (cluster, subject) (ringset_health_finding{code="SlotsClosed"})
         for: 0m
         labels: { severity: critical }
         annotations:
           summary: "Slots closed: {{ $labels.subject }}"
-          description: "Rerun the interrupted `ringset restore` or `ringset recover`."
+          description: "Rerun the interrupted `ringset recover` or `ringset restore`."
       - alert: RingsetClusterReplaced
         expr: max by (cluster, subject) (ringset_health_finding{code="ClusterReplaced"})
         for: 5m
@@ -390,13 +397,6 @@ groups:
         annotations:
           summary: "Backend certificate expires: {{ $labels.subject }}"
           description: "Run `ringset deploy pki renew NAME`, and restart the back end with the new file: it cannot reconnect with an expired one."
-      - alert: RingsetSignInFailing
-        expr: max by (cluster, subject) (ringset_health_finding{code="SignInFailing"})
-        for: 2m
-        labels: { severity: critical }
-        annotations:
-          summary: "Sign in failing: {{ $labels.subject }}"
-          description: "Check the sign-in service; `entry_failed` in the log gives the reason."
       - alert: RingsetClockWrong
         expr: max by (cluster, subject) (ringset_health_finding{code="ClockWrong"})
         for: 5m
@@ -481,6 +481,55 @@ groups:
         annotations:
           summary: "Sink missed events: {{ $labels.subject }}"
           description: "Recover what you can from the message history; `ringset app events replay SINK` clears this warning."
+      - alert: RingsetRequestsFailing
+        expr: max by (cluster, subject) (ringset_health_finding{code="RequestsFailing"})
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "Requests failing: {{ $labels.subject }}"
+          description: "Resolve the other findings first; `entry_failed` and `api_failed` in the log give the reason."
+      - alert: RingsetHookFailing
+        expr: max by (cluster, subject) (ringset_health_finding{code="HookFailing"})
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "Hook failing: {{ $labels.subject }}"
+          description: "Repair the service or module in the `hook` section; `hook_failed` in the log gives the reason. To accept unchecked messages meanwhile: ringset config set hook.onFailure allow."
+      - alert: RingsetSignInFailing
+        expr: max by (cluster, subject) (ringset_health_finding{code="SignInFailing"})
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "Sign in failing: {{ $labels.subject }}"
+          description: "Check the sign-in service; `entry_failed` in the log gives the reason."
+      - alert: RingsetFileStoreFailing
+        expr: max by (cluster, subject) (ringset_health_finding{code="FileStoreFailing"})
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "File store failing: {{ $labels.subject }}"
+          description: "Check the store in the `files` section; `entry_failed` or `api_failed` in the log gives the reason."
+      - alert: RingsetArchiveReadsFailing
+        expr: max by (cluster, subject) (ringset_health_finding{code="ArchiveReadsFailing"})
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "Archive reads failing: {{ $labels.subject }}"
+          description: "Check the archive's database; `ringset backup archive status` suggests a fix."
+      - alert: RingsetMediaServerFailing
+        expr: max by (cluster, subject) (ringset_health_finding{code="MediaServerFailing"})
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "Media server failing: {{ $labels.subject }}"
+          description: "Check the servers in `calls.mediaServers`; `entry_failed` in the log gives the reason."
+      - alert: RingsetSmsGatewayFailing
+        expr: max by (cluster, subject) (ringset_health_finding{code="SmsGatewayFailing"})
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "Sms gateway failing: {{ $labels.subject }}"
+          description: "Check the gateway in the `sms` section; `api_failed` in the log gives the reason."
       - alert: RingsetPromiseBroken
         expr: max by (cluster, subject) (ringset_health_finding{code="PromiseBroken"})
         for: 15m

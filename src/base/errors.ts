@@ -1,3 +1,4 @@
+import type { Fault } from './error-codes/error-code-entry.ts'
 import { type ErrorCode, errorCodes } from './error-codes/error-codes.ts'
 
 /** Machine-readable error details. Never parse them out of the message. */
@@ -35,6 +36,24 @@ const endedClient: readonly ErrorCode[] = ['CANCELLED', 'CLIENT_CLOSED', 'NOT_CO
 export function isFinalRefusal(error: unknown): error is RingsetError {
   if (!(error instanceof RingsetError) || endedClient.includes(error.code)) return false
   return error.outcome === 'not-done' && !errorCodes[error.code].retry
+}
+
+/** An error that has another fault than its code usually has, in the fact `blame`. */
+export function errorBlaming(
+  blame: Fault,
+  code: ErrorCode,
+  text: string,
+  cause?: unknown
+): RingsetError {
+  return new RingsetError(code, text, { blame }, cause)
+}
+
+/** Whose fault an error is. A cluster error that wraps a dependency's error blames the latter. */
+export function faultOf(error: unknown): Fault {
+  if (!(error instanceof RingsetError)) return 'cluster'
+  const fault = (error.facts.blame as Fault | undefined) ?? errorCodes[error.code].fault
+  const inner = fault === 'cluster' ? faultOf(error.cause) : 'caller'
+  return inner === 'caller' ? fault : inner
 }
 
 /** The messages of an error and its causes, for log lines. */

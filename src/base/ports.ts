@@ -3,6 +3,8 @@
  * implementations, and the simulator provides virtual ones.
  */
 
+import type { Fault } from './error-codes/error-code-entry.ts'
+
 export interface Clock {
   /** Monotonic milliseconds since an arbitrary start; fractions allowed. */
   nowMs(): number
@@ -63,6 +65,12 @@ export interface Metrics {
    * @param caller the caller's name, or empty if it must not appear in reports.
    */
   limited(limit: LimitLabel, caller: string, action: LimitAction): void
+  /**
+   * Records how a user's request has ended, for the health checks.
+   * @param operation one of a fixed number of names, such as a route or a packet kind.
+   * @param fault undefined if the request has succeeded.
+   */
+  finished?(operation: string, fault: Fault | undefined): void
 }
 
 /** A server's instrumentation dependencies. */

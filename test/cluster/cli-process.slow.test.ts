@@ -1,3 +1,4 @@
+import { spawn } from 'node:child_process'
 import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { openCluster } from '@ringset/operations/launch/launch.ts'
@@ -7,7 +8,8 @@ import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import { describe, expect, it } from 'vitest'
 import { isRunning } from '../../src/operations/launch/node-process.ts'
 import { cliFolder } from '../support/cli-folder.ts'
-import { smallNodes } from '../support/test-cluster.ts'
+import { eventually } from '../support/eventually.ts'
+import { builtProgram, smallNodes } from '../support/test-cluster.ts'
 
 const { folder, data, configFile, start, ringset } = cliFolder()
 
@@ -108,18 +110,31 @@ describe('a cluster', () => {
     }
   })
 
-  it('in the foreground stops all its processes when its terminal closes', async () => {
+  it('without a terminal, as under nohup, survives SIGHUP', async () => {
     const up = await upInForeground()
+    const cluster = openCluster(data)
+    const pids = [up.child.pid!, ...cluster.processes().map(({ pid }) => pid)]
+    cluster.close()
+    for (const pid of pids) process.kill(pid, 'SIGHUP')
+    expect((await ringset('status', '--data', data)).code).toBe(0)
+    expect(up.child.exitCode).toBeNull()
+    up.child.kill('SIGTERM')
+    expect((await up.ended).code).toBe(0)
+  })
+
+  it('in the foreground stops all its processes when its terminal closes', async () => {
+    const line = `exec '${process.execPath}' '${builtProgram}' up --data '${data}'`
+    const terminal = spawn('script', ['-qec', line, '/dev/null'])
+    let said = ''
+    terminal.stdout.on('data', text => (said += text))
+    await eventually('the cluster is ready', 60_000, () => said.includes('ringset down'))
     const cluster = openCluster(data)
     const nodes = cluster.processes()
     cluster.close()
-    up.child.stdout.destroy()
-    up.child.stderr.destroy()
-    up.child.kill('SIGHUP')
-    expect((await up.ended).code).toBe(0)
+    terminal.kill('SIGKILL')
     expect(nodes).toHaveLength(3)
     const folder = dataFolder(data)
-    expect(nodes.filter((node: NodeProcess) => isRunning(node, folder))).toEqual([])
+    await eventually('the nodes stop', 60_000, () => nodes.every(node => !isRunning(node, folder)))
     expect((await ringset('status', '--data', data)).code).toBe(3)
   })
 })

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { silentLog } from '@ringset/base/ports.ts'
 import { compileTable } from '@ringset/routing-table/compile-table.ts'
+import type { Health } from '@ringset/server/services/health/health.ts'
 import pg from 'pg'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { RouterArchive } from '../../src/server/services/adapters/archive/router-archive.ts'
@@ -11,6 +12,7 @@ import { BotReceiver } from '../support/bot-receiver.ts'
 import { wholeHistory } from '../support/life/life-model.ts'
 import { Site, withinMs } from '../support/life/site.ts'
 import { Postgres } from '../support/receivers.ts'
+import { commandsIn } from '../support/remedies.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'ringset-archive-'))
 const poll = <T>(read: () => T) => expect.poll(read, { timeout: withinMs, interval: 250 })
@@ -144,7 +146,9 @@ it('a rewound archive is refilled, shows nothing that was removed, and names its
     'ARCHIVE_INCOMPLETE'
   )
 
-  await site.cli.run('backup', 'archive', 'refill', backup)
+  const { findings } = await site.cli.status<Health>()
+  const { remedy } = findings.find(({ code }) => code === 'ArchiveLostRows')!
+  await site.cli.run(...commandsIn(remedy).at(-1)!.replace('BACKUP', backup).split(' '))
   expect([...new Set(await textsOf('ann', session))]).toEqual(['', 'kept', '…', 'later'])
   expect(await provenOf(session)).toBeUndefined()
   await site.cli.json('backup', 'archive', 'accept-loss', '--yes')

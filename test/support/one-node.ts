@@ -18,7 +18,8 @@ export interface HttpAnswer {
  */
 export async function startOneNode(
   program: string[] | undefined,
-  settings: Partial<ClusterConfigInput> = {}
+  settings: Partial<ClusterConfigInput> = {},
+  node: Partial<ClusterConfigInput['nodes'][number]> = {}
 ) {
   const [peerPort, controlPort, ...free] = (await freePorts(8)) as [number, number, ...number[]]
   const [tcp, ws, mqtt, api, grpc, entry] = free as [number, number, number, number, number, number]
@@ -31,7 +32,7 @@ export async function startOneNode(
     { role: 'entry', id: 'e1', httpPort: entry },
     { role: 'api', id: 'api1', httpPort: api, grpcPort: grpc }
   ]
-  const nodes = [{ id: 'n1', peerPort, controlPort, roles }]
+  const nodes = [{ id: 'n1', peerPort, controlPort, roles, ...node }]
   const test = await TestCluster.start(
     { sets: [{ id: set }], nodes, api: { callsPerSecond: 1_000_000 }, ...settings },
     program && { program }

@@ -1,44 +1,113 @@
+import { nodeFeatures } from '@ringset/features/node-features.ts'
+import { checksOf } from '@ringset/server/services/health/health.ts'
 import { describe, expect, it } from 'vitest'
 import { createProgram } from '../../cmd/program.ts'
-import { blocks, readText, writtenFiles } from './files.ts'
+import { blocks, prose, readText, writtenFiles } from './files.ts'
 
 const program = await createProgram()
 
-/**
- * The `ringset …` commands in the docs' shell blocks, split into words, without comments or shell
- * syntax.
- */
+const wordsOf = (line: string): string[] => line.trim().match(/"[^"]*"|'[^']*'|\S+/g) ?? []
+
+/** The `ringset …` commands in the docs' shell blocks, without comments or shell syntax. */
 const examples = writtenFiles()
   .filter(path => path.endsWith('.md'))
   .flatMap(page =>
     blocks(readText(page), 'sh').flatMap(block =>
-      [...block.matchAll(/^(?:npx )?ringset ([^#\n]+)/gm)].map(match => {
-        const words = match[1]!.trim().match(/"[^"]*"|'[^']*'|\S+/g) ?? []
-        return { page, line: match[0].trim(), words }
-      })
+      [...block.matchAll(/^(?:npx )?ringset ([^#\n]+)/gm)].map(match => ({ page, line: match[1]! }))
     )
   )
 
-describe('commands that the pages show', () => {
+/** These files name the commands of earlier versions, or give a grammar. */
+const exempt =
+  /^(CHANGELOG|docs.adr|docs.reference.cli|cmd.former-commands|test)|\.(test|fixture)\.ts$/
+
+/** The downgrade runs commands of version 3.0.0, and a token's signature covers the last text. */
+const notCurrent = /^(deploy restore NAME --downgrade|open --no-newer|token rs1)/
+const names = program.commands.map(command => command.name())
+
+/** The commands that pages and messages mention. A value that a message fills in becomes ` $ `. */
+const mentions = writtenFiles()
+  .filter(path => /\.(md|tsx?|yaml|proto)$/.test(path) && !exempt.test(path))
+  .flatMap(page => {
+    const text = (
+      page.endsWith('.md') ? prose(readText(page)).replaceAll('\n', ' ') : readText(page)
+    ).replaceAll(/\$\{(?:[^{}]|\{[^{}]*\})*\}/g, ' $$ ')
+    const quoted = /(\\?)`ringset +([a-z$][^`\n]*?)\\?`/g
+    const bare = /(?<=\w: |run |with )ringset +([a-z$](?:[^`'"\n;,.]|\.\w)*)/g
+    return [
+      ...[...text.matchAll(quoted)].flatMap(([, backslash, line]) => {
+        // A template such as a storage key may begin with the name of the program.
+        const isTemplate = !backslash && line!.includes('$') && !names.includes(wordsOf(line!)[0]!)
+        return isTemplate ? [] : line!
+      }),
+      ...(page.endsWith('.md') ? [] : [...text.matchAll(bare)].map(match => match[1]!))
+    ].flatMap(line => (notCurrent.test(line) ? [] : { page, line: line.split('&&')[0]! }))
+  })
+
+/**
+ * Says why a command line does not parse.
+ * @param isWhole false for a mention, which may leave out subcommands, arguments and values.
+ */
+function faultOf(line: string, isWhole: boolean): string | undefined {
+  const words = wordsOf(line)
+  let command = program
+  while (command.commands.length > 0) {
+    if (words[0] === '--help' || (!isWhole && /^(\$|…|[A-Z]+$|$)/.test(words[0] ?? ''))) return
+    const next = command.commands.find(one => one.name() === words[0])
+    const { _defaultCommandName: usual } = command as { _defaultCommandName?: string }
+    if (next) words.shift()
+    else if (!usual) return `there is no command ${words[0]}`
+    command = next ?? command.commands.find(one => one.name() === usual)!
+  }
+  if (!isWhole) {
+    const flags = words.flatMap(word => /^--?[a-z][a-z0-9-]*/.exec(word) ?? [])
+    const known = ['--help', ...command.options.flatMap(({ long, short }) => [long, short])]
+    const unknown = flags.find(flag => !known.includes(flag))
+    return unknown && `there is no option ${unknown}`
+  }
+  const { operands, unknown } = command.parseOptions(words)
+  if (unknown.length > 0) return `there is no option ${unknown[0]}`
+  const { registeredArguments: wanted } = command
+  if (operands.length < wanted.filter(({ required }) => required).length) return 'too few arguments'
+  return operands.length > wanted.length && !wanted.at(-1)?.variadic
+    ? 'too many arguments'
+    : undefined
+}
+
+const faultsIn = (all: typeof examples, isWhole: boolean): string[] =>
+  all.flatMap(({ page, line }) => {
+    const fault = faultOf(line, isWhole)
+    return fault ? `${page}: ringset ${line}: ${fault}` : []
+  })
+
+describe('commands that the pages and messages show', () => {
   it('are there, with these options and arguments', () => {
     expect(examples.length).toBeGreaterThan(8)
-    for (const { page, line, words } of examples) {
-      if (words[0] === '--help') continue
-      let command = program
-      while (command.commands.length > 0) {
-        const next = command.commands.find(command => command.name() === words[0])
-        expect(next, `${page}: ${line}`).toBeDefined()
-        command = next!
-        words.shift()
-      }
-      const { operands, unknown } = command.parseOptions(words)
-      expect(unknown, `${page}: ${line}`).toEqual([])
-      const { registeredArguments } = command
-      const required = registeredArguments.filter(argument => argument.required).length
-      expect(operands.length, `${page}: ${line}`).toBeGreaterThanOrEqual(required)
-      if (registeredArguments.at(-1)?.variadic) continue
-      expect(operands.length, `${page}: ${line}`).toBeLessThanOrEqual(registeredArguments.length)
-    }
+    expect(faultsIn(examples, true)).toEqual([])
+  })
+
+  it('within a sentence have their current names and options', () => {
+    expect(faultOf('arbiter promote $', false)).toBe('there is no command arbiter')
+    expect(mentions.length).toBeGreaterThan(500)
+    expect(faultsIn(mentions, false)).toEqual([])
+  })
+
+  it('of critical findings are run by a test', () => {
+    const tests = writtenFiles()
+      .filter(path => /^test.*\.test\.ts$/.test(path))
+      .map(readText)
+    const followers = tests.filter(text => /^import .*support\/remedies/m.test(text)).join()
+    const unfollowed = checksOf(nodeFeatures)
+      .filter(({ severity, remedy }) => severity === 'critical' && remedy.includes('ringset '))
+      .flatMap(({ code }) => (followers.includes(`'${code}'`) ? [] : code))
+    expect(unfollowed).toEqual([
+      // It becomes SetFenced as soon as the arbiters have a leader.
+      'ArbiterStateLost',
+      // Its command only shows more.
+      'UsersNotServed',
+      // guarantees.sh and outage.sh follow its remedies.
+      'PromiseBroken'
+    ])
   })
 
   it('of npm are scripts of package.json', () => {

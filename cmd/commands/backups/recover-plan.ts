@@ -5,12 +5,21 @@ import type { ArbiterRecoveryPlan } from '@ringset/operations/recovery/arbiter-r
 import { isDamaged } from '@ringset/operations/recovery/diagnosis.ts'
 import type { RepairPlan } from '@ringset/operations/recovery/recovery.ts'
 import type { ResumePlan } from '@ringset/operations/recovery/resume-plan.ts'
-import { type Copy, messagesOf, stoppedText } from '@ringset/server/services/control/histories.ts'
+import {
+  type Copy,
+  isEmpty,
+  messagesOf,
+  stoppedText
+} from '@ringset/server/services/control/histories.ts'
+
+const notExported = 'Recalled, erased and disappearing messages are not exported.'
 
 /** The plan of `ringset recover` for `--json`. */
 export function planReport(plan: RepairPlan, exportFile: string | undefined, replay?: object) {
   const { arbiters, resumed, retired, dropped } = plan
   return {
+    atRisk: risksOf(plan),
+    abandoned: plan.abandoned,
     arbiters: arbiters && { source: arbiters.source, replicas: arbiters.arbiters },
     resumed: resumed.map(summaryOf),
     retired: retired.map(summaryOf),
@@ -23,8 +32,9 @@ export function planReport(plan: RepairPlan, exportFile: string | undefined, rep
 
 /** The plan of `ringset recover` as text. */
 export function planLines(plan: RepairPlan, exportFile: string | undefined): string[] {
-  const { arbiters, resumed, retired, undecided } = plan
+  const { arbiters, resumed, retired, undecided, abandoned } = plan
   const lines = [
+    ...worstCaseLines(plan),
     ...(isDamaged(plan) ? [] : ['No group is damaged.']),
     ...plan.learners.map(id => `Arbiter ${id} becomes a voter.`),
     ...(arbiters ? arbiterLines(arbiters) : []),
@@ -35,17 +45,67 @@ export function planLines(plan: RepairPlan, exportFile: string | undefined): str
     ...retired.flatMap(one => [...groupLines(one), ...retiredLines(one)])
   ]
   const hasSets = retired.length > 0 || resumed.some(({ group }) => group.set !== '')
-  if (undecided.length > 0 || !hasSets) return lines
   const { droppedMessages, exportedMessages } = planReport(plan, exportFile)
+  if (abandoned.length > 0) {
+    const places = abandoned.map(({ set, node }) => `set ${set} on ${node}`).join(', ')
+    return [
+      ...lines,
+      `The abandoned replicas of ${places} have ${counted(droppedMessages, 'message')} that the cluster lacks.`,
+      ...bullets(
+        exportedMessages > 0 && `This command exports ${exportedMessages} to ${exportFile}`,
+        exportedMessages < droppedMessages && notExported,
+        'Histories are never merged, so users do not get these messages back.'
+      )
+    ]
+  }
+  if (undecided.length > 0 || !hasSets) return lines
   return [
     ...lines,
-    `The repair drops ${counted(droppedMessages, 'conflicting message')}.`,
+    droppedMessages > 0
+      ? `The repair drops ${counted(droppedMessages, 'conflicting message')}.`
+      : 'The nodes that respond have no message to export.',
     ...bullets(
       exportedMessages > 0 && `It first exports ${exportedMessages} to ${exportFile}`,
-      exportedMessages < droppedMessages &&
-        'Recalled, erased and disappearing messages are not exported.',
+      exportedMessages < droppedMessages && notExported,
       'Conversations continue after a break, and affected devices reload them.',
       'Scheduled messages wait until their authors confirm them.'
+    )
+  ]
+}
+
+/**
+ * The sets that may lose acknowledged messages. Only messages after `afterMs` are at risk. It is
+ * null if no such time is known.
+ */
+function risksOf({ resumed, retired, newestAtMs }: RepairPlan) {
+  return [...resumed, ...retired].flatMap(
+    ({ group: { set, cause }, chosen, isComplete, silent }) => {
+      if (set === '' || isComplete) return []
+      // A copy that has rolled back may have continued since, so its last entry is not a bound.
+      const isPrefix =
+        chosen && !chosen.raft.damaged && (cause === 'unreachable' || cause === 'minority')
+      const afterMs = isPrefix ? (chosen.router?.appliedAtMs ?? newestAtMs.get(set)) : undefined
+      return { set, afterMs: afterMs ?? null, isEmpty: !!chosen && isEmpty(chosen), silent }
+    }
+  )
+}
+
+function worstCaseLines(plan: RepairPlan): string[] {
+  const risks = risksOf(plan)
+  if (risks.length === 0) return []
+  const silent = [...new Set(risks.flatMap(risk => risk.silent))].join(', ')
+  return [
+    'ACKNOWLEDGED MESSAGES MAY BE LOST. In the worst case:',
+    ...bullets(
+      ...risks.map(({ set, afterMs, isEmpty }) => {
+        if (isEmpty)
+          return `Set ${set} loses all its accounts, bans and messages, except for conversations that another set has too. Restore a backup to keep them.`
+        return afterMs === null
+          ? `Set ${set} loses all that it accepted outside the chosen history, since the time at which its data was copied or damaged.`
+          : `Set ${set} loses all that it accepted after ${new Date(afterMs).toISOString()}.`
+      }),
+      silent !== '' &&
+        `Only ${silent} can tell how much that is. If they are merely cut off from here, they may still be serving users: repair the network instead.`
     )
   ]
 }
@@ -96,7 +156,7 @@ function lossLines(plan: ResumePlan): string[] {
     missingText(missingSlots),
     returningSlots.length > 0 && `These slots return to the set: ${slotsText(returningSlots)}.`,
     removed.length > 0
-      ? `${removalText(silent)} Add new replicas afterwards.`
+      ? `${removalText(silent)} Afterwards, \`ringset doctor\` says how to replace them.`
       : silent.length > 0 &&
           `These nodes are not responding, and may have more data: ${silent.join(', ')}. That data is not exported, and is replaced when they start.`
   )
@@ -126,7 +186,8 @@ function arbiterLines({ source, arbiters, silent, table }: ArbiterRecoveryPlan):
       silent.length > 0 && `These nodes may have a newer routing table: ${silent.join(', ')}.`,
       source === 'sets' &&
         'The names of removed sets and the numbers of removed replicas are forgotten: do not reuse them.',
-      removed.length > 0 && `${removalText(removed)} Add new arbiters afterwards.`
+      removed.length > 0 &&
+        `${removalText(removed)} Afterwards, \`ringset doctor\` says how to replace them.`
     )
   ]
 }

@@ -3,7 +3,7 @@ import { resolve } from 'node:path'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { savedReplayIn } from '@ringset/operations/backup/revocations/saved-replay.ts'
 import { isConfirmed, withYes } from '@ringset/operations/cli/confirm.ts'
-import { withCluster, withPace } from '@ringset/operations/cli/options.ts'
+import { targetWords, withCluster, withPace } from '@ringset/operations/cli/options.ts'
 import { ProgressLine } from '@ringset/operations/cli/progress-line.ts'
 import { sampleOf, withControl } from '@ringset/operations/cli/target.ts'
 import { note, print, printJson } from '@ringset/operations/cli/terminal.ts'
@@ -14,7 +14,7 @@ import {
   closedGroupsOf,
   groupName,
   isDamaged,
-  survivorsOf
+  keptReplicasOf
 } from '@ringset/operations/recovery/diagnosis.ts'
 import { exportDropped } from '@ringset/operations/recovery/dropped-messages.ts'
 import { Recovery, type RepairPlan } from '@ringset/operations/recovery/recovery.ts'
@@ -54,18 +54,22 @@ export function configureRecover(command: Command): void {
       throw new RingsetError('USAGE', 'a restore is unfinished: run `ringset restore` again')
     }
     const line = new ProgressLine('Ctrl-C stops; rerun the command to resume')
-    const retired = await withControl(options, control => recover(control, options, line)).finally(
-      () => line.end()
-    )
+    const retired = await withControl(options, control =>
+      recover(control, options, line, targetWords(command))
+    ).finally(() => line.end())
     for (const set of retired) await stopNodes(set, options)
   })
 }
 
-/** @returns the sets that have left the cluster. */
+/**
+ * @param target see `targetWords`.
+ * @returns the sets that have left the cluster.
+ */
 async function recover(
   control: ClusterControl,
   options: RecoverOptions,
-  line: ProgressLine
+  line: ProgressLine,
+  target: string
 ): Promise<string[]> {
   await sampleOf(control)
   const recovery = new Recovery(
@@ -84,13 +88,13 @@ async function recover(
     line.end()
     const isUnfinished =
       plan.table.closure !== undefined ||
-      plan.learners.length + plans.length > 0 ||
+      plan.learners.length + plan.abandoned.length + plans.length > 0 ||
       existsSync(savedReplayIn(options.data))
     const isNeeded = isDamaged(plan) || isUnfinished || options.newer !== undefined
     const replay =
       isNeeded && plan.undecided.length === 0
         ? await planReplay(
-            { control, survivors: survivorsOf(plan), closing: closedGroupsOf(plan) },
+            { control, survivors: keptReplicasOf(plan), closing: closedGroupsOf(plan) },
             [],
             options
           )
@@ -112,8 +116,9 @@ async function recover(
       continue
     }
     await replay?.run(control)
+    await recovery.recordExports(plan)
     if (options.json) printJson({ plans, isRecovered: plans.length > 0 })
-    else print(`${isNeeded ? 'Recovered' : 'Nothing to recover'}. Next: ringset doctor`)
+    else print(`${isNeeded ? 'Recovered' : 'Nothing to recover'}. Next: ringset doctor${target}`)
     const { table } = await control.sample()
     return [...retired].filter(set => table?.sets.every(({ id }) => id !== set))
   }

@@ -36,6 +36,7 @@ import { modeOf } from '@ringset/routing-table/lineage.ts'
 import {
   dataFolder,
   defaultDeployDirectory,
+  foundDataDirectories,
   installed
 } from '@ringset/server/config/data-folder.ts'
 import { type Command, Option } from 'commander'
@@ -48,7 +49,7 @@ import {
   withBackupSource
 } from './backup-source.ts'
 import { planReplay, type Replay, type ReplayOptions, withReplayOptions } from './replay.ts'
-import { configFileOf } from './repository.ts'
+import { configFileOf, settingsOf } from './repository.ts'
 
 interface RestoreOptions extends SourceOptions, ReplayOptions, SiteOptions {
   readonly secrets?: string
@@ -220,7 +221,10 @@ async function complete(
   }
   print(`Cluster ${clusterId} is serving${trial ? ' as a trial' : ''}. Its folder is ${data}.`)
   if (recoveryKey !== undefined) printText(keepKeyText(recoveryKey))
-  if (!trial) print('Back it up now.')
+  if (trial) return
+  const { to } = settingsOf({ data }).settings
+  const where = data === foundDataDirectories()[0] ? '' : ` --data ${data}`
+  print(`Back it up now: ringset backup ${to ? 'run' : `create backup-${clusterId}`}${where}`)
 }
 
 function planOf(journal: Journal, { trial, breakIn, until }: RestoreOptions): Plan {

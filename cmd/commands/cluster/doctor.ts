@@ -3,7 +3,12 @@ import { nodeFeatures } from '@ringset/features/node-features.ts'
 import { toolFeatures } from '@ringset/features/tool-features.ts'
 import { exitCodes } from '@ringset/operations/cli/failure.ts'
 import { withProgram } from '@ringset/operations/cli/invocation.ts'
-import { type ClusterOptions, withCluster, withSecrets } from '@ringset/operations/cli/options.ts'
+import {
+  type ClusterOptions,
+  targetWords,
+  withCluster,
+  withSecrets
+} from '@ringset/operations/cli/options.ts'
 import {
   type Colour,
   paint,
@@ -13,13 +18,16 @@ import {
 } from '@ringset/operations/cli/terminal.ts'
 import { wrapLines } from '@ringset/operations/cli/wrap.ts'
 import { diagnose } from '@ringset/operations/doctor/doctor.ts'
+import { defaultSsh, openShell } from '@ringset/operations/machines/shell.ts'
 import type { Finding, Level } from '@ringset/server/services/health/finding.ts'
 import { checksOf } from '@ringset/server/services/health/health.ts'
 import type { Command } from 'commander'
+import { withSsh } from '../machines/site-options.ts'
 
 interface DoctorCommandOptions extends ClusterOptions {
   readonly config?: string
   readonly secrets?: string
+  readonly ssh?: string
   readonly verbose?: true
 }
 
@@ -32,22 +40,27 @@ export function configureDoctor(command: Command): void {
   )
   command.option('--verbose', 'also print the checks that passed')
   withCluster(
-    withSecrets(command),
+    withSsh(withSecrets(command)),
     'ringset doctor',
     'ringset doctor -c /etc/ringset/cluster.yaml --data /var/lib/ringset'
   )
-  command.action((options: DoctorCommandOptions) => doctor(options))
+  command.action((options: DoctorCommandOptions) => doctor(options, targetWords(command)))
 }
 
-async function doctor({
-  json,
-  data,
-  config,
-  connect,
-  credential,
-  secrets,
-  verbose
-}: DoctorCommandOptions): Promise<void> {
+/** @param target see `targetWords`. */
+async function doctor(
+  {
+    json,
+    data,
+    config,
+    connect,
+    credential,
+    secrets,
+    ssh = `${defaultSsh} -o BatchMode=yes`,
+    verbose
+  }: DoctorCommandOptions,
+  target: string
+): Promise<void> {
   const findings = await diagnose({
     features: toolFeatures,
     checks: checksOf(nodeFeatures),
@@ -55,12 +68,16 @@ async function doctor({
     configFile: config,
     connect,
     credentialFile: credential,
-    secretsDirectory: secrets
+    secretsDirectory: secrets,
+    runScript: openShell(ssh, () => {})
   })
   const failed = findings.some(({ level }) => level === 'fail')
   if (failed) process.exitCode = exitCodes.refused
-  if (json) printJson({ ok: !failed, findings })
-  else for (const line of findingLines(findings, verbose)) print(line)
+  if (json) return printJson({ ok: !failed, findings })
+  for (const line of findingLines(findings, verbose)) print(line)
+  if (target && findings.some(({ remedy }) => /\bringset [a-z]/.test(remedy))) {
+    print(`Add${target} to these commands, so that they reach this cluster.`)
+  }
 }
 
 /** The problems with their remedies, failures first, and one line that counts all findings. */

@@ -28,7 +28,12 @@ import type { RunningCluster } from '@ringset/operations/launch/running-cluster.
 import { onFreePorts } from '@ringset/operations/launch/whole-cluster.ts'
 import { readYaml } from '@ringset/server/config/checked-yaml.ts'
 import { checkConfigText } from '@ringset/server/config/config.ts'
-import { dataFolder, defaultDataDirectory } from '@ringset/server/config/data-folder.ts'
+import {
+  dataFolder,
+  defaultDataDirectory,
+  foundDeployment,
+  installed
+} from '@ringset/server/config/data-folder.ts'
 import { clientAddresses } from '@ringset/server/config/node-ports.ts'
 import { packagePath } from '@ringset/server/config/package-path.ts'
 import {
@@ -69,7 +74,24 @@ export function configureUp(command: Command): void {
     'ringset up',
     'ringset up -c cluster-configs/single.yaml --data /tmp/one --detach'
   )
-  command.action((options: UpOptions) => up(options))
+  command.action((options: UpOptions) => {
+    if (command.getOptionValueSource('data') === 'default') refuseBesideDeployment()
+    return up(options)
+  })
+}
+
+/** A local cluster in the default directory would receive the commands meant for a deployment. */
+function refuseBesideDeployment(): void {
+  const found = foundDeployment()
+  if (found === undefined) return
+  const [place, start] =
+    found === installed.data
+      ? ['this machine belongs to a deployment', 'systemctl start ringset.target']
+      : [`the folder ${found} has a deployment`, 'ringset deploy install']
+  const remedy = `To start the deployment, run \`${start}\`; \`ringset doctor\` shows why it is down. For a separate cluster, run \`ringset up --data DIR --free-ports\`.`
+  throw new RingsetError('DEPLOYED', `${place}, and \`up\` would start a second cluster`, {
+    remedy
+  })
 }
 
 async function up(options: UpOptions): Promise<void> {

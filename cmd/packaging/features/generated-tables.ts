@@ -19,8 +19,8 @@ type NamedError = readonly [code: string, error: FeatureError]
 
 function errorEntries(name: string, errors: readonly NamedError[]): string {
   const entries = errors.map(
-    ([code, { number, outcome, retry, summary, remedy }]) =>
-      `  ${code}: entry(${[number, outcome, retry, summary, remedy].map(json).join(', ')}),\n`
+    ([code, { number, outcome, retry, summary, remedy, fault }]) =>
+      `  ${code}: entry(${[number, outcome, retry, summary, remedy, fault].map(json).join(', ')}),\n`
   )
   return `${notice}
 ${errors.length > 0 ? "import { entry } from './error-code-entry.ts'" : ''}

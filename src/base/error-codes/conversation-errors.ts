@@ -1,4 +1,4 @@
-import { refusal } from './error-code-entry.ts'
+import { causedBy, refusal } from './error-code-entry.ts'
 
 /** Errors from amendments, settings changes and attempts to contact a user. */
 export const conversationErrors = {
@@ -78,10 +78,13 @@ export const conversationErrors = {
     'The conversation has reached its limit of 64 pending disappearing-message timers.',
     'Wait until earlier messages have disappeared. The timer can always be turned off.'
   ),
-  ARCHIVE_UNAVAILABLE: refusal(
-    447,
-    'These messages are in the archive, which is not responding.',
-    'Try again later. Newer messages can still be read.'
+  ARCHIVE_UNAVAILABLE: causedBy(
+    'archive',
+    refusal(
+      447,
+      'These messages are in the archive, which is not responding.',
+      'Try again later. Newer messages can still be read.'
+    )
   ),
   BAD_SEARCH: refusal(
     475,

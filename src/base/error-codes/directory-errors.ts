@@ -1,4 +1,4 @@
-import { refusal, temporaryRefusal } from './error-code-entry.ts'
+import { causedBy, refusal, temporaryRefusal } from './error-code-entry.ts'
 
 /** Profile, directory and tenant errors. */
 export const directoryErrors = {
@@ -7,10 +7,13 @@ export const directoryErrors = {
     "The request refers to a user, group or room outside the caller's tenant.",
     "Use only names that start with the tenant's prefix."
   ),
-  TENANT_SUSPENDED: temporaryRefusal(
-    793,
-    'The operator has suspended this tenant.',
-    'Contact the operator. Credentials work again after `ringset tenant resume`.'
+  TENANT_SUSPENDED: causedBy(
+    'caller',
+    temporaryRefusal(
+      793,
+      'The operator has suspended this tenant.',
+      'Contact the operator. Credentials work again after `ringset tenant resume`.'
+    )
   ),
   BANNED_BY_OPERATOR: refusal(
     794,

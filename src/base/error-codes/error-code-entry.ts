@@ -1,3 +1,16 @@
+/** A system outside the cluster on which user requests depend. */
+type Dependency =
+  | 'hook'
+  | 'sign-in-service'
+  | 'file-store'
+  | 'archive'
+  | 'media-server'
+  | 'sms-gateway'
+  | 'handler'
+
+/** Who is responsible for an error. All faults but the caller's count against cluster health. */
+export type Fault = 'caller' | 'cluster' | Dependency
+
 /**
  * An error that a ringset process or the SDK can report. The name is the stable contract (`ringset
  * explain NAME`). The number travels in packets and is never reused. Texts may change.
@@ -12,16 +25,24 @@ export interface ErrorCodeEntry {
   readonly retry: boolean
   readonly summary: string
   readonly remedy: string
+  readonly fault: Fault
 }
 
+/** Defines an error. By default, only a final refusal is the caller's fault. */
 export function entry(
   number: number,
   outcome: ErrorCodeEntry['outcome'],
   retry: boolean,
   summary: string,
-  remedy: string
+  remedy: string,
+  fault: Fault = outcome === 'not-done' && !retry ? 'caller' : 'cluster'
 ): ErrorCodeEntry {
-  return { number, outcome, retry, summary, remedy }
+  return { number, outcome, retry, summary, remedy, fault }
+}
+
+/** Overrides the fault that `entry` derives. */
+export function causedBy(fault: Fault, error: ErrorCodeEntry): ErrorCodeEntry {
+  return { ...error, fault }
 }
 
 /** Defines an error for a request that had no effect, and would fail again if retried unchanged. */

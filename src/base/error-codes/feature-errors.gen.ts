@@ -2,22 +2,22 @@
 import { entry } from './error-code-entry.ts'
 
 export const featureErrors = {
-  STREAM_ENDED: entry(830, "not-done", false, "The streamed message has ended.", "Start a new stream with a different id. Send an empty piece to keep an idle stream open."),
-  CALL_NOT_ALLOWED: entry(900, "not-done", false, "This type of call is not enabled for this user.", "An operator can enable it in the `calls` section."),
-  CALL_OVER: entry(901, "not-done", false, "The call has ended or moved to another device.", "Start a new call."),
-  CALL_FULL: entry(902, "not-done", false, "The call is full.", "A room allows only one publisher. Calls with more than four participants require `calls.mediaServers`."),
-  MEDIA_FAILED: entry(903, "not-done", false, "A media server has failed.", "Try again. An operator can run `ringset doctor`."),
-  LINE_BUSY: entry(980, "not-done", false, "The user already has a phone call in progress.", "Wait for the call to finish, end it with `EndCall`, or call as another user listed in `calls.phone.users`."),
-  USER_ERASED: entry(831, "not-done", false, "The sender was erased.", "An import does not restore the messages of an erased user."),
-  CONVERSATION_IN_USE: entry(838, "not-done", false, "History cannot be imported into a conversation that is already in use.", "Call `ImportConversation` again, and continue in the archived group that it returns."),
-  BAD_TOPIC: entry(595, "not-done", false, "The MQTT topic or topic filter is not supported.", "docs/build/mqtt.md lists the topics. In a name, write `%`, `/`, `+` and `#` as `%25`, `%2F`, `%2B` and `%23`."),
-  TOO_MANY_SUBSCRIPTIONS: entry(596, "not-done", false, "The MQTT session has too many subscriptions, or their filters are too long.", "Use a wildcard, such as `inbox/#`."),
-  PUSH_DISABLED: entry(572, "not-done", false, "This type of push notification is not enabled on the cluster.", "An operator can set `push.enabled`. APNs and FCM also need `push.apns` or `push.fcm`."),
-  SCHEDULED_NOT_FOUND: entry(961, "not-done", false, "The user has no reminder or scheduled message with this id.", "List the items again to check the id. Sent and cancelled items are kept for one day."),
-  ALREADY_SENT: entry(962, "not-done", false, "The reminder or scheduled message has already been sent.", "Edit or recall the message instead."),
-  SCHEDULE_MISSED: entry(963, "not-done", false, "The message could not be sent within a day of its scheduled time.", "Reschedule or cancel the message."),
-  SCHEDULE_RESTORED: entry(964, "not-done", false, "The scheduled message was restored from a backup or a recovered set, and may have been sent, changed or cancelled since.", "Edit the message to confirm it, or cancel it."),
-  SCHEDULE_SIGNED_OUT: entry(1012, "not-done", false, "The message was scheduled on a device that has since been signed out, or with a leaked API key.", "Edit the message to confirm it, or cancel it."),
+  STREAM_ENDED: entry(830, "not-done", false, "The streamed message has ended.", "Start a new stream with a different id. Send an empty piece to keep an idle stream open.", "caller"),
+  CALL_NOT_ALLOWED: entry(900, "not-done", false, "This type of call is not enabled for this user.", "An operator can enable it in the `calls` section.", "caller"),
+  CALL_OVER: entry(901, "not-done", false, "The call has ended or moved to another device.", "Start a new call.", "caller"),
+  CALL_FULL: entry(902, "not-done", false, "The call is full.", "A room allows only one publisher. Calls with more than four participants require `calls.mediaServers`.", "caller"),
+  MEDIA_FAILED: entry(903, "not-done", false, "A media server has failed.", "Try again. An operator can run `ringset doctor`.", "media-server"),
+  LINE_BUSY: entry(980, "not-done", false, "The user already has a phone call in progress.", "Wait for the call to finish, end it with `EndCall`, or call as another user listed in `calls.phone.users`.", "caller"),
+  USER_ERASED: entry(831, "not-done", false, "The sender was erased.", "An import does not restore the messages of an erased user.", "caller"),
+  CONVERSATION_IN_USE: entry(838, "not-done", false, "History cannot be imported into a conversation that is already in use.", "Call `ImportConversation` again, and continue in the archived group that it returns.", "caller"),
+  BAD_TOPIC: entry(595, "not-done", false, "The MQTT topic or topic filter is not supported.", "docs/build/mqtt.md lists the topics. In a name, write `%`, `/`, `+` and `#` as `%25`, `%2F`, `%2B` and `%23`.", "caller"),
+  TOO_MANY_SUBSCRIPTIONS: entry(596, "not-done", false, "The MQTT session has too many subscriptions, or their filters are too long.", "Use a wildcard, such as `inbox/#`.", "caller"),
+  PUSH_DISABLED: entry(572, "not-done", false, "This type of push notification is not enabled on the cluster.", "An operator can set `push.enabled`. APNs and FCM also need `push.apns` or `push.fcm`.", "caller"),
+  SCHEDULED_NOT_FOUND: entry(961, "not-done", false, "The user has no reminder or scheduled message with this id.", "List the items again to check the id. Sent and cancelled items are kept for one day.", "caller"),
+  ALREADY_SENT: entry(962, "not-done", false, "The reminder or scheduled message has already been sent.", "Edit or recall the message instead.", "caller"),
+  SCHEDULE_MISSED: entry(963, "not-done", false, "The message could not be sent within a day of its scheduled time.", "Reschedule or cancel the message.", "caller"),
+  SCHEDULE_RESTORED: entry(964, "not-done", false, "The scheduled message was restored from a backup or a recovered set, and may have been sent, changed or cancelled since.", "Edit the message to confirm it, or cancel it.", "caller"),
+  SCHEDULE_SIGNED_OUT: entry(1012, "not-done", false, "The message was scheduled on a device that has since been signed out, or with a leaked API key.", "Edit the message to confirm it, or cancel it.", "caller"),
 } as const
 
 export const featureRouteStatuses = {

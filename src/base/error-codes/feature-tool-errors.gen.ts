@@ -2,7 +2,7 @@
 import { entry } from './error-code-entry.ts'
 
 export const featureToolErrors = {
-  EXPORT_INVALID: entry(832, "not-done", false, "The file is not a valid export.", "Download the export again, and pass the ZIP file unchanged."),
-  IMPORT_STOPPED: entry(833, "unknown", false, "The import stopped before it was complete.", "Fix the problem and rerun the command; the import resumes where it left off."),
-  IMPORT_INCOMPLETE: entry(839, "unknown", false, "The import finished, but some history is missing.", "See the report for what is missing and why. Keep the export file."),
+  EXPORT_INVALID: entry(832, "not-done", false, "The file is not a valid export.", "Download the export again, and pass the ZIP file unchanged.", "caller"),
+  IMPORT_STOPPED: entry(833, "unknown", false, "The import stopped before it was complete.", "Fix the problem and rerun the command; the import resumes where it left off.", "cluster"),
+  IMPORT_INCOMPLETE: entry(839, "unknown", false, "The import finished, but some history is missing.", "See the report for what is missing and why. Keep the export file.", "cluster"),
 } as const

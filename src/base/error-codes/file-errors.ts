@@ -1,4 +1,4 @@
-import { refusal, temporaryRefusal } from './error-code-entry.ts'
+import { causedBy, refusal, temporaryRefusal } from './error-code-entry.ts'
 
 /** File errors. */
 export const fileErrors = {
@@ -28,10 +28,13 @@ export const fileErrors = {
     'The file has already been uploaded or attached to a message.',
     'Start a new upload, or recall the message.'
   ),
-  TRANSFER_TOO_SLOW: temporaryRefusal(
-    556,
-    'The upload or download was too slow.',
-    'Try again with a faster connection.'
+  TRANSFER_TOO_SLOW: causedBy(
+    'caller',
+    temporaryRefusal(
+      556,
+      'The upload or download was too slow.',
+      'Try again with a faster connection.'
+    )
   ),
   FILE_UPLOADS_OFF: refusal(
     559,
@@ -48,14 +51,20 @@ export const fileErrors = {
     'The cluster is a trial restore or has been replaced, so it cannot write to external systems.',
     'Use the production cluster. To return a replaced cluster to production, run `ringset restore --stores-only`.'
   ),
-  FILE_STORE_NOT_OWNED: refusal(
-    602,
-    'The file store is not owned by this cluster.',
-    'An operator must mount or configure the correct store. `ringset restore --stores-only` shows how to take over the current one.'
+  FILE_STORE_NOT_OWNED: causedBy(
+    'file-store',
+    refusal(
+      602,
+      'The file store is not owned by this cluster.',
+      'An operator must mount or configure the correct store. `ringset restore --stores-only` shows how to take over the current one.'
+    )
   ),
-  FILE_STORE_FAILED: temporaryRefusal(
-    558,
-    'The file store is full or unavailable.',
-    'Try again later. An operator can diagnose the problem with `ringset doctor`.'
+  FILE_STORE_FAILED: causedBy(
+    'file-store',
+    temporaryRefusal(
+      558,
+      'The file store is full or unavailable.',
+      'Try again later. An operator can diagnose the problem with `ringset doctor`.'
+    )
   )
 } as const

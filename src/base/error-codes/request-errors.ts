@@ -1,4 +1,10 @@
-import { type ErrorCodeEntry, entry, refusal, temporaryRefusal } from './error-code-entry.ts'
+import {
+  causedBy,
+  type ErrorCodeEntry,
+  entry,
+  refusal,
+  temporaryRefusal
+} from './error-code-entry.ts'
 
 /** Errors that a request can hit anywhere between the connection and the disk. */
 export const requestErrors = {
@@ -21,12 +27,15 @@ export const requestErrors = {
     'The peer could not be reached.',
     'Check that the process is running and that the address is correct.'
   ),
-  CANCELLED: entry(
-    4,
-    'unknown',
-    false,
-    'The caller or the process stopped before a response arrived.',
-    'Retry the request if it is still needed. If it was a message, use the same key or id.'
+  CANCELLED: causedBy(
+    'caller',
+    entry(
+      4,
+      'unknown',
+      false,
+      'The caller or the process stopped before a response arrived.',
+      'Retry the request if it is still needed. If it was a message, use the same key or id.'
+    )
   ),
   OVERLOADED: temporaryRefusal(
     5,
@@ -68,25 +77,37 @@ export const requestErrors = {
     'The packet is not allowed in the current state of the connection.',
     'Send CONNECT (or HELLO) first.'
   ),
-  HANDSHAKE_TIMEOUT: temporaryRefusal(
-    25,
-    'The first packet did not arrive in time.',
-    'Send CONNECT as soon as the connection is open.'
+  HANDSHAKE_TIMEOUT: causedBy(
+    'caller',
+    temporaryRefusal(
+      25,
+      'The first packet did not arrive in time.',
+      'Send CONNECT as soon as the connection is open.'
+    )
   ),
-  SLOW_CONSUMER: temporaryRefusal(
-    26,
-    'The client is reading too slowly, and its backlog exceeded a limit.',
-    'Reconnect. No messages are lost: the client catches up from its cursors.'
+  SLOW_CONSUMER: causedBy(
+    'caller',
+    temporaryRefusal(
+      26,
+      'The client is reading too slowly, and its backlog exceeded a limit.',
+      'Reconnect. No messages are lost: the client catches up from its cursors.'
+    )
   ),
-  IDLE_TIMEOUT: temporaryRefusal(
-    27,
-    'No data was received for twice the announced heartbeat interval.',
-    'Send PING at the announced interval.'
+  IDLE_TIMEOUT: causedBy(
+    'caller',
+    temporaryRefusal(
+      27,
+      'No data was received for twice the announced heartbeat interval.',
+      'Send PING at the announced interval.'
+    )
   ),
-  TOO_MANY_CONNECTIONS: temporaryRefusal(
-    28,
-    'The gateway has reached its total or per-address connection limit.',
-    'Connect to another gateway. If many clients share an address, raise the per-address limits.'
+  TOO_MANY_CONNECTIONS: causedBy(
+    'caller',
+    temporaryRefusal(
+      28,
+      'The gateway has reached its total or per-address connection limit.',
+      'Connect to another gateway. If many clients share an address, raise the per-address limits.'
+    )
   ),
   BAD_TOKEN: refusal(
     40,
@@ -196,27 +217,36 @@ export const requestErrors = {
     'The sender has reached the limit of unexpired idempotency keys in this conversation.',
     'Retry after older keys have expired. Operators can raise `limits.idempotencyKeys` or shorten `limits.idempotencyWindowMs`.'
   ),
-  OUT_OF_ORDER: entry(
-    90,
-    'unknown',
-    true,
-    'The message arrived before its predecessor was stored, or a newer connection from the same device has written to the session. An earlier attempt may still succeed.',
-    'Send the message again after its predecessor, with the current `order.after`. The SDK does this automatically.'
+  OUT_OF_ORDER: causedBy(
+    'caller',
+    entry(
+      90,
+      'unknown',
+      true,
+      'The message arrived before its predecessor was stored, or a newer connection from the same device has written to the session. An earlier attempt may still succeed.',
+      'Send the message again after its predecessor, with the current `order.after`. The SDK does this automatically.'
+    )
   ),
   MESSAGE_REFUSED: refusal(
     466,
     'The message was rejected.',
     'Show the error message to the user: it contains the reason given by the hook.'
   ),
-  HOOK_FAILED: refusal(
-    467,
-    'The message could not be checked.',
-    'Try again later. Operators can look for `hook_failed` in the logs.'
+  HOOK_FAILED: causedBy(
+    'hook',
+    refusal(
+      467,
+      'The message could not be checked.',
+      'Try again later. Operators can look for `hook_failed` in the logs.'
+    )
   ),
-  RATE_LIMITED: temporaryRefusal(
-    88,
-    'The rate limit was exceeded.',
-    'Reduce the request rate, and retry after the delay given in the response.'
+  RATE_LIMITED: causedBy(
+    'caller',
+    temporaryRefusal(
+      88,
+      'The rate limit was exceeded.',
+      'Reduce the request rate, and retry after the delay given in the response.'
+    )
   ),
   KICKED: refusal(
     89,
@@ -243,12 +273,15 @@ export const requestErrors = {
     'The SDK client has not been connected yet.',
     'Await `connect()` before this call.'
   ),
-  STORE_FAILED: entry(
-    167,
-    'unknown',
-    false,
-    "The SDK client's store could not be read or written.",
-    'Check that the path points to a file in a writable directory, and that the disk has free space. `cause` holds the underlying error.'
+  STORE_FAILED: causedBy(
+    'caller',
+    entry(
+      167,
+      'unknown',
+      false,
+      "The SDK client's store could not be read or written.",
+      'Check that the path points to a file in a writable directory, and that the disk has free space. `cause` holds the underlying error.'
+    )
   ),
   STORE_DAMAGED: refusal(
     168,

@@ -1,4 +1,10 @@
-import { type ErrorCodeEntry, entry, refusal, temporaryRefusal } from './error-code-entry.ts'
+import {
+  causedBy,
+  type ErrorCodeEntry,
+  entry,
+  refusal,
+  temporaryRefusal
+} from './error-code-entry.ts'
 import { featureToolErrors } from './feature-tool-errors.gen.ts'
 
 /** The codes that only the CLI and the console raise. The SDKs are built without them. */
@@ -218,10 +224,13 @@ export const toolErrors = {
     'This node hosts the last working entry point, so the console would be unable to bring it back.',
     'Restore another entry point first, or use `ringset node`.'
   ),
-  ACTION_IN_PROGRESS: temporaryRefusal(
-    583,
-    'Another long-running console action is in progress.',
-    'Wait for it to finish, or stop it.'
+  ACTION_IN_PROGRESS: causedBy(
+    'caller',
+    temporaryRefusal(
+      583,
+      'Another long-running console action is in progress.',
+      'Wait for it to finish, or stop it.'
+    )
   ),
   SET_NOT_PREPARED: refusal(
     584,

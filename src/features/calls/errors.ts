@@ -1,4 +1,4 @@
-import { refusal } from '@ringset/base/error-codes/error-code-entry.ts'
+import { causedBy, refusal } from '@ringset/base/error-codes/error-code-entry.ts'
 
 /** The error codes for calls. */
 export const errors = {
@@ -23,10 +23,9 @@ export const errors = {
     routeStatus: 409
   },
   MEDIA_FAILED: {
-    ...refusal(
-      903,
-      'A media server has failed.',
-      'Try again. An operator can run `ringset doctor`.'
+    ...causedBy(
+      'media-server',
+      refusal(903, 'A media server has failed.', 'Try again. An operator can run `ringset doctor`.')
     ),
     routeStatus: 502
   },

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { errorBlaming, RingsetError } from '@ringset/base/errors.ts'
 import { Limiter, limiterEnv } from '@ringset/limits'
 import type { CallStatus, CallUpdate, SignallingChunk } from '@ringset/protocol/calls/call-types.ts'
 import type { Caller } from '@ringset/server/services/foundation/callers/callers.ts'
@@ -78,7 +78,8 @@ export class Signalling {
       throw new RingsetError('CALL_NOT_ALLOWED', 'no media server has a `publicHost`')
     const server = kind === 'pair' ? undefined : await store.servers.choose(wanted)
     if (!server && (kind === 'stream' || kind === 'phone')) {
-      throw new RingsetError(
+      throw errorBlaming(
+        store.servers.exist ? 'media-server' : 'caller',
         'MEDIA_FAILED',
         `no media server${wanted.hasEncoder ? ' with a `publicHost`' : ''} is available`
       )

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/base/errors.ts'
+import { errorBlaming, RingsetError } from '@ringset/base/errors.ts'
 import { HttpClient } from '@ringset/net/http-client.ts'
 import { isNumberAllowed } from '@ringset/server/config/schema/phone-numbers.ts'
 import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
@@ -76,9 +76,15 @@ export class SmsGateway {
     const charged = this.#lastCharges.get(payer)?.then(charge, charge) ?? charge()
     this.#lastCharges.set(payer, charged)
     const partsLeft = await charged
-    const { status } = await this.#request(to, text)
+    const { status } = await this.#request(to, text).catch(error => {
+      throw error.code === 'HTTP_FAILED'
+        ? errorBlaming('sms-gateway', error.code, error.message, error)
+        : error
+    })
     if (status >= 200 && status < 300) return { parts, partsLeft }
-    throw new RingsetError('HTTP_FAILED', `the SMS gateway returned status ${status}`)
+    // These two statuses refuse the number or the text.
+    const blame = status === 400 || status === 422 ? 'caller' : 'sms-gateway'
+    throw errorBlaming(blame, 'HTTP_FAILED', `the SMS gateway returned status ${status}`)
   }
 
   /** Charges the payer, and returns the remaining budget. */

@@ -4,13 +4,14 @@ import { parseQuantity, timeUnits } from '@ringset/base/units/units.ts'
 import {
   dataFolder,
   defaultDataDirectory,
-  foundDataDirectory,
+  foundDataDirectories,
   installed
 } from '@ringset/server/config/data-folder.ts'
 import { textOf } from '@ringset/server/config/text-of.ts'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { batchesAtOnce, slotsAtOnce } from '#operators/slot-operator.ts'
 import { withProgram } from './invocation.ts'
+import { note, noteJson } from './terminal.ts'
 import { columnsOf } from './wrap.ts'
 
 export interface DataOptions {
@@ -44,13 +45,18 @@ export function withFoundData(command: Command): Command {
 }
 
 function findData(command: Command): void {
-  const { connect, repository } = command.opts()
+  const { connect, repository, json } = command.opts()
   // Secrets of this machine's deployment are not meant for another cluster or repository.
   const readsBackup = command.registeredArguments.some(argument => argument.name() === 'backup')
   const isOther = connect !== undefined || (repository !== undefined && !readsBackup)
   if (command.getOptionValueSource('data') !== 'default') return
-  const found = foundDataDirectory()
+  const [found = defaultDataDirectory, other] = foundDataDirectories()
   if (found === installed.data && isOther) return
+  if (other !== undefined && connect === undefined) {
+    const warning = `this applies to the local cluster in ${found}, not to the deployment: for that, add --data ${other}`
+    if (json) noteJson({ warning })
+    else note(`warning: ${warning}`)
+  }
   command.setOptionValueWithSource('data', found, 'implied')
   try {
     if (found === installed.data) accessSync(found, constants.R_OK)
@@ -108,6 +114,17 @@ function oneTarget(command: Command): void {
   const { data, connect } = command.opts<TargetOptions>()
   const deployed = connect === undefined && textOf(dataFolder(data).connectFile)?.trim()
   if (deployed) command.setOptionValueWithSource('connect', deployed, 'implied')
+}
+
+/** The options that select this command's cluster again, each after a space, for a next step. */
+export function targetWords(command: Command): string {
+  return ['data', 'connect', 'credential']
+    .filter(name => command.getOptionValueSource(name) === 'cli')
+    .map(name => {
+      const value: string = command.getOptionValue(name)
+      return ` --${name} ${/^[\w@%+=:,./-]+$/.test(value) ? value : `'${value.replaceAll("'", `'\\''`)}'`}`
+    })
+    .join('')
 }
 
 export function withJson(command: Command): Command {

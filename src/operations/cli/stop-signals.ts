@@ -1,4 +1,4 @@
-import { stopSignalNames } from '#launch/at-exit.ts'
+import { isIgnored, stopSignalNames } from '#launch/at-exit.ts'
 
 /**
  * Signals received within this time count as one, because npm forwards signals that the terminal
@@ -25,6 +25,7 @@ export class StopSignals {
   /** The time of the first stop request, or infinity if there has been none. */
   #askedMs = Number.POSITIVE_INFINITY
   readonly #listener = (signal: NodeJS.Signals) => {
+    if (isIgnored(signal)) return
     this.#stop.abort()
     if (signal === 'SIGHUP') return
     const nowMs = performance.now()

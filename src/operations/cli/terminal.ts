@@ -1,6 +1,8 @@
 /** Terminal output: colours, tables, and JSON for programs. */
 
+import { isatty } from 'node:tty'
 import { hidden, visibleJson } from '@ringset/base/visible-json.ts'
+import { ignoreHangUp } from '#launch/at-exit.ts'
 import { withProgram } from './invocation.ts'
 import { requestStop } from './stop-signals.ts'
 import { columnsOf, longestWord, widthOf, wrap, wrapLines } from './wrap.ts'
@@ -68,9 +70,11 @@ let hasOutputFailed = false
 
 /**
  * Keeps a closed terminal from interrupting a command's cleanup. When the reader of a pipe exits,
- * as `head` does, commands with a graceful stop are asked to stop, and all others exit.
+ * as `head` does, commands with a graceful stop are asked to stop, and all others exit. A command
+ * that has no terminal, as under `nohup`, keeps running when its user logs out.
  */
 export function outliveTerminal(): void {
+  if (![0, 1, 2].some(isatty)) ignoreHangUp()
   process.stderr.on('error', () => {})
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
     if (hasOutputFailed) return

@@ -109,6 +109,11 @@ function dataVerdictOf(status: ClusterStatus, health: Health): Omit<Verdict, 'se
     const detail = 'A node has seen inconsistent routing. Keep all data directories and logs.'
     return verdict('critical', 'Data may be inconsistent', detail)
   }
+  const abandoned = findings.find(({ code }) => code === 'HistoryAbandoned')
+  if (abandoned !== undefined) {
+    const detail = `A recovery has left messages behind: ${abandoned.text}. Keep its data directory.`
+    return verdict('critical', 'Acknowledged messages are missing', detail)
+  }
   if (weakest === undefined) {
     const detail = 'No reachable node has a routing table.'
     return verdict('critical', 'The state of the data is unknown', detail)

@@ -2,9 +2,11 @@ import { existsSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { hostPort } from '@ringset/base/host-port.ts'
-import { dataFolder } from '@ringset/server/config/data-folder.ts'
+import { type DataFolder, dataFolder, installed } from '@ringset/server/config/data-folder.ts'
+import { ownSupervisor } from '@ringset/server/config/guarantees/supervisors.ts'
 import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import { readCredential } from '@ringset/server/config/secrets.ts'
+import { textOf } from '@ringset/server/config/text-of.ts'
 import {
   ClusterControl,
   type ClusterSample
@@ -15,6 +17,7 @@ import { nodeChecks } from '@ringset/server/services/health/availability-checks.
 import type { Finding } from '@ringset/server/services/health/finding.ts'
 import { adviceFor, refreshGuarantees } from '@ringset/server/services/health/guarantee-checks.ts'
 import { healthOf } from '@ringset/server/services/health/health.ts'
+import { readDeployment } from '../deploy/deploy.ts'
 import { readRecord } from '../launch/cluster-record.ts'
 import { isRunning, logTail } from '../launch/node-process.ts'
 import { secretsFolder, supervisedNodes } from '../launch/supervised.ts'
@@ -34,9 +37,10 @@ import {
   locks,
   nodeVersion
 } from './machine-checks.ts'
-import { ports } from './port-checks.ts'
+import { isHere, ports } from './port-checks.ts'
 import { publicReach } from './public-checks.ts'
 import { secretFiles } from './security-checks.ts'
+import { inspectMachines, type RunScript } from './stopped-machines.ts'
 
 /** A feature's active probes. They are skipped while the cluster is failing. */
 export type FeatureProbe = (control: ClusterControl) => Promise<Finding[]>
@@ -53,6 +57,8 @@ export interface DoctorOptions extends Pick<Surroundings, 'checks'> {
   readonly credentialFile?: string | undefined
   /** The folder with the secrets, if it is not the data directory. */
   readonly secretsDirectory?: string | undefined
+  /** Reaches the machines of a deployment if none of its nodes responds. */
+  readonly runScript?: RunScript | undefined
 }
 
 /**
@@ -79,9 +85,22 @@ async function runChecks(options: DoctorOptions): Promise<Finding[]> {
   const credential = credentialFile ?? secrets.credentialFile
   const probes = await Promise.all(options.features.flatMap(feature => feature.doctor?.() ?? []))
   if (connect !== undefined) {
-    const control = await ClusterControl.discover(connect, readCredential(credential), answerMs)
+    const control = await ClusterControl.discover(
+      connect,
+      readCredential(credential),
+      answerMs
+    ).catch(error => {
+      const isDeployment = textOf(folder.connectFile)?.trim() === connect
+      if (!isDeployment || !['UNREACHABLE', 'TIMEOUT'].includes(error.code)) throw error
+    })
+    if (control === undefined) return stoppedDeployment(folder, options.runScript)
     const config = configFile === undefined ? undefined : configuration(configFile).config
-    const around = { checks, config, living: new Set<string>(), supervised: true }
+    const around = {
+      checks,
+      config,
+      living: new Set<string>(),
+      stopped: async () => [noNodes(startAdvice())]
+    }
     return withCluster(control, async sample => [
       ...(await clusterFindings(control, sample, around, probes)),
       ...drills(folder),
@@ -90,8 +109,9 @@ async function runChecks(options: DoctorOptions): Promise<Finding[]> {
   }
   const findings = [nodeVersion()]
   const [own] = supervisedNodes(folder)
-  const supervised = own !== undefined
-  const path = configFile ?? own?.configFile ?? folder.configFile
+  // The node of a new machine may never have started.
+  const isDeployed = folder.changeFile === installed.change && existsSync(installed.config)
+  const path = configFile ?? own?.configFile ?? (isDeployed ? installed.config : folder.configFile)
   if (!existsSync(path) && path === folder.configFile) {
     const text = `${folder.root} has no configuration`
     // A supervised node records its configuration only after its first successful start.
@@ -99,7 +119,11 @@ async function runChecks(options: DoctorOptions): Promise<Finding[]> {
     const remedy = isInstalled
       ? 'specify it with -c; if a supervisor runs a node here, that node has never started: read its log'
       : 'run ringset up, or specify a configuration with -c'
-    return [...findings, fileLimit(undefined), warn('data-folder', text, remedy)]
+    return [
+      ...findings,
+      fileLimit(undefined),
+      (isInstalled ? fail : warn)('data-folder', text, remedy)
+    ]
   }
   const { config, findings: found } = configuration(path)
   findings.push(...found, fileLimit(config), diskSpace(folder, config))
@@ -109,8 +133,9 @@ async function runChecks(options: DoctorOptions): Promise<Finding[]> {
   findings.push(...forgottenNodes(folder, config), ...clientFiles(config), ...started)
   findings.push(...copiedFolders(folder, config), ...missingSigningKeys(secrets, config.backup))
   const control = controlOf(config, credential)
+  const stopped = () => stoppedHere(folder, config, options.runScript)
   if (control === undefined) {
-    return [...findings, ...(await ports(config.nodes, new Set(), living)), noNodes(supervised)]
+    return [...findings, ...(await ports(config.nodes, new Set(), living)), ...(await stopped())]
   }
   return withCluster(control, async sample => [
     ...findings,
@@ -119,7 +144,7 @@ async function runChecks(options: DoctorOptions): Promise<Finding[]> {
       answering(sample),
       new Set([...living, ...heard(sample)])
     )),
-    ...(await clusterFindings(control, sample, { checks, config, living, supervised }, probes)),
+    ...(await clusterFindings(control, sample, { checks, config, living, stopped }, probes)),
     ...(answering(sample).size > 0 ? deploymentChecks(folder, sample) : [])
   ])
 }
@@ -162,7 +187,7 @@ function processes(dataDirectory: string): {
     if (living.size === 0) {
       // After a reboot all nodes are gone too, so only an error in the log counts as a failure.
       const failed = recorded.filter(({ id }) => logTail(id, folder).at(-1)?.startsWith('error '))
-      const remedy = 'correct this error, and then run `ringset up`'
+      const remedy = 'correct this error, and then run `ringset up --detach`'
       return { living, findings: failed.map(({ id }) => ({ ...ended(id, folder), remedy })) }
     }
     const findings = recorded.flatMap(({ id }) => (living.has(id) ? [] : [ended(id, folder)]))
@@ -181,22 +206,48 @@ const answering = ({ nodes }: ClusterSample): Set<string> =>
 const heard = ({ nodes }: ClusterSample): string[] =>
   nodes.filter(({ error }) => error !== 'UNREACHABLE' && error !== 'WRONG_NODE').map(({ id }) => id)
 
-const noNodes = (supervised: boolean): Finding =>
-  warn(
-    'cluster',
-    'no node is responding',
-    supervised ? adviceFor({ nodes: [] }).startNode : 'to start the cluster: ringset up'
+const noNodes = (remedy: string): Finding => fail('cluster', 'no node is responding', remedy)
+const startAdvice = (): string => adviceFor({ nodes: [] }).startNode
+
+/** The findings for a deployment folder none of whose nodes responds. */
+async function stoppedDeployment({ root }: DataFolder, run: RunScript | undefined) {
+  const { config } = readDeployment(root)
+  const hosts = [...new Set(config.nodes.map(({ host }) => host))]
+  const start = 'ringset deploy install'
+  const found = run ? await inspectMachines(config, hosts, run, start) : []
+  return [...found, noNodes(`to start them all: ${start}`)]
+}
+
+/** The findings for a data directory none of whose nodes responds. */
+async function stoppedHere(folder: DataFolder, config: ClusterConfig, run: RunScript | undefined) {
+  const own = supervisedNodes(folder).map(({ id }) => id)
+  if (run && folder.changeFile === installed.change && ownSupervisor() === '') {
+    const hosts = new Set(
+      config.nodes.flatMap(({ id, host }) => (own.includes(id) || isHere(host) ? host : []))
+    )
+    const start = 'systemctl start ringset.target'
+    const found = await inspectMachines(config, [...hosts], run, start)
+    return [...found, noNodes(`run \`${start}\` on each machine`)]
+  }
+  const finding = noNodes(
+    own.length > 0 ? startAdvice() : 'to start the cluster: ringset up --detach'
   )
+  // Before the first start, `doctor` only checks that the machine is ready.
+  return [existsSync(folder.nodesFolder) ? finding : { ...finding, level: 'warn' as const }]
+}
 
 async function clusterFindings(
   control: ClusterControl,
   first: ClusterSample,
-  around: Omit<Surroundings, 'issued'> & { living: ReadonlySet<string>; supervised: boolean },
+  around: Omit<Surroundings, 'issued'> & {
+    living: ReadonlySet<string>
+    stopped(): Promise<Finding[]>
+  },
   probes: readonly FeatureProbe[]
 ): Promise<Finding[]> {
   if (answering(first).size === 0) {
     const allStopped = around.living.size + heard(first).length === 0
-    return allStopped ? [noNodes(around.supervised)] : [...healthOf(first, nodeChecks).findings]
+    return allStopped ? around.stopped() : [...healthOf(first, nodeChecks).findings]
   }
   const look = async (sample: ClusterSample): Promise<Finding[]> => {
     const issued = await issuedTable(control, sample)
@@ -219,7 +270,10 @@ async function clusterFindings(
     findings = await look(await control.sample())
   }
   // Skip the active probes if the cluster is failing, because an upload would only time out.
-  const fails = findings.filter(({ level }) => level === 'fail')
+  // If users find the file store failing, however, the probes tell why, or that it works again.
+  const fails = findings.filter(
+    ({ level, code }) => level === 'fail' && code !== 'FileStoreFailing'
+  )
   if (fails.some(({ check }) => !['archive', 'backups', 'configuration'].includes(check)))
     return findings
   return [

@@ -25,6 +25,8 @@ const storeRemedy =
   'check the `files` section on its machine; `ringset restore BACKUP --stores-only` restores lost files'
 const sizeRemedy = 'let the proxy pass large requests to /v1/files: see docs/operate/files.md'
 const uploadRemedies: Partial<Record<RingsetError['code'], string>> = {
+  HOOK_FAILED:
+    'repair the hook, which checks file names; `hook_failed` in the log gives the reason',
   FILE_STORE_FAILED: 'check the `files` section; `entry_failed` in the log gives the reason',
   FILE_STORE_NOT_OWNED: 'mount or configure the right store, or see `ringset restore --stores-only`'
 }

@@ -41,7 +41,7 @@ export function fileLimit(config: ClusterConfig | undefined, limit = descriptorL
 
 /** Checks the data directory's disk, which also works if a full disk keeps the nodes down. */
 export function diskSpace(
-  folder: DataFolder,
+  folder: Pick<DataFolder, 'root'>,
   config: ClusterConfig | undefined,
   freeBytes = freeBytesAt(folder.root)
 ): Finding {

@@ -10,6 +10,17 @@ import { constants } from 'node:os'
 /** The signals that ask a command to stop. */
 export const stopSignalNames = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 
+let ignoresHangUp = false
+
+/** Makes the process survive SIGHUP. `nohup` alone cannot: Node restores the default action. */
+export function ignoreHangUp(): void {
+  ignoresHangUp = true
+  process.on('SIGHUP', () => {})
+}
+
+/** Whether a stop signal has no effect on this process. */
+export const isIgnored = (signal: NodeJS.Signals): boolean => ignoresHangUp && signal === 'SIGHUP'
+
 const cleanups = new Set<() => void>()
 let isListening = false
 

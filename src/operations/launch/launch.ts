@@ -21,7 +21,7 @@ import { isRunning, refuseOtherOwner, signalNode } from './node-process.ts'
 import { placesOf, RunningCluster, type SpawnOptions, type WaitOptions } from './running-cluster.ts'
 import { nodesOf } from './set-change.ts'
 import { supervisedNodes } from './supervised.ts'
-import { refuseUsedPorts } from './used-ports.ts'
+import { refuseDeployedPorts, refuseUsedPorts } from './used-ports.ts'
 
 export interface StartOptions extends WaitOptions, SpawnOptions {
   /** A file, or the configuration itself. It is copied into the data directory. */
@@ -47,6 +47,7 @@ export async function startCluster(options: StartOptions): Promise<RunningCluste
   refuseDeployment(folder)
   refuseOtherOwner(folder)
   const text = configText(options.config)
+  refuseDeployedPorts(checkConfigText(text).config!)
   mkdirSync(folder.root, { recursive: true, mode: 0o700 })
   const { cluster, failure } = await withLaunchLock(folder, async () => {
     refuseIfRunning(folder)

@@ -1,5 +1,8 @@
+import { readFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { RingsetError } from '@ringset/base/errors.ts'
+import { checkConfigText } from '@ringset/server/config/config.ts'
+import { installed } from '@ringset/server/config/data-folder.ts'
 import { portsOf } from '@ringset/server/config/node-ports.ts'
 import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 
@@ -42,6 +45,28 @@ export async function refuseUsedPorts({ nodes }: ClusterConfig, file: string): P
   const hint = offset === 0 ? '' : `; ${others} free`
   const text = `ports in use: ${shown.join(', ')}${more}. To use others, change ${file}, or the file that you specify with -c${hint}`
   throw new RingsetError('ALREADY_RUNNING', text, { port: used[0]!.port })
+}
+
+/**
+ * Throws DEPLOYED if a deployment on this machine has ports of the configuration. They are free
+ * while its nodes are down, but the nodes could then not start again.
+ */
+export function refuseDeployedPorts(config: ClusterConfig, deployedFile = installed.config): void {
+  let text: string
+  try {
+    text = readFileSync(deployedFile, 'utf8')
+  } catch {
+    return
+  }
+  const portsIn = (of?: ClusterConfig) => (of?.nodes ?? []).flatMap(portsOf).map(({ port }) => port)
+  const deployed = portsIn(checkConfigText(text).config)
+  const port = portsIn(config).find(one => deployed.includes(one))
+  if (port === undefined) return
+  const remedy =
+    'To start the deployment, run `systemctl start ringset.target`. For a separate cluster, add `--free-ports`.'
+  throw new RingsetError('DEPLOYED', `port ${port} belongs to the deployment on this machine`, {
+    remedy
+  })
 }
 
 /** An offset that shifts all these ports to free ones; 0 if none was found. */

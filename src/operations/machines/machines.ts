@@ -2,6 +2,7 @@ import { rmSync } from 'node:fs'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { readYaml } from '@ringset/server/config/checked-yaml.ts'
 import { installed } from '@ringset/server/config/data-folder.ts'
+import { replaceAdvice } from '@ringset/server/config/guarantees/losses.ts'
 import { textOf } from '@ringset/server/config/text-of.ts'
 import { clusterStatus, listedSets } from '@ringset/server/services/control/cluster-status.ts'
 import { readDeployment } from '../deploy/deploy.ts'
@@ -139,9 +140,23 @@ export async function mustBeCurrent(site: Site, request: Request, abandons = fal
   const surveys = await surveyOwn(
     site,
     hostsOf(config, setup).filter(host => !remove.includes(host))
-  )
+  ).catch(error => explainLoss(site, error))
   if (domain === undefined) mustKeepDomain(site, surveys)
   await mustKeepGuarantees(site, installedSources(surveys))
+}
+
+/** Rethrows the failure of a machine. If its nodes are silent too, the remedy is to replace it. */
+async function explainLoss(site: Site, error: RingsetError): Promise<never> {
+  if (error.code !== 'MACHINE_FAILED') throw error
+  const lost = await withNodes(site, [], async (control, config) => {
+    const { nodes } = await control.sample()
+    const running = config.nodes.filter(({ id }) => nodes.some(it => it.id === id && it.status))
+    const silent = hostsOf(config).filter(host => running.every(node => node.host !== host))
+    return running.length > 0 ? silent : []
+  })
+  if (!lost.includes(`${error.facts.host}`)) throw error
+  const remedy = `No node responds on ${lost.join(', ')} either, and a change needs all machines. Start them first; ${replaceAdvice(lost)}.`
+  throw new RingsetError(error.code, error.message, { ...error.facts, remedy }, error)
 }
 
 /** New machines copy their data from running machines. Throws USAGE if no machine is running. */

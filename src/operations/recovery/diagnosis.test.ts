@@ -71,7 +71,8 @@ it('reads a damaged or an empty replica if the operator names it', () => {
   const from = ['a1']
   expect(repairs({ a: [damaged(20), {}, null], b: healthy }, { from })).toBe('retire from a1')
   const empty = { a: [{ lastIndex: 0 }, null, null], b: healthy }
-  expect(() => repairs(empty)).toThrow('select it with --history-of')
+  const remedy = expect.stringMatching(/restore a backup.*`ringset recover --history-of a=a1`/)
+  expect(() => repairs(empty)).toThrow(expect.objectContaining({ facts: { set: 'a', remedy } }))
   expect(repairs(empty, { from })).toBe('retire from a1')
 })
 

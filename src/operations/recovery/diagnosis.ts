@@ -1,12 +1,17 @@
 import { RingsetError } from '@ringset/base/errors.ts'
 import { waitUntil } from '@ringset/base/wait.ts'
 import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import {
+  type AbandonedCopy,
+  abandonedCopies
+} from '@ringset/server/services/control/abandoned-histories.ts'
 import type {
   ClusterControl,
   ClusterSample
 } from '@ringset/server/services/control/cluster-control.ts'
 import { clusterStatus, listedSets } from '@ringset/server/services/control/cluster-status.ts'
 import {
+  isEmpty,
   type StoppedRaftGroup,
   stoppedRaftGroups
 } from '@ringset/server/services/control/histories.ts'
@@ -36,6 +41,8 @@ export interface Diagnosis {
   readonly retired: readonly ResumePlan[]
   /** The sets that cannot take slots, because they are damaged too. */
   readonly avoided: readonly string[]
+  /** What earlier repairs have left behind. It is exported once no group is damaged. */
+  readonly abandoned: readonly AbandonedCopy[]
 }
 
 /** How long to wait for elections. Any group that can elect a leader does so within this time. */
@@ -96,7 +103,7 @@ export function diagnose(
     const damaged = group.copies
       .filter(({ raft }) => raft.damaged)
       .sort((a, b) => b.raft.lastIndex - a.raft.lastIndex)
-    const intact = group.heads.find(({ raft }) => raft.lastIndex > 0)
+    const intact = group.heads.find(head => !isEmpty(head))
     const head = damaged.find(({ node }) => named(group.set).includes(node)) ?? intact ?? damaged[0]
     return head === undefined ? group : { ...group, heads: [head] }
   })
@@ -104,10 +111,18 @@ export function diagnose(
     ...groups.filter(it => it.set === '' && it !== lostArbiters),
     ...(retires ? [] : sets)
   ]
-  for (const { set, heads } of [...inPlace, ...retired]) {
-    if (heads.some(({ raft, node }) => raft.lastIndex > 0 || named(set).includes(node))) continue
-    const text = `no replica of ${groupName(set)} responds with intact data. A damaged replica can be read once a healthy set can take its slots. To continue without the data, start one node with an empty data directory, and select it with --history-of`
-    throw new RingsetError('NO_SURVIVOR', text, { set })
+  for (const { set, heads, copies } of [...inPlace, ...retired]) {
+    if (heads.some(head => !isEmpty(head))) continue
+    if (copies.some(({ raft, node }) => !raft.damaged && named(set).includes(node))) continue
+    const text = `no replica of ${groupName(set)} responds with intact data`
+    const damaged = copies.some(({ raft }) => raft.damaged)
+      ? ' A damaged replica can be read once a healthy set can take its slots.'
+      : ''
+    const giveUp = heads[0]
+      ? `run \`ringset recover --history-of ${set || 'arbiters'}=${heads[0].node.nodeId}\``
+      : 'start one node with an empty data directory, and select it with --history-of'
+    const remedy = `Start a node that has its data.${damaged} If the data is lost, restore a backup: run \`ringset restore latest\`, or give it the folder of a backup. To continue without it, and lose ${set ? 'the accounts, bans and messages of the set' : 'what only the arbiters knew'}, ${giveUp}.`
+    throw new RingsetError('NO_SURVIVOR', text, { set, remedy })
   }
   const arbiterNode = named('').find(({ arbiters }) => arbiters.length > 0)?.nodeId
   return {
@@ -126,7 +141,9 @@ export function diagnose(
         isComplete: false
       }
     }),
-    avoided
+    avoided,
+    abandoned:
+      stopped.length > 0 ? [] : abandonedCopies(reports, table).filter(it => isSelected(it.set))
   }
 }
 
@@ -154,6 +171,20 @@ export function survivorsOf({ arbiters, resumed, retired }: Diagnosis): Map<stri
   for (const { group, chosen } of [...resumed, ...retired])
     if (chosen) survivors.set(group.set, chosen.node.nodeId)
   return survivors
+}
+
+/**
+ * Like `survivorsOf`, with the leaders of the sets that have abandoned copies. The revocations of
+ * all other replicas of these groups are replayed.
+ */
+export function keptReplicasOf(diagnosis: Diagnosis): Map<string, string> {
+  const kept = survivorsOf(diagnosis)
+  for (const { id, router } of listedSets(clusterStatus(diagnosis.sample))) {
+    if (router.leader !== null && diagnosis.abandoned.some(({ set }) => set === id)) {
+      kept.set(id, router.leader)
+    }
+  }
+  return kept
 }
 
 /** Whether any group needs a repair. */

@@ -41,6 +41,8 @@ export function hasText({ message }: DroppedMessage): boolean {
   return !isBreak(message) && (isContent(message) || message.header?.kind === messageKinds.edit)
 }
 
+type OnChosen = (set: string, message: Message) => void
+
 /** One replica of a set. */
 export interface Source {
   readonly set: string
@@ -50,17 +52,21 @@ export interface Source {
   readonly rows: AsyncIterable<readonly [string, Buffer]>
 }
 
-/** Reads all histories of a cluster. Throws REPLICA_DOWN, BACKUP_INTERRUPTED. */
+/**
+ * Reads all histories of a cluster. Throws REPLICA_DOWN, BACKUP_INTERRUPTED.
+ * @param onChosen see `compare`.
+ */
 export async function findDropped(
   control: ClusterControl,
   diagnosis: Diagnosis,
-  onProgress: (text: string) => void = () => {}
+  onProgress: (text: string) => void = () => {},
+  onChosen?: OnChosen
 ): Promise<DroppedMessage[]> {
-  const { table, sample, resumed, retired } = diagnosis
+  const { table, sample, resumed, retired, abandoned } = diagnosis
   const isCompared = ({ group, chosen }: ResumePlan): boolean =>
     !chosen!.raft.damaged &&
     table.sets.some(({ id, state }) => id === group.set && state !== 'lost')
-  if (![...resumed, ...retired].some(isCompared)) return []
+  if (abandoned.length === 0 && ![...resumed, ...retired].some(isCompared)) return []
   const survivors = survivorsOf(diagnosis)
   const reports = sample.nodes.flatMap(({ status }) => status ?? [])
   let readBytes = 0
@@ -79,7 +85,9 @@ export async function findDropped(
     }
   }
   const sources = inRepairOrder(table, id => survivors.has(id)).flatMap((set): Source[] => {
-    const copies = copiesOf(reports, set).sort((a, b) => b.raft.applied - a.raft.applied)
+    const copies = copiesOf(reports, set)
+      .filter(({ raft }) => survivors.has(set) || raft.membership !== 'removed')
+      .sort((a, b) => b.raft.applied - a.raft.applied)
     if (copies.length === 0) {
       const text = `no replica of set ${set} is responding, and the repair needs its copies of conversations`
       throw new RingsetError('REPLICA_DOWN', text, { set })
@@ -94,21 +102,27 @@ export async function findDropped(
         return { set, fate, rows: rowsOf(copy.node.nodeId, set) }
       })
   })
+  for (const { set, node } of abandoned) {
+    sources.push({ set, fate: 'abandoned', rows: rowsOf(node, set) })
+  }
   const owners = ownersOf(table.runs)
   for (const { group, returningSlots } of resumed) {
     for (const slot of returningSlots) owners[slot] = group.set
   }
-  return compare(sources, session => owners[slotOfKey(parseSession(session).routingKey, table)]!)
+  const homeOf = (session: string) => owners[slotOfKey(parseSession(session).routingKey, table)]!
+  return compare(sources, homeOf, onChosen)
 }
 
 /**
  * Compares each session of the sources with its home.
  * @param sources the replicas, in the order in which their copies may extend the home's timeline.
  * @param homeOf returns the set that will be a session's home.
+ * @param onChosen called with each message of the chosen replicas.
  */
 export async function compare(
   sources: readonly Source[],
-  homeOf: (session: string) => string
+  homeOf: (session: string) => string,
+  onChosen?: OnChosen
 ): Promise<DroppedMessage[]> {
   const erasedUntilMs = new Map<string, number>()
   const dropped: DroppedMessage[] = []
@@ -127,7 +141,11 @@ export async function compare(
       current = new SessionComparison(session, sources, homeOf(session))
     }
     // Copy the row. It is a view that would otherwise keep its whole chunk in memory.
-    current.add(values.map(row => row && messageIn(Buffer.from(row))))
+    const messages = values.map(row => row && messageIn(Buffer.from(row)))
+    current.add(messages)
+    for (const [at, { set, fate }] of sources.entries()) {
+      if (fate === 'chosen' && messages[at]) onChosen?.(set, messages[at])
+    }
   }
   return [...dropped, ...(current?.dropped() ?? [])].map(one => {
     const isErased = one.message.atMs <= (erasedUntilMs.get(one.message.from) ?? -1)
@@ -204,8 +222,14 @@ export class SessionComparison {
   /** Consumes each source's message at the next msgid. */
   add(messages: readonly (Message | undefined)[]): void {
     const own = messages[this.#home]
-    // Messages older than the home set's first message have expired.
-    if (own !== undefined && this.#latest === 0) for (const all of this.#suffixes) all.length = 0
+    // Messages older than the home set's first message have expired, unless a break skips them.
+    if (own !== undefined && this.#latest === 0) {
+      const expiredTo = isBreak(own) ? lastBefore(own) : own.msgid
+      for (const [at, all] of this.#suffixes.entries()) {
+        const isAbandoned = this.#sources[at]!.fate === 'abandoned'
+        this.#suffixes[at] = isAbandoned ? all.filter(({ msgid }) => msgid > expiredTo) : []
+      }
+    }
     this.#latest = own?.msgid ?? this.#latest
     for (const [at, message] of messages.entries()) {
       if (message === undefined) continue

@@ -11,7 +11,7 @@
  * - All progress is stored in the cluster, so after an interruption a new plan continues the work.
  */
 
-import { RingsetError } from '@ringset/base/errors.ts'
+import { ignoring, RingsetError } from '@ringset/base/errors.ts'
 import { waitUntil } from '@ringset/base/wait.ts'
 import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
 import { ArbiterCalls } from '@ringset/server/services/control/arbiter-calls.ts'
@@ -39,6 +39,8 @@ export interface RepairPlan extends Diagnosis {
   readonly undecided: readonly string[]
   /** The messages with text that the repair deletes. Empty while a group is undecided. */
   readonly dropped: readonly DroppedMessage[]
+  /** The time of the newest message in each chosen replica, by set. */
+  readonly newestAtMs: ReadonlyMap<string, number>
 }
 
 const pollMs = 200
@@ -84,11 +86,14 @@ export class Recovery {
       throw new RingsetError('FEATURE_DISABLED', text)
     }
     const undecided = found.resumed.flatMap(({ group, chosen }) => (chosen ? [] : group.set))
-    if (undecided.length > 0) return { ...found, undecided, dropped: [] }
-    const dropped = await findDropped(this.#control, found, this.#work.onWait)
+    const newestAtMs = new Map<string, number>()
+    if (undecided.length > 0) return { ...found, undecided, dropped: [], newestAtMs }
+    const dropped = await findDropped(this.#control, found, this.#work.onWait, (set, { atMs }) => {
+      if (atMs > (newestAtMs.get(set) ?? 0)) newestAtMs.set(set, atMs)
+    })
     // Only a set that resumes in place can make other sets drop their copies.
     if (dropped.length > 0) found = diagnose(found.sample, this.#choices, false)
-    return { ...found, undecided, dropped: dropped.filter(hasText) }
+    return { ...found, undecided, dropped: dropped.filter(hasText), newestAtMs }
   }
 
   /**
@@ -112,6 +117,12 @@ export class Recovery {
     for (const retired of present.retired) await this.#retire(retired, present.avoided)
     await this.#untilServing(await this.#resumeSets(present))
     return !isDamaged(await this.#diagnose())
+  }
+
+  /** Ends the findings about a plan's abandoned copies. Call it after the revocation replay. */
+  async recordExports({ abandoned }: RepairPlan): Promise<void> {
+    for (const { set, node } of abandoned)
+      await this.#control.node(node).calls.recordExport({ set })
   }
 
   async #diagnose(mayRetire = true): Promise<Diagnosis> {
@@ -151,7 +162,10 @@ export class Recovery {
     }
   }
 
-  async #retire({ group: { set }, chosen }: ResumePlan, avoided: readonly string[]): Promise<void> {
+  async #retire(
+    { group: { set, copies }, chosen }: ResumePlan,
+    avoided: readonly string[]
+  ): Promise<void> {
     const { raft, node, router } = chosen!
     const survivor = { replica: raft.replica, node: node.nodeId, appliedAtMs: router?.appliedAtMs }
     const operator = new SetOperator(this.#control, leaderTimeoutMs)
@@ -159,6 +173,13 @@ export class Recovery {
     if (moved < total) {
       const text = `only ${moved} of the ${total} slots of set ${set} have moved: check \`ringset status\`, and run \`ringset recover\` again`
       throw new RingsetError('SET_UNAVAILABLE', text, { set })
+    }
+    // The repair has read or exported all that these replicas have.
+    for (const { node } of copies) {
+      await this.#control
+        .node(node.nodeId)
+        .calls.recordExport({ set })
+        .catch(ignoring('UNSUPPORTED', 'UNREACHABLE', 'TIMEOUT'))
     }
     await operator.drainGateways(set, this.#work)
     await operator.remove(set, this.#work)

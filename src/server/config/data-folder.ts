@@ -31,14 +31,19 @@ export const installed = {
 }
 
 /**
- * Finds the data directory when `--data` is omitted: an `up` cluster's directory, a deployment
- * folder, or this machine's installation.
+ * The clusters that a command may mean when `--data` is omitted, in order of preference: an `up`
+ * cluster's directory, and the `foundDeployment`.
  */
-export function foundDataDirectory(): string {
+export function foundDataDirectories(): string[] {
   const { configFile, nodesFolder } = dataFolder(defaultDataDirectory)
-  if (existsSync(configFile) || existsSync(nodesFolder)) return defaultDataDirectory
+  const hasOwn = existsSync(configFile) || existsSync(nodesFolder)
+  return [hasOwn ? defaultDataDirectory : [], foundDeployment() ?? []].flat()
+}
+
+/** The deployment folder in the working directory, or else this machine's installation. */
+export function foundDeployment(): string | undefined {
   if (existsSync(dataFolder(defaultDeployDirectory).connectFile)) return defaultDeployDirectory
-  return existsSync(installed.config) ? installed.data : defaultDataDirectory
+  return existsSync(installed.config) ? installed.data : undefined
 }
 
 /**

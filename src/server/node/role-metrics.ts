@@ -1,3 +1,4 @@
+import type { Fault } from '@ringset/base/error-codes/error-code-entry.ts'
 import type { LimitAction, LimitLabel, Metrics } from '@ringset/base/ports.ts'
 import type { MetricValues } from './observe/metrics.ts'
 
@@ -39,5 +40,9 @@ export class RoleMetrics implements Metrics {
 
   limited(limit: LimitLabel, caller: string, action: LimitAction): void {
     this.#metrics.limited(limit, caller, action)
+  }
+
+  finished(operation: string, fault: Fault | undefined): void {
+    this.#metrics.finished?.(operation, fault)
   }
 }

@@ -465,8 +465,10 @@ export class LogicCaller {
   #finish(call: Call, result: LogicResult<LogicRequest>): void {
     if (!this.#calls.delete(call)) return
     this.#countIfLate(call)
-    const isDown = result instanceof RingsetError && result.code === 'SET_UNAVAILABLE'
-    if (call.lateAtMs !== undefined) this.#meter.count(!isDown)
+    const fault = result instanceof RingsetError ? errorCodes[result.code].fault : undefined
+    // The cluster's own faults are metered per set, so that a finding can name the set.
+    if (call.lateAtMs !== undefined) this.#meter.count(fault !== 'cluster')
+    if (fault !== 'cluster') this.#env.metrics.finished?.(call.kind, fault)
     this.#leaveQueue(call)
     this.#settle(call)
     const { quota, deferred } = call.set

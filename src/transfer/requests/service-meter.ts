@@ -18,7 +18,7 @@ export class ServiceMeter {
     this.#metrics = metrics
   }
 
-  /** @param isServed true if the request was served, or was refused through its own fault. */
+  /** @param isServed false if the request was late, or failed through a fault of the cluster. */
   count(isServed: boolean): void {
     this.#periods[0]!.requests++
     if (!isServed) this.#periods[0]!.unserved++

@@ -62,7 +62,11 @@ for unit in "$@"; do
   [[ $unit == --* || $unit == *.target || $unit == *.timer ]] && continue
   unit=${unit%.service}.service
   case $verb in
-    is-active) [[ -e /run/$unit ]] || exit 3 ;;
+    is-active)
+      [[ -e /run/$unit ]] && state=active || state=inactive
+      [[ $* == *--quiet* ]] || echo $state
+      [[ $state == active ]] || exit 3
+      ;;
     show) grep -s . "/run/$unit/$property" || echo 0 ;;
     enable | start) start ;;
     disable | stop) stop ;;

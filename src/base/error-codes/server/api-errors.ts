@@ -1,4 +1,4 @@
-import { type ErrorCodeEntry, entry, refusal } from '../error-code-entry.ts'
+import { causedBy, type ErrorCodeEntry, entry, refusal } from '../error-code-entry.ts'
 
 /** Server API and API key errors. */
 export const apiErrors = {
@@ -32,19 +32,25 @@ export const apiErrors = {
     'The Idempotency-Key was already used for a different request.',
     'Use a new key for each change, and keep the request identical when retrying.'
   ),
-  IDEMPOTENCY_KEY_IN_USE: entry(
-    462,
-    'unknown',
-    true,
-    'A call with this Idempotency-Key is still in progress.',
-    'Retry shortly to get the result.'
+  IDEMPOTENCY_KEY_IN_USE: causedBy(
+    'caller',
+    entry(
+      462,
+      'unknown',
+      true,
+      'A call with this Idempotency-Key is still in progress.',
+      'Retry shortly to get the result.'
+    )
   ),
-  SYNC_INTERRUPTED: entry(
-    598,
-    'not-done',
-    true,
-    'The wait was interrupted by another call from this device, by the device limit, or by an operator.',
-    'Retry the call. If it happens often, give each program its own device name.'
+  SYNC_INTERRUPTED: causedBy(
+    'caller',
+    entry(
+      598,
+      'not-done',
+      true,
+      'The wait was interrupted by another call from this device, by the device limit, or by an operator.',
+      'Retry the call. If it happens often, give each program its own device name.'
+    )
   ),
   TOO_MANY_MQTT_SESSIONS: refusal(
     597,

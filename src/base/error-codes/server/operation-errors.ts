@@ -1,4 +1,10 @@
-import { type ErrorCodeEntry, entry, refusal, temporaryRefusal } from '../error-code-entry.ts'
+import {
+  causedBy,
+  type ErrorCodeEntry,
+  entry,
+  refusal,
+  temporaryRefusal
+} from '../error-code-entry.ts'
 
 /** Errors for operators: configuration, data, processes and Raft groups. */
 export const operationErrors = {
@@ -19,15 +25,21 @@ export const operationErrors = {
     'The process stopped because the data disk is full or an I/O operation failed.',
     'Free up disk space, or replace the disk if it is faulty. Then restart the node.'
   ),
-  DATA_DAMAGED: refusal(
-    105,
-    'Checksum verification of the data directory failed.',
-    "Restart the node so that the leader can repair the data. If the node does not start because no other replica exists, restore its `db` directory from a backup. If it fails to start for any other reason, move the node's directory elsewhere, but do not delete it. See docs/operate/troubleshooting.md."
+  DATA_DAMAGED: causedBy(
+    'cluster',
+    refusal(
+      105,
+      'Checksum verification of the data directory failed.',
+      "Restart the node so that the leader can repair the data. If the node does not start because no other replica exists, restore its `db` directory from a backup. If it fails to start for any other reason, move the node's directory elsewhere, but do not delete it. See docs/operate/troubleshooting.md."
+    )
   ),
-  DATA_GONE: refusal(
-    1040,
-    'The database directory was deleted, replaced or unmounted.',
-    'Mount the directory again, move it back, or restore a backup. See docs/operate/troubleshooting.md.'
+  DATA_GONE: causedBy(
+    'cluster',
+    refusal(
+      1040,
+      'The database directory was deleted, replaced or unmounted.',
+      'Mount the directory again, move it back, or restore a backup. See docs/operate/troubleshooting.md.'
+    )
   ),
   ROW_VERSION_UNKNOWN: refusal(
     187,
@@ -134,10 +146,13 @@ export const operationErrors = {
     'The set is being removed and accepts no slots or users.',
     'Choose another set, or cancel the removal with `ringset set add`.'
   ),
-  SET_LOST: refusal(
-    161,
-    'The set is lost. It accepts no slots or users; its data is read from one replica until the last slot has moved away.',
-    'Choose another set. To continue the recovery, run `ringset recover` again without `--history-of`.'
+  SET_LOST: causedBy(
+    'cluster',
+    refusal(
+      161,
+      'The set is lost. It accepts no slots or users; its data is read from one replica until the last slot has moved away.',
+      'Choose another set. To continue the recovery, run `ringset recover` again without `--history-of`.'
+    )
   ),
   FAULT_CONTROL_OFF: refusal(
     125,

@@ -1,4 +1,10 @@
-import { type ErrorCodeEntry, entry, refusal, temporaryRefusal } from '../error-code-entry.ts'
+import {
+  causedBy,
+  type ErrorCodeEntry,
+  entry,
+  refusal,
+  temporaryRefusal
+} from '../error-code-entry.ts'
 
 /**
  * Link, routing and replication errors. Gateways never send them to clients. The numbers 83, 86 and
@@ -32,12 +38,15 @@ export const routingErrors = {
     'This process was replaced by a newer process with the same id.',
     'Stop one of the two processes, or give each a different id.'
   ),
-  USER_CHANGED: entry(
-    48,
-    'unknown',
-    false,
-    "A concurrent request changed the user's access.",
-    'Check the user with `ringset user show UID`, and retry the command if it is still needed.'
+  USER_CHANGED: causedBy(
+    'caller',
+    entry(
+      48,
+      'unknown',
+      false,
+      "A concurrent request changed the user's access.",
+      'Check the user with `ringset user show UID`, and retry the command if it is still needed.'
+    )
   ),
   NOT_LEADER: temporaryRefusal(
     60,
@@ -64,10 +73,13 @@ export const routingErrors = {
     "The gateway instance's lease has expired, and its routes were removed.",
     'No action is needed: the gateway starts a new instance, and its clients reconnect.'
   ),
-  EPOCH_CONFLICT: refusal(
-    70,
-    'The nodes have a routing table that the arbiter group did not issue.',
-    "If the arbiters have all their data, stop all nodes, delete `table.bin` in each node's directory, and start the nodes. If they have lost data, run `ringset recover`."
+  EPOCH_CONFLICT: causedBy(
+    'cluster',
+    refusal(
+      70,
+      'The nodes have a routing table that the arbiter group did not issue.',
+      "If the arbiters have all their data, stop all nodes, delete `table.bin` in each node's directory, and start the nodes. If they have lost data, run `ringset recover`."
+    )
   ),
   QUOTA_NEEDED: refusal(
     342,

@@ -1,4 +1,4 @@
-import { type ErrorCodeEntry, refusal, temporaryRefusal } from '../error-code-entry.ts'
+import { causedBy, type ErrorCodeEntry, refusal, temporaryRefusal } from '../error-code-entry.ts'
 
 /** Errors related to cluster-wide settings. */
 export const settingsErrors = {
@@ -17,9 +17,12 @@ export const settingsErrors = {
     'The change would delete data.',
     'Nothing was changed. To proceed, rerun the command with `--yes`. A duration without a unit is in milliseconds.'
   ),
-  SETTINGS_CHANGED: temporaryRefusal(
-    407,
-    'The settings were changed concurrently by another request.',
-    'Retry the command.'
+  SETTINGS_CHANGED: causedBy(
+    'caller',
+    temporaryRefusal(
+      407,
+      'The settings were changed concurrently by another request.',
+      'Retry the command.'
+    )
   )
 } as const satisfies Record<string, ErrorCodeEntry>

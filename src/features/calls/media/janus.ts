@@ -63,8 +63,12 @@ const phoneEnds: Record<number, EndReason> = {
   603: 'declined'
 }
 
+/** The codes from 420 to 489 refuse one request, such as an invalid offer or an expired handle. */
 const failure = (text: string, janusCode = 0) =>
-  new RingsetError('MEDIA_FAILED', text, { janusCode })
+  new RingsetError('MEDIA_FAILED', text, {
+    janusCode,
+    ...(janusCode >= 420 && janusCode < 490 && { blame: 'caller' })
+  })
 const allowing =
   (code: number) =>
   (error: RingsetError): undefined => {

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/base/errors.ts'
+import { errorBlaming, RingsetError } from '@ringset/base/errors.ts'
 import { Limiter, limiterEnv } from '@ringset/limits'
 import type { Caller } from '@ringset/server/services/foundation/callers/callers.ts'
 import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
@@ -72,7 +72,7 @@ export class MediaRequests {
     const isPresent = call?.id === id && !call.end && (isViewer || memberOf(call, { uid, leg }))
     if (!isPresent) throw new RingsetError('CALL_OVER')
     if (call.generation === generation) return call
-    throw new RingsetError('MEDIA_FAILED', 'the call has moved to another media server')
+    throw errorBlaming('caller', 'MEDIA_FAILED', 'the call has moved to another media server')
   }
 
   async #send(call: StoredCall, link: MediaLink, { action, feed, sdp }: Request) {

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
+import { errorBlaming, RingsetError, reasonOf } from '@ringset/base/errors.ts'
 import type { Log } from '@ringset/base/ports.ts'
 import { FailureLog } from '@ringset/net/failure-log.ts'
 import { HttpClient } from '@ringset/net/http-client.ts'
@@ -35,10 +35,16 @@ export class MediaServers {
     return this.#config.some(({ publicHost }) => publicHost)
   }
 
+  /** Whether the configuration has any server. */
+  get exist(): boolean {
+    return this.#config.length > 0
+  }
+
   /** Throws MEDIA_FAILED. */
   get(id = ''): MediaServer {
     const server = this.#servers.get(id)
-    if (server === undefined) throw new RingsetError('MEDIA_FAILED', 'the call has no media server')
+    if (server === undefined)
+      throw errorBlaming('caller', 'MEDIA_FAILED', 'the call has no media server')
     return server
   }
 

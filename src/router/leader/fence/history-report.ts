@@ -5,8 +5,8 @@ import { contradictsTable, isAbandoned } from './table-check.ts'
 /**
  * Summarizes this replica's history: its message counts and slots. After a rollback or a fork, an
  * operator compares these reports to choose the history with which the set continues (a
- * *resumption*). The lists are empty while the set is healthy. See `RouterHistory` in
- * control.proto.
+ * *resumption*). While the set is healthy, the lists have only what is needed to recognize an
+ * abandoned replica. See `RouterHistory` in control.proto.
  */
 export function historyReport(parts: RouterParts, fence: Fence) {
   const { machine, rows, replica } = parts
@@ -22,6 +22,9 @@ export function historyReport(parts: RouterParts, fence: Fence) {
     ...(isResuming ? (['importing'] as const) : [])
   ] as const
   const slots = isHealthy ? [] : states.flatMap(state => ownership.slotsIn(rows, state))
+  const counts = history.branchCounts(rows)
+  const { refoundedAt } = replica.lineage()
+  const resumedAt = refoundedAt > 0 ? counts.findIndex(({ index }) => index > refoundedAt) : -1
   return {
     messages: history.mark(rows, 0).messages,
     // Also report the periods just before and after the resumption. The chosen replica is elected
@@ -32,7 +35,8 @@ export function historyReport(parts: RouterParts, fence: Fence) {
       replica.leading() &&
       (parts.env.table().table?.recovery?.era ?? 0) > history.relistedEra(rows),
     contradictsTable: hasOtherHistory && replica.leading(),
-    counts: isHealthy ? [] : history.branchCounts(rows),
+    counts: isHealthy ? counts.slice(0, resumedAt + 1) : counts,
+    beganEmpty: history.beganEmpty(rows),
     slots: slots.map(slot => ({ slot, epoch: ownership.slotEpoch(rows, slot) }))
   }
 }

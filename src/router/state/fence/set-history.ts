@@ -79,6 +79,8 @@ type HistoryRow = Row & ValueOf<typeof historyFields>
 
 /** The number of messages that the set had accepted when each of its last branches began. */
 const branchCounts = struct({ counts: list(struct({ index: uint(), messages: uint() })) })
+/** A new log has only the entries of its first elections before its first counted branch. */
+const foundingEntriesMax = 16
 type CountsRow = Row & ValueOf<typeof branchCounts>
 
 /** The progress of this set's log, and the marks that it keeps as a witness of other sets. */
@@ -144,6 +146,15 @@ export class SetHistory {
   /** Returns the counts that tell an operator how many messages follow a fork in the history. */
   branchCounts(rows: RowReader): CountsRow['counts'] {
     return this.#counts.ofGroup(rows).counts
+  }
+
+  /** Whether the set is fenced, and its log began at the start at which it has lost its data. */
+  beganEmpty(rows: RowReader): boolean {
+    const { fence, suspectStart } = this.#own.ofGroup(rows)
+    const [first] = this.branchCounts(rows)
+    // A cluster from an earlier version, or from a backup, has data from before its first count.
+    const isFirstBranch = first?.messages === 0 && first.index <= foundingEntriesMax
+    return fence !== undefined && isFirstBranch && suspectStart.index <= first.index
   }
 
   /** Whether the set has assigned a msgid since the start at which it may have rolled back. */

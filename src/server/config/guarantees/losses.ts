@@ -126,6 +126,17 @@ function survival(subject: string, machines: readonly Machine[]): Judgement {
   return kept(`${subject} survive the loss of any one machine${limit}`, strength)
 }
 
+/** Lost machines must be replaced together, because a change needs all other machines. */
+export function replaceAdvice(hosts: readonly string[]): string {
+  const successors = hosts.map((_, i) => (hosts.length === 1 ? 'NEW' : `NEW${i + 1}`))
+  const subject = hosts.length === 1 ? 'the machine is' : 'the machines are'
+  return `if ${subject} lost, run \`ringset deploy machine replace ${hosts} ${successors}\``
+}
+
+/** The remedy for machines that are down. */
+export const startOrReplace = (hosts: readonly string[]): string =>
+  `start the nodes on ${hosts.join(', ')}; ${replaceAdvice(hosts)}`
+
 const spreadRemedy = 'run `ringset deploy machine rebalance`; see docs/operate/guarantees.md'
 
 /** Each Raft group must keep its quorum through any failure that the topology could tolerate. */
@@ -147,11 +158,12 @@ export function judgeMessages({ machines, groups }: MessageFacts): Judgement[] {
     const [first] = weak
     if (first === undefined) continue
     const others = weak.length > 1 ? `, and ${counted(weak.length - 1, 'other group')} too` : ''
-    const down = [...new Set(weak.flatMap(group => group.down))].join(', ')
-    const cause = down === '' ? '' : `while ${down} is down, `
+    const down = [...new Set(weak.flatMap(group => group.down))]
+    const cause =
+      down.length === 0 ? '' : `while ${down.join(', ')} ${down.length === 1 ? 'is' : 'are'} down, `
     const text = `${cause}messages do not survive the loss of ${first.place ?? 'a machine'}: ${first.name} would have no majority${others}`
-    const repair = `start the nodes on ${down}, or run \`ringset deploy machine replace\``
-    return [broken(text, down === '' ? spreadRemedy : repair, strength)]
+    const repair = startOrReplace(down)
+    return [broken(text, down.length === 0 ? spreadRemedy : repair, strength)]
   }
   return [survival('messages', machines)]
 }
@@ -184,12 +196,13 @@ function judgeBundledStore(
   members: readonly StoreMember[]
 ): Judgement[] {
   const hosts = members.map(({ host }) => host)
+  const downHosts = members.flatMap(({ host, downParts }) => (downParts.length > 0 ? host : []))
   const faults = members
     .filter(({ downParts }) => downParts.length > 0)
     .map(({ host, downParts }) =>
       broken(
         `files do not survive another failure: SeaweedFS on ${host} is not responding (${downParts.join(', ')})`,
-        'run `ringset deploy install` to start it, and check `journalctl -t ringset-store` there; if the machine is lost, run `ringset deploy machine replace`',
+        `run \`ringset deploy install\` to start it, and check \`journalctl -t ringset-store\` there; ${replaceAdvice(downHosts)}`,
         survives.nothing
       )
     )

@@ -1,5 +1,6 @@
 import { randomInt } from 'node:crypto'
 import { existsSync, rmSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { isProduction } from '@ringset/routing-table/lineage.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
@@ -18,6 +19,7 @@ type BackupCalls = Pick<
   | 'closeSnapshot'
   | 'recordBackup'
   | 'recordBackupFailure'
+  | 'recordExport'
 >
 
 /** The maximum number of open snapshots per local replica. */
@@ -38,6 +40,7 @@ export class BackupHandler {
     this.#failureFile = `${lastBackupFile}-failed`
     if (parts.config.backup.to !== undefined) parts.metrics.gauge('backup_scheduled', 1)
     this.#showLastBackup()
+    this.#showExports()
   }
 
   readonly calls: BackupCalls = {
@@ -65,6 +68,14 @@ export class BackupHandler {
       // Set the gauge before writing the file, because the disk may be full.
       this.#parts.metrics.gauge('backup_failed', 1)
       replaceFile(this.#failureFile, '')
+      return {}
+    },
+    recordExport: async ({ set }) => {
+      const router = this.#roles.routers.find(({ setId }) => setId === set)
+      if (router === undefined)
+        throw new RingsetError('SET_UNKNOWN', `no replica of set ${set} is here`)
+      replaceFile(this.#exportFile(set), `${router.role.history().messages}\n`)
+      this.#showExports()
       return {}
     }
   }
@@ -109,6 +120,17 @@ export class BackupHandler {
     const snapshot = this.#snapshots.get(id)
     if (snapshot !== undefined) return snapshot
     throw new RingsetError('BACKUP_INTERRUPTED', `node ${this.#parts.node.id} lost its snapshot`)
+  }
+
+  #exportFile(set: string): string {
+    return join(dirname(this.#lastBackupFile), `exported-${set}`)
+  }
+
+  #showExports(): void {
+    for (const { setId, counts } of this.#roles.routers) {
+      const messages = Number(textOf(this.#exportFile(setId)))
+      if (messages > 0) counts.gauge('router_exported_messages', messages)
+    }
   }
 
   #showLastBackup(): void {

@@ -16,6 +16,7 @@ const titles: { readonly [Name in CallName]?: (request: RequestOf<Name>) => stri
     `${discard ? 'Discard' : 'Resend'} dead-lettered events of sink ${sink}`,
   replayEvents: ({ sink }) => `Replay the events of sink ${sink}`,
   openSnapshot: ({ set }) => `Read ${groupName(set)} for a backup`,
+  recordExport: ({ set }) => `Export the abandoned history of ${groupName(set)}`,
   takeOver: () => 'Put the cluster into production',
   changeAccess: ({ change, sets, tenant }) => {
     if (change === 'signOut') return `Sign out all users${tenant ? ` of tenant ${tenant}` : ''}`

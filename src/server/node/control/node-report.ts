@@ -5,6 +5,7 @@ import { peekTable } from '@ringset/routing-table/table-codec.ts'
 import { clientPorts, entriesOf, relayAddresses } from '#config/node-ports.ts'
 import { homeZoneOf } from '#config/rules/zone-rules.ts'
 import type { NodeObservation, NodeStatus } from '#services/control/control-source.ts'
+import { failuresMetric } from '#services/health/outcome-checks.ts'
 import { emptyReport } from '../guarantees/guarantee-watch.ts'
 import { handlerStatus } from '../monitor/handler-metrics.ts'
 import type { History } from '../monitor/history.ts'
@@ -55,6 +56,7 @@ export class NodeReport {
   status(isBrief = false): NodeStatus {
     const { config, node, bootId, clock, keeper } = this.#parts
     const view = keeper.view()
+    const failures = [...this.#parts.metrics.failures.recent()]
     return {
       nodeId: node.id,
       pid: process.pid,
@@ -91,6 +93,7 @@ export class NodeReport {
         ...this.#parts.metrics.snapshot(),
         ...this.#parts.forecast.metrics(),
         ...this.#history.metrics(),
+        ...Object.fromEntries(failures.map(([fault, count]) => [failuresMetric(fault), count])),
         node_isolated: Number(this.#parts.isolation.check())
       },
       peerAddress: hostPort(node.host, node.peerPort),
@@ -125,6 +128,7 @@ export class NodeReport {
         appliedAtMs: role.appliedAtMs(),
         missingSlots: role.missingSlots(),
         history: role.history(),
+        exportedMessages: counts.value('router_exported_messages'),
         ...role.deletions(),
         leases: role.gatewayLeases(),
         sinks: role.sinks().map(status => ({

@@ -59,7 +59,9 @@ const coreHelp: Readonly<Record<string, string>> = {
   users_online: 'Users who are connected to the gateway.',
   transfer_recent_requests: 'User requests in the last 15 s.',
   transfer_recent_unserved_requests:
-    'Recent requests that took over 2 s, or failed because their set was down.',
+    'Recent requests that took over 2 s, or failed through a fault of their set.',
+  recent_failed_requests:
+    'User requests that have recently failed because of the cluster or a dependency.',
   entry_sign_ins_total: "Successful sign-ins at the node's entry points.",
   entry_refused_total: 'HTTP requests that ended with a status of 400 to 499.',
   entry_failed_total: 'HTTP requests that ended with a status of 500 or more.',

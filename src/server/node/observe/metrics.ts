@@ -1,6 +1,7 @@
 import { Buckets, type Distribution } from '@ringset/base/collections/buckets.ts'
 import type { Metrics } from '@ringset/base/ports.ts'
 import { LimitedCallers } from '@ringset/limits'
+import { FailureMeter } from './failure-meter.ts'
 
 export interface MetricValues {
   readonly counters: ReadonlyMap<string, number>
@@ -9,6 +10,7 @@ export interface MetricValues {
 
 export interface MetricsRegistry extends Metrics {
   readonly limitedCallers: LimitedCallers
+  readonly failures: FailureMeter
   /**
    * Counters and gauges by name; distributions as NAME_count, NAME_mean, NAME_p50, NAME_p99,
    * NAME_max. Cheap.
@@ -30,6 +32,7 @@ export function createMetrics(): MetricsRegistry {
   const gauges = new Map<string, number>()
   const distributions = new Map<string, Buckets>()
   const limitedCallers = new LimitedCallers(() => performance.now())
+  const failures = new FailureMeter(() => performance.now())
   const room = () => counters.size + gauges.size + distributions.size < maxNames
 
   return {
@@ -52,6 +55,8 @@ export function createMetrics(): MetricsRegistry {
     },
     limitedCallers,
     limited: (limit, caller, action) => limitedCallers.add(limit, caller, action),
+    failures,
+    finished: (operation, fault) => failures.count(operation, fault),
     snapshot() {
       const all: Record<string, number> = {}
       for (const [name, value] of counters) all[name] = value

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { type DescMethod, getOption } from '@bufbuild/protobuf'
 import { MethodOptions_IdempotencyLevel } from '@bufbuild/protobuf/wkt'
-import { assert, RingsetError, reasonOf } from '@ringset/base/errors.ts'
+import { assert, faultOf, RingsetError, reasonOf } from '@ringset/base/errors.ts'
 import type { Log, Metrics } from '@ringset/base/ports.ts'
 import { FailureLog } from '@ringset/net/failure-log.ts'
 import {
@@ -260,6 +260,7 @@ export class Dispatcher {
       caller = await this.authenticate(incoming.header('authorization'), incoming.method)
       const outcome = await this.#charged(incoming, caller)
       this.#record(method, caller, startMs)
+      this.#metrics.finished?.(method, undefined)
       // Skip `Sync` and `Request`, whose durations mostly measure the wait for an event or a
       // handler.
       if (method !== 'Sync' && method !== 'Request')
@@ -271,6 +272,8 @@ export class Dispatcher {
       const { code, status } = problem
       const key = caller?.name
       this.#record(method, caller, startMs, problem)
+      // A closed cluster has its own finding, which must end as soon as the cluster opens.
+      if (!this.#ports.table().table?.closure) this.#metrics.finished?.(method, faultOf(error))
       this.#metrics.count(status < 500 ? 'api_refused_total' : 'api_failed_total')
       if (status < 500) this.#log.debug('api_refused', { method, key, code })
       else if (code === 'INTERNAL') this.#bugs.warn(method, { method, key, error })

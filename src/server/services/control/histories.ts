@@ -9,7 +9,7 @@ import type { ReplicaEntry, RoutingTable } from '@ringset/routing-table/table.ts
 import type { ArbiterStatus, NodeStatus, ReplicaStatus, RouterStatus } from './control-source.ts'
 
 type RouterFacts = Pick<RouterStatus, 'set' | 'raft' | 'fence' | 'history'> &
-  Partial<Pick<RouterStatus, 'missingSlots' | 'appliedAtMs'>>
+  Partial<Pick<RouterStatus, 'missingSlots' | 'appliedAtMs' | 'slots' | 'exportedMessages'>>
 type ArbiterFacts = Pick<ArbiterStatus, 'raft' | 'stateLost' | 'history'>
 
 /** The part of a node's status that describes its histories. */
@@ -172,6 +172,11 @@ export function messagesLacking(copy: Copy, other: Copy): number {
   return messagesOf(other) - Math.min(afterFork(copy), afterFork(other))
 }
 
+/** Whether a copy has nothing from before its group stopped, and so is not a survivor. */
+export function isEmpty({ raft, router }: Copy): boolean {
+  return raft.lastIndex === 0 || router?.history?.beganEmpty === true
+}
+
 /** The number of messages that the set has accepted in the history of a copy. */
 export function messagesOf({ router }: Copy): number {
   return router?.history?.messages ?? 0
@@ -187,6 +192,9 @@ export function nodesWith({ copies }: StoppedRaftGroup, head: Copy): string {
     .join(', ')
 }
 
+/** Describes a set whose responsive replicas are all empty. */
+export const emptyText = 'its replicas have started with empty data directories'
+
 /** Explains why a group has stopped and what data each copy holds. */
 export function stoppedText(group: StoppedRaftGroup): string {
   const { set, cause, copies, heads } = group
@@ -200,6 +208,7 @@ export function stoppedText(group: StoppedRaftGroup): string {
   }
   if (cause === 'outdated') {
     if (set === '') return `${name}: nodes have a newer routing table than their log`
+    if (heads.length > 0 && heads.every(isEmpty)) return `${name}: ${emptyText}`
     const fence = copies.find(({ router }) => router?.fence)?.router?.fence
     if (fence !== undefined) return fenceText(set, fence)
     return `${name}: its log and the routing table are from different histories`

@@ -1,6 +1,5 @@
 import swagger from '@fastify/swagger'
-import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
-import type { Log, Metrics } from '@ringset/base/ports.ts'
+import { faultOf, RingsetError, reasonOf } from '@ringset/base/errors.ts'
 import { type HostPort, listenOn } from '@ringset/net/address.ts'
 import type { Certificate } from '@ringset/net/certificate.ts'
 import type { AllowedPages } from '@ringset/net/clients/allowed-pages.ts'
@@ -79,7 +78,7 @@ export async function startEntryServer(options: EntryServerOptions): Promise<Ent
   // Accept only JSON, because browsers send plain text cross-origin without a preflight request.
   app.removeContentTypeParser('text/plain')
   readJsonBodies(app)
-  handleErrors(app, log, metrics)
+  handleErrors(app, options)
   readForwardedFor(app, log, metrics)
   app.addHook('onRequest', async (request, reply) => {
     if (documentRoutes.has(request.routeOptions.url ?? '')) http.chargeDocument(reply.raw)
@@ -172,11 +171,13 @@ const malformedAnswer = [
   malformedText
 ].join('\r\n')
 
-function handleErrors(app: FastifyInstance, log: Log, metrics: Metrics): void {
+function handleErrors(app: FastifyInstance, options: EntryServerOptions): void {
+  const { log, metrics } = options
   app.addHook('onSend', async (_, reply) => {
     reply.header('x-content-type-options', 'nosniff').header('referrer-policy', 'no-referrer')
   })
-  app.addHook('onResponse', async (_, reply) => {
+  app.addHook('onResponse', async ({ method, routeOptions }, reply) => {
+    if (reply.statusCode < 400) metrics.finished?.(`${method} ${routeOptions.url}`, undefined)
     metrics.count('entry_requests_total')
     metrics.observe('entry_request_ms', reply.elapsedTime)
   })
@@ -187,6 +188,11 @@ function handleErrors(app: FastifyInstance, log: Log, metrics: Metrics): void {
     const { code } = error
     metrics.count(status < 500 ? 'entry_refused_total' : 'entry_failed_total')
     const path = request.routeOptions.url ?? ''
+    // A closed cluster has its own finding, which must end as soon as the cluster opens.
+    if (options.table().table?.closure === undefined) {
+      const fault = faultOf(thrown instanceof RingsetError && status >= 500 ? thrown : error)
+      metrics.finished?.(`${request.method} ${path}`, fault)
+    }
     if (code === 'INTERNAL') bugs.warn(path, { path, error })
     else if (status >= 500) failures.warn(code, { path, code, reason: reasonOf(error) })
     else log.debug('entry_refused', { path, code })

@@ -61,6 +61,8 @@ const uploadLimits = { uploads: 256, uploadsPerUser: 8 } as const
 const reservationMs = 120_000
 /** An upload is guaranteed to have finished this long after its timeout. */
 const uploadMarginMs = 120_000
+/** A user who waits this long for an upload to begin is not served. */
+const storeLateMs = 5_000
 
 /** The attachments: see docs/reference/rules.md. Calls also reject with router errors. */
 export class Files {
@@ -119,6 +121,18 @@ export class Files {
     )
   }
 
+  /** Reports a store that hangs, because its requests fail only long after users have given up. */
+  async #metered(check: Promise<void>): Promise<void> {
+    const { metrics } = this.#options
+    let isLate = false
+    const timer = setTimeout(() => {
+      isLate = true
+      metrics.finished?.('check the file store', 'file-store')
+    }, storeLateMs)
+    await check.finally(() => clearTimeout(timer))
+    if (!isLate) metrics.finished?.('check the file store', undefined)
+  }
+
   /** Like `reserve`, but without the membership check. */
   async reserveForAnyone(
     uid: string,
@@ -133,7 +147,7 @@ export class Files {
     }
     checkType(types, essenceOf(type))
     await this.#options.mustAcceptUploads?.()
-    await store.checkRoom(sizeBytes)
+    await this.#metered(store.checkRoom(sizeBytes))
     const allowed = await examine?.({ field: 'file.name', uid, place: session, text: name })
     const about = {
       session,

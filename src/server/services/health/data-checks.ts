@@ -1,12 +1,14 @@
+import { counted } from '@ringset/base/counted.ts'
 import { timeUnits } from '@ringset/base/units/units.ts'
 import { modeTexts } from '@ringset/routing-table/lineage.ts'
+import { abandonedCopies } from '../control/abandoned-histories.ts'
 import { type ClusterStatus, openUpgrade } from '../control/cluster-status.ts'
-import { fenceText } from '../control/histories.ts'
+import { emptyText, fenceText } from '../control/histories.ts'
 import { type Check, ofCluster, perNode, topic } from './check.ts'
 
 /** Counters of invariant violations, which must stay at zero. */
 const mustBeZero = ['table_conflicts_total', 'router_misrouted_total']
-const rerun = 'rerun the interrupted `ringset restore` or `ringset recover`'
+const rerun = 'rerun the interrupted `ringset recover` or `ringset restore`'
 const heldBack =
   'it does not call sinks or push services, and does not modify the archive or a shared file store'
 
@@ -37,6 +39,21 @@ export const dataChecks: Check[] = [
       find: ({ status }) =>
         fencedRaftGroups(status).map(({ id, text, remedy }) => {
           return { subject: id || 'arbiters', text, remedy, sets: id ? [id] : [] }
+        })
+    }
+  }),
+  topic('histories', {
+    HistoryAbandoned: {
+      severity: 'critical',
+      alertMinutes: 0,
+      remedy: "keep the node's data, and export the messages: ringset recover",
+      find: ({ reports, table }) =>
+        abandonedCopies(reports, table).map(({ set, node, messages }) => {
+          const what = messages
+            ? `has at least ${counted(messages, 'acknowledged message')}`
+            : 'may have messages'
+          const text = `node ${node} ${what} of set ${set} from a history that a recovery has abandoned`
+          return { subject: `${set} on ${node}`, text }
         })
     }
   }),
@@ -211,6 +228,11 @@ export function fencedRaftGroups({ arbiter, sets }: Pick<ClusterStatus, 'arbiter
     }
     const text = router.stopped?.text ?? (fence && state === 'fenced' && fenceText(id, fence))
     if (!text) return []
+    if (text.endsWith(emptyText)) {
+      const remedy =
+        'stop its nodes, and mount or put back their data directories; if those are lost, run `ringset restore latest`, or give it the folder of a backup'
+      return { id, text, remedy }
+    }
     // The nodes' table may also be from arbiters that ran on stale data directories for a while.
     const remedy =
       id === '' && router.stopped?.cause === 'outdated'

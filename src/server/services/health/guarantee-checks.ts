@@ -1,7 +1,7 @@
 import { timeUnits } from '@ringset/base/units/units.ts'
 import { ageMaxMs } from '#config/guarantees/backups.ts'
 import { guaranteeNames, judge, weakenings } from '#config/guarantees/guarantees.ts'
-import { groupName } from '#config/guarantees/losses.ts'
+import { groupName, startOrReplace } from '#config/guarantees/losses.ts'
 import { advice, ownSupervisor } from '#config/guarantees/supervisors.ts'
 import { backupFactsOf } from '../control/backup-facts.ts'
 import type { ClusterControl, ClusterSample } from '../control/cluster-control.ts'
@@ -77,8 +77,22 @@ export function guaranteeFindings(sample: ClusterSample): Finding[] {
     const reported = reportedFindings(all, name)
     const findings = name === 'configuration' ? [...differentFiles(sample), ...reported] : reported
     const faults = findings.filter(({ level }) => level !== 'ok')
-    return faults.length > 0 ? faults : findings.slice(0, 1)
+    // Ask the sample, because the table does not show that machines are down while its arbiter is
+    // alone, and a recovery has removed their replicas.
+    const silent = name === 'message-copies' ? silentHosts(sample) : []
+    if (faults.length === 0) return findings.slice(0, 1)
+    return silent.length > 0
+      ? faults.map(one => ({ ...one, remedy: startOrReplace(silent) }))
+      : faults
   })
+}
+
+/** The machines on which no node responds. */
+function silentHosts({ nodes }: ClusterSample): string[] {
+  const hostsOf = (some: typeof nodes) =>
+    new Set(some.map(({ controlAddress }) => controlAddress.replaceAll(/^\[|\]?:\d+$/g, '')))
+  const answering = hostsOf(nodes.filter(({ status }) => status))
+  return [...hostsOf(nodes)].filter(host => host !== '' && !answering.has(host)).sort()
 }
 
 /**

@@ -72,10 +72,12 @@ export function handlerProblems(sample: ClusterSample): HandlerProblem[] {
         return [{ code, subject, text, remedy: downRemedy }]
       }
       const text = `handler ${subject} has no instance${refused}`
-      return isMissed || unserved > 0 ? [{ code, subject, text }] : []
+      return isMissed || unserved > 0
+        ? [{ code, subject, text, remedy: startRemedy(rows[0]!.name) }]
+        : []
     }
     return [
-      ...impairment('HandlerGone', subject, rows),
+      ...impairment('HandlerGone', subject, rows, 'start an instance for each set'),
       ...impairment('HandlerSaturated', subject, rows),
       ...rows
         .filter(row => row.isUsual && row.isRejected)
@@ -84,7 +86,12 @@ export function handlerProblems(sample: ClusterSample): HandlerProblem[] {
           return { code: 'HandlerRejectedVersion', subject, text }
         }),
       ...rows.flatMap(row =>
-        impairment('HandlerFailing', `${subject} ${row.version}`.trim(), [row])
+        impairment(
+          'HandlerFailing',
+          `${subject} ${row.version}`.trim(),
+          [row],
+          failingRemedy(row.isStable || row.isRejected ? '' : row.version)
+        )
       )
     ]
   }
@@ -128,7 +135,8 @@ function serviceProblems({ nodes }: ClusterSample): (HandlerProblem & { tenant: 
 function impairment(
   code: keyof typeof errorKinds,
   subject: string,
-  rows: readonly HandlerStatsView[]
+  rows: readonly HandlerStatsView[],
+  remedy?: string
 ): HandlerProblem[] {
   const [outcomes, what] = errorKinds[code]
   const errors = sum(rows, outcomes)
@@ -136,7 +144,7 @@ function impairment(
   const requests = sum(rows) - sum(rows, ['limited'])
   if (errors < Math.max(errorsMin.count, requests * errorsMin.share)) return []
   const text = `handler ${subject}: ${errors} of ${requests} requests in the last 30 s ${what}`
-  return [{ code, subject, text }]
+  return [{ code, subject, text, ...(remedy && { remedy }) }]
 }
 
 const instanceTexts = {
@@ -159,27 +167,34 @@ function problems(code: string): Pick<CheckBody, 'find' | 'impact'> {
   return code in errorKinds ? { find, impact: 'handlers' } : { find }
 }
 
-const startRemedy = 'start its instances. If the handler is retired: ringset app canary forget NAME'
+function startRemedy(name: string): string {
+  return `start its instances. If the handler is retired: ringset app canary forget ${name}`
+}
+
+/** @param version the failing version, or an empty string if there is no release to undo. */
+function failingRemedy(version: string): string {
+  const undo = version && ` If a new version fails: ringset app canary undo ${version}.`
+  return `read the logs of its instances.${undo} The gateways log \`handler_user_paused\` for a user who crashes instances`
+}
 
 export const handlerChecks = topic('handlers', {
   HandlerGone: {
     severity: 'critical',
     alertMinutes: 1,
-    remedy: startRemedy,
+    remedy: startRemedy('NAME'),
     ...problems('HandlerGone')
   },
   // The handler has no callers. If its instances have crashed or are declared, it is also degraded.
   HandlerStopped: {
     severity: 'notice',
     alertMinutes: 5,
-    remedy: startRemedy,
+    remedy: startRemedy('NAME'),
     ...problems('HandlerStopped')
   },
   HandlerFailing: {
     severity: 'critical',
     alertMinutes: 2,
-    remedy:
-      'read the logs of its instances. If a new version fails: ringset app canary undo VERSION. The gateways log `handler_user_paused` for a user who crashes instances',
+    remedy: failingRemedy('VERSION'),
     ...problems('HandlerFailing')
   },
   HandlerSaturated: {

@@ -18,12 +18,13 @@ import { dataChecks } from './data-checks.ts'
 import type { Finding, Impact } from './finding.ts'
 import { guaranteeChecks } from './guarantee-checks.ts'
 import { handlerChecks } from './handler-checks.ts'
+import { outcomeChecks } from './outcome-checks.ts'
 import { resourceChecks } from './resource-checks.ts'
 import { securityChecks } from './security-checks.ts'
 import { sinkChecks } from './sink-checks.ts'
 import { timeChecks } from './time-checks.ts'
 
-/** The checks of the cluster itself, excluding its deployment and the operator's handlers. */
+/** The checks of the cluster itself, excluding its deployment and its dependencies. */
 export const clusterChecks: readonly Check[] = [
   ...dataChecks,
   ...availabilityChecks,
@@ -38,7 +39,7 @@ export const clusterChecks: readonly Check[] = [
 /** All checks of a program with these features. */
 export function checksOf(features: readonly { readonly checks?: readonly Check[] }[]): Check[] {
   const added = features.flatMap(({ checks = [] }) => checks)
-  return [...clusterChecks, ...guaranteeChecks, ...handlerChecks, ...added]
+  return [...clusterChecks, ...outcomeChecks, ...guaranteeChecks, ...handlerChecks, ...added]
 }
 
 /** The headline: whether users are served. */

@@ -42,11 +42,8 @@ it.each([
   expect(findingsOf({ metrics })).toMatchObject(level ? [{ level }] : [])
 })
 
-it('reports a failing sign-in service and a refused certificate', () => {
-  expect(
-    findingsOf({ metrics: { entry_sign_in_failing: 1, certificate_refused: 1 } })
-  ).toMatchObject([
-    { code: 'SignInFailing', level: 'fail', impact: 'refusals' },
+it('reports a refused certificate', () => {
+  expect(findingsOf({ metrics: { certificate_refused: 1 } })).toMatchObject([
     { code: 'KeyFileInvalid', level: 'fail' }
   ])
 })

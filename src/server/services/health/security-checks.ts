@@ -51,7 +51,8 @@ function keysThat(state: 'differs between nodes' | 'is being rotated', facts: Fa
   })
 }
 
-const keys = topic('keys', {
+/** Checks that nodes and back ends can authenticate. */
+export const securityChecks: Check[] = topic('keys', {
   KeysDiffer: {
     severity: 'critical',
     alertMinutes: 1,
@@ -107,16 +108,3 @@ const keys = topic('keys', {
     }
   }
 })
-
-const signIn = topic('sign-in', {
-  SignInFailing: {
-    severity: 'critical',
-    impact: 'refusals',
-    alertMinutes: 2,
-    remedy: 'check the sign-in service; `entry_failed` in the log gives the reason',
-    ...perNode(({ metrics }) => metrics.entry_sign_in_failing && 'cannot verify users')
-  }
-})
-
-/** Checks that nodes, back ends and users can authenticate. */
-export const securityChecks: Check[] = [keys, signIn].flat()

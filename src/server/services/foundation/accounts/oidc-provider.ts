@@ -1,5 +1,5 @@
 import { createHash, createHmac } from 'node:crypto'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { errorBlaming, RingsetError } from '@ringset/base/errors.ts'
 import { outboundFetch } from '@ringset/net/http-client.ts'
 import type { UserRole } from '@ringset/protocol/records/account-records.ts'
 import { createRemoteJWKSet, customFetch, jwtVerify } from 'jose'
@@ -366,5 +366,5 @@ function refused(cause: unknown): RingsetError {
 
 function unavailable(cause: unknown): RingsetError {
   const text = 'the identity provider did not respond as expected'
-  return new RingsetError('UNREACHABLE', text, {}, cause)
+  return errorBlaming('sign-in-service', 'UNREACHABLE', text, cause)
 }

@@ -1,5 +1,5 @@
 import { createPublicKey, type KeyObject } from 'node:crypto'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { errorBlaming, RingsetError } from '@ringset/base/errors.ts'
 import type { Clock } from '@ringset/base/ports.ts'
 import { outboundFetch } from '@ringset/net/http-client.ts'
 import { createRemoteJWKSet, customFetch, errors, type JWTPayload, jwtVerify } from 'jose'
@@ -98,5 +98,5 @@ function refusalOf(error: unknown, remote: boolean): RingsetError {
   const known = error instanceof errors.JOSEError && !providerFaults.includes(error.code)
   if (known || !remote) return new RingsetError('SIGN_IN_REFUSED', undefined, {}, error)
   const text = "the identity provider's public keys could not be read"
-  return new RingsetError('UNREACHABLE', text, {}, error)
+  return errorBlaming('sign-in-service', 'UNREACHABLE', text, error)
 }

@@ -158,12 +158,10 @@ describe('a service of the operator', () => {
     for (const user of ['invalid', 'large', 'moved', 'silent']) {
       const unavailable = { status: 503, body: { code: 'UNREACHABLE' } }
       expect(await post(login, { ...known, user }), user).toMatchObject(unavailable)
-      expect(test.gauges.get('entry_sign_in_failing')).toBe(1)
     }
     const reason = expect.stringMatching(/: it returned status 200 without a uid$/)
     expect(test.logged).toContainEqual(expect.objectContaining({ event: 'entry_failed', reason }))
     expect(await post(login, { ...known, password: 'wrong' })).toMatchObject(refused)
-    expect(test.gauges.get('entry_sign_in_failing')).toBe(0)
   })
 
   it('is protected from guesses, per user and per address', async () => {

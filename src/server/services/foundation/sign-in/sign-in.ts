@@ -22,9 +22,6 @@ const refusalStepMs = 500
 /** A sign-in continues without the known sources if their set takes longer than this. */
 const sourcesTimeoutMs = 1_000
 
-/** A gauge that is 1 if the last verification failed because a service did not respond. */
-const failingMetric = 'entry_sign_in_failing'
-
 export interface SignInOptions extends Instruments {
   readonly settings: ClusterConfig['entry']
   readonly records: Records
@@ -128,7 +125,6 @@ export class SignIn {
     try {
       const user = await verify()
       attempt?.forget()
-      metrics.gauge(failingMetric, 0)
       metrics.count('entry_sign_ins_total')
       return user
     } catch (error) {
@@ -136,9 +132,7 @@ export class SignIn {
       if (code === 'BAD_UID' && settings.signIn !== 'demo') {
         this.#badUids.warn('', { reason: reasonOf(error) })
       }
-      if (code === 'UNREACHABLE') metrics.gauge(failingMetric, 1)
       if (code === 'SIGN_IN_REFUSED' || code === 'NOT_ADMITTED') {
-        metrics.gauge(failingMetric, 0)
         if (attempt === undefined) this.#limits.countRefusal(address)
         await this.#refused(address, clock.nowMs() - startMs, (error as Error).cause)
       } else attempt?.forget()

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/base/errors.ts'
+import { errorBlaming, RingsetError } from '@ringset/base/errors.ts'
 import { parseJson } from '@ringset/base/parse-json.ts'
 import { textOfBody } from '@ringset/net/body-text.ts'
 import { HttpClient } from '@ringset/net/http-client.ts'
@@ -53,5 +53,5 @@ export function webhookVerifier(settings: ClusterConfig['entry']['webhook']): Ve
 
 function unavailable(cause: unknown): never {
   const text = 'the sign-in service did not respond as expected'
-  throw new RingsetError('UNREACHABLE', text, {}, cause)
+  throw errorBlaming('sign-in-service', 'UNREACHABLE', text, cause)
 }

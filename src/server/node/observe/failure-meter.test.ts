@@ -1,0 +1,43 @@
+import type { Fault } from '@ringset/base/error-codes/error-code-entry.ts'
+import { expect, it } from 'vitest'
+import { FailureMeter } from './failure-meter.ts'
+
+function meterWithClock() {
+  const clock = { nowMs: 0 }
+  const meter = new FailureMeter(() => clock.nowMs)
+  const count = (times: number, operation: string, fault?: Fault): void => {
+    for (let i = 0; i < times; i++) meter.count(operation, fault)
+  }
+  return { clock, count, recent: () => Object.fromEntries(meter.recent()) }
+}
+
+it('judges each operation separately, and ignores the faults of callers', () => {
+  const { count, recent } = meterWithClock()
+  count(3, 'APPEND', 'hook')
+  count(1_000, 'SYNC')
+  count(9, 'HISTORY', 'caller')
+  expect(recent()).toEqual({ hook: 3 })
+  count(1_000, 'APPEND')
+  expect(recent()).toEqual({})
+})
+
+it('does not mistake a pause between requests for a repair', () => {
+  const { clock, count, recent } = meterWithClock()
+  for (; clock.nowMs < 600_000; clock.nowMs += 19_000) count(1, 'APPEND', 'hook')
+  count(1, 'APPEND', 'caller')
+  expect(recent()).toEqual({ hook: 3 })
+  count(1, 'APPEND')
+  expect(recent()).toEqual({})
+})
+
+it.each<[Fault, number]>([
+  ['cluster', 15_000],
+  ['archive', 60_000]
+])('forgets a fault of the %s after %d ms without requests', (fault, afterMs) => {
+  const { clock, count, recent } = meterWithClock()
+  count(5, 'HISTORY', fault)
+  clock.nowMs = afterMs - 1
+  expect(recent()).toEqual({ [fault]: 5 })
+  clock.nowMs = afterMs
+  expect(recent()).toEqual({})
+})

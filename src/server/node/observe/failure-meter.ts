@@ -1,0 +1,88 @@
+/*
+ * Counts the user requests that fail through no fault of their callers, whatever the cause. The
+ * gateways, the entry point and the server API report how each request has ended.
+ *
+ * Each operation is judged separately, so that a thousand heartbeats cannot hide that every upload
+ * fails. An operation is tracked only from its first failure on, so a healthy node does one map
+ * lookup per request.
+ */
+
+import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import type { Fault } from '@ringset/base/error-codes/error-code-entry.ts'
+
+const periodMs = 5_000
+/** How long failures count. */
+const recentMs = 15_000
+/**
+ * How long the failures of a dependency count if the operation has not succeeded since. On a quiet
+ * cluster, a pause between two requests is no evidence of a repair.
+ */
+const unrepairedMs = 60_000
+/** An operation is failing once this fraction of its recent requests has failed. */
+const failedShareMin = 0.05
+
+interface Period {
+  readonly fromMs: number
+  requests: number
+  readonly failures: Map<Fault, number>
+}
+
+interface Operation {
+  /** Oldest first. */
+  periods: Period[]
+  /** Whether the latest request has failed because of a dependency. */
+  isUnrepaired: boolean
+}
+
+/** The recent failures of one node's user requests, by fault. */
+export class FailureMeter {
+  readonly #nowMs: () => number
+  readonly #operations = new Map<string, Operation>()
+
+  constructor(nowMs: () => number) {
+    this.#nowMs = nowMs
+  }
+
+  /** See `Metrics.finished`. */
+  count(name: string, fault: Fault | undefined): void {
+    const hasFailed = fault !== undefined && fault !== 'caller'
+    if (!hasFailed && !this.#operations.has(name)) return
+    const nowMs = this.#nowMs()
+    const operation = getOrInsert(this.#operations, name, () => ({
+      periods: [],
+      isUnrepaired: false
+    }))
+    // A refused request may not have reached the dependency, so it proves nothing.
+    if (fault !== 'caller') operation.isUnrepaired = hasFailed && fault !== 'cluster'
+    let period = operation.periods.at(-1)
+    if (period === undefined || nowMs - period.fromMs >= periodMs) {
+      operation.periods = operation.periods.filter(({ fromMs }) => nowMs - fromMs < unrepairedMs)
+      if (!hasFailed && operation.periods.every(({ failures }) => failures.size === 0)) {
+        this.#operations.delete(name)
+        return
+      }
+      period = { fromMs: nowMs, requests: 0, failures: new Map() }
+      operation.periods.push(period)
+    }
+    period.requests++
+    if (hasFailed) period.failures.set(fault, (period.failures.get(fault) ?? 0) + 1)
+  }
+
+  /** The numbers of recent failures in the operations that are failing. */
+  recent(): Map<Fault, number> {
+    const nowMs = this.#nowMs()
+    const totals = new Map<Fault, number>()
+    for (const { periods, isUnrepaired } of this.#operations.values()) {
+      for (const fault of new Set(periods.flatMap(({ failures }) => [...failures.keys()]))) {
+        const windowMs = isUnrepaired && fault !== 'cluster' ? unrepairedMs : recentMs
+        const counted = periods.filter(({ fromMs }) => nowMs - fromMs < windowMs)
+        const requests = counted.reduce((sum, period) => sum + period.requests, 0)
+        const failed = counted.reduce((sum, { failures }) => sum + (failures.get(fault) ?? 0), 0)
+        if (failed > 0 && failed >= requests * failedShareMin) {
+          totals.set(fault, (totals.get(fault) ?? 0) + failed)
+        }
+      }
+    }
+    return totals
+  }
+}
