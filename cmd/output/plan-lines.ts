@@ -33,7 +33,7 @@ export function planLines(plan: readonly PlannedMove[]): string[] {
 
 /** The end of a sentence about finished moves. Empty if their pause is not known. */
 export function pauseText({ longestPauseMs }: Pick<MoveReport, 'longestPauseMs'>): string {
-  return longestPauseMs === undefined ? '' : `, with a pause of at most ${longestPauseMs} ms`
+  return longestPauseMs === undefined ? '' : `, each sealed for at most ${longestPauseMs} ms`
 }
 
 /** The progress of moves, and the reasons why they wait. */

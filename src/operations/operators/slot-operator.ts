@@ -54,7 +54,7 @@ export interface MoveReport {
   readonly total: number
   /** How long the moves took. */
   readonly seconds: number
-  /** The longest time for which the users of a slot waited. Missing if no set has measured it. */
+  /** The longest time for which no set served a slot. Missing if no set has measured it. */
   readonly longestPauseMs?: number | undefined
   /** Slots whose moves were aborted, ascending. */
   readonly aborted: readonly number[]

@@ -219,6 +219,18 @@ describe('an outage', () => {
     expect(await within(20, world.note(ofS2, options))).toBe('SET_UNAVAILABLE')
   })
 
+  it('fails calls fast although waiting calls fill the queue of its set', async () => {
+    const waiters = uidsOf(world.view, 's2', 1_000)
+    world.downSet = 's2'
+    for (const uid of waiters) void world.note(uid, { waitForSet: true })
+    const earlier = world.note(waiters.at(-3)!, { timeoutMs: 120_000 })
+    world.stop('s2')
+    expect(await within(2_200, earlier)).toBe('SET_UNAVAILABLE')
+    expect(await within(20, world.note(waiters.at(-1)!))).toBe('SET_UNAVAILABLE')
+    const limited = world.note(waiters.at(-2)!, { waitForSet: true, timeoutMs: 100 })
+    expect(await within(200, limited)).toBe('SET_UNAVAILABLE')
+  })
+
   it.each([
     [true, 290],
     [false, 0]

@@ -90,6 +90,8 @@ const maxCalls = 100_000
 const graceMs = 50
 /** The default timeout of a call that waits for its set. */
 const waitMs = 86_400_000
+/** How often a queued call checks whether its set is down. */
+const outageCheckMs = 1_000
 const timerMaxMs = 2 ** 31 - 1
 
 export function closedError(): RingsetError {
@@ -193,6 +195,17 @@ export class Call {
     return this.#link.charge?.(isMessage, run) ?? run()
   }
 
+  /** Returns SET_UNAVAILABLE if the sets of all these keys are down. */
+  #outageOf(keys: readonly RoutingKey[]): RingsetError | undefined {
+    const { env, route } = this.#link
+    const view = env.table()
+    const sets = keys.map(
+      key => view.owner(typeof key === 'number' ? key : view.slotOf(key))?.setId
+    )
+    const isDown = sets.every(set => set !== undefined && route.isDown(set))
+    return isDown && sets[0] !== undefined ? outageError(sets[0]) : undefined
+  }
+
   #inTurn<K extends RequestKind>(
     keys: readonly RoutingKey[],
     send: Send<K>,
@@ -221,8 +234,13 @@ export class Call {
       // The request may wait behind others with later deadlines, so it needs a timer of its own.
       const checkTime = (): void => {
         const leftMs = Math.ceil(this.leftMs(clockStartMs()) + graceMs)
-        if (leftMs > 0) timer = setTimeout(checkTime, Math.min(leftMs, timerMaxMs))
-        else fail(startedMs === undefined ? notStarted() : new RingsetError('TIMEOUT'))
+        const isQueued = startedMs === undefined
+        // Calls that wait for their set may fill the lane, so the others must fail fast here.
+        const failsFast = isQueued && !this.#waitsForSet
+        const outage = isQueued && (failsFast || leftMs <= 0) ? this.#outageOf(keys) : undefined
+        if (outage !== undefined) fail(outage)
+        else if (leftMs <= 0) fail(isQueued ? notStarted() : new RingsetError('TIMEOUT'))
+        else timer = setTimeout(checkTime, Math.min(leftMs, failsFast ? outageCheckMs : timerMaxMs))
       }
       const start = (done?: (isServed: boolean) => void): void => {
         startedMs = clockStartMs()

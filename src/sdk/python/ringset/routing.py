@@ -321,7 +321,8 @@ class Routing:
     async def _step(self, request: Request, table: Table) -> None:
         """Makes one attempt, and pauses unless there is a better destination."""
         if self._is_closed:
-            raise RingsetError("CLIENT_CLOSED", in_doubt=request.in_doubt)
+            sent = "the client was closed after it had sent the request; retry only with a key"
+            raise RingsetError("CLIENT_CLOSED", sent if request.in_doubt else "", request.in_doubt)
         if final := self.final_refusal():
             raise RingsetError(final.code, final.text, request.in_doubt)
         set_id = table.owners[table.slot_of(request.key)].set_id
