@@ -110,7 +110,7 @@ class FileWorld extends UserWorld {
    */
   get records(): string[] {
     const keys = ['s1', 's2'].flatMap(setId => this.rowsWith(setId, '/record/'))
-    return keys.filter(key => !/file-(session|store)|\/revocation\//.test(key))
+    return keys.filter(key => !/file-(session|store)|\/revocation(-count)?\//.test(key))
   }
 }
 
