@@ -8,9 +8,11 @@ const mib = 2 ** 20
 
 function forecastFor(metricsByNode: Record<string, Record<string, number>>) {
   const nodes = Object.entries(metricsByNode).map(([id, metrics]) => {
-    return { id, status: statusWith({ metrics }) }
+    return { id, controlAddress: '', status: statusWith({ metrics }) }
   })
-  const sample = { nodes: [...nodes, { id: 'down' }] } as unknown as ClusterSample
+  const sample = {
+    nodes: [...nodes, { id: 'down', controlAddress: '' }]
+  } as unknown as ClusterSample
   return examineCluster(sample, { config: undefined, issued: undefined }).filter(
     ({ check, text }) => check === 'disks' && text.startsWith('the disk of')
   )

@@ -7,7 +7,7 @@ import { expect, it } from 'vitest'
 import { superviseProcessGroup } from '#roll/process-group.ts'
 
 /** Runs a command with a temporary directory, a child and a supervised process group. */
-async function start(setup = '') {
+async function start(setup = 'outliveTerminal()') {
   const directory = mkdtempSync(join(tmpdir(), 'ringset-at-exit-'))
   const script = `
     import { spawn } from 'node:child_process'
@@ -16,7 +16,6 @@ async function start(setup = '') {
     import { removeAtExit, terminateAtExit } from '@ringset/operations/launch/at-exit.ts'
     import { superviseProcessGroup } from '@ringset/operations/roll/process-group.ts'
     const stdio = ['ignore', 'ignore', 'inherit']
-    outliveTerminal()
     removeAtExit(${JSON.stringify(directory)})
     terminateAtExit(spawn('sleep', ['600'], { stdio }))
     superviseProcessGroup(spawn('sleep 600 & wait', { shell: true, detached: true, stdio }), 600_000)
@@ -31,7 +30,8 @@ async function start(setup = '') {
 }
 
 it.each(['SIGINT', 'SIGTERM', 'SIGHUP'] as const)('%s leaves nothing behind', async signal => {
-  const { child, outcome } = await start()
+  // The child has no terminal, so `outliveTerminal` would make it ignore SIGHUP.
+  const { child, outcome } = await start(signal === 'SIGHUP' ? '' : undefined)
   child.kill(signal)
   expect(await outcome()).toEqual({ status: [null, signal], hasFiles: false })
 })
@@ -43,7 +43,8 @@ it('a command that a closed pipe interrupts does not report success', async () =
 })
 
 it('another Ctrl-C aborts a graceful shutdown that hangs', async () => {
-  const { child, outcome } = await start(`new StopSignals().stop.onabort = () =>
+  const { child, outcome } = await start(`outliveTerminal()
+    new StopSignals().stop.onabort = () =>
     setInterval(() => process.kill(process.pid, 'SIGINT'), 100)`)
   child.kill('SIGINT')
   expect(await outcome()).toEqual({ status: [1, null], hasFiles: false })

@@ -14,7 +14,11 @@ function upgrade(request: string): string {
   return `HTTP/1.1 101 OK\r\n${fields}\r\n\r\n`
 }
 
-/** The client's open sockets, which would keep its process alive. */
+/** After an abort, Node's `fetch` opens a spare connection, which does not hold the process. */
+const keepsProcessAlive = (socket: Socket): boolean =>
+  Reflect.get(socket, '_handle')?.hasRef() !== false
+
+/** The client's open sockets. */
 function watchSockets(): Set<Socket> {
   const open = new Set<Socket>()
   const { connect } = Socket.prototype
@@ -62,12 +66,12 @@ it.for([
     })
     const connected = client.connect().catch(error => error.code)
     await until('the request', () => requests > (upgrades ? 1 : 0))
-    expect(open.size).toBeGreaterThan(0)
+    expect([...open].some(keepsProcessAlive)).toBe(true)
 
     await client.close()
     expect(await connected).toBe('CANCELLED')
     // Without an abort, the earliest timeout would close a socket after 5 s.
-    await vi.waitUntil(() => open.size === 0, { timeout: 3_500 })
+    await vi.waitUntil(() => ![...open].some(keepsProcessAlive), { timeout: 3_500 })
     expect(log.warn).not.toHaveBeenCalled()
   }
 )
