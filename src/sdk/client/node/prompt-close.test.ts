@@ -16,7 +16,7 @@ function upgrade(request: string): string {
 
 /** After an abort, Node's `fetch` opens a spare connection, which does not hold the process. */
 const keepsProcessAlive = (socket: Socket): boolean =>
-  Reflect.get(socket, '_handle')?.hasRef() !== false
+  Reflect.get(socket, '_handle')?.hasRef?.() !== false
 
 /** The client's open sockets. */
 function watchSockets(): Set<Socket> {
