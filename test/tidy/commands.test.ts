@@ -1,7 +1,8 @@
 import { nodeFeatures } from '@ringset/features/node-features.ts'
+import { readingCommands } from '@ringset/operations/cli/reading-commands.ts'
 import { checksOf } from '@ringset/server/services/health/health.ts'
 import { describe, expect, it } from 'vitest'
-import { createProgram } from '../../cmd/program.ts'
+import { createProgram, leavesOf } from '../../cmd/program.ts'
 import { blocks, prose, readText, writtenFiles } from './files.ts'
 
 const program = await createProgram()
@@ -118,4 +119,9 @@ describe('commands that the pages and messages show', () => {
       }
     }
   })
+})
+
+it('all commands that are listed as only reading exist', () => {
+  const leaves = leavesOf(program).map(([name]) => name)
+  expect(readingCommands.filter(name => !leaves.includes(name))).toEqual([])
 })

@@ -223,7 +223,7 @@ async function complete(
   if (recoveryKey !== undefined) printText(keepKeyText(recoveryKey))
   if (trial) return
   const { to } = settingsOf({ data }).settings
-  const where = data === foundDataDirectories()[0] ? '' : ` --data ${data}`
+  const where = data === foundDataDirectories().join() ? '' : ` --data ${data}`
   print(`Back it up now: ringset backup ${to ? 'run' : `create backup-${clusterId}`}${where}`)
 }
 

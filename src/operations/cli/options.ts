@@ -1,4 +1,5 @@
 import { accessSync, constants } from 'node:fs'
+import { resolve } from 'node:path'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { parseQuantity, timeUnits } from '@ringset/base/units/units.ts'
 import {
@@ -11,6 +12,7 @@ import { textOf } from '@ringset/server/config/text-of.ts'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { batchesAtOnce, slotsAtOnce } from '#operators/slot-operator.ts'
 import { withProgram } from './invocation.ts'
+import { onlyReads } from './reading-commands.ts'
 import { note, noteJson } from './terminal.ts'
 import { columnsOf } from './wrap.ts'
 
@@ -41,9 +43,13 @@ export function withData(command: Command): Command {
 
 /** Adds `--data`, for commands that also work on a deployment, which they locate automatically. */
 export function withFoundData(command: Command): Command {
-  return withData(command).hook('preAction', (_, acting) => findData(acting))
+  return withData(command).hook('preAction', (_, acting) => {
+    findData(acting)
+    nameCluster(acting)
+  })
 }
 
+/** Throws USAGE if a change could apply to two clusters, and DATA_INACCESSIBLE. */
 function findData(command: Command): void {
   const { connect, repository, json } = command.opts()
   // Secrets of this machine's deployment are not meant for another cluster or repository.
@@ -53,6 +59,11 @@ function findData(command: Command): void {
   const [found = defaultDataDirectory, other] = foundDataDirectories()
   if (found === installed.data && isOther) return
   if (other !== undefined && connect === undefined) {
+    if (!onlyReads(command)) {
+      const text = `there are two clusters here, in ${found} and ${other}, and nothing was changed`
+      const remedy = `For the local cluster, run \`${lineWithData(found)}\`. For the deployment, run \`${lineWithData(other)}\`.`
+      throw new RingsetError('USAGE', text, { remedy })
+    }
     const warning = `this applies to the local cluster in ${found}, not to the deployment: for that, add --data ${other}`
     if (json) noteJson({ warning })
     else note(`warning: ${warning}`)
@@ -67,6 +78,30 @@ function findData(command: Command): void {
       remedy: 'To read it, use sudo.'
     })
   }
+}
+
+/** The command line as it was typed, with `--data` added. */
+function lineWithData(data: string): string {
+  const words = process.argv.slice(2)
+  const at = words.includes('--') ? words.indexOf('--') : words.length
+  return ['ringset', ...words.toSpliced(at, 0, '--data', data).map(shellWord)].join(' ')
+}
+
+function shellWord(word: string): string {
+  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`
+}
+
+/**
+ * Says on stderr which cluster a change applies to, unless its command line does. A script gets
+ * this line only if there are two clusters, because cron mails all that a job prints.
+ */
+function nameCluster(command: Command): void {
+  const { data, connect, json } = command.opts()
+  const isNamed = ['data', 'connect'].some(name => command.getOptionValueSource(name) === 'cli')
+  if (isNamed || json || onlyReads(command)) return
+  if (!process.stderr.isTTY && foundDataDirectories().length < 2) return
+  const isRemote = command.getOptionValueSource('connect') === 'env'
+  note(`cluster: ${isRemote ? connect : resolve(data)}`)
 }
 
 /** Adds `--secrets`, for secrets that are mounted, as in a container. */
@@ -120,10 +155,7 @@ function oneTarget(command: Command): void {
 export function targetWords(command: Command): string {
   return ['data', 'connect', 'credential']
     .filter(name => command.getOptionValueSource(name) === 'cli')
-    .map(name => {
-      const value: string = command.getOptionValue(name)
-      return ` --${name} ${/^[\w@%+=:,./-]+$/.test(value) ? value : `'${value.replaceAll("'", `'\\''`)}'`}`
-    })
+    .map(name => ` --${name} ${shellWord(command.getOptionValue(name))}`)
     .join('')
 }
 
