@@ -55,6 +55,24 @@ function cutOffM3(test: TestCluster, peers: readonly string[]) {
   return test.cluster.control.node('m3').calls.setFaults(faults)
 }
 
+/** Set s1 has three nodes of its own. The other groups have one replica. */
+const threeInFirstSet = ({ nodes }: ClusterConfigInput) =>
+  nodes.filter(({ id }) => id.startsWith('s1') || id === 's2-a' || id === 'a1')
+
+/** Waits until a replica of s1 has applied this many messages. */
+function untilApplied(test: TestCluster, node: string, messages: number) {
+  return eventually(`${node} has ${messages} messages`, timeout, async () => {
+    const { routers } = await test.cluster.control.node(node).status()
+    return routers.find(({ set }) => set === 's1')!.history!.messages === messages
+  })
+}
+
+/** The texts in the export that the output of `recover` names. */
+function exportedTexts(stdout: string): string[] {
+  const file = /\S+dropped-messages-\S+\.jsonl/.exec(stdout)![0]
+  return readFileSync(file, 'utf8').match(/(?<="text":")[^"]+/g)!
+}
+
 const flat = (text: string): string => text.replace(/\s+/g, ' ')
 
 describe('the advice leads to a healthy cluster', { timeout }, () => {
@@ -84,10 +102,7 @@ describe('the advice leads to a healthy cluster', { timeout }, () => {
     const { test, cli, bob, eve, say } = await start()
     const beforeMs = Date.now()
     await say(['m3'], bob, 'kept')
-    await eventually('m3 has the message', timeout, async () => {
-      const { routers } = await test.cluster.control.node('m3').status()
-      return routers.find(({ set }) => set === 's1')!.history!.messages === 1
-    })
+    await untilApplied(test, 'm3', 1)
     await cutOffM3(test, ['m1', 'm2'])
     const cutMs = Date.now()
     await say(['m1', 'm2'], bob, 'lost 1', 'lost 2')
@@ -110,12 +125,7 @@ describe('the advice leads to a healthy cluster', { timeout }, () => {
       /at least [23] acknowledged messages/
     )
     const exported = await follow(cli, 'HistoryAbandoned', '--yes')
-    const file = /\S+dropped-messages-\S+\.jsonl/.exec(exported.stdout)![0]
-    expect(
-      readFileSync(file, 'utf8')
-        .match(/(?<="text":")[^"]+/g)!
-        .sort()
-    ).toEqual(['lost 1', 'lost 2', 'lost 3'])
+    expect(exportedTexts(exported.stdout).sort()).toEqual(['lost 1', 'lost 2', 'lost 3'])
     await runAdvised(cli, commandsIn(exported.stdout).at(-1))
     await test.cluster.killNode('m1')
     await test.cluster.startNode('m1')
@@ -136,11 +146,61 @@ describe('the advice leads to a healthy cluster', { timeout }, () => {
     await cutOffM3(test, [])
 
     const { stdout } = await follow(cli, 'HistoryAbandoned', '--yes')
-    const file = /\S+dropped-messages-\S+\.jsonl/.exec(stdout)![0]
-    expect(readFileSync(file, 'utf8').match(/vanished \d/g)).toEqual(['vanished 1', 'vanished 2'])
+    expect(exportedTexts(stdout)).toEqual(['vanished 1', 'vanished 2'])
     await becomesHealthy(cli)
     await expect(test.client(eve).connect()).rejects.toMatchObject({ code: 'BANNED' })
     expect((await runAdvised(cli, 'recover')).stdout).toContain('Nothing to recover')
+  })
+
+  it('after the repair of a stale majority, whose third replica was down', async () => {
+    const { test, cli, bob, say, nodeFolder } = await start(threeInFirstSet)
+    const majority = ['s1-a', 's1-b']
+    const copyOf = (id: string) => join(test.directory, `stale-${id}`)
+    await say(['s1-a'], bob, 'kept')
+    await untilApplied(test, 's1-b', 1)
+    for (const id of majority) await test.cluster.killNode(id)
+    for (const id of majority) cpSync(nodeFolder(id), copyOf(id), { recursive: true })
+    await test.startAll()
+    await say(['s1-a'], bob, 'lost 1', 'lost 2')
+    await untilApplied(test, 's1-c', 3)
+    await runAdvised(cli, 'node stop s1-c')
+    for (const id of majority) await test.cluster.killNode(id)
+    for (const id of majority) {
+      rmSync(nodeFolder(id), { recursive: true })
+      cpSync(copyOf(id), nodeFolder(id), { recursive: true })
+    }
+    await Promise.all(majority.map(id => test.cluster.startNode(id)))
+    const repaired = await follow(cli, 'SetFenced', '--yes')
+    expect(flat(repaired.stdout)).toContain('on s1-c are not responding and will be removed')
+    await say(['s1-a'], bob, 'after')
+
+    await test.cluster.startNode('s1-c')
+    const { stdout } = await follow(cli, 'HistoryAbandoned', '--yes')
+    expect(exportedTexts(stdout)).toEqual(['lost 1', 'lost 2'])
+    await becomesHealthy(cli)
+  })
+
+  it('after a replica of a retired set has returned', async () => {
+    const { test, cli, bob, say } = await start(threeInFirstSet)
+    await say(['s1-a'], bob, 'kept')
+    await untilApplied(test, 's1-a', 1)
+    await test.cluster.killNode('s1-a')
+    await say(['s1-b', 's1-c'], bob, 'lost 1', 'lost 2')
+    await untilApplied(test, 's1-b', 3)
+    await runAdvised(cli, 'node stop s1-b')
+    await test.cluster.killNode('s1-c')
+    await test.cluster.startNode('s1-a')
+    // With --connect the set's nodes stay in the configuration, as they do in a deployment.
+    const connect = `--connect=${test.cluster.control.node('a1').address}`
+    await runAdvised(cli, `recover --yes ${connect}`)
+    expect((await test.newestTable()).sets.map(({ id }) => id)).toEqual(['s2'])
+
+    await test.cluster.startNode('s1-b')
+    const { stdout } = await follow(cli, 'HistoryAbandoned', '--yes')
+    expect(exportedTexts(stdout)).toEqual(['lost 1', 'lost 2'])
+    await runAdvised(cli, 'node start s1-c')
+    await runAdvised(cli, 'recover --yes')
+    await becomesHealthy(cli)
   })
 
   it('after all replicas of a set have started with empty directories', async () => {
@@ -190,9 +250,7 @@ describe('the advice leads to a healthy cluster', { timeout }, () => {
   })
 
   it('after the retirement of a set was interrupted', async () => {
-    const { test, cli, bob, say } = await start(({ nodes }) =>
-      nodes.filter(({ id }) => id.startsWith('s1') || id === 's2-a' || id === 'a1')
-    )
+    const { test, cli, bob, say } = await start(threeInFirstSet)
     await say(['s1-a'], bob, 'kept')
     for (const id of ['s1-b', 's1-c']) await test.cluster.killNode(id)
     const first = cli.start('recover', '--yes', '--per-second', '0.5')

@@ -21,7 +21,10 @@ export interface ResumePlan {
   readonly chosen: Copy | undefined
   /** The nodes of the unresponsive replicas. */
   readonly silent: readonly string[]
-  /** The unresponsive replicas that must be removed for the set to regain a majority. */
+  /**
+   * The unresponsive replicas of a set. They are removed even if the others form a majority,
+   * because the leader would overwrite a member that returns before anyone could export its data.
+   */
   readonly removed: readonly number[]
   /** A lower bound on the number of acknowledged messages missing from the chosen history. */
   readonly lackingMessages: number
@@ -81,8 +84,6 @@ export function planResume(
     const isSilent = ({ replicaId }: ReplicaEntry) =>
       copies.every(it => it.raft.replica !== replicaId)
     const silent = (routers ?? table.arbiters).filter(isSilent)
-    const voters = routers?.filter(({ role }) => role === 'voter') ?? []
-    const lacksMajority = set !== '' && 2 * voters.filter(isSilent).length >= voters.length
     const missingSlots = slots.filter(slot => owners[slot] === set && !holders.has(slot))
     const returningSlots = slots.filter(
       slot => owners[slot] !== set && holders.get(slot)?.set === set
@@ -98,7 +99,7 @@ export function planResume(
       group,
       chosen: copy,
       silent: silent.map(({ nodeId }) => nodeId),
-      removed: lacksMajority ? silent.map(({ replicaId }) => replicaId) : [],
+      removed: set === '' ? [] : silent.map(({ replicaId }) => replicaId),
       lackingMessages,
       missingSlots,
       returningSlots,
