@@ -6,9 +6,12 @@
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { timeUnits } from '@ringset/base/units/units.ts'
 import { onFreePorts } from '@ringset/operations/launch/whole-cluster.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import type { ClusterConfigInput } from '@ringset/server/config/schema/schema.ts'
+import { healthOf } from '@ringset/server/services/health/health.ts'
+import { Pki } from '@ringset/server/services/pki/pki.ts'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { CommandLine } from '../support/command-line.ts'
 import { eventually } from '../support/eventually.ts'
@@ -231,7 +234,7 @@ describe('the advice leads to a healthy cluster', { timeout }, () => {
 
   it.each([
     ['s1-a', 'SetFenced'],
-    ['a1', 'SetFenced']
+    ['a1', 'ArbiterStateLost']
   ])('after %s has started from a stale directory', async (id, code) => {
     const { test, cli, bob, say, nodeFolder } = await start(smallNodes)
     const stale = join(test.directory, 'stale')
@@ -258,6 +261,38 @@ describe('the advice leads to a healthy cluster', { timeout }, () => {
     first.signal('SIGKILL')
     await follow(cli, 'SetLost', '--yes')
     await becomesHealthy(cli)
+  })
+
+  it('after the requests of a set have timed out', async () => {
+    const { test, cli, bob, eve } = await start(threeInFirstSet)
+    const user = test.client(bob, { token: () => test.token(bob) })
+    await user.connect()
+    for (const id of ['s1-b', 's1-c']) await test.cluster.killNode(id)
+    const traffic = setInterval(() => user.send({ to: eve }, 'hello').catch(() => {}), 200)
+    onTestFinished(() => clearInterval(traffic))
+    // At a terminal, the operator would end the command with Ctrl-C.
+    const { stdout } = await follow(cli, 'UsersNotServed', '--count', '1', '--json')
+    clearInterval(traffic)
+    expect(stdout).toContain('s1-a')
+    await test.startAll()
+    await becomesHealthy(cli)
+  })
+
+  it('after the certificate of a running node has expired', async () => {
+    const { test, cli } = await start(oneNode)
+    const pki = new Pki(test.directory)
+    const credential = pki.credentials().find(({ name }) => name === 'm1')!
+    await pki.renew(credential, (10 * timeUnits.s) / timeUnits.d)
+    // The node refuses new connections now, so only an open one, like the console's, can ask it.
+    const finding = async () =>
+      healthOf(await test.cluster.control.sample()).findings.find(
+        ({ code }) => code === 'CertificateExpired'
+      )
+    const { remedy } = await eventually('the certificate has expired', 60_000, finding)
+    expect(commandsIn((await findingOf(cli, 'secrets')).remedy)).toEqual(commandsIn(remedy))
+    await runAdvised(cli, commandsIn(remedy)[0])
+    await becomesHealthy(cli)
+    expect(await finding()).toBeUndefined()
   })
 
   it('after a restored copy has taken the file store over', async () => {

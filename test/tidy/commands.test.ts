@@ -81,6 +81,25 @@ const faultsIn = (all: typeof examples, isWhole: boolean): string[] =>
     return fault ? `${page}: ringset ${line}: ${fault}` : []
   })
 
+/**
+ * The source of a health check, with the top-level declarations of its file that it uses. A single
+ * case may have a remedy of its own, which is known only when the case occurs.
+ */
+function sourceOfCheck(code: string, files: readonly string[]): string {
+  const declaration = new RegExp(`^( +)${code}: \\{$[^]*?^\\1\\}`, 'm')
+  const file = files.find(text => declaration.test(text))
+  if (file === undefined) return ''
+  const parts = new Set([declaration.exec(file)![0]])
+  const helpers = [...file.matchAll(/^(?:export )?(?:const|function) (\w+).*(?:\n[ })\]].*)*/gm)]
+  for (const part of parts) {
+    const names = new Set(part.replaceAll(/'.*?'|\/\/.*/g, '').match(/(?<![^.]\.)\b\w+/g))
+    for (const [text, name] of helpers) {
+      if (names.has(name!) && !text.includes(' topic(')) parts.add(text)
+    }
+  }
+  return [...parts].join('\n')
+}
+
 describe('commands that the pages and messages show', () => {
   it('are there, with these options and arguments', () => {
     expect(examples.length).toBeGreaterThan(8)
@@ -98,17 +117,17 @@ describe('commands that the pages and messages show', () => {
       .filter(path => /^test.*\.test\.ts$/.test(path))
       .map(readText)
     const followers = tests.filter(text => /^import .*support\/remedies/m.test(text)).join()
-    const unfollowed = checksOf(nodeFeatures)
-      .filter(({ severity, remedy }) => severity === 'critical' && remedy.includes('ringset '))
-      .flatMap(({ code }) => (followers.includes(`'${code}'`) ? [] : code))
-    expect(unfollowed).toEqual([
-      // It becomes SetFenced as soon as the arbiters have a leader.
-      'ArbiterStateLost',
-      // Its command only shows more.
-      'UsersNotServed',
-      // guarantees.sh and outage.sh follow its remedies.
-      'PromiseBroken'
-    ])
+    const files = writtenFiles()
+      .filter(path => /^src.*(check|feature).*(?<!\.test)\.ts$/.test(path))
+      .map(readText)
+    const withCommand = checksOf(nodeFeatures)
+      .filter(({ severity }) => severity === 'critical')
+      .filter(({ code, remedy }) => `${remedy}${sourceOfCheck(code, files)}`.includes('ringset '))
+      .map(({ code }) => code)
+    // Only some of its cases name a command.
+    expect(withCommand).toContain('CertificateExpired')
+    // guarantees.sh and outage.sh follow the remedies of this one.
+    expect(withCommand.filter(code => !followers.includes(`'${code}'`))).toEqual(['PromiseBroken'])
   })
 
   it('of npm are scripts of package.json', () => {

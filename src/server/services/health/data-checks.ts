@@ -2,7 +2,7 @@ import { counted } from '@ringset/base/counted.ts'
 import { timeUnits } from '@ringset/base/units/units.ts'
 import { modeTexts } from '@ringset/routing-table/lineage.ts'
 import { abandonedCopies } from '../control/abandoned-histories.ts'
-import { type ClusterStatus, openUpgrade } from '../control/cluster-status.ts'
+import { type ClusterStatus, openUpgrade, type RaftGroupView } from '../control/cluster-status.ts'
 import { emptyText, fenceText } from '../control/histories.ts'
 import { type Check, ofCluster, perNode, topic } from './check.ts'
 
@@ -11,6 +11,11 @@ const mustBeZero = ['table_conflicts_total', 'router_misrouted_total']
 const rerun = 'rerun the interrupted `ringset recover` or `ringset restore`'
 const heldBack =
   'it does not call sinks or push services, and does not modify the archive or a shared file store'
+
+/** Whether the arbiters' log is behind the nodes' routing table, and that is their only fault. */
+function hasLostState({ stopped, replicas }: RaftGroupView): boolean {
+  return stopped ? stopped.cause === 'outdated' : replicas.some(({ stateLost }) => stateLost)
+}
 
 /** Checks that the stored data, the routing table and the settings are intact and current. */
 export const dataChecks: Check[] = [
@@ -37,7 +42,8 @@ export const dataChecks: Check[] = [
       alertMinutes: 0,
       remedy: 'restore its latest data directories, or run `ringset recover`',
       find: ({ status }) =>
-        fencedRaftGroups(status).map(({ id, text, remedy }) => {
+        fencedRaftGroups(status).flatMap(({ id, text, remedy }) => {
+          if (id === '' && hasLostState(status.arbiter)) return []
           return { subject: id || 'arbiters', text, remedy, sets: id ? [id] : [] }
         })
     }
@@ -106,9 +112,11 @@ export const dataChecks: Check[] = [
       severity: 'critical',
       alertMinutes: 0,
       remedy: "restore the arbiters' latest data directories, or run `ringset recover`",
-      find: ({ status: { arbiter } }) => {
-        const isLost = !arbiter.stopped && arbiter.replicas.some(({ stateLost }) => stateLost)
-        return ofCluster(isLost && 'the arbiters: nodes have a newer routing table than their log')
+      find: ({ status }) => {
+        if (!hasLostState(status.arbiter)) return []
+        const { text = 'the arbiters: nodes have a newer routing table than their log', remedy } =
+          fencedRaftGroups(status).find(({ id }) => id === '') ?? {}
+        return [{ subject: 'cluster', text, remedy }]
       }
     }
   }),
