@@ -14,8 +14,9 @@ const unmarked = {
       journal-settings journal-limits journal-aside clock counts-bytes record-due record-count
       record-writes era former-logs expiry slot-retention archive-use restriction-count sequence
       erasures postponed-erasures history witnessed inbox-epoch branch-counts resumption
-      device-reset revocation-log key-expiry`),
-    ...records(`informed-set index-change file-store file-sweep stopped-task`)
+      device-reset revocation-log key-expiry tracked-slots write-log write-log-head
+      write-log-cursor`),
+    ...records(`informed-set index-change file-store file-sweep stopped-task revocation-count`)
   ],
   'Only the console and the control port return them, and no outsider has a role.': records(
     'audit-api local-audit audit-head sink-webhook own-key open-alert past-alert'
