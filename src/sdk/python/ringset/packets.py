@@ -220,7 +220,7 @@ class Appended:
 
 
 def read_append_ok(reader: Reader) -> Appended:
-    def added(read: Callable[[], int | Reader]) -> int | Reader | None:
+    def added(read: Callable[[], object]) -> object:
         return None if reader.is_over or reader.u8() == 0 else read()
 
     msgid, duplicate, at_ms = reader.uint(), reader.u8() == 1, reader.uint()
