@@ -494,7 +494,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Hook failing: {{ $labels.subject }}"
-          description: "Repair the service or module in the `hook` section; `hook_failed` in the log gives the reason. To accept unchecked messages meanwhile: ringset config set hook.onFailure allow."
+          description: "Repair the service or module in the `hook` section; `hook_failed` in the log gives the reason. Allowing failures stores messages unchecked, including any that were written to make the hook fail. Only if the hook fails for everybody: ringset config set hook.onFailure allow."
       - alert: RingsetSignInFailing
         expr: max by (cluster, subject) (ringset_health_finding{code="SignInFailing"})
         for: 2m
@@ -508,7 +508,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "File store failing: {{ $labels.subject }}"
-          description: "Check the store in the `files` section; `entry_failed` or `api_failed` in the log gives the reason."
+          description: "Check the store in the `files` section; `entry_failed` or `api_failed` in the log gives the reason. If it has lost files, see docs/operate/backup.md#repair-a-store."
       - alert: RingsetArchiveReadsFailing
         expr: max by (cluster, subject) (ringset_health_finding{code="ArchiveReadsFailing"})
         for: 2m
@@ -530,6 +530,13 @@ groups:
         annotations:
           summary: "Sms gateway failing: {{ $labels.subject }}"
           description: "Check the gateway in the `sms` section; `api_failed` in the log gives the reason."
+      - alert: RingsetHookBypassed
+        expr: max by (cluster, subject) (ringset_health_finding{code="HookBypassed"})
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Hook bypassed: {{ $labels.subject }}"
+          description: "Repair the hook; `hook_failed` in the log gives the reason."
       - alert: RingsetPromiseBroken
         expr: max by (cluster, subject) (ringset_health_finding{code="PromiseBroken"})
         for: 15m

@@ -3,6 +3,7 @@ import type { ClusterSample } from '@ringset/server/services/control/cluster-con
 import type { NodeStatus } from '@ringset/server/services/control/control-source.ts'
 import type { Finding } from '@ringset/server/services/health/finding.ts'
 import { healthOf } from '@ringset/server/services/health/health.ts'
+import { outcomeMetrics } from '@ringset/server/services/health/outcome-checks.ts'
 import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { describe, expect, it } from 'vitest'
 import { examineCluster, type Surroundings } from './cluster-checks.ts'
@@ -79,6 +80,32 @@ const onNode =
     id === which ? { ...status, ...change } : status
 
 describe('the checks of a cluster', () => {
+  it.each([
+    [2, /^too many replicas have damaged files.*ringset recover$/],
+    [0, /^restore the latest data directories/]
+  ])('advise on a majority that has lost data, with %d damaged files each', (count, remedy) => {
+    const say = (status: NodeStatus, id: number): NodeStatus => {
+      const [router] = status.routers
+      const lineage = { branches: [], rivals: [], refoundedAt: 0, commit: 0, needsHealing: id > 1 }
+      const raft = { ...router!.raft, role: 'follower', leader: 0, peers: [], lineage }
+      const metrics = { ...status.metrics, storage_damaged_files: id > 1 ? count : 0 }
+      return { ...status, metrics, routers: [{ ...router, raft } as never] }
+    }
+    const { findings } = healthOf(sampleOf({ say }))
+    expect(findings.find(({ code }) => code === 'SetFenced')?.remedy).toMatch(remedy)
+    expect(findings.filter(({ text }) => text.includes('repaired'))).toEqual([])
+  })
+
+  it('say what share of the requests the hook fails, and what allowing them means', () => {
+    const metrics = outcomeMetrics(new Map([['hook', { failed: 3, requests: 40 }]]))
+    expect(healthOf(sampleOf({ say: onNode(1, { metrics }) })).findings).toContainEqual(
+      expect.objectContaining({
+        text: '3 of 40 requests on n1 have recently failed because of the hook',
+        remedy: expect.stringMatching(/unchecked.*Only if the hook fails for everybody: ringset/)
+      })
+    )
+  })
+
   it('report `ok` for each check of a healthy cluster', () => {
     expect(wrong({})).toEqual([])
     const checks = examineCluster(sampleOf(), plain).map(({ check }) => check)

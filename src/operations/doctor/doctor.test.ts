@@ -7,11 +7,20 @@ import { constant } from '@ringset/net/reloaded.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import { startControlServer } from '@ringset/server/services/control/control-server.ts'
 import type { ControlSource } from '@ringset/server/services/control/control-source.ts'
+import { checksOf } from '@ringset/server/services/health/health.ts'
 import { prepareSecrets } from '@ringset/server/services/pki/prepare-secrets.ts'
 import { testCredential } from '@ringset/test/support/credentials.ts'
 import { expect, it } from 'vitest'
 import { freePorts } from '../launch/free-ports.ts'
-import { diagnose } from './doctor.ts'
+import { diagnose, stopsProbes } from './doctor.ts'
+
+it('skips its probes for a failing cluster, but not for a failing dependency', () => {
+  const stopping = checksOf([]).flatMap(({ code, topic: check }) =>
+    stopsProbes({ check, code, level: 'fail', text: '', remedy: '' }) ? code : []
+  )
+  expect(stopping).toEqual(expect.arrayContaining(['RequestsFailing', 'SetFenced']))
+  expect(stopping.filter(code => /^(HookF|SignInF|FileStoreF|Sink|Handler)/.test(code))).toEqual([])
+})
 
 it('distinguishes nodes that reject the credential from stopped ones', async () => {
   const folder = dataFolder(mkdtempSync(join(tmpdir(), 'ringset-doctor-')))

@@ -17,6 +17,7 @@ import { nodeChecks } from '@ringset/server/services/health/availability-checks.
 import type { Finding } from '@ringset/server/services/health/finding.ts'
 import { adviceFor, refreshGuarantees } from '@ringset/server/services/health/guarantee-checks.ts'
 import { healthOf } from '@ringset/server/services/health/health.ts'
+import { blamesDependency } from '@ringset/server/services/health/outcome-checks.ts'
 import { readDeployment } from '../deploy/deploy.ts'
 import { readRecord } from '../launch/cluster-record.ts'
 import { isRunning, logTail } from '../launch/node-process.ts'
@@ -236,6 +237,13 @@ async function stoppedHere(folder: DataFolder, config: ClusterConfig, run: RunSc
   return [existsSync(folder.nodesFolder) ? finding : { ...finding, level: 'warn' as const }]
 }
 
+/** The topics whose failures do not keep the cluster from answering a probe. */
+const sideTopics = ['archive', 'backups', 'configuration', 'handlers', 'push', 'relays', 'sinks']
+
+/** Whether a finding says that the cluster itself is failing, so a probe would only time out. */
+export const stopsProbes = ({ level, check, code }: Finding): boolean =>
+  level === 'fail' && !sideTopics.includes(check) && !blamesDependency(code)
+
 async function clusterFindings(
   control: ClusterControl,
   first: ClusterSample,
@@ -269,13 +277,7 @@ async function clusterFindings(
     await sleep(convergeMs)
     findings = await look(await control.sample())
   }
-  // Skip the active probes if the cluster is failing, because an upload would only time out.
-  // If users find the file store failing, however, the probes tell why, or that it works again.
-  const fails = findings.filter(
-    ({ level, code }) => level === 'fail' && code !== 'FileStoreFailing'
-  )
-  if (fails.some(({ check }) => !['archive', 'backups', 'configuration'].includes(check)))
-    return findings
+  if (findings.some(stopsProbes)) return findings
   return [
     ...findings,
     ...(

@@ -5,7 +5,7 @@ import { peekTable } from '@ringset/routing-table/table-codec.ts'
 import { clientPorts, entriesOf, relayAddresses } from '#config/node-ports.ts'
 import { homeZoneOf } from '#config/rules/zone-rules.ts'
 import type { NodeObservation, NodeStatus } from '#services/control/control-source.ts'
-import { failuresMetric } from '#services/health/outcome-checks.ts'
+import { outcomeMetrics } from '#services/health/outcome-checks.ts'
 import { emptyReport } from '../guarantees/guarantee-watch.ts'
 import { handlerStatus } from '../monitor/handler-metrics.ts'
 import type { History } from '../monitor/history.ts'
@@ -56,7 +56,6 @@ export class NodeReport {
   status(isBrief = false): NodeStatus {
     const { config, node, bootId, clock, keeper } = this.#parts
     const view = keeper.view()
-    const failures = [...this.#parts.metrics.failures.recent()]
     return {
       nodeId: node.id,
       pid: process.pid,
@@ -93,7 +92,7 @@ export class NodeReport {
         ...this.#parts.metrics.snapshot(),
         ...this.#parts.forecast.metrics(),
         ...this.#history.metrics(),
-        ...Object.fromEntries(failures.map(([fault, count]) => [failuresMetric(fault), count])),
+        ...outcomeMetrics(this.#parts.metrics.failures.recent()),
         node_isolated: Number(this.#parts.isolation.check())
       },
       peerAddress: hostPort(node.host, node.peerPort),

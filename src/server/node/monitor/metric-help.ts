@@ -96,6 +96,7 @@ const coreHelp: Readonly<Record<string, string>> = {
   hook_rewrites_total: 'Messages that the hook has rewritten.',
   hook_refusals_total: 'Messages that the hook has refused.',
   hook_failures_total: 'Hook calls that failed or timed out.',
+  hook_unchecked_in_a_row: 'Consecutive failed hook calls whose messages were allowed unchecked.',
   hook_call_ms: 'Duration of hook calls.',
   groups_created_total: 'Groups that were created.',
   group_messages_total: 'Messages that were sent to groups.',

@@ -52,8 +52,8 @@ export function nodeMetrics(
     out.counter('sink_delivered_events_total', events, { sink })
     out.counter('sink_failed_attempts_total', failures, { sink })
   }
-  for (const [fault, count] of metrics.failures.recent()) {
-    out.gauge('recent_failed_requests', count, { fault })
+  for (const [fault, { failed }] of metrics.failures.recent()) {
+    out.gauge('recent_failed_requests', failed, { fault })
   }
   for (const [limit, { delayed, refused }] of metrics.limitedCallers.totals) {
     out.counter('limit_delayed_total', delayed, { limit })

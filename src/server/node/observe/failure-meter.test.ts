@@ -8,7 +8,9 @@ function meterWithClock() {
   const count = (times: number, operation: string, fault?: Fault): void => {
     for (let i = 0; i < times; i++) meter.count(operation, fault)
   }
-  return { clock, count, recent: () => Object.fromEntries(meter.recent()) }
+  const recent = () =>
+    Object.fromEntries([...meter.recent()].map(([fault, { failed }]) => [fault, failed]))
+  return { clock, meter, count, recent }
 }
 
 it('judges each operation separately, and ignores the faults of callers', () => {
@@ -28,6 +30,24 @@ it('does not mistake a pause between requests for a repair', () => {
   expect(recent()).toEqual({ hook: 3 })
   count(1, 'APPEND')
   expect(recent()).toEqual({})
+})
+
+it('does not blame a repaired dependency when another one fails', () => {
+  const { clock, count, recent } = meterWithClock()
+  count(4, 'POST /files', 'file-store')
+  count(1, 'POST /files')
+  clock.nowMs = 20_000
+  count(3, 'POST /files', 'hook')
+  expect(recent()).toEqual({ hook: 3 })
+})
+
+it('counts the requests of the failing operations only', () => {
+  const { meter, count } = meterWithClock()
+  count(3, 'APPEND', 'hook')
+  count(17, 'APPEND')
+  count(1, 'EDIT', 'hook')
+  count(50, 'SYNC')
+  expect(meter.recent().get('hook')).toEqual({ failed: 4, requests: 21 })
 })
 
 it.each<[Fault, number]>([

@@ -30,8 +30,14 @@ interface Period {
 interface Operation {
   /** Oldest first. */
   periods: Period[]
-  /** Whether the latest request has failed because of a dependency. */
-  isUnrepaired: boolean
+  /** The dependencies that have failed since the latest success. */
+  readonly unrepaired: Set<Fault>
+}
+
+interface Share {
+  readonly failed: number
+  /** The requests of the failing operations, from their first failure on. */
+  readonly requests: number
 }
 
 /** The recent failures of one node's user requests, by fault. */
@@ -50,10 +56,11 @@ export class FailureMeter {
     const nowMs = this.#nowMs()
     const operation = getOrInsert(this.#operations, name, () => ({
       periods: [],
-      isUnrepaired: false
+      unrepaired: new Set<Fault>()
     }))
     // A refused request may not have reached the dependency, so it proves nothing.
-    if (fault !== 'caller') operation.isUnrepaired = hasFailed && fault !== 'cluster'
+    if (fault === undefined) operation.unrepaired.clear()
+    else if (hasFailed && fault !== 'cluster') operation.unrepaired.add(fault)
     let period = operation.periods.at(-1)
     if (period === undefined || nowMs - period.fromMs >= periodMs) {
       operation.periods = operation.periods.filter(({ fromMs }) => nowMs - fromMs < unrepairedMs)
@@ -69,17 +76,18 @@ export class FailureMeter {
   }
 
   /** The numbers of recent failures in the operations that are failing. */
-  recent(): Map<Fault, number> {
+  recent(): Map<Fault, Share> {
     const nowMs = this.#nowMs()
-    const totals = new Map<Fault, number>()
-    for (const { periods, isUnrepaired } of this.#operations.values()) {
+    const totals = new Map<Fault, Share>()
+    for (const { periods, unrepaired } of this.#operations.values()) {
       for (const fault of new Set(periods.flatMap(({ failures }) => [...failures.keys()]))) {
-        const windowMs = isUnrepaired && fault !== 'cluster' ? unrepairedMs : recentMs
+        const windowMs = unrepaired.has(fault) ? unrepairedMs : recentMs
         const counted = periods.filter(({ fromMs }) => nowMs - fromMs < windowMs)
         const requests = counted.reduce((sum, period) => sum + period.requests, 0)
         const failed = counted.reduce((sum, { failures }) => sum + (failures.get(fault) ?? 0), 0)
         if (failed > 0 && failed >= requests * failedShareMin) {
-          totals.set(fault, (totals.get(fault) ?? 0) + failed)
+          const total = totals.get(fault) ?? { failed: 0, requests: 0 }
+          totals.set(fault, { failed: total.failed + failed, requests: total.requests + requests })
         }
       }
     }

@@ -18,11 +18,17 @@ export function openFiles(parts: NodeParts, routes: RouteHandler): Files {
     tokenKeys: parts.secrets.tokenKeys,
     records: routes.records,
     mustAcceptUploads: () => parts.promises.store.mustAcceptUploads(),
+    entryHost: entryHostOf(parts),
     someFiles: () => someFiles(parts, routes),
     table: () => parts.keeper.view().table,
     onTakenOver: knownEpoch => reportTakeover(parts, knownEpoch),
     call: (key, kind, payload) => routes.call(key, kind, payload) as Promise<never>
   })
+}
+
+function entryHostOf({ config, node }: NodeParts): string | undefined {
+  const neighbours = config.nodes.filter(({ host }) => host === node.host)
+  return neighbours.find(({ roles }) => roles.some(({ role }) => role === 'entry'))?.host
 }
 
 /** File access for the server API, whose callers do not know an entry point's address. */

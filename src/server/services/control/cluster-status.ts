@@ -20,7 +20,12 @@ import type {
   RouterStatus
 } from './control-source.ts'
 import { handlerStatsViews, handlerViews } from './handler-views.ts'
-import { type StoppedRaftGroup, stoppedRaftGroups, stoppedText } from './histories.ts'
+import {
+  awaitsHealing,
+  type StoppedRaftGroup,
+  stoppedRaftGroups,
+  stoppedText
+} from './histories.ts'
 import type { HandlerStatsView, HandlerView, RelayView, SinkView } from './service-views.ts'
 
 /**
@@ -38,7 +43,12 @@ export interface RaftGroupView {
   readonly joint: boolean
   readonly replicas: readonly ReplicaView[]
   /** Set if replicas have rolled back and the group cannot recover automatically. */
-  readonly stopped?: { readonly cause: StoppedRaftGroup['cause']; readonly text: string }
+  readonly stopped?: {
+    readonly cause: StoppedRaftGroup['cause']
+    readonly text: string
+    /** Whether damaged files have cost the group its majority. */
+    readonly isDamaged?: boolean
+  }
 }
 
 export interface ReplicaView {
@@ -552,13 +562,17 @@ function groupView(
     const voter = votes(id, (entry as Partial<RouterEntry>).role !== 'learner')
     replicas.push({ id, node, role: 'unreachable', voter, match, applied: 0 })
   }
+  const damaged = members.filter(
+    ({ status, own }) => status.metrics.storage_damaged_files && awaitsHealing(own.raft)
+  )
+  const damage = 2 * damaged.length >= replicas.length && { isDamaged: true }
   return {
     leader: leading?.status.nodeId ?? null,
     term: raft?.term ?? Math.max(0, ...members.map(({ own }) => own.raft?.term ?? 0)),
     commit: raft?.commit ?? 0,
     joint: (raft?.outgoing.length ?? 0) > 0,
     replicas: replicas.sort((a, b) => a.id - b.id),
-    ...(stopped && { stopped: { cause: stopped.cause, text: stoppedText(stopped) } })
+    ...(stopped && { stopped: { cause: stopped.cause, text: stoppedText(stopped), ...damage } })
   }
 }
 

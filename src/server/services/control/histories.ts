@@ -172,6 +172,11 @@ export function messagesLacking(copy: Copy, other: Copy): number {
   return messagesOf(other) - Math.min(afterFork(copy), afterFork(other))
 }
 
+/** Whether a replica has lost data and is still waiting for a leader to send it again. */
+export function awaitsHealing(raft: ReplicaStatus | undefined): boolean {
+  return Boolean(raft?.damaged || raft?.quarantined || raft?.lineage?.needsHealing)
+}
+
 /** Whether a copy has nothing from before its group stopped, and so is not a survivor. */
 export function isEmpty({ raft, router }: Copy): boolean {
   return raft.lastIndex === 0 || router?.history?.beganEmpty === true

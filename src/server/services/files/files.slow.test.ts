@@ -15,6 +15,7 @@ import { EntryHarness } from '@ringset/test/support/entry-harness.ts'
 import { filesIn, pixel } from '@ringset/test/support/file-cluster.ts'
 import { UserWorld } from '@ringset/test/support/user-world.ts'
 import { afterEach, expect, it, vi } from 'vitest'
+import { storedFilePath } from '#config/data-folder.ts'
 import { files as schema } from '#config/schema/files-schema.ts'
 import type { NodeConfig } from '#config/schema/schema.ts'
 import { Records, taskRetryMs } from '../foundation/records/records.ts'
@@ -36,6 +37,7 @@ class FileWorld extends UserWorld {
   readonly directory = mkdtempSync(join(tmpdir(), 'ringset-files-'))
   readonly users = this.pair('s1')
   readonly files: Files
+  readonly faults: string[] = []
   readonly #records: Records
   identity: Partial<RoutingTable> = {}
 
@@ -52,7 +54,8 @@ class FileWorld extends UserWorld {
       call,
       records: this.#records,
       clock: { wallMs, nowMs: wallMs },
-      metrics: noMetrics,
+      metrics: { ...noMetrics, finished: (_, fault) => fault && this.faults.push(fault) },
+      entryHost: 'm1',
       config: { files: schema.parse({ reserveBytes: 0, ...settings }), nodes },
       table: () => ({ ...this.view.table!, ...this.identity }),
       onTakenOver: () => {},
@@ -113,6 +116,27 @@ class FileWorld extends UserWorld {
     return keys.filter(key => !/file-(session|store)|\/revocation(-count)?\//.test(key))
   }
 }
+
+it('blames the store for a lost file, unless it was deleted or given up, or is not readable', async () => {
+  const world = new FileWorld()
+  const { ann, bob } = world.users
+  const { files } = world
+  const [lost, deleted] = [await world.upload(), await world.upload()]
+  await files.address(ann, lost, false)
+  rmSync(storedFilePath(files.folder!.directory, lost.id))
+  await expect(files.address(bob, lost, false)).rejects.toMatchObject({ code: 'FILE_NOT_FOUND' })
+  vi.spyOn(files.folder!, 'sizeOf').mockImplementationOnce(async () => {
+    await files.discard(ann, deleted)
+    return undefined
+  })
+  await files.address(ann, deleted, false)
+  expect(world.faults).toEqual([])
+  await files.address(ann, lost, false)
+  expect(world.faults).toEqual(['file-store'])
+  await files.catalog.markLost(lost)
+  await files.address(ann, lost, false)
+  expect(world.faults).toEqual(['file-store'])
+})
 
 it('a recall deletes a file after a slot move, a change of the leader and a failure of the store', async () => {
   const world = new FileWorld()

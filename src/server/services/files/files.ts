@@ -5,7 +5,7 @@ import type { Clock, Metrics } from '@ringset/base/ports.ts'
 import { Limiter, limiterEnv, SharedPool } from '@ringset/limits'
 import type { Current } from '@ringset/net/reloaded.ts'
 import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import type { FileRecord } from '@ringset/protocol/records/file-records.ts'
+import { type FileRecord, isStored } from '@ringset/protocol/records/file-records.ts'
 import { parseSession } from '@ringset/protocol/session.ts'
 import { tenantOf } from '@ringset/routing-table/slot-of.ts'
 import { missingFileStore } from '#config/rules/file-rules.ts'
@@ -218,12 +218,30 @@ export class Files {
    * @param shownName the file name shown in the message, which may differ from the uploaded name.
    */
   async address(uid: string | undefined, ref: FileRef, download: boolean, shownName?: string) {
-    const { name: uploadedName, inlineType } = await this.#readable(uid, ref)
+    const { name: uploadedName, inlineType, isLost } = await this.#readable(uid, ref)
+    // The download reports a folder that cannot be read.
+    if (!isLost) await this.#meterContent(ref).catch(() => {})
     const name = shownName === undefined ? uploadedName : safeName(shownName)
     const { addressMs } = this.settings
     const presentation = presentationOf(name, inlineType, download)
     const url = await this.requireStore().address(ref.id, presentation, addressMs, uid)
     return { url, expiresInMs: addressMs }
+  }
+
+  /**
+   * Blames the folder if it lacks a file that the catalog lists. The download cannot tell a lost
+   * file from a deleted one, because its URL does not name the conversation that has the record.
+   */
+  async #meterContent(ref: FileRef): Promise<void> {
+    const { entryHost, metrics } = this.#options
+    if (this.folder === undefined || (!this.store?.isShared && entryHost === undefined)) return
+    const isMissing = (await this.folder.sizeOf(ref.id)) === undefined
+    if (isMissing) {
+      // Read the record again, because a deletion changes it before the store.
+      const file = await this.catalog.get(ref)
+      if (file === undefined || !isStored(file.value)) return
+    }
+    metrics.finished?.('find a stored file', isMissing ? 'file-store' : undefined)
   }
 
   /**

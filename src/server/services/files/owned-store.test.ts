@@ -58,3 +58,38 @@ it('a takeover fails an upload in progress, and an old copy of the store is no t
   await expect(copy.remove(id)).rejects.toMatchObject(notOwned)
   expect(replaced).toEqual(['a'])
 })
+
+/** A default folder that has had a file, and has then been emptied. */
+async function emptiedDefaultFolder(listedIds: string[]) {
+  const directory = mkdtempSync(join(tmpdir(), 'ringset-owner-'))
+  onTestFinished(() => rmSync(directory, { recursive: true, force: true }))
+  const raw = new FolderStore({ directory, settings: { reserveBytes: 0 } } as never)
+  const { records } = new MemoryRecords()
+  const start = (name = 'a', entryHost = 'm1') => {
+    const table = () => ({ clusterId: name.repeat(12) }) as RoutingTable
+    const someFiles = async () => listedIds
+    return new OwnedStore(raw, false, { records, table, entryHost, someFiles, onTakenOver() {} })
+  }
+  await start().put(id, Readable.from(['a']), 1)
+  await start().checkRoom(1)
+  rmSync(directory, { recursive: true })
+  return { directory, start }
+}
+
+it('an emptied default folder gets no file until it is taken over', async () => {
+  const { directory, start } = await emptiedDefaultFolder([id])
+  await expect(start().put(id, Readable.from(['a']), 1)).rejects.toMatchObject(notOwned)
+  expect(existsSync(directory)).toBe(false)
+  await start().take()
+  await start().check()
+})
+
+it.each([
+  ['a restored cluster', [id], 'b', 'm1'],
+  ['a new machine', [id], 'a', 'm2'],
+  ['a cluster without attachments', [], 'a', 'm1']
+])('%s claims an empty default folder', async (_, listedIds, name, host) => {
+  const store = (await emptiedDefaultFolder(listedIds)).start(name, host)
+  await store.check()
+  expect(await store.ownership()).toMatchObject({ relation: 'own' })
+})

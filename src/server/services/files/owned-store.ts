@@ -13,6 +13,11 @@ import { type FileStore, markerName, type Presentation, type RawStore } from './
 export interface OwnerOptions {
   readonly records: Records
   table(): RoutingTable | undefined
+  /**
+   * This machine's host, if an entry point runs on it. The default folder of any other machine
+   * never has files.
+   */
+  readonly entryHost?: string | undefined
   /** The ids of some attachments, if there are any. */
   someFiles?(): Promise<readonly string[]>
   /**
@@ -51,6 +56,7 @@ export class OwnedStore implements FileStore {
   readonly #terms: Collection<number>
   readonly #key: string
   #isTermStored = false
+  #isUseStored = false
 
   constructor(raw: RawStore, isShared: boolean, options: OwnerOptions) {
     this.raw = raw
@@ -105,16 +111,24 @@ export class OwnedStore implements FileStore {
     if (relation === 'own') {
       // The marker may have been written by a node that then crashed, or copied with the store.
       if (this.isShared && !this.#isTermStored) this.#storeTerm(term).catch(() => {})
+      if (!this.isShared && !this.#isUseStored) this.#storeUse().catch(() => {})
       return
     }
     if (relation === 'unrelated') throw notOwned('belongs to an unrelated cluster')
-    if (relation === 'none' && !this.isShared) return await this.#writeMarker(0)
+    if (relation === 'none' && !this.isShared) {
+      // A restored cluster or a new machine starts without a marker, and perhaps without the files.
+      if (await this.#wasUsed()) await this.#mustHaveFiles()
+      return await this.#writeMarker(0)
+    }
     const ownTerm = await this.#ownTerm()
     if (relation === 'related') {
       if (term > (ownTerm ?? 0)) this.#options.onTakenOver(table.epoch)
       throw notOwned('belongs to another copy of this cluster')
     }
-    if (ownTerm === undefined) return await this.#adopt()
+    if (ownTerm === undefined) {
+      await this.#mustHaveFiles()
+      return await this.#claim(0)
+    }
     // Check again, because another node may have just claimed the store.
     if ((await this.ownership()).relation === 'own') return
     throw notOwned(`is missing ${markerName}: it is not mounted, or was emptied`)
@@ -145,17 +159,36 @@ export class OwnedStore implements FileStore {
   }
 
   /**
-   * Claims a new store. If the cluster already has files, the store must contain them; otherwise it
+   * If the cluster already has files, a store without an owner must contain them; otherwise it
    * could be an empty mount point.
    */
-  async #adopt(): Promise<void> {
+  async #mustHaveFiles(): Promise<void> {
     const { someFiles = async () => [] } = this.#options
     const ids = await someFiles()
     const sizes = await Promise.all(ids.map(id => this.raw.sizeOf(id)))
     if (ids.length > 0 && sizes.every(size => size === undefined)) {
       throw notOwned("is missing this cluster's files: it is not mounted, or they were not copied")
     }
-    await this.#claim(0)
+  }
+
+  /** Whether this cluster has used the default folder on this machine before. */
+  async #wasUsed(): Promise<boolean> {
+    const key = this.#useKey()
+    return key !== undefined && (await this.#terms.get(termsOwner, key)) !== undefined
+  }
+
+  async #storeUse(): Promise<void> {
+    const key = this.#useKey()
+    if (key !== undefined && !(await this.#wasUsed())) await this.#terms.put(termsOwner, key, 0)
+    this.#isUseStored = true
+  }
+
+  /** Unlike the key of the term, it does not apply to a restored copy or to another machine. */
+  #useKey(): string | undefined {
+    const { entryHost } = this.#options
+    if (entryHost === undefined) return undefined
+    const place = `${this.#table().clusterId} ${entryHost} ${this.raw.location}`
+    return createHash('sha256').update(place).digest('hex')
   }
 
   async #claim(term: number): Promise<void> {

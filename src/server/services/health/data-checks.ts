@@ -3,7 +3,7 @@ import { timeUnits } from '@ringset/base/units/units.ts'
 import { modeTexts } from '@ringset/routing-table/lineage.ts'
 import { abandonedCopies } from '../control/abandoned-histories.ts'
 import { type ClusterStatus, openUpgrade, type RaftGroupView } from '../control/cluster-status.ts'
-import { emptyText, fenceText } from '../control/histories.ts'
+import { awaitsHealing, emptyText, fenceText } from '../control/histories.ts'
 import { type Check, ofCluster, perNode, topic } from './check.ts'
 
 /** Counters of invariant violations, which must stay at zero. */
@@ -168,10 +168,12 @@ export const dataChecks: Check[] = [
     DataRepaired: {
       severity: 'notice',
       remedy: 'check for a failing disk: smartctl, kernel log',
-      ...perNode(
-        ({ metrics: { storage_repair_pending: pending, storage_damaged_files: count } }) =>
-          !pending && count && `had ${count} damaged files, all repaired`
-      )
+      ...perNode(({ metrics, routers, arbiters }) => {
+        const { storage_repair_pending: pending, storage_damaged_files: count } = metrics
+        const isWaiting = [...routers, ...arbiters].some(({ raft }) => awaitsHealing(raft))
+        const state = isWaiting ? 'and has not got their data back yet' : 'all repaired'
+        return !pending && count && `had ${count} damaged files, ${state}`
+      })
     }
   }),
   topic('settings', {
@@ -236,6 +238,11 @@ export function fencedRaftGroups({ arbiter, sets }: Pick<ClusterStatus, 'arbiter
     }
     const text = router.stopped?.text ?? (fence && state === 'fenced' && fenceText(id, fence))
     if (!text) return []
+    if (router.stopped?.isDamaged) {
+      const remedy =
+        'too many replicas have damaged files to repair each other; run: ringset recover'
+      return { id, text, remedy }
+    }
     if (text.endsWith(emptyText)) {
       const remedy =
         'stop its nodes, and mount or put back their data directories; if those are lost, run `ringset restore latest`, or give it the folder of a backup'

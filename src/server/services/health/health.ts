@@ -18,7 +18,7 @@ import { dataChecks } from './data-checks.ts'
 import type { Finding, Impact } from './finding.ts'
 import { guaranteeChecks } from './guarantee-checks.ts'
 import { handlerChecks } from './handler-checks.ts'
-import { outcomeChecks } from './outcome-checks.ts'
+import { hookBypassed, outcomeChecks } from './outcome-checks.ts'
 import { resourceChecks } from './resource-checks.ts'
 import { securityChecks } from './security-checks.ts'
 import { sinkChecks } from './sink-checks.ts'
@@ -39,7 +39,14 @@ export const clusterChecks: readonly Check[] = [
 /** All checks of a program with these features. */
 export function checksOf(features: readonly { readonly checks?: readonly Check[] }[]): Check[] {
   const added = features.flatMap(({ checks = [] }) => checks)
-  return [...clusterChecks, ...outcomeChecks, ...guaranteeChecks, ...handlerChecks, ...added]
+  return [
+    ...clusterChecks,
+    ...outcomeChecks,
+    hookBypassed,
+    ...guaranteeChecks,
+    ...handlerChecks,
+    ...added
+  ]
 }
 
 /** The headline: whether users are served. */

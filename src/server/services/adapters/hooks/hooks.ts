@@ -32,6 +32,7 @@ export class HookService {
   readonly #metrics: Metrics
   readonly #failures: FailureLog
   readonly #fieldCalls = new HookCalls()
+  #uncheckedInARow = 0
 
   private constructor(
     config: HookConfig,
@@ -94,14 +95,18 @@ export class HookService {
     const late = (): void => deadline.abort(new Error(`no response within ${timeoutMs} ms`))
     const timer = setTimeout(late, timeoutMs)
     this.#metrics.count('hook_calls_total')
+    let isUnchecked = false
     try {
       const answer = await this.#driver.call(request, idOf(message), deadline.signal)
       return this.#counted(verdictOf(answer, message, request))
     } catch (error) {
       this.#failed(deadline.signal.reason ?? error)
-      return onFailure === 'allow' ? 'allow' : new RingsetError('HOOK_FAILED')
+      isUnchecked = onFailure === 'allow'
+      return isUnchecked ? 'allow' : new RingsetError('HOOK_FAILED')
     } finally {
       clearTimeout(timer)
+      this.#uncheckedInARow = isUnchecked ? this.#uncheckedInARow + 1 : 0
+      this.#metrics.gauge('hook_unchecked_in_a_row', this.#uncheckedInARow)
       this.#metrics.observe('hook_call_ms', performance.now() - startMs)
     }
   }
