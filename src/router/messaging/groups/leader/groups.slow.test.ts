@@ -403,7 +403,9 @@ describe('the cost of a group', () => {
     const idle = applied()
     large.carried = []
     large.pass(5_000)
-    expect([applied(), large.carried]).toEqual([idle, []])
+    // This world's gateway never renews its lease, which the leader reports to its followers.
+    const carried = large.carried.filter(({ packet }) => packet.kind !== 'OVERDUE_LEASES')
+    expect([applied(), carried]).toEqual([idle, []])
     expect(new Set(large.members(bob).flat()).size).toBe(groupLimits.listedMembers)
   })
 })
