@@ -64,7 +64,9 @@ async function longestWaitMs(
 async function signIn(uid: string, stayMs = 0): Promise<void> {
   const client = cluster.client(uid, { startAt: 'newest' })
   const connected = client.connect().catch(() => {})
-  expect((await client.conversations()).items.length).toBeGreaterThan(0)
+  // The list is available as soon as the connection is open, long before the device has caught up.
+  const { items } = await eventually('the list', 240_000, () => client.conversations())
+  expect(items.length).toBeGreaterThan(0)
   await Promise.race([connected, pause(stayMs)])
   await client.close()
 }
@@ -76,7 +78,7 @@ it.each(sizes)('moves a slot with %i conversations', { timeout: timeoutMs }, asy
     for (let n = 0; n < customers; n++) yield { uid, to: `customer-${n}`, body: 'Welcome!' }
   }
   await backend.appendAll(welcomes())
-  await eventually('the list is sorted', timeoutMs, () => signIn(uid).then(() => true))
+  await signIn(uid)
   const table = compileTable(await cluster.newestTable())
   const slot = table.slotOf(uid)
   const words = ['set', 'slot', 'move', `${slot}`, table.owner(slot)!.setId === 's1' ? 's2' : 's1']
