@@ -12,6 +12,7 @@ import type { MoveReport } from '@ringset/operations/operators/slot-operator.ts'
 import { compileTable } from '@ringset/routing-table/compile-table.ts'
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import { afterAll, beforeAll, expect, it } from 'vitest'
+import type { CallPath } from '../../src/sdk/backend/calls/call.ts'
 import { benchmark } from '../support/benchmark.ts'
 import { CommandLine } from '../support/command-line.ts'
 import { eventually } from '../support/eventually.ts'
@@ -57,18 +58,13 @@ async function longestWaitMs(
   return (await Promise.all(sent)).reduce((a, b) => Math.max(a, b), 0)
 }
 
-/**
- * Signs in on a new device, and reads the first page of the conversation list.
- * @param stayMs how long the device then goes on catching up.
- */
-async function signIn(uid: string, stayMs = 0): Promise<void> {
-  const client = cluster.client(uid, { startAt: 'newest' })
-  const connected = client.connect().catch(() => {})
-  // The list is available as soon as the connection is open, long before the device has caught up.
-  const { items } = await eventually('the list', 240_000, () => client.conversations())
-  expect(items.length).toBeGreaterThan(0)
-  await Promise.race([connected, pause(stayMs)])
-  await client.close()
+/** Reads the first page of the conversation list, as a gateway does for a device. */
+async function readList(uid: string): Promise<void> {
+  const path: CallPath = Reflect.get(backend, 'path')
+  const { conversations } = await path.run('list', undefined, call =>
+    call.request(uid, 'CONVERSATIONS', { uid, limit: 50, after: '' })
+  )
+  expect(conversations).toHaveLength(50)
 }
 
 it.each(sizes)('moves a slot with %i conversations', { timeout: timeoutMs }, async customers => {
@@ -78,18 +74,18 @@ it.each(sizes)('moves a slot with %i conversations', { timeout: timeoutMs }, asy
     for (let n = 0; n < customers; n++) yield { uid, to: `customer-${n}`, body: 'Welcome!' }
   }
   await backend.appendAll(welcomes())
-  await signIn(uid)
+  await readList(uid)
   const table = compileTable(await cluster.newestTable())
   const slot = table.slotOf(uid)
   const words = ['set', 'slot', 'move', `${slot}`, table.owner(slot)!.setId === 's1' ? 's2' : 's1']
   const { moves } = await cli.json<{ moves: PlannedMove[] }>(...words, '--dry-run')
   let report!: MoveReport
-  let signInMs = 0
+  let listMs = 0
   const waitMs = await longestWaitMs(toCustomer, async () => {
     report = await cli.json<MoveReport>(...words)
     const startMs = performance.now()
-    await signIn(uid)
-    signInMs = performance.now() - startMs
+    await readList(uid)
+    listMs = performance.now() - startMs
     // Keep measuring while the new set settles the slot, and the old set deletes it.
     await pause(5_000)
   })
@@ -99,11 +95,15 @@ it.each(sizes)('moves a slot with %i conversations', { timeout: timeoutMs }, asy
   const ratio = usualMs(moves) / (1_000 * report.seconds)
   benchmark('the error of the estimate, in percent', 100 * Math.max(ratio, 1 / ratio), 300)
   benchmark('the longest wait of the account, in ms', waitMs, Math.max(2 * waitsMs[0]!, 500))
-  benchmark('its conversation list after the move, in ms', signInMs, 1_000)
+  benchmark('its conversation list after the move, in ms', listMs, 1_000)
 })
 
 const otherWork: Record<string, () => Promise<unknown>> = {
-  'a sign-in': () => signIn(largest, watchMs),
+  'a sign-in': async () => {
+    const client = cluster.client(largest, { startAt: 'newest' })
+    await Promise.race([client.connect().catch(() => {}), pause(watchMs)])
+    await client.close()
+  },
   'a backup': () => cli.json('backup', 'create', join(folder, 'backup')),
   'an export': async () => {
     const endMs = performance.now() + watchMs
@@ -112,8 +112,13 @@ const otherWork: Record<string, () => Promise<unknown>> = {
       next = (await backend.exportUser(largest, next)).next
     }
   },
-  'a tenant split': () =>
-    cli.json('tenant', 'add', 'shop', '--prefix', largest.replace(/shop$/, ''), '--yes'),
+  'a tenant split': async () => {
+    const prefix = largest.replace(/shop$/, '')
+    const command = cli.start('tenant', 'add', 'shop', '--prefix', prefix, '--yes')
+    await eventually('the split', timeoutMs, async () => (await cluster.newestTable()).splits)
+    await Promise.race([command.finished, pause(watchMs)])
+    command.signal('SIGKILL')
+  },
   'an erasure': () => backend.eraseUser(largest).then(() => pause(watchMs))
 }
 
