@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import type { Readable } from 'node:stream'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { ignoring, RingsetError } from '@ringset/base/errors.ts'
 import { parseJson } from '@ringset/base/parse-json.ts'
 import { fileRecords } from '@ringset/protocol/records/file-records.ts'
 import { familyOf, mustBeProduction } from '@ringset/routing-table/lineage.ts'
@@ -117,7 +117,9 @@ export class OwnedStore implements FileStore {
     if (relation === 'unrelated') throw notOwned('belongs to an unrelated cluster')
     if (relation === 'none' && !this.isShared) {
       // A restored cluster or a new machine starts without a marker, and perhaps without the files.
-      if (await this.#wasUsed()) await this.#mustHaveFiles()
+      // The first upload must not fail because the set with this record is down.
+      const wasUsed = await this.#wasUsed().catch(ignoring('SET_UNAVAILABLE', 'TIMEOUT'))
+      if (wasUsed) await this.#mustHaveFiles()
       return await this.#writeMarker(0)
     }
     const ownTerm = await this.#ownTerm()
