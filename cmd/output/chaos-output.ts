@@ -65,27 +65,39 @@ export function contractOf(report: ChaosReport): object {
   }
 }
 
+/** Where the status line cannot be redrawn, it is printed after this much silence. */
+const silenceMs = 8_000
 let lastPhase = ''
+let phaseSinceMs = 0
+let lastLineMs = 0
 
 export function showProgress(progress: ChaosProgress): void {
   const { phase, secondsLeft, acked, delivered, ackedPerSecond, disturbed, event } = progress
+  const nowMs = performance.now()
+  const say = (text: string): void => {
+    eraseLine()
+    noteText(`  ${text}`)
+    lastLineMs = nowMs
+  }
   if (phase !== lastPhase) {
     lastPhase = phase
-    eraseLine()
-    noteText(`  ${phase}`)
+    phaseSinceMs = nowMs
+    say(phase)
   }
-  if (event !== undefined) {
-    eraseLine()
-    noteText(`  ${clean(event)}`)
-  }
-  if (!canRedraw(process.stderr)) return
+  if (event !== undefined) say(clean(event))
   const words = [
-    phase === 'load' ? `${Math.ceil(secondsLeft)} s left` : phase,
+    phase === 'load'
+      ? `${Math.ceil(secondsLeft)} s left`
+      : `${phase} for ${Math.floor((nowMs - phaseSinceMs) / 1_000)} s`,
     `${grouped(acked)} acked`,
     `${grouped(delivered)} delivered`,
     `${grouped(ackedPerSecond)}/s`,
     ...(disturbed.length === 0 ? [] : [`hit: ${disturbed.join(', ')}`])
   ]
+  if (!canRedraw(process.stderr)) {
+    if (nowMs - lastLineMs >= silenceMs) say(clean(words.join(', ')))
+    return
+  }
   // Truncate the line, because it could not be erased if the terminal wrapped it.
   process.stderr.write(`\r\u001b[K${cutLine(words.join(' · '), columnsOf(process.stderr) - 1)}`)
 }

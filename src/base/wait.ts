@@ -45,6 +45,16 @@ export async function within<T>(timeoutMs: number, work: Promise<T> | T): Promis
   }
 }
 
+/** Waits for `work`, or until the signal aborts. The work is not cancelled. */
+export async function untilAborted(signal: AbortSignal, work: Promise<unknown>): Promise<void> {
+  const done = new AbortController()
+  const aborted = new Promise(resolve => {
+    if (signal.aborted) resolve(undefined)
+    else signal.addEventListener('abort', resolve, { signal: done.signal })
+  })
+  await Promise.race([work, aborted]).finally(() => done.abort())
+}
+
 /**
  * Calls `look` until it returns something other than false or undefined, and resolves with that.
  * Resolves with undefined after the timeout. Rejects if `look` throws.

@@ -60,7 +60,7 @@ function build(
 export const brokenBuilds: readonly BrokenBuild[] = [
   build('all-at-once.yaml', 'early-ack', ['loss', 'reassigned', 'session-log']),
   build('all-at-once.yaml', 'sequence-again', ['sequences']),
-  build('power-loss', 'unsynced-ack', ['loss', 'reassigned', 'session-log']),
+  build('power-loss', 'unsynced-ack', ['loss', 'reassigned', 'session-log', 'durability']),
   // The replicas detect the fork and halt, which may happen before any user sees a wrong result.
   build('minority-partition', 'commits-alone', ['loss', 'reassigned', 'session-log', 'liveness']),
   build('one-way-partition', 'deaf-leads-on', ['first-ack']),
@@ -117,7 +117,7 @@ export function buildNamed(name: string): Pick<BrokenBuild, 'tamper'> {
  * too. `settled` has no deadline: it waits as long as there is progress.
  */
 export function breaksSafety({ noticedBy, alsoFails = [] }: BrokenBuild): boolean {
-  const safetyChecks: readonly string[] = [...judgeNames, 'sending-order']
+  const safetyChecks: readonly string[] = [...judgeNames, 'sending-order', 'durability']
   const checks = [...noticedBy, ...alsoFails].filter(check => check !== 'settled')
   return checks.length > 0 && checks.every(check => safetyChecks.includes(check))
 }

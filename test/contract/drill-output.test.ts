@@ -1,5 +1,5 @@
 import { afterEach, expect, it, vi } from 'vitest'
-import { contractOf, printReport, printSuite } from '../../cmd/output/chaos-output.ts'
+import { contractOf, printReport, printSuite, showProgress } from '../../cmd/output/chaos-output.ts'
 import { buildReport } from '../../src/verify/chaos/report/report.ts'
 import { rowOf } from '../../src/verify/chaos/report/suite-rows.ts'
 import { facts, kill, traffic } from '../support/drill-facts.ts'
@@ -80,6 +80,20 @@ it('has the same recovery time in the check and in the table', () => {
   const text = textOf({ samples, rate: 4 })
   expect(text).toMatch(/first-ack.* p99 1005 ms .*limit: 500 ms, plus 240 ms/)
   expect(text).toMatch(/^kill .* 1005 /m)
+})
+
+it('is never silent for ten seconds, even if its output is no terminal', () => {
+  const now = vi.spyOn(performance, 'now')
+  const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
+  const counts = { secondsLeft: 0, acked: 3, delivered: 2, ackedPerSecond: 0, disturbed: [] }
+  for (let nowMs = 0; nowMs < 20_000; nowMs += 500) {
+    now.mockReturnValue(nowMs)
+    showProgress({ phase: 'settling', ...counts })
+  }
+  const lines = write.mock.calls.map(([text]) => `${text}`.trim().split(',')[0])
+  write.mockRestore()
+  now.mockRestore()
+  expect(lines).toEqual(['settling', 'settling for 8 s', 'settling for 16 s'])
 })
 
 it.each([50, 80])('fits a drill and a suite into %i columns', columns => {

@@ -28,14 +28,14 @@ describe.skipIf(process.platform !== 'linux')('a drill that cannot be carried ou
     const report = JSON.parse(readFileSync(join(drill.report, 'report.json'), 'utf8'))
     expect(report).toMatchObject({ verdict: 'fail', messages: { lost: 0 } })
     const checks = report.checks as { name: string; ok: boolean; examples: string[] }[]
-    const carriedOut = checks.find(({ name }) => name === 'carried-out')
-    expect(carriedOut).toMatchObject({
+    const named = (wanted: string) => checks.find(({ name }) => name === wanted)!
+    expect(named('carried-out')).toMatchObject({
       ok: false,
-      examples: [
-        expect.stringMatching(/^kill: NOT_RUNNING, /),
-        expect.stringMatching(/^the cluster did not recover completely: NODE_FAILED, node s1-b /)
-      ]
+      examples: [expect.stringMatching(/^kill: NOT_RUNNING, /)]
     })
+    expect(named('recovery').ok).toBe(false)
+    expect(named('recovery').examples[0]).toMatch(/node s1-b (has )?exited/)
+    expect(named('recovery').examples).toContainEqual(expect.stringMatching(/^log of s1-/))
     expect(readFileSync(join(drill.report, 'history.jsonl'), 'utf8')).toContain('"receive"')
     expect(readdirSync(drill.temporary)).toEqual([])
     expect(drill.processes()).toEqual(new Map())

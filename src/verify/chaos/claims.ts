@@ -84,6 +84,9 @@ export function claimsOf({ faults, workload, expect, roundTripMs }: Scenario): C
   if (has(action => action === 'diskFull' || action === 'syncError')) {
     add('A process stops when a write to its disk fails.', 'fail-stop')
   }
+  if (has(action => action === 'powerLoss')) {
+    add('Replicas resume with all acknowledged data.', 'durability', 'loss', 'reassigned')
+  }
   if (roundTripMs !== undefined) add('Leaders stay in or return to their home sites.', 'homes')
   for (const [field, check, text] of limitClaims) {
     if (expect[field] !== undefined) add(text(expect[field]), check)

@@ -1,7 +1,6 @@
-import { once } from 'node:events'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { Prng } from '@ringset/base/prng.ts'
-import { pause, waitUntil } from '@ringset/base/wait.ts'
+import { pause, untilAborted, waitUntil, within } from '@ringset/base/wait.ts'
 import { compileTable } from '@ringset/routing-table/compile-table.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import { homeNodesOf } from '@ringset/server/config/rules/zone-rules.ts'
@@ -11,10 +10,11 @@ import { Features } from '../traffic/features/features.ts'
 import { HistoryRecorder } from '../traffic/history-recorder.ts'
 import type { ServiceCheck } from '../traffic/service-check/service-check.ts'
 import { Workload } from '../traffic/workload.ts'
-import type { ChaosOptions, ChaosProgress } from './chaos-options.ts'
+import type { ChaosOptions } from './chaos-options.ts'
 import type { Arena } from './cluster/arena.ts'
 import { withRunningCluster } from './cluster/attach.ts'
 import { withDedicatedCluster } from './cluster/dedicated-cluster.ts'
+import { followTable } from './cluster/follow-table.ts'
 import { entryUrls } from './cluster/reach.ts'
 import { recordNames, removeTestData } from './cluster/test-data.ts'
 import { failureText } from './failure-text.ts'
@@ -23,7 +23,7 @@ import { putBack } from './faults/put-back.ts'
 import { gatewaysOn } from './faults/targets.ts'
 import { firstRate, measureRoom, withFewerUsers } from './fit-load.ts'
 import { ClusterWatch } from './observe/cluster-watch.ts'
-import { CpuMeter, type CpuUsage, lookEveryMs } from './observe/cpu-usage.ts'
+import { CpuMeter, lookEveryMs } from './observe/cpu-usage.ts'
 import { externalFaults } from './observe/external-faults.ts'
 import { judgeRun, unjudgedIn } from './observe/judge-run.ts'
 import { LogMeter } from './observe/log-growth.ts'
@@ -31,13 +31,14 @@ import { PresenceLog } from './observe/presence-log.ts'
 import { PresenceWatch } from './observe/presence-watch.ts'
 import { ProcessCrashes } from './observe/process-crashes.ts'
 import { readEachReplica } from './observe/read-back.ts'
-import { RecentRate } from './observe/recent-rate.ts'
 import { logsWithMoves, sealedTimes, takings } from './observe/sealed-times.ts'
 import { sinkBacklog } from './observe/sink-backlog.ts'
 import { cutWhileIdle, droppedEarly, usersBack } from './observe/users-back.ts'
-import { HandlerDrill } from './program/handler-drill.ts'
-import { Program } from './program/program.ts'
-import { programFaults } from './program/program-faults.ts'
+import type { HandlerDrill } from './program/handler-drill.ts'
+import type { Program } from './program/program.ts'
+import { handlersOf, programOf } from './program/user-programs.ts'
+import { Progress } from './progress.ts'
+import { logTailsOf, RecoveryWatch, stoppedGroupsOf, tellingLines } from './recovery-watch.ts'
 import { layoutOf } from './report/checks/liveness-check.ts'
 import { buildReport, type ChaosReport } from './report/report.ts'
 import { isTemporary, type ReportCheck, type RunFacts } from './report/report-checks.ts'
@@ -50,11 +51,10 @@ const quietSeconds = 3
 const settleMs = 60_000
 /** Shorter wait for a cluster that could not be repaired. */
 const failedSettleMs = 5_000
+/** How long the drill still looks for lost messages once its verdict is certain. */
+const lastReadsMs = 10_000
 /** How long the load runs after the last repair, to check that the cluster serves all users. */
 const finalLoadMs = 2_000
-const progressMs = 500
-/** Requests per second to the user's handlers, unless the scenario has a rate. */
-const handlerRate = 20
 /** Before any fault, this many messages must be acknowledged within `baselineMs`. */
 const baselineMessages = 3
 const baselineMs = 20_000
@@ -66,9 +66,10 @@ const baselineMs = 20_000
  */
 export async function runChaos(options: ChaosOptions): Promise<ChaosReport> {
   const { scenario, attach, reportDirectory } = options
+  const progress = new Progress(options.onProgress)
   const work = async (arena: Arena, fitted = scenario): Promise<ChaosReport> => {
     if (reportDirectory !== undefined) clearReport(reportDirectory)
-    const run = new ChaosRun({ ...options, scenario: fitted }, arena)
+    const run = new ChaosRun({ ...options, scenario: fitted }, arena, progress)
     try {
       return await run.whole()
     } catch (error) {
@@ -79,15 +80,14 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosReport> {
       await run.close()
     }
   }
-  if (attach === undefined) {
-    options.onProgress(idle('starting'))
-    return withDedicatedCluster(options, work)
+  try {
+    progress.show()
+    if (attach === undefined) return await withDedicatedCluster(options, work)
+    const seconds = quietSeconds + scenario.seconds
+    return await withRunningCluster({ ...options, attach, seconds }, work)
+  } finally {
+    progress.end()
   }
-  return withRunningCluster({ ...options, attach, seconds: quietSeconds + scenario.seconds }, work)
-}
-
-function idle(phase: ChaosProgress['phase']): ChaosProgress {
-  return { phase, secondsLeft: 0, acked: 0, delivered: 0, ackedPerSecond: 0, disturbed: [] }
 }
 
 class ChaosRun {
@@ -101,7 +101,10 @@ class ChaosRun {
   #presence: PresenceWatch | undefined
   readonly #presenceLog = new PresenceLog()
   readonly #crashes: ProcessCrashes | undefined
-  readonly #ackRate = new RecentRate()
+  readonly #recovery: RecoveryWatch
+  readonly #progress: Progress
+  readonly #cpu: CpuMeter
+  readonly #cpuTimer: NodeJS.Timeout
   #workload: Workload | undefined
   #features: Features | undefined
   #program: Program | undefined
@@ -110,18 +113,17 @@ class ChaosRun {
   #programChecks: ReportCheck[] | undefined
   #sinkBacklog: string[] | undefined
   #removed: Promise<string[] | undefined> | undefined
-  #phase: ChaosProgress['phase'] = 'starting'
-  /** Reasons why the cluster did not recover. */
-  readonly #failures: string[] = []
+  /** What had not caught up when the drill stopped waiting. */
+  readonly #missing: string[] = []
   /** When the load began, or 0 if it has not begun. */
   #startMs = 0
   #serviceCheck: ServiceCheck | undefined
+  #isServiceChecked = false
   #loadEndMs = 0
   #left: Promise<void> | undefined
   #healedMs = 0
-  #cpuMeter: CpuUsage | null = null
-  #loadMeter: CpuMeter | undefined
-  #processorsAtEnd: CpuUsage | null = null
+  /** When the final reads began, which keep the CPUs busy. */
+  #readBackMs = 0
   #loadShare = 1
   #users = 0
   /** The final reads that did not succeed; undefined if the drill did not get that far. */
@@ -129,13 +131,12 @@ class ChaosRun {
   /** Why the cluster did not serve the users before any fault. */
   #failedBaseline: string | undefined
   #logs: LogMeter | undefined
-  #tableAsked = false
-  #tableEpoch = 0
 
-  constructor(options: ChaosOptions, arena: Arena) {
+  constructor(options: ChaosOptions, arena: Arena, progress: Progress) {
     const { scenario, seed, roll, signal } = options
     this.#options = options
     this.#arena = arena
+    this.#progress = progress
     const leaders = this.#leaders
     this.#schedule = new FaultSchedule({
       arena,
@@ -153,45 +154,85 @@ class ChaosRun {
       },
       beforeFault: ended => this.#program?.beforeFault(ended)
     })
+    progress.counts = () => ({
+      secondsLeft: Math.max(0, (this.#loadEndMs - performance.now()) / 1_000),
+      acked: this.#workload?.acked ?? 0,
+      delivered: this.#workload?.delivered ?? 0,
+      disturbed: this.#schedule.disturbed
+    })
     // Create these last, because they poll the cluster until `end`.
     const processes = scenario.externalFaults ? undefined : arena.processes
     this.#crashes = processes && new ProcessCrashes(processes)
     this.#watch = new ClusterWatch(arena.cluster, this.#history, leaders)
+    this.#cpu = new CpuMeter({ nodes: () => arena.processes?.processes().map(it => it.pid) ?? [] })
+    this.#cpuTimer = setInterval(() => this.#cpu.look(), lookEveryMs)
+    let unacked = 0
+    this.#recovery = new RecoveryWatch({
+      isDisturbed: () => this.#schedule.isUnderWay,
+      crashed: () => processes?.exitedUnexpectedly().map(({ id }) => id) ?? [],
+      stoppedGroups: async () => {
+        // A status request would add to the measured latencies, so ask only while messages pile up.
+        const before = unacked
+        unacked = this.#workload!.sent - this.#workload!.acked
+        const isServed = progress.phase === 'load' && (unacked <= before || unacked < 5)
+        return isServed ? [] : stoppedGroupsOf(arena)
+      }
+    })
   }
 
   async whole(): Promise<ChaosReport> {
     const workload = await this.#baseline()
-    if (workload === undefined) return this.#report(this.#startMs, performance.now(), [])
-    await this.#startProgram()
-    await this.#startHandlers()
+    if (workload === undefined) return this.#report(this.#startMs, performance.now())
+    await this.#startPrograms()
     const startMs = await this.#load(workload)
-    const processors = this.#meter()
-    this.#phase = 'healing'
-    this.#progress()
-    const ends = [workload.end(), this.#features?.end(), this.#program?.finish(this.#patienceMs)]
-    await this.#unlessStopped(Promise.all([...ends, this.#handlers?.finish()]))
-    this.#phase = 'settling'
-    this.#progress()
-    const missing = await workload.settle(this.#patienceMs, this.#options.signal)
-    missing.push(...(await unfinished(this.#arena, this.#patienceMs, this.#options.signal)))
-    await this.#leadersAtHome()
+    const hasFinished = await this.#finishLoad(workload)
+    await this.#settle(workload)
     const endMs = performance.now()
     await this.#watch.end()
-    this.#programChecks = await this.#program?.checks(this.#schedule.faults.map(it => it.atMs))
-    this.#handlerChecks = (await this.#handlers?.checks()) ?? []
-    await this.#checkService(workload)
+    if (hasFinished) {
+      this.#programChecks = await this.#program?.checks(this.#schedule.faults.map(it => it.atMs))
+      this.#handlerChecks = (await this.#handlers?.checks()) ?? []
+    }
+    if (!this.#hasFailed) await this.#checkService(workload)
     // The service check has waited for the leases of dead gateways to expire.
     await this.#presence?.end()
-    await this.#verifyFeatures(workload, missing.length === 0)
-    missing.push(...(await this.#readBack(workload, missing.length === 0)))
-    if (missing.length === 0) this.#history.presence.confirm()
-    this.#processorsAtEnd = processors.use()
-    this.#phase = 'judging'
-    this.#progress()
+    if (!this.#hasFailed) await this.#verifyFeatures(workload)
+    this.#missing.push(...(await this.#readBack(workload)))
+    if (!this.#hasFailed) this.#history.presence.confirm()
+    this.#progress.enter('judging')
     // Yield, so that an interrupt is handled before the synchronous work begins.
     await pause(0)
     this.#throwIfStopped()
-    return this.#report(startMs, endMs, missing)
+    return this.#report(startMs, endMs)
+  }
+
+  /** Whether the verdict is certain, because the cluster has not recovered. */
+  get #hasFailed(): boolean {
+    return this.#recovery.hasFailed || this.#missing.length > 0
+  }
+
+  /** Waits for the operations in progress. Returns false if a failed cluster leaves some open. */
+  async #finishLoad(workload: Workload): Promise<boolean> {
+    const ends = [workload.end(), this.#features?.end(), this.#program?.finish(this.#patienceMs)]
+    const finished = Promise.all([...ends, this.#handlers?.finish()])
+    await this.#unlessFailed(finished)
+    return (await this.#unlessStopped(within(failedSettleMs, finished))) !== undefined
+  }
+
+  /** Waits until devices and replicas have caught up, or stop making progress. */
+  async #settle(workload: Workload): Promise<void> {
+    this.#progress.enter('settling')
+    const { signal: stopped } = this.#options
+    const signal = this.#hasFailed ? stopped : AbortSignal.any([stopped, this.#recovery.signal])
+    const behind = await workload.settle(this.#patienceMs, signal)
+    this.#throwIfStopped()
+    this.#missing.push(...behind)
+    const open = await unfinished(this.#arena, this.#hasFailed ? 0 : this.#patienceMs, signal)
+    this.#throwIfStopped()
+    this.#missing.push(...open)
+    this.#recovery.end()
+    if (this.#hasFailed) this.#progress.show('the cluster has not recovered; collecting evidence')
+    await this.#leadersAtHome()
   }
 
   /**
@@ -200,7 +241,6 @@ class ChaosRun {
    */
   async #baseline(): Promise<Workload | undefined> {
     const { roundTripMs } = this.#options.scenario
-    const processors = this.#meter()
     const startMs = performance.now()
     try {
       if (roundTripMs !== undefined) await this.#schedule.separateZones(roundTripMs)
@@ -214,15 +254,9 @@ class ChaosRun {
       this.#throwIfStopped()
       if (!(error instanceof RingsetError && isTemporary(error.code))) throw error
       this.#failedBaseline = failureText(error)
-      this.#cpuMeter = processors.use()
       this.#startMs = startMs
       return undefined
     }
-  }
-
-  #meter(): CpuMeter {
-    const { processes } = this.#arena
-    return new CpuMeter({ nodes: () => processes?.processes().map(({ pid }) => pid) ?? [] })
   }
 
   get #isCalibrated(): boolean {
@@ -232,8 +266,7 @@ class ChaosRun {
   async #measureRoom(): Promise<void> {
     if (!this.#isCalibrated) return
     const { scenario, signal } = this.#options
-    this.#phase = 'calibrating'
-    this.#progress()
+    this.#progress.enter('calibrating')
     this.#loadShare = await measureRoom(this.#arena, scenario, signal)
   }
 
@@ -241,12 +274,15 @@ class ChaosRun {
   async interrupted(): Promise<ChaosReport | undefined> {
     if (this.#startMs === 0) return undefined
     const endMs = performance.now()
+    this.#recovery.end()
     this.#left = this.#leave()
     await this.#left
-    return this.#report(this.#startMs, endMs, [])
+    return this.#report(this.#startMs, endMs)
   }
 
   async close(): Promise<void> {
+    this.#recovery.end()
+    clearInterval(this.#cpuTimer)
     try {
       await (this.#left ?? this.#leave())
     } finally {
@@ -267,8 +303,7 @@ class ChaosRun {
         this.#program?.close()
       ])
       if (!this.#arena.lasting) return undefined
-      this.#phase = 'removing test users'
-      this.#progress()
+      this.#progress.enter('removing test users')
       return removeTestData(this.#arena)
     }
     this.#removed ??= remove()
@@ -281,7 +316,7 @@ class ChaosRun {
         await this.#schedule.end()
       } catch (error) {
         // If the cluster could not be repaired, the report explains it.
-        if (this.#failures.length === 0) throw error
+        if (!this.#recovery.hasFailed) throw error
       } finally {
         await putBack(this.#arena.cluster.control, this.#arena.changes)
       }
@@ -298,8 +333,7 @@ class ChaosRun {
     const { config, control } = cluster
     const plan = withFewerUsers(scenario.workload, this.#loadShare, config.sets.length)
     this.#users = plan.users
-    this.#phase = 'connecting'
-    this.#progress()
+    this.#progress.enter('connecting')
     const shared = {
       config,
       prefix,
@@ -373,90 +407,67 @@ class ChaosRun {
     if (!this.#isCalibrated) return
     if (share === 1) await this.#unlessStopped(calibrate(workload, { least, most }))
     const load = `${this.#users} users, ${workload.rate} messages per second`
-    this.#progress(`${load}; --rate sets a different rate`)
+    this.#progress.show(`${load}; --rate sets a different rate`)
   }
 
-  async #startHandlers(): Promise<void> {
-    const { handlers: command, scenario, reportDirectory, signal } = this.#options
-    const { handlerRequestsPerSecond: perSecond = command && handlerRate } = scenario.workload
-    if (!perSecond) return
-    const faults = this.#options.programFaults ?? programFaults
+  async #startPrograms(): Promise<void> {
     const onEvent = (event: string): void => this.#reportEvent(event)
-    const shared = { history: this.#history, arena: this.#arena, reportDirectory, signal }
-    this.#handlers = new HandlerDrill({ command, perSecond, faults, onEvent, ...shared })
-    await this.#handlers.start()
+    const context = { arena: this.#arena, history: this.#history, onEvent }
+    const seconds = Math.ceil(quietSeconds + this.#options.scenario.seconds)
+    this.#program = programOf(this.#options, context, seconds)
+    if (this.#program) this.#progress.enter('starting the program')
+    await this.#program?.start()
+    this.#throwIfStopped()
+    this.#handlers = handlersOf(this.#options, context)
+    await this.#handlers?.start()
     this.#throwIfStopped()
   }
 
-  async #startProgram(): Promise<void> {
-    const { program: command, scenario, seed, reportDirectory, signal } = this.#options
-    if (command === undefined) return
-    this.#phase = 'starting the program'
-    this.#progress()
-    const seconds = Math.ceil(quietSeconds + scenario.seconds)
-    this.#program = new Program({
-      command,
-      faults: this.#options.programFaults ?? programFaults,
-      seed,
-      onEvent: event => this.#reportEvent(event),
-      history: this.#history,
-      arena: this.#arena,
-      seconds,
-      reportDirectory,
-      signal
-    })
-    await this.#program.start()
-    this.#throwIfStopped()
-  }
-
-  /** @param isSettled false if the cluster has already failed to settle in time. */
-  async #verifyFeatures(workload: Workload, isSettled: boolean): Promise<void> {
+  async #verifyFeatures(workload: Workload): Promise<void> {
     const { scenario, signal } = this.#options
     await this.#unlessStopped(this.#features!.verify())
     if (!scenario.workload.sink) return
-    const patienceMs = isSettled ? this.#patienceMs : failedSettleMs
-    this.#sinkBacklog = await sinkBacklog(this.#arena, workload.samples(), patienceMs, signal)
+    this.#sinkBacklog = await sinkBacklog(this.#arena, workload.samples(), this.#patienceMs, signal)
     this.#throwIfStopped()
   }
 
   async #load(workload: Workload): Promise<number> {
     const { scenario, finish } = this.#options
     const loadMs = (quietSeconds + scenario.seconds) * 1_000
-    this.#phase = 'load'
     const { processes } = this.#arena
-    const processors = this.#meter()
-    this.#loadMeter = processors
     const ids = this.#arena.cluster.config.nodes.map(({ id }) => id)
     this.#logs = processes && new LogMeter(processes, ids)
     const startMs = performance.now()
     this.#startMs = startMs
     this.#loadEndMs = startMs + loadMs
     this.#schedule.start(quietSeconds)
-    const ticker = setInterval(() => {
-      this.#progress()
-      void this.#followTable(workload)
-    }, progressMs)
-    const looker = setInterval(() => processors.look(), lookEveryMs)
+    this.#progress.enter('load')
+    this.#recovery.start()
+    const loaded = new AbortController()
+    void followTable(this.#arena.cluster, workload, this.#watch, loaded.signal)
     try {
       const over = new AbortController()
       if (scenario.untilDone) void this.#schedule.over().then(() => over.abort())
       if (scenario.externalFaults) {
         await this.#wait(quietSeconds * 1_000)
-        this.#progress('inject your faults now, and repair them; Ctrl-C then gives the verdict')
+        this.#progress.show(
+          'inject your faults now, and repair them; Ctrl-C then gives the verdict'
+        )
       }
-      const ends = AbortSignal.any([over.signal, ...(finish ? [finish] : [])])
+      const ends = AbortSignal.any([
+        over.signal,
+        this.#recovery.signal,
+        ...(finish ? [finish] : [])
+      ])
       await this.#wait(Math.max(0, this.#loadEndMs - performance.now()), ends)
       // Extend the load by the time that faults spent waiting for the user's program.
       if (this.#program) await this.#wait(this.#schedule.delayMs, ends)
-      this.#phase = 'healing'
-      this.#progress()
+      this.#progress.enter('healing')
       await this.#heal()
       this.#healedMs = performance.now()
-      this.#cpuMeter = processors.use()
       await this.#wait(finalLoadMs)
     } finally {
-      clearInterval(ticker)
-      clearInterval(looker)
+      loaded.abort()
     }
     return startMs
   }
@@ -466,15 +477,15 @@ class ChaosRun {
    */
   async #heal(): Promise<void> {
     try {
-      await this.#schedule.end()
+      await this.#schedule.end(this.#recovery.signal)
     } catch (error) {
       this.#throwIfStopped()
-      this.#failures.push(`the cluster did not recover completely: ${failureText(error)}`)
+      if (!this.#recovery.hasFailed) this.#recovery.fail(failureText(error))
     }
   }
 
   get #patienceMs(): number {
-    if (this.#failures.length > 0) return failedSettleMs
+    if (this.#hasFailed) return failedSettleMs
     // Wait for at least one heartbeat, which is how a device discovers a session's last message if
     // the push was lost.
     return Math.max(settleMs, this.#arena.cluster.config.presence.heartbeatMinMs + settleMs / 2)
@@ -482,30 +493,14 @@ class ChaosRun {
 
   /** Waits for the work, or until the drill is interrupted. */
   async #unlessStopped<T>(work: Promise<T>): Promise<T> {
-    const { signal } = this.#options
-    const over = new AbortController()
-    const stopped = once(signal, 'abort', { signal: over.signal })
-    await Promise.race([work, stopped]).finally(() => over.abort())
+    await untilAborted(this.#options.signal, work)
     this.#throwIfStopped()
     return await work
   }
 
-  /**
-   * Keeps the workload on the newest table of any node, so that messages are attributed to the
-   * right set while slots move.
-   */
-  async #followTable(workload: Workload): Promise<void> {
-    if (this.#tableAsked || this.#watch.epoch <= this.#tableEpoch) return
-    this.#tableAsked = true
-    try {
-      const view = compileTable(await this.#arena.cluster.control.any(node => node.table()))
-      this.#tableEpoch = view.epoch
-      workload.adopt(view)
-    } catch {
-      // Ignore the failure, because the next poll retries.
-    } finally {
-      this.#tableAsked = false
-    }
+  /** Waits for the work, or until the cluster is certain not to recover. */
+  #unlessFailed(work: Promise<unknown>): Promise<void> {
+    return this.#unlessStopped(untilAborted(this.#recovery.signal, work))
   }
 
   /**
@@ -513,26 +508,31 @@ class ChaosRun {
    */
   async #checkService(workload: Workload): Promise<void> {
     const { cluster } = this.#arena
-    this.#phase = 'trying all functions'
-    this.#progress()
+    this.#progress.enter('trying all functions')
     const { table } = await this.#unlessStopped(cluster.control.sample())
     if (table !== undefined) workload.adopt(compileTable(table))
     const electedMs = Math.max(0, ...this.#watch.leaderChanges.map(({ atMs }) => atMs))
     if (this.#serviceCheck)
       await this.#unlessStopped(this.#serviceCheck.run(cluster.config, electedMs))
+    this.#isServiceChecked = true
   }
 
   /**
    * Reads all messages back, even if devices are behind: in that case only a read can reveal a
    * loss. Returns what new devices did not get from the replicas.
    */
-  async #readBack(workload: Workload, isSettled: boolean): Promise<string[]> {
+  async #readBack(workload: Workload): Promise<string[]> {
     const { cluster, lasting } = this.#arena
-    this.#phase = 'reading back'
-    this.#progress()
+    this.#progress.enter('reading back')
     const traffic = workload.readBack()
-    this.#unread = await this.#unlessStopped(traffic.byCalls(isSettled, settleMs))
-    if (!isSettled || this.#unread.length > 0) return this.#unread
+    this.#readBackMs = performance.now()
+    if (this.#hasFailed) {
+      const unread = await this.#unlessStopped(within(lastReadsMs, traffic.byCalls(false)))
+      this.#unread = unread ?? [`the reads did not finish within ${lastReadsMs / 1_000} s`]
+      return []
+    }
+    this.#unread = await this.#unlessStopped(traffic.byCalls(true, settleMs))
+    if (this.#unread.length > 0) return this.#unread
     // Do not transfer leadership on an existing cluster, where only its operators choose the
     // leaders.
     const control = lasting ? undefined : cluster.control
@@ -541,22 +541,7 @@ class ChaosRun {
 
   #reportEvent(event: string): void {
     this.#history.fault(event)
-    this.#progress(event)
-  }
-
-  #progress(event?: string): void {
-    const workload = this.#workload
-    const nowMs = performance.now()
-    const acked = workload?.acked ?? 0
-    this.#options.onProgress({
-      phase: this.#phase,
-      secondsLeft: Math.max(0, (this.#loadEndMs - nowMs) / 1_000),
-      acked,
-      delivered: workload?.delivered ?? 0,
-      ackedPerSecond: this.#ackRate.perSecond(acked, nowMs),
-      disturbed: this.#schedule.disturbed,
-      ...(event === undefined ? {} : { event })
-    })
+    this.#progress.show(event)
   }
 
   /** @param over a signal that ends the wait early. */
@@ -571,9 +556,9 @@ class ChaosRun {
     if (this.#options.signal.aborted) throw new RingsetError('CANCELLED', 'the drill was stopped')
   }
 
-  async #report(startMs: number, endMs: number, missing: readonly string[]): Promise<ChaosReport> {
+  async #report(startMs: number, endMs: number): Promise<ChaosReport> {
     const { reportDirectory, isSafetyOnly } = this.#options
-    const facts = await this.#facts(startMs, endMs, missing)
+    const facts = await this.#facts(startMs, endMs)
     const report = buildReport({ ...facts, notRemoved: await this.#removeUsers() })
     if (reportDirectory === undefined) return report
     const recording = recordingOf(reportDirectory, report, this.#logFiles())
@@ -619,7 +604,7 @@ class ChaosRun {
     }
   }
 
-  async #facts(startMs: number, endMs: number, missing: readonly string[]): Promise<RunFacts> {
+  async #facts(startMs: number, endMs: number): Promise<RunFacts> {
     const deaths = await this.#crashes?.end()
     const { scenario, seed, reportDirectory, signal } = this.#options
     const { cluster } = this.#arena
@@ -654,7 +639,9 @@ class ChaosRun {
       outcomes,
       failStops,
       powerLossUnable: this.#arena.disks?.unable,
-      failures: [...failures, ...this.#failures],
+      failures,
+      unrecovered: this.#recovery,
+      logLines: tellingLines(logTailsOf(this.#arena), Date.now() - performance.now() + startMs),
       deaths,
       wrongOnline: this.#presenceLog.after(faults, gatewaysOf, this.#watch.leaderChanges),
       outages,
@@ -667,8 +654,8 @@ class ChaosRun {
       epochChanges: this.#watch.epochChanges,
       sights: this.#watch.sights,
       logs: this.#logs?.growth(this.#watch.nodes.map(({ id }) => id)),
-      missing,
-      serviceCheck: signal.aborted ? undefined : this.#serviceCheck,
+      missing: this.#missing,
+      serviceCheck: this.#isServiceChecked ? this.#serviceCheck : undefined,
       connections: [
         ...(workload?.lateLogins ?? []),
         ...droppedEarly(outages, faults, this.#healedMs),
@@ -681,9 +668,7 @@ class ChaosRun {
       ...judged,
       unread: this.#unread,
       failedBaseline: this.#failedBaseline,
-      processors: this.#cpuMeter,
-      cpuUsageDuring: (fromMs, untilMs) => this.#loadMeter?.during(fromMs, untilMs) ?? null,
-      processorsAtEnd: this.#processorsAtEnd,
+      ...this.#cpu.ofDrill(startMs, this.#healedMs || endMs, this.#readBackMs),
       slotsMoved: new Set(taken.map(({ slot, epoch }) => `${slot} ${epoch}`)).size,
       sealedMs: logs && sealedTimes(logs)
     }

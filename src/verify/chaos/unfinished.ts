@@ -6,8 +6,8 @@ import { remaining } from './observe/remaining.ts'
 
 /**
  * Waits for slot moves to finish, for quarantined or lagging replicas to catch up, and for drained
- * gateways to return. Each wait ends after `patienceMs` without progress. Returns descriptions of
- * whatever did not finish.
+ * gateways to return. A wait ends after `patienceMs` without progress, and the later ones are then
+ * skipped. Returns descriptions of whatever did not finish.
  */
 export async function unfinished(
   { cluster, changes }: Arena,
@@ -20,10 +20,11 @@ export async function unfinished(
     return moves.map(({ slot, to }) => `slot ${slot} is still moving to ${to}`)
   })
   const wanted = commitsOf(clusterStatus(await control.sample()))
-  const incomplete = await remaining(patienceMs, signal, async () =>
+  const incomplete = await remaining(moving.length > 0 ? 0 : patienceMs, signal, async () =>
     incompleteReplicas(clusterStatus(await control.sample()), wanted)
   )
-  const draining = await remaining(patienceMs, signal, async () => {
+  const isStuck = moving.length + incomplete.length > 0
+  const draining = await remaining(isStuck ? 0 : patienceMs, signal, async () => {
     await undrain(control, changes, drainedIn(changes))
     await undrainZones(control, changes)
     const zones = changes.of('zone').map(({ id }) => `zone ${id} is still drained`)

@@ -129,6 +129,11 @@ export class FaultSchedule {
     return [...this.#injector.disturbed, ...this.#disturbed]
   }
 
+  /** Whether a fault or an operation has begun and is not over yet. */
+  get isUnderWay(): boolean {
+    return this.#underWay.size > 0
+  }
+
   get failStops(): readonly FailStop[] {
     return this.#injector.failStops
   }
@@ -159,15 +164,17 @@ export class FaultSchedule {
   /**
    * Starts no new faults, waits for those in progress, and repairs the cluster. Throws if the
    * cluster does not recover.
+   * @param hopeless aborts if there is no point in waiting for the recovery.
    */
-  async end(): Promise<void> {
+  async end(hopeless?: AbortSignal): Promise<void> {
     this.#ended.abort()
     await Promise.all(this.#timers)
     await Promise.allSettled(this.#underWay)
     await this.#leased.end()
     await this.#injector.undoAll()
     const { arena, signal } = this.#options
-    await this.#cluster.waitReady(arena.lasting ? {} : { signal })
+    const ends = [...(arena.lasting ? [] : [signal]), ...(hopeless ? [hopeless] : [])]
+    await this.#cluster.waitReady({ signal: AbortSignal.any(ends) })
     arena.changes.end(arena.changes.of('node'))
   }
 

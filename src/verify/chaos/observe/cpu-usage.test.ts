@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { CpuMeter, isSaturated, useText } from './cpu-usage.ts'
+import { CpuMeter, causeOf, isSaturated, useText } from './cpu-usage.ts'
 
 const processor = (user: number, idle: number) => ({ times: { user, sys: 0, idle } })
 
@@ -42,6 +42,48 @@ describe('CPU usage', () => {
     expect(meter.during(110, 290)?.busyShare).toBe(0.75)
     expect(meter.during(300, 450)).toBeNull()
   })
+
+  /** A meter that has looked every second, with these shares of busy time. */
+  function meterAfter(busyShares: readonly number[]): CpuMeter {
+    let [nowMs, busyMs] = [0, 0]
+    const processors = () => [processor(busyMs, nowMs - busyMs)]
+    const read = () => undefined
+    const meter = new CpuMeter({ nodes: () => [], processors, read, nowMs: () => nowMs })
+    for (const share of busyShares) {
+      nowMs += 1_000
+      busyMs += 1_000 * share
+      meter.look()
+    }
+    return meter
+  }
+
+  it('shows a saturation of five seconds that the average hides, and waits after the load', () => {
+    const burst = (seconds: number) => [0, 0, ...Array(seconds).fill(1), ...Array(20).fill(0)]
+    expect(meterAfter(burst(4)).ofDrill(0, 20_000, 0).wasStarved).toBe(false)
+    const usage = meterAfter(burst(5)).ofDrill(0, 20_000, 0)
+    expect(usage).toMatchObject({ wasStarved: true, wasStarvedAtEnd: false })
+    expect(usage.processors?.busyShare).toBe(0.25)
+    expect(usage.cpuUsageDuring!(19_000, 25_000)).toMatchObject({ busyShare: 0, stalledMs: 800 })
+    expect(meterAfter(burst(5)).ofDrill(0, 1_000, 0).wasStarvedAtEnd).toBe(true)
+    expect(meterAfter(burst(5)).ofDrill(0, 1_000, 2_000).wasStarvedAtEnd).toBe(false)
+  })
+
+  it.each([
+    ['build', 0.3, 0.4, 510, 0],
+    ['build', 1, 0.1, 510, 0],
+    ['machine', 0.3, 0.1, 900, 450],
+    ['machine', 0.75, 0.4, 8_000, 0],
+    ['build', 0.75, 0.4, 9_000, 0],
+    ['machine', 1, 0.75, 19_000, 0],
+    ['build', 1, 0.75, 21_000, 0],
+    ['machine', 0.1, 0.9, 21_000, 0],
+    ['machine', 0.8, null, 21_000, 0]
+  ])(
+    'blames the %s at busy %d, waiting %s, for %i ms',
+    (cause, busyShare, waitShare, ms, stalledMs) => {
+      expect(causeOf({ count: 2, busyShare, waitShare, stalledMs }, ms, 500)).toBe(cause)
+    }
+  )
 
   it('is unknown if the system does not report it', () => {
     const use = (processors: ReturnType<typeof processor>[]) => {

@@ -15,6 +15,26 @@ export interface CpuUsage {
   readonly waitShare: number | null
 }
 
+/** CPU usage during one wait. */
+export interface WaitUsage extends CpuUsage {
+  /**
+   * The longest time for which the drill itself did not run. A suspended virtual machine or a
+   * blocked disk causes this without using a CPU.
+   */
+  readonly stalledMs?: number
+}
+
+/** The CPU usage in the phases of a drill. A value is null if the system does not report it. */
+export interface DrillUsage {
+  /** The average from the first message until all faults were repaired. */
+  readonly processors: CpuUsage | null
+  /** Whether the machine was saturated for some seconds before all faults were repaired. */
+  readonly wasStarved?: boolean
+  /** The same for the time from that repair until the final reads. */
+  readonly wasStarvedAtEnd?: boolean
+  cpuUsageDuring?(fromMs: number, untilMs: number): WaitUsage | null
+}
+
 export interface CpuMeterOptions {
   /** Process ids of the nodes on this machine. */
   nodes(): readonly number[]
@@ -45,8 +65,14 @@ const contendedWaitShare = 0.5
  */
 const starvedWaitShare = 0.8
 
-/** The CPU utilization thresholds for classifying a recovery as contended or calm. */
-const recoveryShares = { contended: 0.85, calm: 0.6 }
+/** A machine is calm if its CPUs are less busy than this, or if processes hardly wait for one. */
+const calmShares = { busy: 0.6, wait: 0.2 }
+/** A wait is far beyond what starvation explains if it is this many times as long. */
+const farTimes = 5
+/** Starvation can trigger an election or a reconnect, so it may explain this at any limit. */
+const explainedLeastMs = 1_000
+/** The shortest timeout of a request or a step. A shorter saturation cannot make one fail. */
+const starvedMs = 5_000
 
 /** The counters at one time. */
 interface Reading {
@@ -98,10 +124,46 @@ export class CpuMeter {
   }
 
   /** CPU usage between the calls of `look` that enclose a period. Null if there are none. */
-  during(fromMs: number, untilMs: number): CpuUsage | null {
-    const first = this.#readings.findLast(({ atMs }) => atMs <= fromMs)
-    const last = this.#readings.find(({ atMs }) => atMs >= untilMs)
-    return first && last ? useBetween(first, last) : null
+  during(fromMs: number, untilMs: number): WaitUsage | null {
+    const first = this.#readings.findLastIndex(({ atMs }) => atMs <= fromMs)
+    const last = this.#readings.findIndex(({ atMs }) => atMs >= untilMs)
+    if (first < 0 || last <= first) return null
+    const own = this.#readings.slice(first, last + 1)
+    const use = useBetween(own[0]!, own.at(-1)!)
+    const gapMs = own.reduce(
+      (most, { atMs }, i) => Math.max(most, atMs - (own[i - 1]?.atMs ?? atMs)),
+      0
+    )
+    return use && { ...use, stalledMs: Math.max(0, gapMs - lookEveryMs) }
+  }
+
+  /** @param readBackMs when the final reads began; 0 if they have not. */
+  ofDrill(startMs: number, healedMs: number, readBackMs: number): DrillUsage {
+    this.look()
+    const load = this.during(startMs, healedMs)
+    return {
+      processors: load && {
+        count: load.count,
+        busyShare: load.busyShare,
+        waitShare: load.waitShare
+      },
+      wasStarved: this.#wasStarved(0, healedMs),
+      wasStarvedAtEnd: this.#wasStarved(healedMs, readBackMs || Number.POSITIVE_INFINITY),
+      cpuUsageDuring: (fromMs, untilMs) => this.during(fromMs, untilMs)
+    }
+  }
+
+  /** Whether any `starvedMs` that end in this period were saturated, or had no sample. */
+  #wasStarved(fromMs: number, untilMs: number): boolean {
+    const readings = this.#readings
+    let first = 0
+    return readings.some((last, i) => {
+      while (first < i && last.atMs - readings[first + 1]!.atMs >= starvedMs) first++
+      const lengthMs = last.atMs - readings[first]!.atMs
+      if (last.atMs < fromMs || (readings[i - 1]?.atMs ?? 0) > untilMs || lengthMs < starvedMs)
+        return false
+      return first === i - 1 || isSaturated(useBetween(readings[first]!, last))
+    })
   }
 }
 
@@ -117,19 +179,22 @@ function useBetween(first: Reading, last: Reading): CpuUsage | null {
   }
 }
 
+/** Who is responsible for a missed deadline. `machine` means that it cannot be ruled out. */
+export type Cause = 'build' | 'machine'
+
 /**
- * Uses CPU usage to explain a slow recovery. Returns `busy` if the machine's load explains the
- * delay, `calm` if it does not, and undefined if the data is inconclusive.
- * @param excess the recovery time divided by its limit.
+ * Blames the build for a late wait only with evidence: the machine was calm, or the wait is far
+ * longer than the measured starvation explains. A process that waits for a CPU for the share w of
+ * its runnable time is slower by the factor 1 / (1 - w).
  */
-export function machineDuring(use: CpuUsage | null, excess: number): 'busy' | 'calm' | undefined {
-  if (use === null) return undefined
-  const { busyShare, waitShare } = use
-  if (isSaturated(use)) return 'busy'
-  if (busyShare < recoveryShares.calm) return 'calm'
-  const isContended =
-    busyShare >= recoveryShares.contended && (waitShare ?? 0) >= contendedWaitShare
-  return isContended && excess * (1 - waitShare!) <= 1 ? 'busy' : undefined
+export function causeOf(use: WaitUsage | null, tookMs: number, limitMs: number): Cause {
+  if (use === null) return 'machine'
+  const { busyShare, waitShare, stalledMs = 0 } = use
+  const ms = tookMs - stalledMs
+  const hasRoom = busyShare < calmShares.busy && !isSaturated(use)
+  if (hasRoom || (waitShare ?? 1) <= calmShares.wait) return ms > limitMs ? 'build' : 'machine'
+  const explainedMs = Math.max(limitMs, explainedLeastMs) / (1 - (waitShare ?? starvedWaitShare))
+  return ms > farTimes * explainedMs ? 'build' : 'machine'
 }
 
 /** Whether the machine was too busy for the timings to be meaningful. */

@@ -27,7 +27,7 @@ export function junitOfDrill(report: ChaosReport, isSafetyOnly = false): string 
     const isIgnored = isSafetyOnly && !isNeededForSafety(check)
     const notPassed = isIgnored ? 'skipped' : isFailure(check, report) ? 'failure' : 'error'
     const isExcused = ok === false && !isFailure(check, report)
-    const message = isExcused ? `too slow on a saturated machine: ${detail}` : detail
+    const message = isExcused ? `too slow on a busy machine: ${detail}` : detail
     return { name, result: ok === true ? 'pass' : notPassed, message, lines: examples }
   })
   return documentOf([suiteOf(report.scenario, report.durationSeconds, cases)])

@@ -11,12 +11,13 @@ import type { FailStop } from '../faults/fault-injector.ts'
 import type { OperationOutcome } from '../faults/fault-schedule.ts'
 import type { EpochChange, LeaderChange, NodeSights } from '../observe/cluster-watch.ts'
 import type { CommitWait } from '../observe/commit-waits.ts'
-import { type CpuUsage, isSaturated } from '../observe/cpu-usage.ts'
+import { type Cause, type DrillUsage, isSaturated } from '../observe/cpu-usage.ts'
 import type { FollowingChange } from '../observe/followings.ts'
 import type { LogGrowth } from '../observe/log-growth.ts'
 import type { WrongOnline } from '../observe/presence-log.ts'
 import type { ProcessCrash } from '../observe/process-crashes.ts'
 import type { UsersBack } from '../observe/users-back.ts'
+import type { Unrecovered } from '../recovery-watch.ts'
 import { isOperation, type Scenario } from '../scenario.ts'
 import { withCause } from './checks/delay-cause.ts'
 import { duration } from './page/report-html.ts'
@@ -26,7 +27,7 @@ import { type FaultRecord, isInjected, percentiles } from './recovery.ts'
  * The observations of a drill, from which the report is made. Times are `performance.now`
  * timestamps.
  */
-export interface RunFacts {
+export interface RunFacts extends DrillUsage {
   readonly scenario: Scenario
   readonly seed: number
   /** Whether the drill was stopped early. */
@@ -65,8 +66,11 @@ export interface RunFacts {
   readonly failStops: readonly FailStop[]
   /** Why nodes kept unsynced data in a power loss; undefined if they lost it, as intended. */
   readonly powerLossUnable?: string | undefined
-  /** Faults that could not be injected or undone, and reasons why the cluster did not recover. */
+  /** Faults that could not be injected or undone. */
   readonly failures: readonly string[]
+  readonly unrecovered?: Unrecovered
+  /** The latest errors and warnings of the nodes. */
+  readonly logLines?: readonly string[]
   /** Undefined if the drill cannot observe the processes. */
   readonly deaths?: readonly ProcessCrash[] | undefined
   readonly wrongOnline: readonly WrongOnline[]
@@ -122,25 +126,11 @@ export interface RunFacts {
    * Describes a history value that the checks cannot parse. If set, the history was not checked.
    */
   readonly invalid?: string
-  /** CPU usage from the first message until all faults were repaired. */
-  readonly processors: CpuUsage | null
-  /** The CPU use from the repair of all faults until the end of the final reads. */
-  readonly processorsAtEnd?: CpuUsage | null
-  /** Returns the CPU usage during a part of the load. */
-  cpuUsageDuring?(fromMs: number, untilMs: number): CpuUsage | null
-}
-
-/** Whether the machine was saturated during the load or after it. */
-export function isTooBusy({ processors, processorsAtEnd = null }: RunFacts): boolean {
-  return isSaturated(processors) || isSaturated(processorsAtEnd)
 }
 
 export interface ReportCheck extends Pick<Check, 'name' | 'ok' | 'detail' | 'examples'> {
-  /**
-   * For a missed limit: whether the machine was busy during the late waits. If absent, the average
-   * CPU usage is used.
-   */
-  readonly machine?: 'busy' | 'calm'
+  /** For a missed limit: whether the build is at fault, or the machine may be. */
+  readonly cause?: Cause
   /**
    * If true, the check belongs to the timing verdict, because a busy machine can make it fail. All
    * other checks belong to the safety verdict, and fail only because of a wrong result that was
@@ -192,6 +182,7 @@ export function ownChecks(
   if (expectsOperations(facts)) inTime.push(operated(facts))
   if (expect.slotsMoved !== undefined) inTime.push(moved(facts, expect.slotsMoved))
   const checks: ReportCheck[] = inTime.map(check => ({ ...check, timeLimit: true }))
+  checks.push(...recoveryChecks(facts))
   if (facts.unread !== undefined) checks.push(readBack(facts.unread))
   if (facts.invalid !== undefined) checks.push(unreadable(facts.invalid))
   if (facts.deaths !== undefined) checks.push(survived(facts))
@@ -213,12 +204,38 @@ function unreadable(value: string): ReportCheck {
   return { name: 'history', ok: false, detail, examples: [value] }
 }
 
-function settled({ missing }: RunFacts): ReportCheck {
+/** Reports why the cluster did not recover. The first failed check quotes the logs. */
+function recoveryChecks({ scenario, unrecovered, logLines = [] }: RunFacts): ReportCheck[] {
+  const { stoppedGroups = [], reasons = [] } = unrecovered ?? {}
+  const checks: ReportCheck[] = []
+  if (stoppedGroups.length > 0) {
+    const detail = `replicas lost entries that they had acknowledged, which stopped ${counted(stoppedGroups.length, 'group')}`
+    checks.push({
+      name: 'durability',
+      ok: false,
+      detail,
+      examples: [...stoppedGroups, ...logLines]
+    })
+  } else if (scenario.faults.some(fault => fault.do === 'powerLoss')) {
+    const detail = 'no group stopped for lack of acknowledged entries'
+    checks.push({ name: 'durability', ok: true, detail, examples: [] })
+  }
+  if (reasons.length > 0) {
+    const examples = [...reasons, ...(stoppedGroups.length > 0 ? [] : logLines)]
+    const detail = 'the cluster did not recover after the repair of the faults'
+    checks.push({ name: 'recovery', ok: false, detail, examples, timeLimit: true })
+  }
+  return checks
+}
+
+function settled({ missing, unrecovered, logLines = [] }: RunFacts): ReportCheck {
   const ok = missing.length === 0
   const detail = ok
     ? 'all devices and replicas are up to date'
     : `${counted(missing.length, 'problem')} with devices or replicas at the end`
-  return { name: 'settled', ok, detail, examples: missing.slice(0, examplesMax) }
+  const { stoppedGroups = [], reasons = [] } = unrecovered ?? {}
+  const lines = ok || stoppedGroups.length + reasons.length > 0 ? [] : logLines
+  return { name: 'settled', ok, detail, examples: [...missing.slice(0, examplesMax), ...lines] }
 }
 
 /** Checks that all sets serve at the end. An unresponsive set would still pass the `loss` check. */
@@ -255,6 +272,7 @@ function served(
   const problems = [...violations, ...wrong, ...late, ...connections]
   const repaired = samples.filter(({ dueMs, ackedMs }) => dueMs >= healedMs && ackedMs > 0)
   const ackMs = percentiles(repaired.map(({ dueMs, ackedMs }) => ackedMs - dueMs)).p50Ms
+  const wasBusy = facts.wasStarvedAtEnd === true || isSaturated(facts.processors)
   const texts = [
     `tried without a fault: ${tried.join(', ') || 'nothing'}`,
     ...(isCut ? ['the other functions were left out because of the problems'] : []),
@@ -266,7 +284,7 @@ function served(
     ok: problems.length === 0,
     detail: texts.join('; '),
     examples: distinct(problems).slice(0, problemsShown),
-    timeLimit: violations.length === 0 && (wrong.length === 0 || isTooBusy(facts))
+    timeLimit: violations.length === 0 && (wrong.length === 0 || wasBusy)
   }
 }
 

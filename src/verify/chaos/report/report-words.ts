@@ -30,6 +30,8 @@ const ofHistory: Readonly<Record<JudgeName, string>> = {
 }
 const others: Readonly<Record<string, string>> = {
   settled: 'devices or replicas were unreachable or not up to date at the end',
+  durability: 'replicas lost acknowledged data, and stopped serving',
+  recovery: 'the cluster did not recover',
   serving: 'messages were not accepted at the end',
   delivery: 'connected devices received messages late',
   liveness: 'users who could have been served waited too long',
@@ -133,7 +135,7 @@ export function verdictText(report: ChaosReport, isBrief = false): string {
 
 const findingsMax = 3
 /** The checks whose failure causes other checks to fail. */
-const causes = ['processes', 'carried-out', 'recipients']
+const causes = ['processes', 'durability', 'recovery', 'carried-out', 'recipients']
 
 /** Sorts failed checks. Missed deadlines come last, because a busy machine can cause them. */
 function byImportance(failed: readonly ReportCheck[]): ReportCheck[] {
@@ -166,13 +168,12 @@ function harmText({ messages }: ChaosReport): string {
 }
 
 /** Explains why a missed deadline does not count as a failure. */
-function machineText({ processors, checks }: ChaosReport): string {
-  const saturated = (when: string): string =>
-    `The machine was saturated ${when}, so the build may not be the cause of the delays.`
-  if (processors !== null && isSaturated(processors))
-    return saturated(`(CPUs: ${useText(processors)})`)
-  const wasBusy = checks.some(({ machine }) => machine === 'busy')
-  return saturated(wasBusy ? 'during the late requests' : 'during the final checks and reads')
+function machineText({ processors }: ChaosReport): string {
+  const state =
+    processors !== null && isSaturated(processors)
+      ? `saturated (CPUs: ${useText(processors)})`
+      : 'busy during the late requests'
+  return `The machine was ${state}, so the build may not be the cause of the delays.`
 }
 
 /** What the reader should do next. Empty if the verdict already makes that clear. */

@@ -54,7 +54,8 @@ describe('a report', () => {
   it.each([
     ['inconclusive', use(0.89, 0.63), use(1, 0.7)],
     ['inconclusive', use(0.5, 0.1), use(0.89, 0.63)],
-    ['fail', use(0.89, 0.63), use(0.7, 0.63)],
+    ['inconclusive', use(0.5, 0.1), use(0.7, 0.63)],
+    ['inconclusive', use(0.5, 0.1), null],
     ['fail', use(1, 0.7), use(0.3, 0.1)]
   ])('is %s for a late recovery, by the load during it', (verdict, processors, during) => {
     const cpuUsageDuring = (fromMs: number, untilMs: number) =>
@@ -203,21 +204,25 @@ describe('a report', () => {
   it.each([
     ['pass', 'fail', slow],
     ['pass', 'inconclusive', { ...slow, ...busy }],
-    ['pass', 'fail', { ...slow, processorsAtEnd: busy.processors }],
+    ['pass', 'fail', { ...slow, wasStarvedAtEnd: true }],
     ['pass', 'pass', busy],
     ['pass', 'inconclusive', { ...busy, errors: new Map([['TIMEOUT', 9]]) }],
     ['pass', 'inconclusive', { ...busy, errors: new Map([['SLOT_SEALED', 9]]) }],
     ['fail', 'pass', { ...busy, errors: new Map([['INTERNAL', 9]]) }],
     ['pass', 'fail', behind],
-    ['pass', 'inconclusive', { ...behind, processorsAtEnd: busy.processors }],
+    ['pass', 'fail', { ...behind, ...busy }],
+    ['pass', 'fail', { ...busy, unrecovered: { stoppedGroups: [], reasons: ['TIMEOUT'] } }],
+    ['fail', 'pass', { ...busy, unrecovered: { stoppedGroups: ['s1 has stopped'], reasons: [] } }],
+    ['pass', 'inconclusive', { wasStarved: true, errors: new Map([['TIMEOUT', 9]]) }],
     ['fail', 'pass', { ...busy, judgement: oneAcknowledged().judge() }],
-    ['inconclusive', 'inconclusive', { ...busy, ...behind, judgement: unread.judge() }],
+    ['inconclusive', 'fail', { ...busy, ...behind, judgement: unread.judge() }],
     ['inconclusive', 'pass', { unread: ['b could not read p2p/a/b'] }],
     ['inconclusive', 'inconclusive', { ...busy, faults: [] }],
     ['pass', 'inconclusive', { ...busy, samples: heartbeatsAlone(9_000, 9_015) }],
-    ['pass', 'inconclusive', { ...busy, failures: ['TIMEOUT, not ready after 60000 ms'] }],
+    ['pass', 'inconclusive', { ...busy, failures: ['NODE_FAILED, a1 was killed after 15020 ms'] }],
     ['fail', 'pass', wrongStep],
     ['pass', 'inconclusive', { ...busy, ...wrongStep }],
+    ['pass', 'inconclusive', { wasStarvedAtEnd: true, ...wrongStep }],
     ['fail', 'pass', { ...busy, serviceCheck: { ...serviceCheck, violations: ['a ban is lost'] } }],
     ['inconclusive', 'inconclusive', { ...behind, failedBaseline: 'TIMEOUT' }]
   ] as const)('says %s of safety and %s of time in case %#', (safety, time, change) => {
@@ -232,6 +237,11 @@ describe('a report', () => {
   it.each([
     ['isolation', expecting({ untouchedMs: 4 })],
     ['during', expecting({ duringMs: 100 })],
+    ['acknowledgement', expecting({ ackMs: 4 })],
+    ['reading', { reads: [{ uid: 'a', set: 's2', atMs: 2_000, ms: 3_500 }] }],
+    ['wrong-online', expecting({ wrongOnlineMs: 699 })],
+    ['sealed', { ...expecting({ sealedMs: 89 }), sealedMs: [90] }],
+    ['converged', { ...expecting({ convergeMs: 399 }), ...spread }],
     ['connected', { ...expecting({ connectedTimes: 5 }), ...returnOf('b') }],
     ['delivery', { samples: heartbeatsAlone(9_000, 9_015, 4_000) }]
   ])('judges %s by the CPU use during the late messages', (name, change) => {
@@ -263,9 +273,18 @@ describe('a report', () => {
     )
   })
 
-  it('does not quote the CPU use of the load if the machine was saturated only after it', () => {
-    const report = buildReport(facts({ ...behind, processorsAtEnd: busy.processors }))
-    expect(verdictText(report)).toContain('saturated during the final checks and reads,')
+  it('quotes the logs of a cluster that does not recover, even after an interruption', () => {
+    const logLines = ['log of s1-a: error halted']
+    const failedBy = (change: Partial<RunFacts>) => {
+      const report = buildReport(facts({ ...change, ...behind, logLines, interrupted: true }))
+      expect(report.verdict).toBe('fail')
+      return report.checks.filter(({ examples }) => examples.includes(logLines[0]!))
+    }
+    expect(failedBy({})).toMatchObject([{ name: 'settled', ok: false }])
+    const unready = { stoppedGroups: [], reasons: ['TIMEOUT'] }
+    expect(failedBy({ unrecovered: unready })).toMatchObject([{ name: 'recovery', ok: false }])
+    const stopped = { ...unready, stoppedGroups: ['s1 has stopped'] }
+    expect(failedBy({ unrecovered: stopped })).toMatchObject([{ name: 'durability', ok: false }])
   })
 
   it('names the reason of a failed baseline, and nothing else', () => {
@@ -418,14 +437,19 @@ describe('a report', () => {
   })
 
   it('decides only final checks of an interrupted drill', () => {
-    const open = buildReport(facts({ interrupted: true, judgement: oneAcknowledged().judge() }))
+    const open = buildReport(facts({ interrupted: true, judgement: unread.judge() }))
     expect(open.verdict).toBe('interrupted')
     for (const name of ['loss', 'settled', 'serving']) {
       const check = open.checks.find(check => check.name === name)
       expect(check).toMatchObject({ ok: 'unknown', examples: [] })
     }
     const deaths = [{ node: 's1-b', atMs: 4_000, cause: 'SIGKILL' }]
-    expect(buildReport(facts({ interrupted: true, deaths })).verdict).toBe('fail')
+    const lost = { judgement: oneAcknowledged().judge() }
+    for (const certain of [{ deaths }, lost, slow, wrongStep, { failStops: [fullDisk(false)] }]) {
+      expect(buildReport(facts({ interrupted: true, ...certain })).verdict).toBe('fail')
+    }
+    const pending = { endMs: 6_300, samples: mute('s1', 6_000).filter(it => it.dueMs < 6_300) }
+    expect(buildReport(facts({ interrupted: true, ...pending })).verdict).toBe('interrupted')
     const history = oneAcknowledged()
     const received = { uid: 'b', device: 'd', session: 'p2p/a/b', msgid: 1, clientMsgId: 9 }
     history.add('b/d', 'ok', 'receive', null, { ...received, sender: 'a', senderDevice: 'd' })

@@ -3,7 +3,7 @@ import { violationsOf } from '../../check/check.ts'
 import type { Journey } from '../../follow/journey.ts'
 import { needsEveryMsgid } from '../../traffic/history-recorder.ts'
 import type { OperationOutcome } from '../faults/fault-schedule.ts'
-import { type CpuUsage, machineText } from '../observe/cpu-usage.ts'
+import { type CpuUsage, isSaturated, machineText } from '../observe/cpu-usage.ts'
 import type { WrongOnline } from '../observe/presence-log.ts'
 import type { UsersBack } from '../observe/users-back.ts'
 import { crc32OfScenario } from '../scenario.ts'
@@ -18,7 +18,7 @@ import { livenessCheck, livenessScope } from './checks/liveness-check.ts'
 import { resourceChecks } from './checks/resource-checks.ts'
 import { timeLimits } from './checks/time-limits.ts'
 import { readChecks, sendingOrder, userChecks, usualWaits } from './checks/user-checks.ts'
-import { untilEarlyEnd, type Verdicts, verdictsOf } from './checks/verdicts.ts'
+import { untilEarlyEnd, type Verdicts, verdictsOf, withCauses } from './checks/verdicts.ts'
 import { featureChecks, type ImpactRow, impactRows } from './impact.ts'
 import { liveDeliveries } from './live-deliveries.ts'
 import { type LongestWait, longestWait } from './longest-wait.ts'
@@ -33,7 +33,6 @@ import {
   recoveryTimes
 } from './recovery.ts'
 import {
-  isTooBusy,
   judgeChecks,
   ownChecks,
   type ReportCheck,
@@ -46,7 +45,7 @@ import { homeChecks, type PathRow, pathRows } from './sites.ts'
 import { type Stall, stalls } from './stalls.ts'
 
 /** Incremented whenever the report's fields change. */
-export const reportFormat = 12
+export const reportFormat = 13
 
 /** Timings from two runs are comparable only if these conditions are equal. */
 interface RunConditions {
@@ -259,7 +258,7 @@ function allChecks(facts: RunFacts, { found, live, usual, sending }: Findings): 
   const all = [
     ...judgeChecks(facts.judgement),
     ...ownChecks(facts, live, new Set(usual.slowMs.keys())),
-    ...userChecks(usual, sending, facts.scenario.expect.ackMs),
+    ...userChecks(usual, sending, facts),
     ...readChecks(facts),
     ...featureChecks(facts),
     ...resourceChecks(facts),
@@ -270,7 +269,7 @@ function allChecks(facts: RunFacts, { found, live, usual, sending }: Findings): 
   ]
   all.push(...missingChecks(facts, all))
   const decided = facts.hasReachedRetention ? all.map(afterExpiry) : all
-  return untilEarlyEnd(decided, facts)
+  return withCauses(untilEarlyEnd(decided, facts), facts)
 }
 
 function beforeFaults({ samples, faults, endMs }: RunFacts) {
@@ -285,7 +284,7 @@ function conditionsOf(facts: RunFacts, checks: readonly ReportCheck[]): RunCondi
     rate: rate ?? scenario.workload.messagesPerSecond,
     users: users ?? scenario.workload.users,
     machine: machineText(),
-    saturated: isTooBusy(facts) || checks.some(({ machine }) => machine === 'busy')
+    saturated: isSaturated(facts.processors) || checks.some(({ cause }) => cause === 'machine')
   }
 }
 

@@ -7,16 +7,19 @@
 
 import type { Check } from '#check/findings.ts'
 import type { ReadSample } from '#traffic/message-sample.ts'
-import { type CpuUsage, machineDuring, useText } from '../../observe/cpu-usage.ts'
+import {
+  type Cause,
+  causeOf,
+  type DrillUsage,
+  useText,
+  type WaitUsage
+} from '../../observe/cpu-usage.ts'
 import { percentiles } from '../recovery.ts'
 
 /** The drill's observations about the load on its machine. */
-interface Evidence {
+interface Evidence extends DrillUsage {
   readonly lookups?: readonly ReadSample[] | undefined
-  cpuUsageDuring?(fromMs: number, untilMs: number): CpuUsage | null
 }
-
-type Cause = ReturnType<typeof machineDuring>
 
 /** A wait for a message or a recovery. */
 export interface Delay {
@@ -34,9 +37,9 @@ const lookupsLeast = 4
 const promptTimes = 10
 
 /** Adds the cause to a check if this percentile of the delays exceeds the limit. */
-export function withCause<C extends Pick<Check, 'ok' | 'detail'> & { machine?: Cause }>(
+export function withCause<C extends Pick<Check, 'ok' | 'detail'> & { cause?: Cause }>(
   check: C,
-  { cpuUsageDuring, lookups = [] }: Evidence,
+  evidence: Evidence,
   delays: readonly Delay[],
   limitMs: number,
   at: 'p50' | 'p99' | 'max' = 'p99'
@@ -44,17 +47,24 @@ export function withCause<C extends Pick<Check, 'ok' | 'detail'> & { machine?: C
   if (check.ok !== false) return check
   const judged = delays.map(delay => {
     const { fromMs, untilMs, ms = untilMs - fromMs } = delay
-    const use = (ms > limitMs && cpuUsageDuring?.(fromMs, untilMs)) || null
-    const isOfBuild = use !== null && sparesLookups(delay, limitMs, lookups)
-    return { ms, use, machine: isOfBuild ? ('calm' as const) : machineDuring(use, ms / limitMs) }
+    if (ms <= limitMs) return { ms, use: null, isOfBuild: false }
+    const use = usageDuring(evidence, fromMs, untilMs)
+    const isSpared = sparesLookups(delay, limitMs, evidence.lookups ?? [])
+    return { ms, use, isOfBuild: isSpared || causeOf(use, ms, limitMs) === 'build' }
   })
-  const isMissed = (counts: (machine: Cause) => boolean): boolean =>
-    percentiles(judged.map(({ ms, machine }) => (counts(machine) ? ms : 0)))[`${at}Ms`] > limitMs
-  const use = judged.toSorted((a, b) => b.ms - a.ms)[0]?.use
-  if (!use || !isMissed(() => true)) return check
-  const explained = { ...check, detail: `${check.detail}; during the slowest: ${useText(use)}` }
-  if (isMissed(machine => machine === 'calm')) return { ...explained, machine: 'calm' }
-  return isMissed(machine => machine !== 'busy') ? explained : { ...explained, machine: 'busy' }
+  const isMissed = (timesMs: number[]): boolean => percentiles(timesMs)[`${at}Ms`] > limitMs
+  if (!isMissed(judged.map(({ ms }) => ms))) return check
+  const { use } = judged.toSorted((a, b) => b.ms - a.ms)[0]!
+  return {
+    ...check,
+    detail: use ? `${check.detail}; during the slowest: ${useText(use)}` : check.detail,
+    cause: isMissed(judged.map(({ ms, isOfBuild }) => (isOfBuild ? ms : 0))) ? 'build' : 'machine'
+  }
+}
+
+/** The CPU usage during a wait, or the average if the drill has sampled nothing else. */
+export function usageDuring(usage: DrillUsage, fromMs: number, untilMs: number): WaitUsage | null {
+  return usage.cpuUsageDuring ? usage.cpuUsageDuring(fromMs, untilMs) : usage.processors
 }
 
 /** Whether the sets of a late request answered each lookup promptly while it waited. */

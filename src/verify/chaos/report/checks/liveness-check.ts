@@ -3,7 +3,6 @@ import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import {
   boundMs,
   judgeLiveness,
-  type Overdue,
   overdueText,
   sparesOthers,
   type TimedFaults,
@@ -14,11 +13,12 @@ import {
 import { clients, type Faults, type Layout } from '#check/liveness/reachability.ts'
 import type { ReadSample } from '#traffic/message-sample.ts'
 import { holdersOf } from '../../faults/targets.ts'
-import { machineDuring } from '../../observe/cpu-usage.ts'
+import { causeOf } from '../../observe/cpu-usage.ts'
 import { isOperation, movesSlots } from '../../scenario.ts'
 import { duration } from '../page/report-html.ts'
 import { type FaultRecord, isInjected } from '../recovery.ts'
 import { examplesMax, type ReportCheck, type RunFacts } from '../report-checks.ts'
+import { usageDuring } from './delay-cause.ts'
 
 /**
  * Link and client timeouts that are not configurable. They are not imported, so that a build which
@@ -47,15 +47,18 @@ export function livenessCheck(facts: RunFacts): ReportCheck {
   const faults = timedFaults(facts)
   const waits = [...waitsOf(facts)]
   const { judged, overdue, unmasked } = judgeLiveness(layout, faults, waits, timeouts)
-  const isOfBuild = overdue.slice(0, comparedMax).some(late => sparesOthers(late, waits))
-  const machine = isOfBuild ? 'calm' : causeOf(overdue, facts)
+  const isOfBuild =
+    overdue.slice(0, comparedMax).some(late => sparesOthers(late, waits)) ||
+    overdue.some(({ fromMs, untilMs, limitMs }) => {
+      return causeOf(usageDuring(facts, fromMs, untilMs), untilMs - fromMs, limitMs) === 'build'
+    })
   const texts = [
     `${overdue.length} of ${counted(judged, 'request')} that could be served were late`,
     `limit: ${duration(boundMs(timeouts))}, plus further failovers and heartbeats`,
     ...(unmasked.length > 0 ? [`not counted: ${unmasked.length} in a partial partition`] : [])
   ]
   return {
-    ...(machine && { machine }),
+    ...(overdue.length > 0 && { cause: isOfBuild ? 'build' : 'machine' }),
     name: 'liveness',
     ok: judged === 0 ? 'unknown' : overdue.length === 0,
     detail: judged === 0 ? 'not tested: no request could be served' : texts.join('; '),
@@ -104,17 +107,6 @@ function timeoutsOf({ electionMinMs, heartbeatMs, scenario }: RunFacts): Timeout
     heartbeatMs: Math.max(heartbeatMs, fixedMs.heartbeatAnswer),
     idleHeartbeatMs: Math.max(heartbeatMs, fixedMs.firstHeartbeat) + fixedMs.heartbeatAnswer
   }
-}
-
-/** Classifies the machine as busy or calm, based on its load during the late requests. */
-function causeOf(overdue: readonly Overdue[], facts: RunFacts): ReportCheck['machine'] {
-  const causes = new Set(
-    overdue.map(({ fromMs, untilMs, limitMs }) =>
-      machineDuring(facts.cpuUsageDuring?.(fromMs, untilMs) ?? null, (untilMs - fromMs) / limitMs)
-    )
-  )
-  if (causes.has('calm')) return 'calm'
-  return causes.size === 1 ? [...causes][0] : undefined
 }
 
 /** Maps a fault to its effect on liveness. Operations and clock skew justify no delay. */

@@ -2,6 +2,7 @@ import { counted } from '@ringset/base/counted.ts'
 import type { MessageSample } from '#traffic/message-sample.ts'
 import { firstRate } from '../../fit-load.ts'
 import { tableSpreads } from '../../observe/table-spread.ts'
+import { movesSlots } from '../../scenario.ts'
 import {
   type AroundFaults,
   percentiles,
@@ -60,16 +61,21 @@ function slackOf({ isAttached, rate, scenario }: RunFacts): number {
   return isAttached || isLowered ? noiseMs : 0
 }
 
-function sealed({ sealedMs }: RunFacts, mostMs: number): ReportCheck {
+function sealed(facts: RunFacts, mostMs: number): ReportCheck {
+  const { sealedMs, faults, startMs, endMs } = facts
   if (sealedMs === undefined) return withoutMoveLogs('sealed')
   const { count, p50Ms, p99Ms, maxMs } = percentiles(sealedMs)
   const times = `p50 ${Math.round(p50Ms)} ms, p99 ${Math.round(p99Ms)} ms, longest ${Math.round(maxMs)} ms`
-  return {
+  const check: ReportCheck = {
     name: 'sealed',
     ok: count === 0 ? 'unknown' : p99Ms <= mostMs,
     detail: `${count} slots were sealed for ${times}; limit: p99 ${mostMs} ms`,
     examples: []
   }
+  // The logs give only the durations, so use the period of all moves for each.
+  const moves = faults.filter(({ action }) => movesSlots(action))
+  const period = { fromMs: moves[0]?.atMs ?? startMs, untilMs: moves.at(-1)?.repairedMs || endMs }
+  return withCause(check, facts, [{ ...period, ms: p99Ms }], mostMs)
 }
 
 function acknowledged(
@@ -78,7 +84,7 @@ function acknowledged(
   at: 'p50' | 'p99',
   mostMs: number
 ): ReportCheck {
-  const { samples, faults } = facts
+  const { samples, faults, endMs, interrupted } = facts
   const times = found.flatMap(({ fault, set, firstAckMs: tookMs }) => {
     if (tookMs === null) return []
     const ms = Math.max(0, tookMs - withoutSendersMs(facts, fault) - idleMs(facts, fault, set))
@@ -94,7 +100,11 @@ function acknowledged(
     const { atMs, inForceMs } = faults[fault]!
     if (inForceMs === 0 || firstAckMs !== null) return false
     const fromMs = Math.max(atMs, inForceMs)
-    return samples.some(sample => sample.homeSet === set && sample.dueMs > fromMs)
+    // An interrupted drill has not waited for its last messages.
+    const untilMs = interrupted ? endMs - mostMs : Number.POSITIVE_INFINITY
+    return samples.some(
+      ({ homeSet, dueMs }) => homeSet === set && dueMs > fromMs && dueMs < untilMs
+    )
   })
   const check: ReportCheck = {
     name: at === 'p99' ? 'first-ack' : 'first-ack-median',
@@ -104,7 +114,9 @@ function acknowledged(
       return `${set}: no acknowledgement after ${faults[fault]!.action} ${faults[fault]!.nodes.join(', ')}`
     })
   }
-  return never.length > 0 ? check : withCause(check, facts, times, mostMs, at)
+  if (never.length === 0) return withCause(check, facts, times, mostMs, at)
+  const open = never.map(({ fault }) => ({ fromMs: faults[fault]!.atMs, untilMs: endMs }))
+  return withCause(check, facts, open, mostMs, 'max')
 }
 
 function sinceFault({ faults }: RunFacts, fault: number, tookMs: number): Delay {
@@ -140,7 +152,8 @@ function withoutSendersMs({ isAttached, usersBack, scenario }: RunFacts, fault: 
   return isAttached && count > 0.75 * scenario.workload.users ? Math.min(p50Ms, moveMaxMs) : 0
 }
 
-function wronglyOnline({ wrongOnline, faults, startMs }: RunFacts, mostMs: number): ReportCheck {
+function wronglyOnline(facts: RunFacts, mostMs: number): ReportCheck {
+  const { wrongOnline, faults, startMs } = facts
   const name = 'wrong-online'
   if (wrongOnline.length === 0) {
     return {
@@ -152,7 +165,7 @@ function wronglyOnline({ wrongOnline, faults, startMs }: RunFacts, mostMs: numbe
   }
   const { count, maxMs } = percentiles(wrongOnline.map(({ ms }) => ms))
   const problems = wrongOnline.filter(({ ms, isDropped }) => ms > mostMs || !isDropped)
-  return {
+  const check: ReportCheck = {
     name,
     ok: maxMs <= mostMs && (problems.length === 0 || 'unknown'),
     detail: `users who vanished with ${counted(count, 'gateway')} stayed online for up to ${Math.round(maxMs)} ms under one leader; limit: ${mostMs} ms`,
@@ -161,6 +174,10 @@ function wronglyOnline({ wrongOnline, faults, startMs }: RunFacts, mostMs: numbe
       return `${transfer} was killed at ${seconds.toFixed(1)} s, and lookups returned it for ${Math.round(totalMs)} ms${isDropped ? '' : ', until the drill ended'}`
     })
   }
+  const delays = wrongOnline.map(({ fault, totalMs, ms }) => {
+    return { ...sinceFault(facts, fault, totalMs), ms }
+  })
+  return withCause(check, facts, delays, mostMs, 'max')
 }
 
 function reconnected(facts: RunFacts, mostMs: number): ReportCheck {
@@ -274,13 +291,14 @@ function restText({ during, after }: AroundFaults): string {
   return failed + (after.count === 0 ? '' : `; ${after.p99Ms.toFixed(1)} ms afterwards`)
 }
 
-function converged({ epochChanges, sights }: RunFacts, mostMs: number): ReportCheck {
+function converged(facts: RunFacts, mostMs: number): ReportCheck {
+  const { epochChanges, sights, endMs } = facts
   // Skip the first table, which existed before the drill.
   const spreads = tableSpreads(epochChanges.slice(1), sights, mostMs)
   const times = spreads.flatMap(({ ms }) => (ms === null ? [] : [ms]))
   const late = spreads.filter(({ ms }) => ms === null || ms > mostMs)
   const { p50Ms, p99Ms, maxMs } = percentiles(times)
-  return {
+  const check: ReportCheck = {
     name: 'converged',
     ok: spreads.length === 0 ? 'unknown' : late.length === 0,
     detail: `${spreads.length} tables reached all nodes after p50 ${Math.round(p50Ms)} ms, p99 ${Math.round(p99Ms)} ms, longest ${Math.round(maxMs)} ms; limit: ${mostMs} ms`,
@@ -288,4 +306,9 @@ function converged({ epochChanges, sights }: RunFacts, mostMs: number): ReportCh
       return `epoch ${epoch} reached ${node} ${ms === null ? 'never' : `after ${Math.round(ms)} ms`}`
     })
   }
+  const delays = spreads.map(({ ms }, i) => {
+    const fromMs = epochChanges[i + 1]!.atMs
+    return { fromMs, untilMs: ms === null ? endMs : fromMs + ms }
+  })
+  return withCause(check, facts, delays, mostMs, 'max')
 }

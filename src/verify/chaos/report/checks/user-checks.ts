@@ -4,6 +4,7 @@ import { duration } from '../page/report-html.ts'
 import { type FaultRecord, percentiles } from '../recovery.ts'
 import { examplesMax, type ReportCheck, type RunFacts } from '../report-checks.ts'
 import { electionTimeouts } from '../stalls.ts'
+import { type Delay, withCause } from './delay-cause.ts'
 
 /** How long users waited for acknowledgements without a fault. */
 export interface UsualWaits {
@@ -13,6 +14,7 @@ export interface UsualWaits {
   readonly usualMs: number
   /** 99th percentile of all waits. */
   readonly p99Ms: number
+  readonly delays: readonly Delay[]
   /** The median wait of each user who waited much longer than the others. */
   readonly slowMs: ReadonlyMap<string, number>
 }
@@ -36,21 +38,28 @@ const afterFaultMs = 15_000
 /**
  * Returns the per-user checks. Checks without data are omitted, for example if faults began too
  * early.
- * @param ackMs the scenario's `expect.ackMs` limit.
  */
-export function userChecks(usual: UsualWaits, sending: SendingOrder, ackMs: number): ReportCheck[] {
+export function userChecks(
+  usual: UsualWaits,
+  sending: SendingOrder,
+  facts: RunFacts
+): ReportCheck[] {
+  const { ackMs } = facts.scenario.expect
+  const prompt = withCause(answered(usual, ackMs), facts, usual.delays, ackMs)
   return [
-    ...(usual.users > 0 ? [answered(usual, ackMs), fairness(usual)] : []),
+    ...(usual.users > 0 ? [prompt, fairness(usual)] : []),
     ...(sending.pending > 0 ? [ordered(sending)] : [])
   ]
 }
 
 export function usualWaits({ samples, faults, endMs, electionMinMs }: RunFacts): UsualWaits {
   const waits = new Map<string, number[]>()
+  const delays: Delay[] = []
   for (const { sender, dueMs, ackedMs } of samples) {
     if (isDisturbed(faults, dueMs, electionMinMs)) continue
     const own = waits.get(sender)
     const waitMs = (ackedMs || endMs) - dueMs
+    delays.push({ fromMs: dueMs, untilMs: dueMs + waitMs })
     if (own === undefined) waits.set(sender, [waitMs])
     else own.push(waitMs)
   }
@@ -61,7 +70,7 @@ export function usualWaits({ samples, faults, endMs, electionMinMs }: RunFacts):
   const limitMs = Math.max(slowTimes * usualMs, usualMs + slowLeastMs)
   const slowMs = new Map(medians.filter(([, ms]) => ms > limitMs).sort((a, b) => b[1] - a[1]))
   const { p99Ms } = percentiles([...waits.values()].flat())
-  return { users: medians.length, usualMs, p99Ms, slowMs }
+  return { users: medians.length, usualMs, p99Ms, delays, slowMs }
 }
 
 /** Whether one of the faults may delay an operation at this time. */
@@ -106,12 +115,8 @@ function fairness({ users, usualMs, slowMs }: UsualWaits): ReportCheck {
  * Checks how long users waited for a history page. A copy in their own set must respond when the
  * home set of a conversation does not.
  */
-export function readChecks({
-  reads = [],
-  faults,
-  scenario,
-  electionMinMs
-}: RunFacts): ReportCheck[] {
+export function readChecks(facts: RunFacts): ReportCheck[] {
+  const { reads = [], faults, scenario, electionMinMs } = facts
   const { readMs: mostMs } = scenario.expect
   const own = reads.filter(({ set, atMs, ms }) => {
     const near = faults.filter(fault => fault.sets.includes(set))
@@ -119,15 +124,15 @@ export function readChecks({
   })
   if (own.length === 0) return []
   const { count, p50Ms, p99Ms } = percentiles(own.map(({ ms }) => ms))
-  return [
-    {
-      name: 'reading',
-      ok: p99Ms <= mostMs,
-      detail: `users of sets without a fault waited for ${counted(count, 'page')} of history: p50 ${duration(p50Ms)}, p99 ${duration(p99Ms)}; limit: p99 ${duration(mostMs)}`,
-      examples: [],
-      timeLimit: true
-    }
-  ]
+  const check: ReportCheck = {
+    name: 'reading',
+    ok: p99Ms <= mostMs,
+    detail: `users of sets without a fault waited for ${counted(count, 'page')} of history: p50 ${duration(p50Ms)}, p99 ${duration(p99Ms)}; limit: p99 ${duration(mostMs)}`,
+    examples: [],
+    timeLimit: true
+  }
+  const delays = own.map(({ atMs, ms }) => ({ fromMs: atMs, untilMs: atMs + ms }))
+  return [withCause(check, facts, delays, mostMs)]
 }
 
 /** How often a user's messages in one session were stored out of sending order. */

@@ -1,5 +1,5 @@
-import { isSaturated } from '../../observe/cpu-usage.ts'
-import { isTooBusy, type ReportCheck, type RunFacts } from '../report-checks.ts'
+import { type Cause, isSaturated } from '../../observe/cpu-usage.ts'
+import type { ReportCheck, RunFacts } from '../report-checks.ts'
 
 export type Verdict = 'pass' | 'fail' | 'inconclusive'
 
@@ -12,7 +12,7 @@ export interface Verdicts {
   readonly verdict: Verdict | 'interrupted'
   /** The safety verdict. `fail` means a wrong result, which a slow machine cannot cause. */
   readonly safety: Verdict
-  /** The timing verdict. It is also `inconclusive` if limits were missed on a saturated machine. */
+  /** The timing verdict. It is also `inconclusive` if the machine may explain the missed limits. */
   readonly time: Verdict
 }
 
@@ -24,18 +24,16 @@ export function verdictsOf(checks: readonly ReportCheck[], facts: RunFacts): Ver
     checks.every(check => check.ok === true || !isNeededForSafety(check))
   const safety = ofSafety === 'pass' && !isTested ? 'inconclusive' : ofSafety
   const missed = checks.filter(({ timeLimit, ok }) => timeLimit && ok === false)
-  const isExcused = ofTime === 'fail' && missed.every(check => mayBeDueToMachine(check, facts))
+  const isExcused = ofTime === 'fail' && missed.every(({ cause }) => cause === 'machine')
   const time = isExcused || facts.failedBaseline !== undefined ? 'inconclusive' : ofTime
   if (safety === 'fail' || time === 'fail') return { verdict: 'fail', safety, time }
   if (facts.interrupted) return { verdict: 'interrupted', safety: 'inconclusive', time }
   return { verdict: safety === 'pass' ? time : safety, safety, time }
 }
 
-/**
- * The checks that are still waiting after the load has ended, while the final reads keep the CPUs
- * busy.
- */
+/** The checks that are still waiting after the load has ended. */
 const afterLoad = [
+  'recovery',
   'settled',
   'serving',
   'service',
@@ -51,9 +49,23 @@ export function outlastsLoad(name: string): boolean {
   return afterLoad.includes(name) || name.startsWith('program')
 }
 
-function mayBeDueToMachine({ name, machine }: ReportCheck, facts: RunFacts): boolean {
-  if (machine !== undefined) return machine === 'busy'
-  return outlastsLoad(name) ? isTooBusy(facts) : isSaturated(facts.processors)
+/** The checks that fail after a minute without any progress, which no busy machine explains. */
+const hangs = ['settled', 'recovery']
+/** The checks of an amount that accumulates during the whole load. */
+const amounts = ['logs', 'memory']
+
+/** Gives a cause to each missed limit whose check has not derived one from the late waits. */
+export function withCauses(checks: readonly ReportCheck[], facts: RunFacts): ReportCheck[] {
+  const causeOf = (name: string): Cause => {
+    if (hangs.includes(name)) return 'build'
+    const isAtEnd = outlastsLoad(name) || name === 'carried-out'
+    const wasStarved = facts.wasStarved || (isAtEnd && facts.wasStarvedAtEnd)
+    const isExcused = isSaturated(facts.processors) || (wasStarved && !amounts.includes(name))
+    return isExcused ? 'machine' : 'build'
+  }
+  return checks.map(check =>
+    check.timeLimit && check.ok === false ? { cause: causeOf(check.name), ...check } : check
+  )
 }
 
 /**
@@ -78,8 +90,8 @@ function verdictOf(checks: readonly ReportCheck[]): Verdict {
 }
 
 /** Whether the check has failed, and the machine cannot be the cause. */
-export function isFailure({ ok, timeLimit, machine }: ReportCheck, { time }: Verdicts): boolean {
-  return ok === false && (!timeLimit || (time === 'fail' && machine !== 'busy'))
+export function isFailure({ ok, timeLimit, cause }: ReportCheck, { time }: Verdicts): boolean {
+  return ok === false && (!timeLimit || (time === 'fail' && cause !== 'machine'))
 }
 
 /** The checks whose failures are final, because later events cannot correct them. */
@@ -100,10 +112,21 @@ const final = [
   'terms',
   'leaders',
   'history',
-  'processes'
+  'processes',
+  'durability',
+  'recovery',
+  'carried-out',
+  'fail-stop',
+  'sending-order',
+  'liveness',
+  'first-ack',
+  'wrong-online',
+  'service',
+  'settled',
+  'loss'
 ]
-/** The checks of the final state, whose earlier results are meaningless. */
-const ofTheEnd = ['loss', 'settled', 'serving', 'features', 'homes']
+/** The checks of the final state, which cannot pass earlier. */
+const ofTheEnd = ['loss', 'settled', 'serving', 'features', 'homes', 'durability']
 
 /**
  * Adjusts the checks for a drill that ended early. Those that need a complete drill become
@@ -112,12 +135,15 @@ const ofTheEnd = ['loss', 'settled', 'serving', 'features', 'homes']
 export function untilEarlyEnd(checks: ReportCheck[], facts: RunFacts): ReportCheck[] {
   if (facts.failedBaseline !== undefined) {
     const detail = `the cluster did not serve the users before any fault: ${facts.failedBaseline}`
-    const failed = checks.filter(({ name, ok }) => ok === false && final.includes(name))
+    const failed = checks.filter(({ name, ok, timeLimit }) => {
+      return ok === false && !timeLimit && final.includes(name)
+    })
     return [{ name: 'baseline', ok: 'unknown', detail, examples: [] }, ...failed]
   }
   if (!facts.interrupted) return checks
   return checks.map(check => {
     const { name, ok, detail } = check
+    if (ok === false && final.includes(name)) return check
     if (ofTheEnd.includes(name)) {
       return {
         ...check,
@@ -126,7 +152,7 @@ export function untilEarlyEnd(checks: ReportCheck[], facts: RunFacts): ReportChe
         examples: []
       }
     }
-    if (ok !== false || final.includes(name)) return check
+    if (ok !== false) return check
     return { ...check, ok: 'unknown', detail: `interrupted: ${detail}` }
   })
 }
