@@ -61,6 +61,12 @@ export class RecoveryWatch implements Unrecovered {
     this.#ended.abort()
   }
 
+  /** Looks for stopped groups once more, because they may explain a failure that came first. */
+  async explain(): Promise<void> {
+    if (this.stoppedGroups.length > 0) return
+    this.stoppedGroups.push(...(await this.#options.stoppedGroups().catch(() => [])))
+  }
+
   /** Records a reason that the drill has found in another way. */
   fail(reason: string): void {
     this.reasons.push(reason)

@@ -231,8 +231,9 @@ class ChaosRun {
     this.#throwIfStopped()
     this.#missing.push(...open)
     this.#recovery.end()
-    if (this.#hasFailed) this.#progress.show('the cluster has not recovered; collecting evidence')
-    await this.#leadersAtHome()
+    if (!this.#hasFailed) return this.#leadersAtHome()
+    this.#progress.show('the cluster has not recovered; collecting evidence')
+    await this.#recovery.explain()
   }
 
   /**
