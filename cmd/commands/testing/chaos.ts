@@ -482,7 +482,7 @@ function drawnSeed(): number {
 }
 
 const leftBehind =
-  'stopped without cleanup. With --attach, faults and test users may be left in the cluster: run ringset chaos undo. Otherwise the next drill removes the remaining nodes and their folder.'
+  'stopped without cleanup. With --attach, faults and test users may be left in the cluster: run ringset chaos undo. Otherwise the nodes exit, and the next drill removes their folder.'
 
 /**
  * The first Ctrl-C stops the work and waits for its cleanup. The second one terminates the process.

@@ -33,8 +33,6 @@ export interface StartOptions extends WaitOptions, SpawnOptions {
    * Abort this signal during the cleanup of a failed start to kill the remaining processes at once.
    */
   readonly hurry?: AbortSignal
-  /** Kill any nodes that are still running when this process exits. */
-  readonly isTemporary?: boolean
 }
 
 /**

@@ -36,6 +36,7 @@ import {
   waitGone
 } from './node-process.ts'
 import { needsOperator, nodeRuns, type Readiness, readiness, unlistedSets } from './readiness.ts'
+import { reapWithThisProcess } from './reaper.ts'
 
 /** How a node exited. */
 export interface StopReport {
@@ -85,6 +86,8 @@ export interface SpawnOptions {
   readonly variables?: Readonly<Record<string, string>>
   /** The credential for the control ports. Default: the credential of the data directory. */
   readonly credentialFile?: string
+  /** Kill any nodes that are still running when this process exits or is killed. */
+  readonly isTemporary?: boolean
 }
 
 const readyTimeoutMs = 60_000
@@ -392,6 +395,7 @@ export class RunningCluster {
     const command = executable === undefined ? [process.execPath, ...program] : [executable]
     const spawned = spawnNode(id, this.#folder, command, ended, enter?.(id), variables)
     if (niceness !== undefined) void lowerPriority(spawned.pid, niceness)
+    if (this.#spawning.isTemporary) reapWithThisProcess(spawned.pid, exit)
     this.#exitStatuses.set(spawned.pid, exit)
     const record = this.#record()
     const others = record.nodes.filter(node => node.id !== id)

@@ -10,7 +10,8 @@ const faults = new NodeFaults({
   nowMs: () => time.nowMs(),
   float: () => time.random(),
   after: (ms, run) => time.after(ms, run),
-  block: () => {}
+  block: () => {},
+  heapLeftBytes: () => 2 ** 32
 })
 afterEach(() => faults.stop())
 

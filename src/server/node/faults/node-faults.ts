@@ -1,3 +1,4 @@
+import { getHeapStatistics } from 'node:v8'
 import type { Clock } from '@ringset/base/ports.ts'
 import { Prng } from '@ringset/base/prng.ts'
 import { LinkFaults } from '@ringset/net/faults/link-faults.ts'
@@ -85,6 +86,10 @@ export function createNodeFaults(bootId: number): NodeFaults {
       const timer = setTimeout(run, ms)
       return () => clearTimeout(timer)
     },
-    block: ms => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms)
+    block: ms => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms),
+    heapLeftBytes: () => {
+      const heap = getHeapStatistics()
+      return heap.heap_size_limit - heap.used_heap_size
+    }
   })
 }

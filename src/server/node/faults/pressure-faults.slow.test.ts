@@ -20,12 +20,13 @@ function heapBytes(): number {
   }
 }
 
-function setUp() {
+function setUp(heapLimitBytes = 2 ** 32) {
   const time = new FaultTime()
   const blockedMs: number[] = []
-  const pressure = new PressureFaults({
+  const pressure: PressureFaults = new PressureFaults({
     after: (ms, run) => time.after(ms, run),
-    block: ms => void blockedMs.push(Math.round(ms))
+    block: ms => void blockedMs.push(Math.round(ms)),
+    heapLeftBytes: () => heapLimitBytes - pressure.heldBytes
   })
   return { time, blockedMs, pressure }
 }
@@ -44,6 +45,13 @@ describe('resource faults of a process', () => {
     pressure.set(undefined)
     time.advance(1_000)
     expect([blockedMs.length, time.timers]).toEqual([2, 0])
+  })
+
+  it('stop short of the heap limit, at which the node would crash', () => {
+    const { time, pressure } = setUp(260 * 2 ** 20)
+    pressure.set({ stalledShare: 0, heldBytes: 2 ** 24 })
+    time.advance(1_000)
+    expect(pressure.heldBytes).toBe(4 * 2 ** 20)
   })
 
   it('fill the heap in steps, and release all memory', () => {

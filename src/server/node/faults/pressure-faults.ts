@@ -11,6 +11,8 @@ export interface PressurePorts {
   after(ms: number, run: () => void): () => void
   /** Blocks the event loop without using a CPU. */
   block(ms: number): void
+  /** How much the heap can grow until it reaches its limit. */
+  heapLeftBytes(): number
 }
 
 /** The period over which Linux enforces a container's CPU quota. */
@@ -20,6 +22,8 @@ const stepBytes = 2 ** 20
 const stepMs = 10
 /** Size of an object with one field, and of the reference to it. */
 const objectBytes = 40
+/** The part of the heap that is left to the node, which would crash at the limit. */
+const spareBytes = 256 * 2 ** 20
 const none: Pressure = { stalledShare: 0, heldBytes: 0 }
 
 /** Consumes CPU time and memory in this process. */
@@ -66,8 +70,10 @@ export class PressureFaults {
 
   #fill(): void {
     if (this.heldBytes >= this.#pressure.heldBytes) return
-    const length = Math.floor(stepBytes / objectBytes)
-    this.#held.push(Array.from({ length }, (_, value) => ({ value })))
+    if (this.#ports.heapLeftBytes() > spareBytes) {
+      const length = Math.floor(stepBytes / objectBytes)
+      this.#held.push(Array.from({ length }, (_, value) => ({ value })))
+    }
     this.#cancelFill = this.#ports.after(stepMs, () => this.#fill())
   }
 }

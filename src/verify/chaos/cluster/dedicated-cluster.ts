@@ -72,6 +72,7 @@ export async function withDedicatedCluster<T>(
     cluster = await startCluster({
       config: { ...plan, events: { ...plan.events, sinks }, ...(handlers && { handlers }) },
       dataDirectory: directory,
+      isTemporary: onKept === undefined,
       signal,
       ...(busyShare <= othersBusyShare && { niceness: nodeNiceness }),
       ...(reportDirectory && { variables: { [hopFolderVariable]: newHopFolder(reportDirectory) } }),

@@ -27,6 +27,8 @@ const reserveBytes = 2 ** 40
  * Timeout for a process to stop after a disk error. Under load it writes many times in this period.
  */
 const failStopMs = 5_000
+/** Timeout for a resumed process to respond. */
+const resumeMs = 10_000
 const pollMs = 20
 /** How long a set keeps serving between the copying of its data directories and its rollback. */
 const rolledBackMs = 3_000
@@ -205,11 +207,9 @@ export class FaultInjector {
   }
 
   async undo(nodes: readonly string[]): Promise<void> {
-    for (const id of nodes) {
-      if (!this.#paused.delete(id)) continue
-      if (this.#cluster.isRunning(id)) this.#cluster.resumeNode(id)
-      this.#changes.end([{ kind: 'node', id }])
-    }
+    const resumed = Promise.allSettled(
+      nodes.filter(id => this.#paused.has(id)).map(id => this.#resume(id))
+    )
     const down = nodes.filter(id => this.#down.has(id))
     // An up-to-date replica must not contact one that is still running on a stale copy.
     const onCopies = down.filter(id => this.#copied.has(id) && this.#cluster.isRunning(id))
@@ -223,7 +223,25 @@ export class FaultInjector {
       })
     )
     // Repair all nodes before an error is thrown.
-    for (const result of repaired) if (result.status === 'rejected') throw result.reason
+    for (const result of [...(await resumed), ...repaired]) {
+      if (result.status === 'rejected') throw result.reason
+    }
+  }
+
+  /** Throws NOT_RUNNING, and NODE_FAILED unless the node responds again. */
+  async #resume(id: string): Promise<void> {
+    this.#paused.delete(id)
+    this.#cluster.resumeNode(id)
+    this.#changes.end([{ kind: 'node', id }])
+    // Another fault may take the node over at any moment.
+    const hasResumed = async () =>
+      this.disturbed.includes(id) ||
+      (await this.#cluster
+        .node(id)
+        .status(true)
+        .catch(() => undefined))
+    if (await waitUntil(hasResumed, { timeoutMs: resumeMs, intervalMs: pollMs })) return
+    throw new RingsetError('NODE_FAILED', `node ${id} does not respond after its pause`)
   }
 
   async #repair(id: string): Promise<void> {

@@ -170,8 +170,14 @@ export class FaultSchedule {
     this.#ended.abort()
     await Promise.all(this.#timers)
     await Promise.allSettled(this.#underWay)
-    await this.#leased.end()
-    await this.#injector.undoAll()
+    try {
+      await this.#leased.undoAll()
+      await this.#injector.undoAll()
+      const nodes = this.#cluster.config.nodes.map(({ id }) => id)
+      await this.#leased.confirm(nodes, this.#isDown)
+    } finally {
+      await this.#leased.end()
+    }
     const { arena, signal } = this.#options
     const ends = [...(arena.lasting ? [] : [signal]), ...(hopeless ? [hopeless] : [])]
     await this.#cluster.waitReady({ signal: AbortSignal.any(ends) })
@@ -181,8 +187,8 @@ export class FaultSchedule {
   /** Starts no new faults and does not wait for those in progress. */
   async abandon(): Promise<void> {
     this.#ended.abort()
-    await Promise.allSettled([...this.#underWay])
     await this.#leased.end()
+    await Promise.allSettled([...this.#underWay])
   }
 
   /** Injects one fault of the scenario, repeatedly if it has `every`, until the load ends. */
@@ -327,7 +333,12 @@ export class FaultSchedule {
   ): Promise<void> {
     this.#disturbed.add(what)
     record.inForceMs = 0
-    record.inForceMs = await this.#leased.do(disturbances)
+    const refusal = await this.#impose(disturbances).then(
+      inForceMs => {
+        record.inForceMs = inForceMs
+      },
+      (error: unknown) => ({ error })
+    )
     if (record.inForceMs > 0) {
       this.#options.onHit?.(record)
       this.#options.onEvent(began)
@@ -336,9 +347,29 @@ export class FaultSchedule {
     this.#disturbed.delete(what)
     if (this.#abandoned) return
     await this.#leased.undo(disturbances)
+    await this.#leased.confirm(disturbances.keys(), this.#isDown)
     record.repairedMs = performance.now()
     if (record.inForceMs > 0) this.#options.onEvent(ended)
+    if (refusal) throw refusal.error
   }
+
+  /**
+   * Resolves with the time when all nodes that are up had confirmed the faults. If none is up, it
+   * waits for them, and resolves with 0 if they do not return. Throws NODE_FAILED.
+   */
+  async #impose(disturbances: Disturbances): Promise<number> {
+    const leased = this.#leased
+    const nodes = [...disturbances.keys()]
+    const promptMs = await leased.do(disturbances)
+    const inForceMs = Math.max(promptMs, await leased.confirm(nodes, this.#isDown))
+    return inForceMs || (await leased.confirm(nodes, () => false).catch(() => 0))
+  }
+
+  /** Whether a node cannot respond, because it is stopped, paused or removed. */
+  readonly #isDown = (id: string): boolean =>
+    this.#injector.disturbed.includes(id) ||
+    this.#options.arena.processes?.isRunning(id) === false ||
+    this.#cluster.config.nodes.every(node => node.id !== id)
 
   async #operate(fault: ScenarioFault, { target }: Selection): Promise<void> {
     if (!isOperation(fault.do)) return
