@@ -1,4 +1,5 @@
 import { join } from 'node:path'
+import { counted } from '@ringset/base/counted.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { exitCodes } from '@ringset/operations/cli/failure.ts'
 import {
@@ -28,6 +29,7 @@ import { changesText } from '@ringset/operations/launch/open-changes.ts'
 import { restartTimeoutMs } from '@ringset/operations/roll/restarts.ts'
 import { Roll } from '@ringset/operations/roll/roll.ts'
 import { loadConfig } from '@ringset/server/config/config.ts'
+import type { ChaosOptions } from '@ringset/verify/chaos/chaos-options.ts'
 import { claimsOf, livenessClaim } from '@ringset/verify/chaos/claims.ts'
 import { type AttachOptions, blockersOn } from '@ringset/verify/chaos/cluster/attach.ts'
 import { undoDrill } from '@ringset/verify/chaos/cluster/undo.ts'
@@ -39,6 +41,7 @@ import { serveIfSampleInstance } from '@ringset/verify/chaos/program/sample-inst
 import { decisiveVerdict } from '@ringset/verify/chaos/report/checks/verdicts.ts'
 import { compareReports } from '@ringset/verify/chaos/report/compare.ts'
 import { readReports } from '@ringset/verify/chaos/report/read-reports.ts'
+import type { ChaosReport } from '@ringset/verify/chaos/report/report.ts'
 import { recordingOf } from '@ringset/verify/chaos/report/report-recording.ts'
 import { runChaos } from '@ringset/verify/chaos/run.ts'
 import { roundTripMaxMs, type Scenario, topics } from '@ringset/verify/chaos/scenario.ts'
@@ -48,6 +51,7 @@ import {
   suiteScenarios
 } from '@ringset/verify/chaos/scenario-files.ts'
 import { withDuration } from '@ringset/verify/chaos/scenario-length.ts'
+import { shrinkDrill } from '@ringset/verify/chaos/shrink-drill.ts'
 import { runSuite, seedMax } from '@ringset/verify/chaos/suite.ts'
 import type { Command } from 'commander'
 import { InvalidArgumentError, Option } from 'commander'
@@ -78,6 +82,7 @@ interface RunOptions extends SeedOptions, TargetOptions {
   readonly programFaults?: readonly ProgramFault[]
   readonly config?: string
   readonly keep?: true
+  readonly shrink?: true
   readonly verbose?: true
   readonly attach?: true
   readonly acceptOutages?: true
@@ -205,6 +210,12 @@ function configureRun(command: Command): void {
     .addOption(
       new Option('--keep', 'leave the temporary cluster running at the end').conflicts('attach')
     )
+    .addOption(
+      new Option(
+        '--shrink',
+        'after a failure, find the fewest faults that reproduce it, and print that scenario'
+      ).conflicts(['attach', 'keep'])
+    )
     .option('--verbose', 'also print the checks that passed')
     .option('--attach', 'use the running cluster of --data or --connect; this disturbs its users')
     .option('--accept-outages', 'with --attach: accept cluster outages')
@@ -216,6 +227,7 @@ function configureRun(command: Command): void {
     withRate(command),
     'ringset chaos run leader-kill',
     'ringset chaos run leader-kill --seed 7 --report ./report',
+    'ringset chaos run random --shrink',
     'ringset chaos run set-down --client "python3 client.py" --keep',
     'ringset chaos run zone-down --config deploy/cluster.yaml --safety-only',
     'ringset chaos run leader-kill --attach --data .ringset --accept-outages',
@@ -360,39 +372,47 @@ async function runScenario(
   const onKept = (directory: string): void => {
     kept = directory
   }
+  const drill = {
+    rate: options.rate,
+    isSafetyOnly: options.safetyOnly,
+    scenario: withRandomFaults(scenario, seed),
+    seed,
+    roll: rollNodes,
+    attach,
+    config,
+    program: options.client,
+    handlers: options.handlers,
+    programFaults: options.programFaults
+  }
   const run = (signal: AbortSignal) =>
     runChaos({
-      rate: options.rate,
-      isSafetyOnly: options.safetyOnly,
-      scenario: withRandomFaults(scenario, seed),
-      seed,
+      ...drill,
       reportDirectory: report,
       onProgress: progress => {
         junit.reached(progress.phase)
         showProgress(progress)
       },
-      roll: rollNodes,
-      attach,
-      config,
-      program: options.client,
-      handlers: options.handlers,
-      programFaults: options.programFaults,
       onKept: options.keep && onKept,
       // With external faults, the signal finishes the drill, because only the operator knows when
       // they are over.
       ...(externalFaults ? { finish: signal, signal: new AbortController().signal } : { signal })
     })
   try {
-    const done = await stoppable(run, externalFaults ? 'checking the results' : undefined)
+    const { done, wasStopped } = await stoppable(
+      async signal => ({ done: await run(signal), wasStopped: signal.aborted }),
+      externalFaults ? 'checking the results' : undefined
+    )
     junit.keep()
     process.exitCode = verdictCodes[decisiveVerdict(done, options.safetyOnly)]
     if (json) printJson({ ...contractOf(done), kept })
     else printReport(done, options.verbose === true)
-    if (done.verdict !== 'pass') noteSchedule(scenario, seed)
+    const shrinks = options.shrink && process.exitCode === verdictCodes.fail && !wasStopped
+    if (done.verdict !== 'pass' && !shrinks) noteSchedule(scenario, seed)
     if (report !== undefined) noteText(`report: ${report}/report.html`)
     if (report !== undefined && done.verdict === 'fail') {
       noteText(`to see what happened to a message: ringset chaos follow ${report} MESSAGE`)
     }
+    if (shrinks) await shrinkFailure(drill, done)
   } finally {
     if (kept !== undefined) {
       note(`the cluster is kept: ringset status --data ${kept}`)
@@ -407,9 +427,36 @@ function titleOf({ name, about }: Scenario, seed: number): string {
 
 /** Prints the faults that a random drill has drawn, as a scenario file. */
 function noteSchedule(scenario: Scenario, seed: number): void {
-  if (!scenario.randomFaults) return
-  note(`# The same schedule: ringset chaos run ./THIS.yaml --seed ${seed}`)
-  for (const line of scenarioText(withRandomFaults(scenario, seed)).split('\n')) note(line)
+  if (scenario.randomFaults)
+    noteScenario('The same schedule', withRandomFaults(scenario, seed), seed)
+}
+
+function noteScenario(title: string, scenario: Scenario, seed: number): void {
+  note(`# ${title}: ringset chaos run ./THIS.yaml --seed ${seed}`)
+  for (const line of scenarioText(scenario).split('\n')) note(line)
+}
+
+/** Repeats a failed drill with fewer faults, and prints the smallest scenario that fails. */
+async function shrinkFailure(
+  drill: Omit<ChaosOptions, 'signal' | 'onProgress'>,
+  failed: ChaosReport
+): Promise<void> {
+  noteText('shrinking: each attempt is a complete drill; Ctrl-C prints the best result so far')
+  const { scenario, check, runs, isComplete } = await stoppable(signal =>
+    shrinkDrill(drill.scenario, failed, {
+      signal,
+      run: smaller => runChaos({ ...drill, scenario: smaller, onProgress: showProgress, signal }),
+      onAttempt: ({ faults, seconds }, isReproduced) => {
+        eraseLine()
+        const result = isReproduced ? 'fails too' : 'does not reproduce it'
+        noteText(`${counted(faults.length, 'fault')} in ${seconds} s: ${result}`)
+      }
+    })
+  )
+  const left = `${scenario.faults.length} of ${counted(drill.scenario.faults.length, 'fault')}`
+  const rest = isComplete ? '' : '; the search was cut short'
+  noteText(`${check} fails with ${left}, found in ${counted(runs, 'run')}${rest}`)
+  noteScenario('The smallest failing scenario', scenario, drill.seed)
 }
 
 function withRoundTrip(scenario: Scenario, roundTripMs: number | undefined): Scenario {

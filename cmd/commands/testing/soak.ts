@@ -16,6 +16,12 @@ interface SoakCommandOptions extends JsonOptions {
   readonly report?: string
 }
 
+const endings = {
+  pass: { exitCode: exitCodes.done, text: 'passed: no node leaks resources' },
+  fail: { exitCode: exitCodes.refused, text: 'failed' },
+  inconclusive: { exitCode: exitCodes.inconclusive, text: 'inconclusive' }
+} as const
+
 export function configureSoak(command: Command): void {
   command
     .summary('check that nodes do not leak resources under a steady load')
@@ -24,7 +30,7 @@ export function configureSoak(command: Command): void {
     )
     .option(
       '--minutes <m>',
-      'duration of the load; in less than an hour, caches may still be filling',
+      'duration of the load; in less than an hour, growing memory is inconclusive',
       wholeNumber(5, 720),
       60
     )
@@ -41,13 +47,13 @@ export function configureSoak(command: Command): void {
         onProgress: text => line.show(text)
       })
     )
-    if (!report.ok) process.exitCode = exitCodes.refused
+    process.exitCode = endings[report.verdict].exitCode
     if (json) printJson(report)
     else for (const line of reportLines(report)) print(line)
   })
 }
 
-function reportLines({ ok, problems, operations, nodes }: SoakReport): string[] {
+function reportLines({ verdict, problems, undecided, operations, nodes }: SoakReport): string[] {
   const counts = Object.entries(operations).map(([name, { succeeded, failed }]) => [
     name,
     `${succeeded}`,
@@ -71,6 +77,7 @@ function reportLines({ ok, problems, operations, nodes }: SoakReport): string[] 
     ...tableRows(['node', 'size', 'first', 'last', 'trend'], sizes).flat(),
     '',
     ...problems,
-    ok ? 'passed: no node leaks resources' : 'failed'
+    ...undecided,
+    endings[verdict].text
   ]
 }

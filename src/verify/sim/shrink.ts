@@ -1,3 +1,4 @@
+import { subsetsToTry } from '../check/delta-debugging.ts'
 import type { SimOptions, SimVerdict } from './simulate.ts'
 import type { Swarm } from './swarm.ts'
 
@@ -33,9 +34,8 @@ const simplifications: readonly Partial<Swarm>[] = [
 const marginMs = 200
 
 /**
- * Searches for a smaller run that violates the same invariant: shorter, with fewer faults (delta
- * debugging, Zeller and Hildebrandt), in a simpler world. Every attempt is a complete run, at most
- * `runsMax` in total.
+ * Searches for a smaller run that violates the same invariant: shorter, with fewer faults, in a
+ * simpler world. Every attempt is a complete run, at most `runsMax` in total.
  */
 export function shrink(
   failing: SimOptions,
@@ -96,29 +96,10 @@ class Shrinker {
   }
 
   #dropFaults(): void {
-    let kept = this.#verdict.faults.map(({ number }) => number)
-    if (kept.length > 0 && this.#try({ faults: [] })) return
-    for (let parts = 2; kept.length > 1 && this.#runs < this.#runsMax; ) {
-      const without = this.#withoutPart(kept, parts)
-      if (without !== undefined) {
-        kept = without
-        parts = Math.max(2, parts - 1)
-      } else if (parts >= kept.length) return
-      else parts = Math.min(kept.length, parts * 2)
+    const subsets = subsetsToTry(this.#verdict.faults.map(({ number }) => number))
+    let next = subsets.next()
+    while (!next.done && this.#runs < this.#runsMax) {
+      next = subsets.next(this.#try({ faults: next.value }))
     }
-  }
-
-  /**
-   * Splits `kept` into `parts` chunks, and removes the first chunk that the failure does not need.
-   * Returns undefined if it needs them all.
-   */
-  #withoutPart(kept: readonly number[], parts: number): number[] | undefined {
-    for (let part = 0; part < parts; part++) {
-      const from = Math.floor((part * kept.length) / parts)
-      const to = Math.floor(((part + 1) * kept.length) / parts)
-      const without = [...kept.slice(0, from), ...kept.slice(to)]
-      if (this.#try({ faults: without })) return without
-    }
-    return undefined
   }
 }

@@ -43,6 +43,8 @@ const buffers: readonly (readonly [name: string, holder: RegExp, ceilingBytes: n
   ['earlier routing tables', /KeptTables\.#tables|> partsOf$/, 64 * 64 * kib],
   // A log keeps 10,000 entries for slow followers, and only their positions are in memory.
   ['Raft log index', /RaftGroupLog\.#records/, perNode.replicas * 10_000 * 256],
+  // Each router has two rings of 1,024 changes.
+  ['unsent changes', /UnsentChanges\.#recent/, perNode.routers * 2 * 1_024 * kib],
   ['chart points', /History\.#points/, 720 * 4 * kib],
   // Each call adds its timeout and date to the HPACK tables. A connection ends up at 41 KiB.
   ['HTTP/2 header tables', /^nghttp2$/, perNode.grpcConnections * 48 * kib],

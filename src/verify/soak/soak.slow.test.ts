@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { isGrowing, isNearlySorted, problemOf, type Series, seriesOf } from './growth.ts'
 import { takeCensus } from './heap-census.ts'
+import { judgeSoak } from './soak.ts'
 
 it.each([
   ['a leak', true, [0, 10, 20, 30, 40, 50, 60, 70, 80]],
@@ -38,6 +39,28 @@ it.each(['Store.#log > RaftGroupLog.#records', 'Replica.#ahead > ReadAhead.#youn
     expect(problems(900, 900, 900)).toHaveLength(1)
   }
 )
+
+it.each([
+  ['pass', 60, { holder: 'Delivery.#unsent > UnsentChanges.#recent' }],
+  ['inconclusive', 12, { holder: 'Gateway.#closed' }],
+  ['fail', 60, { holder: 'Gateway.#closed' }],
+  ['fail', 12, { timers: 20 }],
+  ['fail', 12, { failed: 5 }],
+  ['inconclusive', 60, { failed: 5, wasSaturated: true }]
+])('is %s after %i minutes with %j', (verdict, minutes, change) => {
+  const sound = { holder: '', timers: 0, failed: 0, wasSaturated: false }
+  const { holder, timers, failed, wasSaturated } = { ...sound, ...change }
+  const sizes = [1, 2, 3].map(round => ({
+    holders: new Map(holder ? [[holder, round * 35_000]] : []),
+    timers: round * timers,
+    listeners: 0,
+    descriptors: 0
+  }))
+  const operations = { send: { succeeded: 5, failed: { TIMEOUT: failed } } }
+  const facts = { nodes: { m1: seriesOf(sizes) }, operations, quietLogBytes: [0] }
+  const report = judgeSoak(facts, { durationMs: minutes * 60_000, wasSaturated })
+  expect(report).toMatchObject({ verdict, ok: verdict === 'pass' })
+})
 
 /** Runs a program that writes heap snapshots to the files `0`, `1` and `2`, and compares them. */
 function seriesOfProgram(program: string): Series[] {

@@ -12,6 +12,8 @@ import { removeAtExit } from '@ringset/operations/launch/at-exit.ts'
 import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
 import { drillFolder, sweepFolders } from '#chaos/cluster/dead-drills.ts'
 import { LogKeeper } from '#chaos/cluster/log-keeper.ts'
+import { CpuMeter, isSaturated } from '#chaos/observe/cpu-usage.ts'
+import type { Verdict } from '#chaos/report/checks/verdicts.ts'
 import { EventReceiver } from '#traffic/features/event-receiver.ts'
 import { type NodeSize, problemOf, type Series, seriesOf } from './growth.ts'
 import {
@@ -34,9 +36,13 @@ export interface SoakOptions {
 }
 
 export interface SoakReport {
+  /** Whether the verdict is `pass`. */
   readonly ok: boolean
+  readonly verdict: Verdict
   /** One sentence for each reason why the soak has failed. */
   readonly problems: readonly string[]
+  /** Findings that a short soak or a saturated machine may explain. */
+  readonly undecided: readonly string[]
   readonly operations: Readonly<Record<string, OperationCounts>>
   /** Each node's size measurements after the warm-up. */
   readonly nodes: Readonly<Record<string, readonly Series[]>>
@@ -50,6 +56,8 @@ const measuredRounds = 9
 const rounds = warmUpRounds + measuredRounds
 /** The minimum success rate. Faults cause failures, but a mostly failing load proves nothing. */
 const leastSuccessShare = 0.8
+/** After this long, each buffer has either filled or is listed with its ceiling. */
+const conclusiveMs = 60 * 60_000
 
 /**
  * Runs the soak on a temporary cluster, which is always deleted afterwards. Rejects with CANCELLED,
@@ -100,6 +108,7 @@ async function runRounds(
   const faults = Object.entries(soakFaults)
   const sizes: NodeSize[][] = []
   const quietLogBytes: number[] = []
+  const cpu = new CpuMeter({ nodes: () => cluster.processes().map(({ pid }) => pid) })
   for (let round = 0; round < rounds; round++) {
     const [name, inject] = faults[round % faults.length]!
     onProgress(
@@ -112,6 +121,7 @@ async function runRounds(
     await pause(halfRoundMs, signal)
     signal.throwIfAborted()
     await load.pause()
+    cpu.look()
     if (round < warmUpRounds) continue
     quietLogBytes.push(logBytes(cluster) - beforeBytes)
     sizes.push(await measureNodes(cluster, signal))
@@ -124,18 +134,38 @@ async function runRounds(
     measuredNodes.map((id, i) => [id, seriesOf(sizes.map(all => all[i]!))])
   )
   const facts = { operations: load.counts, nodes, quietLogBytes }
-  const problems = [...problemsOf(facts)]
-  return { ok: problems.length === 0, problems, ...facts }
+  return judgeSoak(facts, { durationMs, wasSaturated: isSaturated(cpu.use()) })
 }
 
-function* problemsOf({
-  operations,
-  nodes,
-  quietLogBytes
-}: Omit<SoakReport, 'ok' | 'problems'>): Generator<string> {
-  for (const [node, series] of Object.entries(nodes)) {
-    for (const problem of series.flatMap(one => problemOf(one) ?? [])) yield `${node}: ${problem}`
+type SoakFacts = Pick<SoakReport, 'operations' | 'nodes' | 'quietLogBytes'>
+
+interface Conditions {
+  readonly durationMs: number
+  readonly wasSaturated: boolean
+}
+
+/** Gives the verdict. Only a finding that the conditions cannot explain fails the soak. */
+export function judgeSoak(facts: SoakFacts, { durationMs, wasSaturated }: Conditions): SoakReport {
+  const problems: string[] = []
+  const undecided: string[] = []
+  for (const [node, series] of Object.entries(facts.nodes)) {
+    for (const one of series) {
+      const problem = problemOf(one)
+      if (problem === undefined) continue
+      const mayBeBuffer = one.unit === 'bytes' && one.ceilingBytes === undefined
+      if (!mayBeBuffer || durationMs >= conclusiveMs) problems.push(`${node}: ${problem}`)
+      else undecided.push(`${node}: ${problem}; a soak of an hour shows whether it is a leak`)
+    }
   }
+  for (const problem of problemsOfLoad(facts)) {
+    if (wasSaturated) undecided.push(`${problem}; the machine was saturated`)
+    else problems.push(problem)
+  }
+  const verdict = problems.length > 0 ? 'fail' : undecided.length > 0 ? 'inconclusive' : 'pass'
+  return { ok: verdict === 'pass', verdict, problems, undecided, ...facts }
+}
+
+function* problemsOfLoad({ operations, quietLogBytes }: SoakFacts): Generator<string> {
   // Fail only if the logs grew in every round, as they would with a line per request. A busy
   // machine can cause an election in some rounds.
   if (Math.min(...quietLogBytes) > 0) yield 'the logs grew in every round while there was no fault'

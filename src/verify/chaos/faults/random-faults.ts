@@ -79,7 +79,7 @@ export function scenarioText(scenario: Scenario): string {
     const fields = { do: fault.do, ...changedFields(fault, plainFault(fault.do)) }
     return `  - ${stringify(fields, { collectionStyle: 'flow', lineWidth: 0 })}`
   })
-  return `${stringify(head)}faults:\n${lines.join('')}`
+  return `${stringify(head)}faults:${lines.length === 0 ? ' []' : ''}\n${lines.join('')}`
 }
 
 function changedFields<T extends object>(value: T, defaults: T): object {

@@ -138,7 +138,7 @@ const findingsMax = 3
 const causes = ['processes', 'durability', 'recovery', 'carried-out', 'recipients']
 
 /** Sorts failed checks. Missed deadlines come last, because a busy machine can cause them. */
-function byImportance(failed: readonly ReportCheck[]): ReportCheck[] {
+export function byImportance(failed: readonly ReportCheck[]): ReportCheck[] {
   const rank = ({ name, timeLimit }: ReportCheck): number =>
     causes.includes(name) ? causes.indexOf(name) : causes.length + (timeLimit ? 1 : 0)
   return failed.toSorted((a, b) => rank(a) - rank(b))
