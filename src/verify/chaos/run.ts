@@ -537,7 +537,7 @@ class ChaosRun {
     // Do not transfer leadership on an existing cluster, where only its operators choose the
     // leaders.
     const control = lasting ? undefined : cluster.control
-    return this.#unlessStopped(readEachReplica(traffic, control, settleMs))
+    return this.#unlessStopped(readEachReplica(traffic, control, settleMs, this.#options.signal))
   }
 
   #reportEvent(event: string): void {

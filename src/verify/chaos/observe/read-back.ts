@@ -18,12 +18,14 @@ const retryMs = 500
  * becomes leader in turn, while new devices fetch everything.
  * @param control used to transfer leadership. If undefined, only the current leaders are read.
  * @param withinMs timeout for each hand-over, and for devices that make no progress.
+ * @param signal ends the hand-overs, which would otherwise keep an interrupted drill running.
  * @returns what could not be read, as text. Stops after the first replica with missing messages.
  */
 export async function readEachReplica(
   traffic: ReadBack,
   control: ClusterControl | undefined,
-  withinMs: number
+  withinMs: number,
+  signal: AbortSignal
 ): Promise<string[]> {
   if (control === undefined) return traffic.byNewDevices('r1', withinMs)
   const failed: string[] = []
@@ -34,7 +36,10 @@ export async function readEachReplica(
       set,
       replica: voters[turn % voters.length]!
     }))
-    const refused = await Promise.all(leaders.map(leader => handOver(control, leader, withinMs)))
+    const refused = await Promise.all(
+      leaders.map(leader => handOver(control, leader, withinMs, signal))
+    )
+    if (signal.aborted) break
     const missing = await traffic.byNewDevices(`r${turn + 1}`, withinMs)
     if (missing.length > 0) {
       const led = leaders.map(({ set, replica }) => `replica ${replica} led ${set}`)
@@ -50,12 +55,19 @@ export async function readEachReplica(
 async function handOver(
   control: ClusterControl,
   { set, replica }: { readonly set: string; readonly replica: number },
-  withinMs: number
+  withinMs: number,
+  signal: AbortSignal
 ): Promise<string[]> {
   const attempt = () => new ReplicaOperator(control).handOver(set, replica)
   const retries = Number.POSITIVE_INFINITY
   try {
-    await pRetry(attempt, { retries, maxRetryTime: withinMs, minTimeout: retryMs, factor: 1 })
+    await pRetry(attempt, {
+      retries,
+      maxRetryTime: withinMs,
+      minTimeout: retryMs,
+      factor: 1,
+      signal
+    })
     return []
   } catch (error) {
     return [`replica ${replica} of ${set} was not read: ${failureText(error)}`]
