@@ -16,6 +16,9 @@ interface SoakCommandOptions extends JsonOptions {
   readonly report?: string
 }
 
+/** A round takes minutes, so the progress line also shows the elapsed time at this interval. */
+const progressMs = 8_000
+
 const endings = {
   pass: { exitCode: exitCodes.done, text: 'passed: no node leaks resources' },
   fail: { exitCode: exitCodes.refused, text: 'failed' },
@@ -39,14 +42,19 @@ export function configureSoak(command: Command): void {
   command.action(async ({ minutes, report: reportDirectory, json }: SoakCommandOptions) => {
     const { runSoak } = await import('@ringset/verify/soak/soak.ts')
     if (reportDirectory !== undefined) makeReportFolder(reportDirectory)
-    const report = await withProgress('Ctrl-C cancels', (line, signal) =>
-      runSoak({
-        durationMs: minutes * 60_000,
-        reportDirectory,
-        signal,
-        onProgress: text => line.show(text)
-      })
-    )
+    const report = await withProgress('Ctrl-C cancels', (line, signal) => {
+      const startMs = performance.now()
+      let step = ''
+      const show = (): void =>
+        line.show(`${step}, ${Math.round((performance.now() - startMs) / 1_000)} s`)
+      const timer = setInterval(show, progressMs)
+      const onProgress = (text: string): void => {
+        step = text
+        show()
+      }
+      const soak = runSoak({ durationMs: minutes * 60_000, reportDirectory, signal, onProgress })
+      return soak.finally(() => clearInterval(timer))
+    })
     process.exitCode = endings[report.verdict].exitCode
     if (json) printJson(report)
     else for (const line of reportLines(report)) print(line)
