@@ -5,4 +5,4 @@ seconds: 30
 sets: 1
 faults:
   - { do: nearlyFullDisk, target: leader of s1, at: 3, seconds: 8 }
-  - { do: nearlyFullDisk, target: leader of s1, at: 17, seconds: 8 }
+  - { do: nearlyFullDisk, target: leader of s1, at: 17, seconds: 10 }

@@ -1,7 +1,7 @@
 name: gateway-freeze
 topic: processes
 about: A gateway is frozen for longer than its lease.
-seconds: 22
-leastSeconds: 22
+seconds: 26
+leastSeconds: 26
 faults:
-  - { do: pause, target: transfer of any, at: 1, seconds: 13 }
+  - { do: pause, target: transfer of any, at: 1, seconds: 20 }

@@ -11,6 +11,6 @@ workload:
   groups: 30
   groupOperationsPerSecond: 20
 faults:
-  - { do: kill, target: leader of any, at: 10, every: 40, times: 3, seconds: 2 }
+  - { do: kill, target: leader of any, at: 10, every: 40, times: 3, seconds: 10 }
   - { do: kill, target: transfer of any, at: 30, every: 40, times: 3, seconds: 2 }
   - { do: addSet, at: 35 }

@@ -1,7 +1,7 @@
 name: logic-crash-storm
 topic: processes
 about: Logic processes are killed one after the other and all at once.
-seconds: 25
+seconds: 33
 sets: 1
 layout: apart
 faults:
@@ -9,5 +9,5 @@ faults:
   - { do: kill, target: node s1-l1, at: 14, seconds: 1 }
   - { do: kill, target: node s1-l2, at: 14, seconds: 1 }
   - { do: kill, target: logic of any, at: 18, seconds: 0.5 }
-  - { do: kill, target: logic of any, at: 21, seconds: 0.5 }
+  - { do: kill, target: logic of any, at: 21, seconds: 10 }
 expect: { errors: 0 }

@@ -4,4 +4,4 @@ about: All replicas of a set start from stale data directories, and then from th
 seconds: 40
 leastSeconds: 40
 faults:
-  - { do: rollBack, target: all of s2, at: 3, seconds: 5 }
+  - { do: rollBack, target: all of s2, at: 3, seconds: 10 }

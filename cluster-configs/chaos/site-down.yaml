@@ -1,13 +1,13 @@
 name: site-down
 topic: outages
 about: One of three distant sites fails.
-seconds: 32
-leastSeconds: 32
+seconds: 38
+leastSeconds: 38
 byNameOnly: true
 roundTripMs: 150
 workload: { users: 24, messagesPerSecond: 50 }
 faults:
-  - { do: kill, target: zone a, at: 20, seconds: 8 }
+  - { do: kill, target: zone a, at: 20, seconds: 14 }
 expect:
   ackMs: 2s
   deliveryMs: 3s

@@ -26,6 +26,7 @@ import {
 } from '@ringset/verify/chaos/report/report-words.ts'
 import { pathCells, pathColumns } from '@ringset/verify/chaos/report/sites.ts'
 import type { SuiteReport } from '@ringset/verify/chaos/suite.ts'
+import { ledgerCells, ledgerColumns } from '@ringset/verify/traffic/ledger/ledger.ts'
 
 /** The documented fields of the JSON output: the report without its time series. */
 export function contractOf(report: ChaosReport): object {
@@ -39,6 +40,7 @@ export function contractOf(report: ChaosReport): object {
     safety: report.safety,
     time: report.time,
     claims: report.claims,
+    ledger: report.ledger,
     checks: checks.map(({ name, ok, detail, examples, timeLimit = false }) => {
       return { name, ok, detail, examples, timeLimit }
     }),
@@ -112,8 +114,7 @@ const findingIndent = ' '.repeat('unknown  '.length)
  * Prints a finding. It may quote JSON or a program's output, so words longer than a line are broken
  * too.
  */
-function printFinding(head: string, text: string): void {
-  const indent = `${findingIndent}  `
+function printFinding(head: string, text: string, indent = `${findingIndent}  `): void {
   const longWord = new RegExp(`[^ ]{${columnsOf() - indent.length}}(?=[^ ])`, 'gu')
   print(wrap(head + clean(text).replaceAll(longWord, '$& '), columnsOf(), indent).join('\n'))
 }
@@ -149,8 +150,12 @@ export function printReport(report: ChaosReport, isVerbose: boolean): void {
   const { messages, recoveryMs, impact, faults } = report
   printChecks(report, isVerbose)
   print()
-  for (const { result, text } of report.claims) printText(`${result}: ${text}`)
+  for (const { result, text, evidence } of report.claims) {
+    printText(`${result}: ${text}`)
+    printFinding('  ', evidence, '  ')
+  }
   print()
+  printTable(ledgerColumns, report.ledger.map(ledgerCells))
   for (const { action, nodes, target, from, to } of faults) {
     if (action !== 'external') continue
     printText(clean(`${nodes.join(', ')} ${target} from ${from.toFixed(1)} to ${to.toFixed(1)} s`))

@@ -90,6 +90,8 @@ export const brokenBuilds: readonly BrokenBuild[] = [
   build('brief-set-down.yaml', 'reads-from-copy', ['reads']),
   build('brief-set-down.yaml', 'backlog-reversed', ['sending-order'], reversesBacklog),
   build('many-moves.yaml', 'takes-unasked', ['ownership', 'reassigned', 'loss', 'settled']),
+  { ...build('few-moves.yaml', 'keys-left-behind', ['moved-data']), alsoFails: ['retries'] },
+  build('few-moves.yaml', 'ban-left-behind', ['moved-data']),
   build('busy-users.yaml', 'memory-leak', ['memory'], leaksMemory),
   build('everyday.yaml', 'acks-crossed', ['reassigned']),
   build('everyday.yaml', 'wrong-sender', ['phantoms', 'reassigned']),
@@ -117,7 +119,8 @@ export function buildNamed(name: string): Pick<BrokenBuild, 'tamper'> {
  * too. `settled` has no deadline: it waits as long as there is progress.
  */
 export function breaksSafety({ noticedBy, alsoFails = [] }: BrokenBuild): boolean {
-  const safetyChecks: readonly string[] = [...judgeNames, 'sending-order', 'durability']
+  const ofDrill = ['sending-order', 'durability', 'retries', 'moved-data']
+  const safetyChecks: readonly string[] = [...judgeNames, ...ofDrill]
   const checks = [...noticedBy, ...alsoFails].filter(check => check !== 'settled')
   return checks.length > 0 && checks.every(check => safetyChecks.includes(check))
 }

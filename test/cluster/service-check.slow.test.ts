@@ -1,13 +1,18 @@
+import { compileTable } from '@ringset/routing-table/compile-table.ts'
+import type { TableView } from '@ringset/routing-table/table-view.ts'
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest'
+import { Ledger } from '../../src/verify/traffic/ledger/ledger.ts'
 import { ServiceCheck } from '../../src/verify/traffic/service-check/service-check.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
 describe('a service check that has found many delays', () => {
   let cluster: TestCluster
   let check: ServiceCheck
+  let table: TableView
 
   beforeAll(async () => {
     cluster = await TestCluster.startSmall()
+    table = compileTable(await cluster.cluster.control.any(node => node.table()))
   })
   afterEach(async () => {
     vi.useRealTimers()
@@ -25,7 +30,10 @@ describe('a service check that has found many delays', () => {
       setOf: () => 's1',
       others: ['one', 'another'],
       earlier: Array(20).fill('a device was not connected within 6 s'),
-      onUser: () => {},
+      ledger: new Ledger(),
+      table: () => table,
+      willMove: () => true,
+      onName: () => {},
       signal: new AbortController().signal
     })
   }
@@ -34,6 +42,7 @@ describe('a service check that has found many delays', () => {
     check = delayedCheck('slow-')
     await check.prepare()
     expect(check.isCut).toBe(false)
+    expect([...check.kept.unstored]).toEqual([])
   })
 
   it('skips its steps if the cluster hangs', async () => {

@@ -65,7 +65,7 @@ it('does not pass if a claim had no data', () => {
     one.name === 'presence' ? { ...one, judged: 0 } : one
   )
   expect(textOf({ judgement: { ...judgement, checks } })).toMatch(
-    /^unknown +presence: not tested.*^not tested: Lookups find.*safety: inconclusive/ms
+    /^unknown +presence: not tested.*^not tested: A lookup that.*safety: inconclusive/ms
   )
 })
 

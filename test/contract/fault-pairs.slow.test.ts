@@ -27,6 +27,7 @@ import {
   type ScenarioFault,
   scenarioSchema
 } from '../../src/verify/chaos/scenario.ts'
+import { Ledger } from '../../src/verify/traffic/ledger/ledger.ts'
 import { sample } from '../support/sample.ts'
 
 const plain = scenarioSchema.parse({ name: 'pair', sets: 1, arbiters: 1 })
@@ -131,6 +132,7 @@ async function run(faults: ScenarioFault[], refuses = (_: Request) => false) {
   }
   fillDisk()
   const schedule = new FaultSchedule({
+    records: { ledger: new Ledger() },
     arena: { cluster, processes: cluster, changes: new OpenChanges() } as unknown as Arena,
     scenario: { ...plain, faults },
     random: new Prng(1),

@@ -198,7 +198,7 @@ function ofOwnership(change: (ownership: Ownership) => void): Tampering {
 
 /** Switches off the comparison at the handover, so that a check of the users' view must notice. */
 function ofReads(world: object, change: (read: Read) => Read): Tampering {
-  ;(world as World).slotWatch.comparesRows = false
+  if ('slotWatch' in world) (world as World).slotWatch.comparesRows = false
   return {
     packet: sent =>
       sent.kind === 'SLOT_READ_OK' ? { ...sent, payload: change(sent.payload) } : sent

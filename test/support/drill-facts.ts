@@ -90,6 +90,10 @@ export function facts(change: Partial<RunFacts> = {}): RunFacts {
     healedMs: 10_000,
     samples: traffic(6_000, 6_200, 12_000),
     errors: new Map([['TIMEOUT', 2]]),
+    ledger: [
+      { kind: 'send a message', ok: 1_100, failed: 0, unknown: 2 },
+      { kind: 'look up users', ok: 1, failed: 0, unknown: 0 }
+    ],
     faults: [kill],
     outcomes: [],
     failStops: [],

@@ -306,7 +306,9 @@ function names(text: string): string[] {
 function listScenarios(json: boolean): void {
   const scenarios = shippedScenarios()
   if (json) {
-    printJson(scenarios.map(scenario => ({ ...scenario, claims: claimsOf(scenario) })))
+    const claims = (scenario: Scenario) =>
+      claimsOf(scenario).map(({ text, checks }) => ({ text, checks }))
+    printJson(scenarios.map(scenario => ({ ...scenario, claims: claims(scenario) })))
     return
   }
   const textsOf = (scenario: Scenario): string[] => claimsOf(scenario).map(({ text }) => text)

@@ -72,6 +72,7 @@ import type { Translator } from '#host/node-feature.ts'
 import type { HookService } from '#services/adapters/hooks/hooks.ts'
 import { GatewayLoads } from '#services/entry/gateway-loads.ts'
 import { type ForwardedProtocol, Forwarder } from '#services/foundation/devices/forwarder.ts'
+import { drillLimits } from '../config/rules/drill-limits.ts'
 import { OutputGate } from './backup/output-gate.ts'
 import { reportTakeover } from './backup/report-takeover.ts'
 import { NodeDirectory } from './control/node-directory.ts'
@@ -321,7 +322,8 @@ class RoleBuilder implements NodeRoles {
         isolatesTenants: config.cluster.isolateTenants,
         storedBytesPerUser: config.limits.storedBytesPerUser,
         retention: config.retention,
-        devices: config.devices
+        devices: config.devices,
+        ...drillLimits(config)?.router
       })),
       events: settings.derive(() => ({
         keepMs: config.events.keepMs,
@@ -578,7 +580,7 @@ class RoleBuilder implements NodeRoles {
       random: new Prng(bootId, `raft ${self.endpoint}`),
       log: logWith(log, { group }),
       metrics,
-      trim: { trailingEntries, trailingBytes },
+      trim: { trailingEntries, trailingBytes, ...drillLimits(config)?.trim },
       reluctant: () => disk.low,
       isDrained: id => isDrainedReplica(keeper.view().table, setId, id),
       roundTripMs: id => network.roundTripMs(`${group}/${id}`),

@@ -22,6 +22,7 @@ import { FaultSchedule } from './faults/fault-schedule.ts'
 import { putBack } from './faults/put-back.ts'
 import { gatewaysOn } from './faults/targets.ts'
 import { firstRate, measureRoom, withFewerUsers } from './fit-load.ts'
+import { movableSlots } from './moving-slots.ts'
 import { ClusterWatch } from './observe/cluster-watch.ts'
 import { CpuMeter, lookEveryMs } from './observe/cpu-usage.ts'
 import { externalFaults } from './observe/external-faults.ts'
@@ -144,10 +145,18 @@ class ChaosRun {
       random: new Prng(seed, 'faults'),
       leaders,
       roll,
+      records: {
+        ledger: this.#history.ledger,
+        contents: {
+          slots: () => [...(this.#serviceCheck?.kept.slots ?? []), ...this.#workload!.busySlots],
+          write: (slots, until) => this.#serviceCheck?.writeTo(slots, until)
+        }
+      },
       signal,
       onEvent: event => this.#reportEvent(event),
       onHit: ({ ledGroups, nodes, sets }) => {
         this.#workload?.flood(sets, scenario.workload.flood)
+        this.#workload?.burst(sets)
         if (scenario.expect.firstAckMs === undefined) return
         const lost = nodes.flatMap(node => gatewaysOn(node, arena.cluster.config))
         for (const set of ledGroups) this.#workload?.probe(set, lost)
@@ -354,11 +363,12 @@ class ChaosRun {
     this.#features = new Features({
       ...shared,
       entries,
+      ledger: history.ledger,
       invite: async uid => (await control.api.inviteAccount({ uid })).code,
       setOf: key => workload.setOf(key)
     })
     await this.#features.prepare()
-    this.#serviceCheck = workload.serviceCheck(signal)
+    this.#serviceCheck = workload.serviceCheck(signal, movableSlots(scenario, shared.table.table!))
     await this.#serviceCheck?.prepare()
     if (!signal.aborted) {
       const vanishing = this.#serviceCheck?.vanishingUsers ?? []
@@ -466,6 +476,7 @@ class ChaosRun {
       this.#progress.enter('healing')
       await this.#heal()
       this.#healedMs = performance.now()
+      workload.sendToGroups()
       await this.#wait(finalLoadMs)
     } finally {
       loaded.abort()
@@ -593,6 +604,8 @@ class ChaosRun {
       lookups: this.#presence?.lookups.filter(({ atMs }) => atMs >= startMs && atMs < endMs),
       layout: layoutOf(cluster.config),
       errors: new Map(workload?.errors),
+      ledger: this.#history.ledger.rows(),
+      burst: workload?.burstSamples ?? [],
       attempts: [...(workload?.groupMessages ?? []), ...(features?.samples ?? [])].filter(
         operation => operation.atMs >= startMs
       ),

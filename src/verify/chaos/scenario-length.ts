@@ -30,8 +30,9 @@ export function shortened(scenario: Scenario, wantedSeconds: number): Scenario {
   if (factor >= 1 || scenario.untilDone) return scenario
   const faults = scenario.faults.map(fault => {
     const { at, every, seconds: lasts } = fault
-    if (at !== undefined) return { ...fault, at: at * factor, seconds: lasts * factor }
-    return { ...fault, every: Math.min(every!, Math.max(lasts, seconds / 2)) }
+    if (every === undefined) return { ...fault, at: at! * factor, seconds: lasts * factor }
+    if (at !== undefined) return { ...fault, at: at * factor }
+    return { ...fault, every: Math.min(every, Math.max(lasts, seconds / 2)) }
   })
   return { ...scenario, seconds, faults }
 }

@@ -31,8 +31,6 @@ interface GroupTrafficOptions {
   readonly history: HistoryRecorder
   readonly random: Prng
   readonly prefix: string
-  /** Error code → number of operations. */
-  readonly errors: Map<string, number>
   readonly onName: OnName
   clientOf(uid: string): BasicClient
   setOf(key: string): string
@@ -40,6 +38,8 @@ interface GroupTrafficOptions {
 
 const namesTried = 50
 const firstMembers = 20
+/** This many groups lose and gain a member in any case, because a low rate may never get to it. */
+const scriptedGroups = 4
 /** Out of this many operations, one changes a membership and one moves a read cursor. */
 const operationsPerChange = 10
 /**
@@ -56,6 +56,8 @@ export class GroupTraffic {
   /** By user and session: the highest read cursor that was requested, and the number of joins. */
   readonly #readMax = new Map<string, number>()
   readonly #joins = new Map<string, number>()
+  /** By user and session: the memberships that were ever asked to change. */
+  readonly #unsteady = new Set<string>()
   #uids: readonly string[] = []
   #count = 0
 
@@ -78,13 +80,33 @@ export class GroupTraffic {
       this.#groups.set(group.session, group)
       const members = Array.from({ length: firstMembers }, () => uids[random.below(uids.length)]!)
       const history = i % 3 === 0 ? 'all' : 'joined'
-      this.#changed(group, await clientOf(owner).group(name).create({ members, history }))
+      const created = clientOf(owner).group(name).create({ members, history })
+      await this.#changed(group, members, created)
+      if (i < scriptedGroups) await this.#replaceMember(group, members)
     }
+  }
+
+  /** Sends a message to the first groups, which shows whether their rosters are still right. */
+  async sendToEach(): Promise<void> {
+    const groups = [...this.#groups.values()].slice(0, scriptedGroups)
+    await Promise.allSettled(groups.map(group => this.#send(group, group.owner, undefined)))
+  }
+
+  async #replaceMember(group: Group, members: readonly string[]): Promise<void> {
+    const others = this.#uids.filter(uid => uid !== group.owner)
+    const leaving = others.find(uid => members.includes(uid))
+    const joining = others.find(uid => !members.includes(uid))
+    if (leaving !== undefined) await this.#request(group, 'remove', leaving)
+    if (joining !== undefined) await this.#request(group, 'add', joining)
+  }
+
+  get names(): string[] {
+    return [...this.#groups.values()].map(({ name }) => name)
   }
 
   /** Runs one random operation in a random group. */
   async operate(): Promise<void> {
-    const { random, errors, clientOf } = this.#options
+    const { random, clientOf } = this.#options
     const group = [...this.#groups.values()][random.below(this.#groups.size)]!
     const members = [...group.members].filter(([, { isMember }]) => isMember).map(([uid]) => uid)
     const uid = members[random.below(members.length || 1)] ?? group.owner
@@ -95,10 +117,8 @@ export class GroupTraffic {
         this.#readMax.set(`${uid} ${group.session}`, group.latest)
         clientOf(uid).markRead(group.session, group.latest)
       } else await this.#send(group, uid, members[random.below(members.length || 1)])
-    } catch (error) {
-      const code = codeOf(error)
-      // Do not count NOT_MEMBER, because the sender may have been removed in the meantime.
-      if (code !== 'NOT_MEMBER') errors.set(code, (errors.get(code) ?? 0) + 1)
+    } catch {
+      // The ledger has the error.
     }
   }
 
@@ -175,7 +195,6 @@ export class GroupTraffic {
     const sets = [setOf(uid), this.#homeOf(group.name)]
     const atMs = performance.now()
     const record = (error?: string): void => {
-      if (error === 'NOT_MEMBER') return
       this.samples.push({
         name: 'send to a group',
         sets,
@@ -185,32 +204,46 @@ export class GroupTraffic {
       })
     }
     const sent = clientOf(uid).send({ group: group.name }, content, { timeoutMs })
-    sent.then(
-      () => record(),
-      error => record(codeOf(error))
-    )
-    const { msgid } = await sent
+    const { msgid } = await sent.catch(error => {
+      // The sender may have been removed in the meantime.
+      const isFormer =
+        codeOf(error) === 'NOT_MEMBER' && this.#unsteady.has(`${uid} ${group.session}`)
+      history.ledger.addError(isFormer ? 'send as a former member' : 'send to a group', error)
+      if (!isFormer) record(codeOf(error))
+      throw error
+    })
+    history.ledger.add('send to a group', 'ok')
+    record()
     group.latest = Math.max(group.latest, msgid)
     history.add(uid, 'ok', 'group.result', group.session, { uid, id, msgid })
   }
 
   async #change(group: Group, member: string): Promise<void> {
-    const { random, clientOf } = this.#options
-    const calls = clientOf(group.owner).group(group.name)
+    const { random } = this.#options
     const other = this.#uids[random.below(this.#uids.length)]!
     const joins = this.#joins.get(`${other} ${group.session}`) ?? 0
     if (random.below(2) === 0 && joins < joinsMax) {
       this.#joins.set(`${other} ${group.session}`, joins + 1)
-      this.#changed(group, await calls.add([other], { timeoutMs }))
+      await this.#request(group, 'add', other)
     } else if (member !== group.owner) {
-      this.#changed(group, await calls.remove([member], { timeoutMs }))
+      await this.#request(group, 'remove', member)
     }
   }
 
-  #changed(group: Group, { msgid, changed }: GroupResult): void {
+  #request(group: Group, change: 'add' | 'remove', uid: string): Promise<void> {
+    const calls = this.#options.clientOf(group.owner).group(group.name)
+    this.#unsteady.add(`${uid} ${group.session}`)
+    return this.#changed(group, [uid], calls[change]([uid], { timeoutMs }))
+  }
+
+  /** @param named the users whose membership the request changes. */
+  async #changed(group: Group, named: string[], request: Promise<GroupResult>): Promise<void> {
+    const { history } = this.#options
+    const { msgid, changed } = await history.ledger.track('change a group', request)
     const { owner: uid, session } = group
+    const uids = named.filter(other => other !== uid)
     group.latest = Math.max(group.latest, msgid)
-    if (changed) this.#options.history.add(uid, 'ok', 'group.result', session, { uid, msgid })
+    if (changed) history.add(uid, 'ok', 'group.result', session, { uid, msgid, uids })
   }
 
   #record({ uid, deviceId, held }: GroupDevice, session: string, entry: GroupEntry): void {

@@ -5,6 +5,7 @@ import { eraMessages } from '@ringset/protocol/eras.ts'
 import { type Judgement, type JudgeName, judge } from '../check/check.ts'
 import { formatLine, type HistoryLine, type LineType, parseHistory } from '../check/history.ts'
 import { PresenceRecorder } from '../check/presence/presence-recorder.ts'
+import { Ledger } from './ledger/ledger.ts'
 
 /** Checks that have no data in a history of messages alone. */
 export const onlyMessages: readonly JudgeName[] = [
@@ -28,6 +29,8 @@ const showMsgids = ['send', 'receive', 'latest', 'history']
  */
 export class HistoryRecorder {
   readonly presence = new PresenceRecorder()
+  /** The outcomes of all operations, including those that have no line in the history. */
+  readonly ledger = new Ledger()
   /**
    * The newest era of the cluster before the traffic. A break from a later era indicates data loss.
    */

@@ -1,9 +1,15 @@
 import type { HistoryRecorder } from './history-recorder.ts'
 
-/** Records operations in the history, and counts their errors. */
+/** The name of an operation in the history → its kind in the ledger. */
+const kinds = {
+  send: 'send a message',
+  history: 'read history',
+  latest: 'read the latest msgid',
+  'sequence.next': 'reserve sequence numbers'
+} as const
+
+/** Records operations in the history and the ledger. */
 export class RecordedOperations {
-  /** Error code → number of operations. */
-  readonly errors = new Map<string, number>()
   readonly #history: HistoryRecorder
   /** The free lanes for each name. Each lane appears as a separate process in the history. */
   readonly #lanes = new Map<string, number[]>()
@@ -19,7 +25,7 @@ export class RecordedOperations {
    */
   async recorded<T>(
     who: string,
-    f: string,
+    f: keyof typeof kinds,
     key: string,
     request: unknown,
     work: () => Promise<T>,
@@ -31,10 +37,9 @@ export class RecordedOperations {
     this.#lanes.set(who, free)
     const process = `${who}#${lane}`
     try {
-      return await this.#history.operation(process, f, key, request, work, answerOf)
-    } catch (error) {
-      const { code = 'INTERNAL' } = error as { code?: string }
-      this.errors.set(code, (this.errors.get(code) ?? 0) + 1)
+      const done = this.#history.operation(process, f, key, request, work, answerOf)
+      return await this.#history.ledger.track(kinds[f], done)
+    } catch {
       return undefined
     } finally {
       free.push(lane)

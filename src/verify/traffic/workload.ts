@@ -10,7 +10,8 @@ import type { Outage } from './connection-log.ts'
 import { type Device, Devices } from './devices.ts'
 import { connectPatiently, Driver, longLivedToken, runMs, signInAll } from './driver.ts'
 import { GroupTraffic } from './group-traffic.ts'
-import { MessageBodies } from './message-bodies.ts'
+import { requestKinds } from './ledger/ledger.ts'
+import { MessageBodies, type MessageBody } from './message-bodies.ts'
 import { MessageLog } from './message-log.ts'
 import type { MessagePath, MessageSample, OperationSample, ReadSample } from './message-sample.ts'
 import { ReadBack } from './read-back.ts'
@@ -35,6 +36,8 @@ const promptLoginMs = 6_000
 const offlineMaxMs = 3_000
 const probeEveryMs = 60
 const probesMax = 20
+/** More messages than the 64 ids that a router remembers of a sender by default. */
+const burstMessages = 80
 /**
  * The times of a flood, from the start of the outage. It stays below a user's rate limit, and keeps
  * the outbox full for longer than the liveness rule allows.
@@ -61,6 +64,8 @@ export class Workload {
   readonly #bodies: MessageBodies
   readonly #backends: Backends | undefined
   readonly #messages = new MessageLog()
+  /** A burst has its own log, because its messages would distort the latencies. */
+  readonly #burst = new MessageLog()
   readonly #operations: RecordedOperations
   readonly #reads: RecordedReads
   readonly #driver = new Driver()
@@ -93,7 +98,6 @@ export class Workload {
       history,
       prefix,
       random: new Prng(options.seed, 'groups'),
-      errors: this.#operations.errors,
       onName,
       setOf: key => this.setOf(key),
       clientOf: uid => this.#devices.of(uid)[0]!.client
@@ -223,6 +227,35 @@ export class Workload {
   }
 
   /**
+   * Sends many messages at once to a conversation in one of these sets, so that a fault hits a full
+   * send window. The regular load has hardly two messages in flight in a conversation. Only the
+   * first call has an effect.
+   */
+  burst(sets: readonly string[]): void {
+    const path = this.#pairs.all().findLast(({ homeSet }) => sets.includes(homeSet))
+    if (path === undefined || this.#burst.count > 0 || this.#driver.signal.aborted) return
+    for (let i = 0; i < burstMessages; i++) {
+      const tiny = (number: number) => ({ type: 'text', body: Buffer.from(`${number}`) }) as const
+      this.#driver.track(this.#send(this.#burst, performance.now(), path, tiny).then(() => {}))
+    }
+  }
+
+  /** See `GroupTraffic.sendToEach`. */
+  sendToGroups(): void {
+    this.#driver.track(this.#groupTraffic.sendToEach())
+  }
+
+  get burstSamples(): MessageSample[] {
+    return this.#burst.samples()
+  }
+
+  /** The slots of a busy user and of a busy group. */
+  get busySlots(): number[] {
+    const keys = [this.#uids[0]!, ...this.#groupTraffic.names.slice(0, 1)]
+    return keys.map(key => this.#table.slotOf(key))
+  }
+
+  /**
    * Fills one user's outbox with messages to `count` groups that are homed in the failed sets. The
    * groups do not exist, so nothing is stored. The user's regular messages are judged as always.
    */
@@ -296,7 +329,7 @@ export class Workload {
 
   /** Error code → number of operations. */
   get errors(): ReadonlyMap<string, number> {
-    return this.#operations.errors
+    return this.#options.history.ledger.errorsOf(requestKinds)
   }
 
   /** Periods in which devices had no gateway. */
@@ -338,8 +371,9 @@ export class Workload {
 
   /**
    * Creates the service check. Returns undefined if there is no secret to sign its users' tokens.
+   * @param willMove see `KeptDataOptions`.
    */
-  serviceCheck(signal: AbortSignal): ServiceCheck | undefined {
+  serviceCheck(signal: AbortSignal, willMove: (slot: number) => boolean): ServiceCheck | undefined {
     const { config, secret, credential, prefix = '' } = this.#options
     if (secret === undefined || credential === undefined) return undefined
     const { sender, receiver } = this.#pairs.all()[0]!
@@ -357,7 +391,10 @@ export class Workload {
       setOf,
       others,
       earlier,
-      onUser: uid => this.#options.onName?.('user', uid),
+      willMove,
+      table: () => this.#table,
+      ledger: this.#options.history.ledger,
+      onName: (kind, name) => this.#options.onName?.(kind, name),
       signal
     })
   }
@@ -382,11 +419,26 @@ export class Workload {
   }
 
   async #sendOne(dueMs: number, path = this.#pairs.next(this.#random)): Promise<void> {
+    const sent = await this.#send(this.#messages, dueMs, path, number => this.#bodies.next(number))
+    if (sent === undefined) return
+    this.acked++
+    const reader = this.#reads.readerAfter(sent.number, path)
+    if (reader === undefined) return
+    await this.#reads.byUser(this.#devices.of(reader)[0]!.client, path.session, sent.msgid)
+  }
+
+  /** Resolves with undefined if the message was not acknowledged. */
+  async #send(
+    log: MessageLog,
+    dueMs: number,
+    path: MessagePath,
+    bodyOf: (number: number) => MessageBody
+  ): Promise<{ number: number; msgid: number } | undefined> {
     const { session, sender } = path
     const { client } = this.#devices.of(sender)[0]!
     const number = ++this.#count
-    const row = this.#messages.add(path, number, dueMs)
-    const { type, body } = this.#bodies.next(number)
+    const row = log.add(path, number, dueMs)
+    const { type, body } = bodyOf(number)
     const sent = await this.#operations.recorded(
       sender,
       'send',
@@ -395,12 +447,10 @@ export class Workload {
       () => client.send({ session }, body, { type }),
       ({ msgid, duplicate }) => ({ msgid, duplicate })
     )
-    if (sent === undefined) return this.#messages.failed(row, performance.now())
-    this.#messages.acked(row, performance.now(), sent.msgid)
-    this.acked++
+    if (sent === undefined) return void log.failed(row, performance.now())
+    log.acked(row, performance.now(), sent.msgid)
     this.#devices.raise(session, sent.msgid)
-    const reader = this.#reads.readerAfter(number, path)
-    if (reader) await this.#reads.byUser(this.#devices.of(reader)[0]!.client, session, sent.msgid)
+    return { number, msgid: sent.msgid }
   }
 
   /** Reads a random conversation. Its home set may be unavailable. */

@@ -81,6 +81,9 @@ describe.skipIf(process.platform !== 'linux')('a chaos drill', () => {
     )
     expect(details.get('program')).toBe('the program exited with code 0')
     expect(details.get('program-users')).toContain('stored once, and received once in order')
+    expect(details.get('moved-data')).toMatch(
+      /2 bans, 2 groups, 5\d\d group members, \d{3} idempotency keys/
+    )
     expect(verdict.acked).toBeGreaterThan(100)
     expect(verdict.processors.busyShare).toBeGreaterThan(0)
     expect(verdict.recoveryMs.kill.firstAck.count).toBeGreaterThan(0)

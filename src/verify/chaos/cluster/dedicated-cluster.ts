@@ -9,6 +9,7 @@ import type { RunningCluster } from '@ringset/operations/launch/running-cluster.
 import { KeyOperator } from '@ringset/operations/operators/key-operator.ts'
 import { hopFolderVariable } from '@ringset/protocol/content/message-hop.ts'
 import { usualScopes } from '@ringset/routing-table/api-keys.ts'
+import { drillLimitsVariable } from '@ringset/server/config/rules/drill-limits.ts'
 import { readSecrets } from '@ringset/server/config/secrets.ts'
 import { busyShareOver } from '../../traffic/calibration.ts'
 import { longLivedToken } from '../../traffic/driver.ts'
@@ -75,7 +76,10 @@ export async function withDedicatedCluster<T>(
       isTemporary: onKept === undefined,
       signal,
       ...(busyShare <= othersBusyShare && { niceness: nodeNiceness }),
-      ...(reportDirectory && { variables: { [hopFolderVariable]: newHopFolder(reportDirectory) } }),
+      variables: {
+        ...(config === undefined && { [drillLimitsVariable]: `${logEntries(scenario)}` }),
+        ...(reportDirectory && { [hopFolderVariable]: newHopFolder(reportDirectory) })
+      },
       onStarted: started => {
         cluster = started
       }
@@ -95,6 +99,11 @@ export async function withDedicatedCluster<T>(
     if (isKept) onKept?.(directory)
     else rmSync(directory, { recursive: true, force: true })
   }
+}
+
+/** A log of about three seconds suffices for a quick restart. Longer faults need a snapshot. */
+function logEntries({ workload }: Scenario): number {
+  return Math.max(128, Math.ceil(3 * workload.messagesPerSecond))
 }
 
 /** Throws DRILL_UNABLE for mutually exclusive faults, and USAGE. */

@@ -3,6 +3,7 @@ import { RingsetError } from '@ringset/base/errors.ts'
 import type { Prng } from '@ringset/base/prng.ts'
 import { pause } from '@ringset/base/wait.ts'
 import { waitForSpareCpu } from '../../traffic/calibration.ts'
+import type { Ledger } from '../../traffic/ledger/ledger.ts'
 import type { Arena, DrillCluster } from '../cluster/arena.ts'
 import { failureText } from '../failure-text.ts'
 import type { FaultRecord } from '../report/recovery.ts'
@@ -25,7 +26,7 @@ import {
 import { type FailStop, FaultInjector } from './fault-injector.ts'
 import { type FaultTexts, textOfOperation, textsOfFault } from './fault-texts.ts'
 import { LeasedFaults } from './leased-faults.ts'
-import { OperatorActions, type RollWork } from './operations.ts'
+import { OperatorActions, type RollWork, type SlotContents } from './operations.ts'
 import { RemoteInjector } from './remote-injector.ts'
 import {
   drawn,
@@ -55,6 +56,7 @@ export interface FaultScheduleOptions {
   readonly random: Prng
   readonly leaders: Leaders
   readonly roll: RollWork
+  readonly records: { readonly ledger: Ledger; readonly contents?: SlotContents }
   /**
    * When aborted, the cluster is about to be deleted, so faults are not repaired unless the drill
    * is attached to an existing cluster.
@@ -121,7 +123,14 @@ export class FaultSchedule {
       : new RemoteInjector(cluster)
     const { signal } = this.#ended
     const over = options.signal
-    this.#operations = new OperatorActions({ ...arena, random, roll, signal, over })
+    this.#operations = new OperatorActions({
+      ...arena,
+      ...options.records,
+      random,
+      roll,
+      signal,
+      over
+    })
   }
 
   /** Nodes and links with an active fault. */

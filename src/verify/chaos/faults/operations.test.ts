@@ -3,6 +3,7 @@ import { Prng } from '@ringset/base/prng.ts'
 import { OpenChanges } from '@ringset/operations/launch/open-changes.ts'
 import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { describe, expect, it } from 'vitest'
+import { Ledger } from '../../traffic/ledger/ledger.ts'
 import { parseScenario } from '../scenario-files.ts'
 import { OperatorActions } from './operations.ts'
 import { putBack } from './put-back.ts'
@@ -56,6 +57,7 @@ function setUp(
   const stop = new AbortController()
   const changes = new OpenChanges()
   const actions = new OperatorActions({
+    ledger: new Ledger(),
     cluster: { control, config: { nodes: [] } } as never,
     processes: undefined,
     changes,
@@ -165,6 +167,7 @@ describe('a gateway that a drill drains', () => {
     const config = { nodes: [{ id: 'n1', roles: [{ role: 'transfer', id: 't1' }] }] }
     const changes = new OpenChanges()
     const actions = new OperatorActions({
+      ledger: new Ledger(),
       cluster: { control, config } as never,
       processes: undefined,
       changes,

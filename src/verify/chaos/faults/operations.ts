@@ -10,6 +10,7 @@ import { TransferOperator } from '@ringset/operations/operators/transfer-operato
 import { ZoneOperator } from '@ringset/operations/zones/zone-operator.ts'
 import { pinnedSlots } from '@ringset/routing-table/pins.ts'
 import { ownersOf } from '@ringset/routing-table/runs.ts'
+import type { Ledger } from '../../traffic/ledger/ledger.ts'
 import type { DrillCluster } from '../cluster/arena.ts'
 import type { ScenarioFault } from '../scenario.ts'
 import { drainedIn, undrain, undrainZones } from './put-back.ts'
@@ -32,7 +33,17 @@ export interface OperationRequest {
   readonly ledGroups: readonly string[]
 }
 
+/** The test data that `moveSlots` must carry along. */
+export interface SlotContents {
+  /** The slots that are moved first, because random slots are nearly all empty. */
+  slots(): readonly number[]
+  /** Changes the data in these slots until the signal is aborted. */
+  write(slots: readonly number[], until: AbortSignal): Promise<void> | undefined
+}
+
 interface OperatorActionsOptions {
+  readonly ledger: Ledger
+  readonly contents?: SlotContents
   readonly cluster: DrillCluster
   /** If undefined, supervisors restart the nodes, and sets cannot be added or removed. */
   readonly processes: RunningCluster | undefined
@@ -55,6 +66,9 @@ export class OperatorActions {
   readonly #over: AbortSignal
   readonly #sets: SetActions | undefined
   readonly #changes: OpenChanges
+  readonly #ledger: Ledger
+  readonly #contents: SlotContents | undefined
+  readonly #movedSlots = new Set<number>()
 
   constructor(options: OperatorActionsOptions) {
     const { cluster, processes, changes, random, roll, signal, over } = options
@@ -65,7 +79,9 @@ export class OperatorActions {
     this.#roll = roll
     this.#signal = signal
     this.#over = over
-    this.#sets = processes && new SetActions(processes, signal, over)
+    this.#ledger = options.ledger
+    this.#contents = options.contents
+    this.#sets = processes && new SetActions(processes, signal, over, options.ledger)
   }
 
   /**
@@ -148,9 +164,14 @@ export class OperatorActions {
     const resting = Array.from({ length: slotCount }, (_, slot) => slot).filter(
       slot => !pinned.has(slot) && !moves.some(move => move.slot === slot)
     )
+    const wanted = [...new Set(this.#contents?.slots())].filter(
+      slot => resting.includes(slot) && !this.#movedSlots.has(slot)
+    )
     const plan = []
     while (plan.length < count && resting.length > 0) {
-      const [slot] = resting.splice(this.#random.below(resting.length), 1) as [number]
+      const next = wanted.shift()
+      const at = next === undefined ? this.#random.below(resting.length) : resting.indexOf(next)
+      const [slot] = resting.splice(at, 1) as [number]
       const from = owners[slot]!
       const others = sets.filter(({ id }) => id !== from)
       plan.push({ slot, from, to: others[this.#random.below(others.length)]!.id })
@@ -158,7 +179,17 @@ export class OperatorActions {
     this.#changes.begin(plan.map(({ slot, from }) => ({ kind: 'slot', id: `${slot}`, home: from })))
     const operator = new SlotOperator(this.#cluster.control, undefined, this.#over)
     const how = { atOnce, perSecond, signal: this.#signal }
-    const { moved, aborted, seconds } = await operator.carry(plan, how)
+    const slots = plan.map(({ slot }) => slot)
+    const carried = new AbortController()
+    const writes = this.#contents?.write(slots, carried.signal)
+    const { moved, aborted, seconds } = await operator.carry(plan, how).finally(() => {
+      carried.abort()
+      return writes
+    })
+    for (const slot of slots) if (!aborted.includes(slot)) this.#movedSlots.add(slot)
+    this.#ledger.add('move a slot', 'ok', moved)
+    this.#ledger.add('move a slot', 'failed', aborted.length)
+    this.#ledger.add('move a slot', 'unknown', plan.length - moved - aborted.length)
     if (moved + aborted.length < plan.length) return undefined
     const text = `${moved} of ${plan.length} slots moved in ${seconds} s, ${aborted.length} aborted`
     // Moves may be aborted when leaders crash, but a drill in which no slot moves proves nothing.

@@ -5,6 +5,7 @@ import { freeSetId, newSetLayout } from '@ringset/operations/launch/set-layout.t
 import { type CarriedSlots, SetOperator } from '@ringset/operations/operators/set-operator.ts'
 import type { MovePace } from '@ringset/operations/operators/slot-operator.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
+import type { Ledger } from '../../traffic/ledger/ledger.ts'
 
 const patienceMs = 60_000
 
@@ -13,6 +14,7 @@ export class SetActions {
   readonly #cluster: RunningCluster
   readonly #signal: AbortSignal
   readonly #over: AbortSignal
+  readonly #ledger: Ledger
   readonly #added: string[] = []
   /** Serialises the operations, so that a set is removed only after it has been added. */
   #turn: Promise<unknown> = Promise.resolve()
@@ -21,7 +23,8 @@ export class SetActions {
    * @param signal when aborted, no new operation starts.
    * @param over when aborted, operations do not wait for nodes.
    */
-  constructor(cluster: RunningCluster, signal: AbortSignal, over: AbortSignal) {
+  constructor(cluster: RunningCluster, signal: AbortSignal, over: AbortSignal, ledger: Ledger) {
+    this.#ledger = ledger
     this.#cluster = cluster
     this.#signal = signal
     this.#over = over
@@ -55,7 +58,7 @@ export class SetActions {
     await startSet(cluster, id)
     await enlistSet(control, cluster.config, id, { operator, signal })
     this.#added.push(id)
-    return `added ${id}, ${moved(await operator.fill(id, { atOnce, perSecond, signal }))}`
+    return `added ${id}, ${this.#moved(await operator.fill(id, { atOnce, perSecond, signal }))}`
   }
 
   async #remove({ atOnce, perSecond }: MovePace): Promise<string> {
@@ -67,7 +70,7 @@ export class SetActions {
         'there is no set to remove, because the drill has not added one'
       )
     const operator = new SetOperator(this.#cluster.control, patienceMs, this.#over)
-    const carried = moved(await operator.drain(id, { atOnce, perSecond, signal }))
+    const carried = this.#moved(await operator.drain(id, { atOnce, perSecond, signal }))
     await operator.drainGateways(id, { signal })
     if (!(await operator.remove(id, { signal }))) {
       throw new RingsetError('CANCELLED', `the load ended before ${id} was removed`)
@@ -75,11 +78,13 @@ export class SetActions {
     await retireSet(this.#cluster, id)
     return `removed ${id}, ${carried}`
   }
-}
 
-/** Describes the moves. Throws CANCELLED if any slot did not move, since the drill needs all to. */
-function moved(carried: CarriedSlots): string {
-  const text = `${carried.moved} of ${carried.total} slots moved`
-  if (carried.moved < carried.total) throw new RingsetError('CANCELLED', text)
-  return text
+  /** Describes the moves. Throws CANCELLED if a slot did not move, since the drill needs all to. */
+  #moved(carried: CarriedSlots): string {
+    this.#ledger.add('move a slot', 'ok', carried.moved)
+    this.#ledger.add('move a slot', 'unknown', carried.total - carried.moved)
+    const text = `${carried.moved} of ${carried.total} slots moved`
+    if (carried.moved < carried.total) throw new RingsetError('CANCELLED', text)
+    return text
+  }
 }

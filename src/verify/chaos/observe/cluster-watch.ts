@@ -135,7 +135,11 @@ export class ClusterWatch {
     const { signal } = this.#stop
     while (!signal.aborted && this.#cluster.config.nodes.some(node => node.id === id)) {
       const client = this.#cluster.node(id)
-      await client.watch(sightMs, signal, sight => this.#saw(id, sight)).catch(() => {})
+      await client
+        .watch(sightMs, signal, sight => this.#saw(id, sight))
+        .catch(() => {
+          if (!signal.aborted) this.#history.ledger.add('poll a node', 'unknown')
+        })
       await pause(sightMs, signal)
     }
   }
@@ -145,6 +149,7 @@ export class ClusterWatch {
     const pid = sight.bootId ?? sight.pid
     const atMs = performance.now()
     const sights = this.#sightsOf(id, pid)
+    this.#history.ledger.add('poll a node', 'ok')
     this.#history.add(`${id}@${pid}`, 'ok', 'epoch', null, { epoch })
     for (const replica of replicas) {
       this.#sawLeader(id, replica)

@@ -53,9 +53,8 @@ export class PresenceWatch {
       isLast = signal.aborted
       const askedMs = performance.now()
       const record = this.#history.presence.lookup(askedMs)
-      const users = await this.#client
-        .lookup(uids)
-        .then(allAnswered)
+      const users = await this.#history.ledger
+        .track('look up users', this.#client.lookup(uids).then(allAnswered))
         .catch(() => undefined)
       const timing = { atMs: askedMs, ms: performance.now() - askedMs }
       const error = users === undefined ? 'failed' : undefined

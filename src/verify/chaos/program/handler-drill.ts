@@ -266,7 +266,8 @@ export class HandlerDrill {
   /** Resolves with `ok`, or the error code. A refusal counts as a response from the service. */
   async #request(client: BasicClient, id: string, name = this.#handler!.name): Promise<string> {
     const { data } = this.#handler!
-    const code = await client.request(name, { ...data, id }, id[0] === 'k' ? { key: id } : {}).then(
+    const request = client.request(name, { ...data, id }, id[0] === 'k' ? { key: id } : {})
+    const code = await this.#options.history.ledger.track('call a handler', request).then(
       () => 'ok',
       ({ code }: RingsetError) => (code === 'HANDLER_REFUSED' ? 'ok' : code)
     )

@@ -6,6 +6,8 @@ import type { Layout } from '../../check/liveness/reachability.ts'
 import type { Outage } from '../../traffic/connection-log.ts'
 import type { EventReceiver } from '../../traffic/features/event-receiver.ts'
 import type { Features } from '../../traffic/features/features.ts'
+import type { KeptData } from '../../traffic/kept-data/kept-data.ts'
+import type { LedgerRow } from '../../traffic/ledger/ledger.ts'
 import type { MessageSample, OperationSample, ReadSample } from '../../traffic/message-sample.ts'
 import type { FailStop } from '../faults/fault-injector.ts'
 import type { OperationOutcome } from '../faults/fault-schedule.ts'
@@ -41,6 +43,10 @@ export interface RunFacts extends DrillUsage {
   /** When all faults were repaired. The load continued for a while. */
   readonly healedMs: number
   readonly samples: readonly MessageSample[]
+  /** The messages of `Workload.burst`. Only their order is checked. */
+  readonly burst?: readonly MessageSample[]
+  /** The outcomes of all operations, except the faults and commands in `faults` and `outcomes`. */
+  readonly ledger: readonly LedgerRow[]
   readonly reads?: readonly ReadSample[]
   readonly lookups?: readonly ReadSample[] | undefined
   readonly layout: Layout
@@ -115,6 +121,7 @@ export interface RunFacts extends DrillUsage {
         readonly violations?: readonly string[]
         /** Whether the remaining features were skipped because of these problems. */
         readonly isCut?: boolean
+        readonly kept?: Pick<KeptData, 'counts' | 'unstored'>
       }
     | undefined
   /** Connections that were slow to establish, or that dropped without a fault. */
@@ -408,7 +415,7 @@ function expectsOperations({ outcomes, scenario }: RunFacts): boolean {
  * Checks the operations. If most operations are unfinished, the drill has not tested what the
  * scenario claims.
  */
-function operated({ outcomes, scenario }: RunFacts): ReportCheck {
+function operated({ outcomes, scenario, ledger }: RunFacts): ReportCheck {
   const finished = outcomes.filter(({ isUnfinished }) => !isUnfinished)
   const refused = finished.filter(({ ok }) => !ok)
   const done = finished.length - refused.length
@@ -417,10 +424,17 @@ function operated({ outcomes, scenario }: RunFacts): ReportCheck {
   const isDecided = finished.length >= Math.max(open, 1)
   const rest = open > 0 ? `, ${open} had not finished when the load ended` : ''
   const wanted = least > 0 ? `; required: ${least}` : ''
+  const aborted = ledger.find(({ kind }) => kind === 'move a slot')?.failed ?? 0
+  const mayAbort = scenario.expect.refusals !== 0
+  const moves = aborted > 0 ? `, ${counted(aborted, 'slot move')} aborted` : ''
   return {
     name: 'operations',
-    ok: done >= least && refused.length <= refusals && (isDecided || 'unknown'),
-    detail: `${done} of ${outcomes.length} operations succeeded${rest}${wanted}`,
+    ok:
+      done >= least &&
+      refused.length <= refusals &&
+      (aborted === 0 || mayAbort) &&
+      (isDecided || 'unknown'),
+    detail: `${done} of ${outcomes.length} operations succeeded${rest}${moves}${wanted}`,
     examples: refused.slice(0, examplesMax).map(({ action, text }) => `${action}: ${text}`)
   }
 }

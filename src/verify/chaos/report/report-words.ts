@@ -41,6 +41,9 @@ const others: Readonly<Record<string, string>> = {
   'program-users': 'your program mishandled messages',
   'program-history': 'the history of your program is not correct',
   'program-handlers': 'handlers failed, or did not serve their users at the end',
+  retries: 'retried messages were stored again',
+  'kept-data': 'data from before the faults was lost',
+  'moved-data': 'slots lost data when they moved',
   sink: 'events did not reach a sink',
   processes: 'servers stopped unexpectedly'
 }

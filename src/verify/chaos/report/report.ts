@@ -2,6 +2,7 @@ import { version } from '@ringset/base/version.ts'
 import { violationsOf } from '../../check/check.ts'
 import type { Journey } from '../../follow/journey.ts'
 import { needsEveryMsgid } from '../../traffic/history-recorder.ts'
+import type { LedgerRow } from '../../traffic/ledger/ledger.ts'
 import type { OperationOutcome } from '../faults/fault-schedule.ts'
 import { type CpuUsage, isSaturated, machineText } from '../observe/cpu-usage.ts'
 import type { WrongOnline } from '../observe/presence-log.ts'
@@ -9,12 +10,14 @@ import type { UsersBack } from '../observe/users-back.ts'
 import { crc32OfScenario } from '../scenario.ts'
 import {
   idleChecks,
+  ledgerOf,
   missingChecks,
   type TestedClaim,
   testedClaims,
   untestedLiveness
 } from './checks/claim-checks.ts'
-import { livenessCheck, livenessScope } from './checks/liveness-check.ts'
+import { keptChecks, unstoredData } from './checks/kept-checks.ts'
+import { type LivenessScope, livenessCheck, livenessScope } from './checks/liveness-check.ts'
 import { resourceChecks } from './checks/resource-checks.ts'
 import { timeLimits } from './checks/time-limits.ts'
 import { readChecks, sendingOrder, userChecks, usualWaits } from './checks/user-checks.ts'
@@ -80,6 +83,8 @@ export interface ChaosReport extends Verdicts {
     readonly historyStartMs: number
   }
   readonly checks: readonly ReportCheck[]
+  /** The outcomes of all operations of the drill, including its preparation and final reads. */
+  readonly ledger: readonly LedgerRow[]
   readonly messages: {
     readonly sent: number
     readonly acked: number
@@ -172,11 +177,12 @@ export function buildReport(facts: RunFacts): ChaosReport {
   const found = recoveries(faults, samples, facts, endMs)
   const live = liveDeliveries(faults, found, samples)
   const usual = usualWaits(facts)
-  const sending = sendingOrder(samples)
+  const sending = sendingOrder(
+    [...samples, ...(facts.burst ?? [])].sort((a, b) => a.number - b.number)
+  )
   const checks = allChecks(facts, { found, live, usual, sending })
   const verdicts = verdictsOf(checks, facts)
   const scope = livenessScope(facts)
-  const omitted = facts.features?.omitted ?? []
   const isLossShown = checks.some(({ name, ok }) => name === 'loss' && ok === false)
   const acked = samples.filter(({ ackedMs }) => ackedMs > 0)
   const delivered = samples.filter(({ deliveredMs }) => deliveredMs > 0)
@@ -191,6 +197,7 @@ export function buildReport(facts: RunFacts): ChaosReport {
     conditions: conditionsOf(facts, checks),
     program: programOf(facts),
     checks,
+    ledger: ledgerOf(facts),
     messages: {
       sent: samples.length,
       acked: acked.length,
@@ -208,7 +215,7 @@ export function buildReport(facts: RunFacts): ChaosReport {
     paths: pathRows(beforeFaults(facts)),
     roundTripMs: scenario.roundTripMs ?? null,
     impact: impactRows(facts),
-    notTested: [...omitted, ...idleChecks(facts, checks), ...untestedLiveness(scope)],
+    notTested: notTested(facts, checks, scope),
     longestWait: longestWait(facts, usual) ?? null,
     injectedFaults: faults.filter(isInjected).length,
     faults: faults.map(({ action, target, nodes, sets, atMs, inForceMs, repairedMs }) => {
@@ -238,6 +245,11 @@ export function buildReport(facts: RunFacts): ChaosReport {
   }
 }
 
+function notTested(facts: RunFacts, checks: ReportCheck[], scope: LivenessScope): string[] {
+  const omitted = [...(facts.features?.omitted ?? []), ...unstoredData(facts)]
+  return [...omitted, ...idleChecks(facts, checks), ...untestedLiveness(scope)]
+}
+
 function programOf({ startMs, historyStartMs = startMs }: RunFacts): ChaosReport['program'] {
   return {
     ringset: version,
@@ -261,6 +273,7 @@ function allChecks(facts: RunFacts, { found, live, usual, sending }: Findings): 
     ...userChecks(usual, sending, facts),
     ...readChecks(facts),
     ...featureChecks(facts),
+    ...keptChecks(facts),
     ...resourceChecks(facts),
     ...homeChecks(facts),
     ...timeLimits(facts, found),
@@ -301,7 +314,17 @@ function recoveryTable(
 }
 
 /** The checks that read earlier messages, and so cannot tell an expiry from a loss. */
-const needsOldMessages = ['loss', 'groups', 'settled', 'service', 'features', ...needsEveryMsgid]
+const needsOldMessages = [
+  'loss',
+  'groups',
+  'settled',
+  'service',
+  'features',
+  'retries',
+  'kept-data',
+  'moved-data',
+  ...needsEveryMsgid
+]
 
 function afterExpiry(check: ReportCheck): ReportCheck {
   if (check.ok !== false || !needsOldMessages.includes(check.name)) return check

@@ -39,7 +39,12 @@ export type GroupEntry = z.infer<typeof entry>
 export const groupValues = {
   'group.device': z.object({ uid: name, device: name, passive: z.boolean().optional() }),
   'group.guest': z.object({ uid: name }),
-  'group.result': z.object({ uid: name, id: name.optional(), msgid: count }),
+  'group.result': z.object({
+    uid: name,
+    id: name.optional(),
+    msgid: count,
+    uids: z.array(name).optional()
+  }),
   'group.message': z.object({ uid: name, device: name.optional(), entry }),
   'group.summary': z.object({
     uid: name,

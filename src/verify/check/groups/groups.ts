@@ -180,7 +180,7 @@ function checkResults(
     if (first !== undefined) bad(`request ${quote(id!)} is stored as ${first} and as ${msgid}`)
     if (id !== undefined) msgids.set(id, msgid)
   }
-  for (const { uid, id, msgid } of group.results) {
+  for (const { uid, id, msgid, uids = [] } of group.results) {
     const entry = group.entries.get(msgid)
     if (msgid === 0) {
       if (msgids.has(id ?? '')) bad(`request ${quote(id!)} was refused, but is stored`)
@@ -188,6 +188,9 @@ function checkResults(
     else if (entry === undefined) unseen(msgid)
     else if (entry.kind !== 'hidden' && (entry.from !== uid || entry.id !== id)) {
       bad(`${msgid} was acknowledged to ${quote(uid)}, but is a different message`)
+    } else if (entry.kind !== 'hidden') {
+      const omitted = uids.find(named => !entry.uids?.includes(named))
+      if (omitted !== undefined) bad(`the acknowledged change ${msgid} omits ${quote(omitted)}`)
     }
   }
 }

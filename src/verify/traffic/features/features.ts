@@ -8,6 +8,7 @@ import type { FileLimits } from '@ringset/sdk/client/files/file-api.ts'
 import { Files } from '@ringset/sdk/client/files/files.ts'
 import { gatewayAddresses } from '../addresses.ts'
 import { Driver } from '../driver.ts'
+import type { Ledger } from '../ledger/ledger.ts'
 import type { OperationSample } from '../message-sample.ts'
 import { usersOfEachSet } from '../user-names.ts'
 import type { OnName } from '../workload-options.ts'
@@ -16,6 +17,7 @@ import { credentialsFor, proofOf, type SignInOptions } from './sign-ins.ts'
 interface FeaturesOptions extends SignInOptions {
   readonly plan: Readonly<Record<`${'edits' | 'signIns' | 'files'}PerSecond`, number>>
   readonly table: TableView
+  readonly ledger: Ledger
   readonly prefix: string
   readonly onName: OnName
   setOf(key: string): string
@@ -29,7 +31,7 @@ interface Team {
 }
 
 interface Feature {
-  readonly name: OperationSample['name']
+  readonly name: 'edit' | 'sign in' | 'share a file'
   readonly perSecond: number
   run(team: Team): Promise<void>
 }
@@ -127,7 +129,8 @@ export class Features {
   }
 
   #offer(name: Feature['name'], perSecond: number, run: Feature['run']): void {
-    if (perSecond > 0) this.#features.push({ name, perSecond, run })
+    const tracked = (team: Team) => this.#options.ledger.track(name, run(team))
+    if (perSecond > 0) this.#features.push({ name, perSecond, run: tracked })
   }
 
   #offerFiles({ enabled, types, maxBytes }: FileLimits): void {

@@ -9,6 +9,7 @@ import {
   routerAddresses
 } from '../addresses.ts'
 import { isConnected } from '../driver.ts'
+import { KeptData, type KeptDataOptions } from '../kept-data/kept-data.ts'
 import { ban, kick, renewTokens, tryInvalidTokens, tryOtherConversation } from './access-steps.ts'
 import { restartApplication } from './application-restart.ts'
 import { CheckUsers, type Pair, promptMs, stalledMs } from './check-users.ts'
@@ -25,8 +26,6 @@ import {
 } from './device-steps.ts'
 import { openPage, signIn } from './entry-steps.ts'
 import { IdleUsers } from './idle-users.ts'
-import { KeptData } from './kept-data.ts'
-import { KeptStates } from './kept-states.ts'
 import { largeMessageBytes } from './large-messages.ts'
 import { keepWatching, seeOnline, showTyping, watchOthers } from './presence-steps.ts'
 import { markRead } from './read-state.ts'
@@ -43,22 +42,17 @@ import {
 import { SilentUser } from './silent-user.ts'
 import { VanishedUsers } from './vanished-users.ts'
 
-export interface ServiceCheckOptions {
-  readonly config: ClusterConfig
+export interface ServiceCheckOptions extends KeptDataOptions {
   /** Returns the number of connected devices for each of the workload's users. */
   readonly connected: () => ReadonlyMap<string, number>
   readonly secret: Buffer
   readonly credential: string
-  /** Prefix of the names of the users and the backend. */
-  readonly prefix: string
   /** The current set of a user. */
   readonly setOf: (uid: string) => string
   /** Two users of a session that the check must not be able to read. */
   readonly others: readonly [string, string]
   /** Problems that the workload's users had before the faults, as text. */
   readonly earlier: readonly string[]
-  /** See `OnName`. */
-  readonly onUser: (uid: string) => void
   readonly signal: AbortSignal
 }
 
@@ -86,7 +80,6 @@ export class ServiceCheck {
   readonly #users: CheckUsers
   readonly #idle: IdleUsers
   readonly #kept: KeptData
-  readonly #states: KeptStates
   readonly #contacts: Contacts
   readonly #returning: ReturningUser
   readonly #vanished: VanishedUsers
@@ -97,7 +90,7 @@ export class ServiceCheck {
   #isPrepared = false
 
   constructor(options: ServiceCheckOptions) {
-    const { config, secret, prefix, signal, setOf } = options
+    const { config, secret, prefix, signal } = options
     const { limits, presence } = config
     this.#options = options
     this.#config = config
@@ -107,12 +100,11 @@ export class ServiceCheck {
       webAddresses: [...gatewayAddresses(config, true).keys()],
       origin: config.cluster.origins[0],
       secret,
-      onUser: options.onUser,
+      onUser: uid => options.onName('user', uid),
       signal
     })
     this.#idle = new IdleUsers(this.#users, prefix, gateways)
-    this.#kept = new KeptData(prefix)
-    this.#states = new KeptStates(this.#users, prefix, setOf)
+    this.#kept = new KeptData(this.#users, options)
     this.#returning = new ReturningUser(this.#users, prefix, largeMessageBytes(limits))
     this.#vanished = new VanishedUsers(this.#users, prefix, presence.transferLeaseMs)
     this.#silent = new SilentUser(this.#users, `${prefix}silent`, presence.heartbeatMinMs)
@@ -134,6 +126,22 @@ export class ServiceCheck {
     return this.#users.late
   }
 
+  /** The data from before the faults. */
+  get kept(): Pick<KeptData, 'counts' | 'unstored' | 'slots'> {
+    return this.#kept
+  }
+
+  /** Changes the data in these slots until the signal is aborted. */
+  async writeTo(slots: readonly number[], until: AbortSignal): Promise<void> {
+    const own = slots.filter(slot => this.#kept.isWritable(slot))
+    if (own.length === 0) return
+    const { credential, prefix } = this.#options
+    const addresses = routerAddresses(this.#config)
+    const backend = new LogicClient({ addresses, credential, name: `${prefix}writer` })
+    await Promise.all(own.map(slot => this.#kept.write(backend, slot, until)))
+    await backend.close()
+  }
+
   /** Users who are connected for the whole drill. */
   get idle(): Pick<IdleUsers, 'cuts' | 'outages'> {
     return this.#idle
@@ -150,7 +158,7 @@ export class ServiceCheck {
     this.#idle.connect()
     this.#vanished.connect()
     await this.#withBackend(prepareMs, async backend => {
-      const stored = [this.#kept, this.#states, this.#returning].map(one => one.store(backend))
+      const stored = [this.#kept, this.#returning].map(one => one.store(backend))
       const all = Promise.all([...stored, this.#contacts.meet(backend), this.#silent.connect()])
       if (!(await this.#users.untilStalled(all))) {
         throw new RingsetError('TIMEOUT', `data was not stored: ${stalledText}`)
@@ -186,9 +194,9 @@ export class ServiceCheck {
     const addresses = routerAddresses(this.#config)
     const backend = new LogicClient({ addresses, credential, name, deadlineMs })
     const append = backend.append.bind(backend)
-    backend.append = async message => {
-      this.#options.onUser(message.uid)
-      const sent = await append(message)
+    backend.append = async (message, options) => {
+      this.#options.onName('user', message.uid)
+      const sent = await append(message, options)
       this.#users.advanced()
       return sent
     }
@@ -321,8 +329,7 @@ export class ServiceCheck {
   #fromTheStart(backend: LogicClient): Promise<void>[] {
     return [
       this.#try('contacts from the start', this.#contacts.judge()),
-      this.#try('bans and keys from the start', this.#compareKept(backend)),
-      this.#try('read state and privacy from the start', this.#states.judge()),
+      this.#try('data from the start', this.#kept.find(backend)),
       this.#try('return after 300 messages and 71 conversations', this.#returning.judge())
     ]
   }
@@ -342,10 +349,14 @@ export class ServiceCheck {
 
   /** Runs one step, so that the other steps continue even if it fails or hangs. */
   async #try(name: string, step: Promise<void>): Promise<void> {
+    const { ledger, signal } = this.#options
     try {
-      if (!(await this.#users.untilStalled(step))) this.#users.late.push(`${name}: ${stalledText}`)
+      const hasEnded = await this.#users.untilStalled(step)
+      ledger.add('complete a service step', hasEnded ? 'ok' : 'unknown')
+      if (!hasEnded) this.#users.late.push(`${name}: ${stalledText}`)
     } catch (error) {
-      this.#options.signal.throwIfAborted()
+      signal.throwIfAborted()
+      ledger.addError('complete a service step', error)
       this.#failed(name, error)
     }
     this.tried.push(name)
@@ -356,10 +367,6 @@ export class ServiceCheck {
     const isLate = error instanceof RingsetError && error.code === 'TIMEOUT'
     const results = isLate ? late : wrong
     results.push(`${name}: ${String(error)}`)
-  }
-
-  async #compareKept(backend: LogicClient): Promise<void> {
-    this.#users.violations.push(...(await this.#kept.lost(backend)))
   }
 
   #judgeConnections(): void {

@@ -40,7 +40,7 @@ export function layoutOf(config: ClusterConfig): Layout {
   return { nodes: config.nodes.map(({ id }) => id), sets: new Map(sets) }
 }
 
-/** Applies the liveness rule to each message between two users, each read and each lookup. */
+/** Applies the liveness rule to each message, each read and each lookup. */
 export function livenessCheck(facts: RunFacts): ReportCheck {
   const { layout, startMs } = facts
   const timeouts = timeoutsOf(facts)
@@ -173,6 +173,12 @@ function* waitsOf(facts: RunFacts): Generator<Wait> {
     untilMs: atMs + ms,
     outcome: error === undefined ? 'done' : 'failed'
   })
+  for (const { name, sets, atMs, ms, error } of facts.attempts ?? []) {
+    if (name !== 'send to a group') continue
+    const times = { fromMs: atMs, untilMs: atMs + ms }
+    const outcome = error === undefined ? 'done' : 'failed'
+    yield { kind: 'send', who: 'a group member', sets: setsOf(...sets), ...times, outcome }
+  }
   for (const read of reads) yield waitOf('read', read)
   for (const lookup of lookups) yield waitOf('lookup', lookup)
 }

@@ -1,4 +1,5 @@
 import { counted, grouped } from '@ringset/base/counted.ts'
+import { ledgerCells, ledgerColumns } from '#traffic/ledger/ledger.ts'
 import { useText } from '../../observe/cpu-usage.ts'
 import { isFailure } from '../checks/verdicts.ts'
 import { impactCells, impactColumns } from '../impact.ts'
@@ -26,10 +27,13 @@ export function reportPage(report: ChaosReport): string {
 <h2>Result</h2>
 <p>${about}</p><p>${verdictText(report)}</p><p>${longestWaitText(report) ?? ''}</p><p>${adviceText(report)}</p>
 <h2>Claims</h2>
-<ul>${claims.map(({ text, result }) => html`<li>${result}: ${text}</li>`)}</ul>
+<ul>${claims.map(({ text, result, evidence }) => html`<li>${result}: ${text}<p>${evidence}</p></li>`)}</ul>
 ${report.notTested.map(text => html`<p>Not tested: ${text}</p>`)}
 <h2>Checks</h2>
 ${checksTable(report)}
+<h2>Ledger</h2>
+<p>All operations of the drill. An operation has failed if it certainly did not do what was asked. Otherwise, the outcome of an error is unknown.</p>
+${table(ledgerColumns, report.ledger.map(ledgerCells))}
 <h2>Statistics</h2>
 ${factList(report)}
 <p>These statistics and the timeline describe the load-generating users. The check <code>service</code> exercises the messaging features afterwards, with other users and messages.</p>
