@@ -8,10 +8,11 @@ import { selfContained } from './self-contained.ts'
 
 const root = join(import.meta.dirname, '../..')
 
+const levelBinding = 'classic-level/binding.js'
 const unused = ['@grpc/proto-loader', 'bufferutil', 'kerberos', 'supports-color', 'utf-8-validate']
 const external = [
-  // These packages locate native code relative to their own path.
-  'level',
+  // These locate native code relative to their own path.
+  levelBinding,
   'pg',
   // This package is large, and only certificate renewal loads it.
   'acme-client',
@@ -49,6 +50,25 @@ const plainExports: Plugin = {
   }
 }
 
+/** Bundles the JavaScript of `level`, except for the file that loads its native code. */
+const outsideBinding: Plugin = {
+  name: 'outside-binding',
+  resolveId: {
+    filter: { id: /^\.\/binding$/ },
+    handler: (_, importer) =>
+      importer?.includes('/classic-level/') ? { id: levelBinding, external: true } : null
+  }
+}
+
+/** Leaves the other commands out of the bundle for `node run`, which never loads them. */
+const onlyNodeCommand: Plugin = {
+  name: 'only-node-command',
+  load: {
+    filter: { id: { include: /\/cmd\/commands\//, exclude: /\/nodes\/node\.ts$/ } },
+    handler: () => 'export {}'
+  }
+}
+
 /**
  * Bundles the modules of the program, and those of its libraries, into files that are loaded on
  * demand. They use the CommonJS format, for which Node 20 can cache code. Bundling shortens each
@@ -71,6 +91,7 @@ export async function buildProgram(
   const installed = Object.keys(dependencies)
   const sources = new Set<string>()
   const bundle = async (input: Record<string, string>, define = {}): Promise<string> => {
+    const isNode = 'node' in input
     const { output } = await build({
       ...shared,
       input,
@@ -78,6 +99,8 @@ export async function buildProgram(
       plugins: [
         ...plugins,
         plainExports,
+        outsideBinding,
+        isNode && onlyNodeCommand,
         selfContained({ installed, unused, searching }),
         recordSources(sources, root)
       ],
@@ -88,6 +111,7 @@ export async function buildProgram(
         strict: true,
         comments: { legal: true, annotation: false, jsdoc: false },
         dynamicImportInCjs: false,
+        codeSplitting: isNode ? { groups: [{ name: 'node', tags: ['$initial'] }] } : true,
         entryFileNames: fileNames,
         chunkFileNames: fileNames
       }
@@ -100,15 +124,16 @@ export async function buildProgram(
     if (existsSync(join(root, source)))
       parsers.push(`"${feature}": ${await bundle({ parsers: source })}`)
   }
-  const MAIN_FILE = await bundle(
-    { main: 'cmd/ringset.ts' },
-    { PARSER_FILES: `{${parsers.join()}}` }
-  )
+  const PARSER_FILES = `{${parsers.join()}}`
+  const [MAIN_FILE, NODE_FILE] = await Promise.all([
+    bundle({ main: 'cmd/ringset.ts' }, { PARSER_FILES }),
+    bundle({ node: 'cmd/packaging/node-program.ts' }, { PARSER_FILES })
+  ])
   const file = join(dir, 'ringset.js')
   await build({
     ...shared,
     input: 'cmd/packaging/start-program.ts',
-    transform: { target, define: { MAIN_FILE } },
+    transform: { target, define: { MAIN_FILE, NODE_FILE } },
     output: { file }
   })
   await chmod(file, 0o755)

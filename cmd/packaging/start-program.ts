@@ -5,6 +5,7 @@ import { CachingLoader } from './caching-loader.ts'
 
 /** Defined at build time. */
 declare const MAIN_FILE: string
+declare const NODE_FILE: string
 
 const folder = import.meta.dirname
 const loader = new CachingLoader(folder, process.env.RINGSET_CODE_CACHE ?? `${folder}/cache`)
@@ -15,4 +16,4 @@ subscribe('ringset:started', () => {
   process.off('exit', save)
   save()
 })
-loader.load(MAIN_FILE)
+loader.load(process.argv[2] === 'node' && process.argv[3] === 'run' ? NODE_FILE : MAIN_FILE)

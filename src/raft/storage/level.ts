@@ -9,7 +9,7 @@ import { type DatabaseOptions, type Iterator, Level as LevelBinding } from 'leve
  */
 export const bindingVersion = '3.0.0'
 
-/** Throws WRONG_BINDING. @param found the version that `level` has loaded. */
+/** Throws WRONG_BINDING. @param found the version of the installed binding. */
 export function checkBinding(found = loadedVersion()): void {
   if (found === bindingVersion) return
   const text = `ringset needs classic-level ${bindingVersion}, but ${found} is installed`
@@ -17,8 +17,7 @@ export function checkBinding(found = loadedVersion()): void {
 }
 
 function loadedVersion(): string {
-  const requireAsLevel = createRequire(createRequire(import.meta.url).resolve('level'))
-  return requireAsLevel('classic-level/package.json').version
+  return createRequire(import.meta.url)('classic-level/package.json').version
 }
 
 /**

@@ -67,7 +67,7 @@ export const operationErrors = {
   ),
   WRONG_BINDING: refusal(
     118,
-    'The `level` package resolves to a different version of `classic-level` than ringset requires.',
+    'The installed version of `classic-level` differs from the one that ringset requires.',
     'Install ringset with npm or from the release archive, or make your package manager use the version given in the error message.'
   ),
   USAGE: refusal(107, 'The command line is invalid.', 'Run the command with --help.'),

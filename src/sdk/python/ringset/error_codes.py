@@ -174,7 +174,7 @@ CODES: dict[str, tuple[int, bool, bool, str, str]] = {
     "DATA_LOCKED": (106, False, False, "Another process or client has locked the data.", "Stop that process or close that client first."),
     "NO_DESCRIPTORS": (108, True, False, "The process has reached its limit of open file descriptors.", "Raise the limit (`ulimit -n`, or LimitNOFILE in a systemd unit), then restart the node."),
     "DATA_INACCESSIBLE": (109, True, False, "The operating system denied access to the data directory.", "Rerun the command with `sudo`. If the error comes from a node, make its user the owner of the directory (`chown -R`), mount the disk read-write, and restart the node. Operating systems often remount a failing disk read-only."),
-    "WRONG_BINDING": (118, False, False, "The `level` package resolves to a different version of `classic-level` than ringset requires.", "Install ringset with npm or from the release archive, or make your package manager use the version given in the error message."),
+    "WRONG_BINDING": (118, False, False, "The installed version of `classic-level` differs from the one that ringset requires.", "Install ringset with npm or from the release archive, or make your package manager use the version given in the error message."),
     "USAGE": (107, False, False, "The command line is invalid.", "Run the command with --help."),
     "NODE_FAILED": (110, False, False, "A node process exited unexpectedly.", "Check the end of its log: nodes/ID/node.log in the data directory, or logs/ID.log in the --report folder of a drill."),
     "SLOT_UNKNOWN": (145, False, False, "The cluster has no such slot.", "Slots are numbered from 0. `ringset route table` shows the number of slots."),

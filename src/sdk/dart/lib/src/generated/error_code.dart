@@ -537,7 +537,7 @@ extension type const ErrorCode(String name) {
   /// The operating system denied access to the data directory.
   static const dataInaccessible = ErrorCode('DATA_INACCESSIBLE');
 
-  /// The `level` package resolves to a different version of `classic-level` than ringset requires.
+  /// The installed version of `classic-level` differs from the one that ringset requires.
   static const wrongBinding = ErrorCode('WRONG_BINDING');
 
   /// The command line is invalid.

@@ -1,0 +1,10 @@
+/*
+ * The program again, for `ringset node run`. The bundler splits the code that commands share into
+ * hundreds of small files, and a node would load most of them. What this file imports is bundled
+ * into one file instead, with a code cache that only nodes write.
+ */
+import '@ringset/features/node-features.ts'
+import '@ringset/server/config/config.ts'
+import '@ringset/server/node/run-node.ts'
+import '../commands/nodes/node.ts'
+import '../ringset.ts'
