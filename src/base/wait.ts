@@ -3,6 +3,8 @@
  * ticks instead.
  */
 
+import type { Background, WorkKind } from './collections/turn-budget.ts'
+
 export interface WaitOptions {
   /** Default: no limit. */
   readonly timeoutMs?: number | undefined
@@ -23,6 +25,29 @@ export function pause(delayMs: number, signal?: AbortSignal): Promise<void> {
     }
     const timer = setTimeout(end, Math.max(delayMs, 0))
     signal?.addEventListener('abort', end)
+  })
+}
+
+/** Visits each item in a background step. Rejects with the first exception, and then stops. */
+export function inSteps<T>(
+  background: Background,
+  kind: WorkKind,
+  items: Iterable<T>,
+  visit: (item: T) => void
+): Promise<void> {
+  const iterator = items[Symbol.iterator]()
+  return new Promise((resolve, reject) => {
+    background.run(kind, () => {
+      try {
+        const { done, value } = iterator.next()
+        if (done) resolve()
+        else visit(value)
+        return !done
+      } catch (error) {
+        reject(error)
+        return false
+      }
+    })
   })
 }
 

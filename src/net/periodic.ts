@@ -1,3 +1,4 @@
+import { everyAligned } from '@ringset/base/timers/aligned.ts'
 import { stallMs } from '@ringset/protocol/tick-plan.ts'
 
 /** How often a timer verifies that the host is still calling `tick`. */
@@ -10,14 +11,14 @@ const hostedMs = 1_000
 export class Periodic {
   readonly #everyMs: number
   readonly #check: () => void
-  #timer: NodeJS.Timeout
+  #timer: { stop(): void }
   #hosted = false
   #checkedAtMs = performance.now()
 
   constructor(everyMs: number, check: () => void) {
     this.#everyMs = everyMs
     this.#check = check
-    this.#timer = setInterval(this.#onTimer, everyMs)
+    this.#timer = this.#startTimer()
   }
 
   tick(): void {
@@ -28,14 +29,19 @@ export class Periodic {
   }
 
   stop(): void {
-    clearInterval(this.#timer)
+    this.#timer.stop()
   }
 
   #setHosted(hosted: boolean): void {
     this.#hosted = hosted
-    clearInterval(this.#timer)
-    const everyMs = hosted ? Math.max(hostedMs, 2 * this.#everyMs) : this.#everyMs
-    this.#timer = setInterval(this.#onTimer, everyMs)
+    this.#timer.stop()
+    this.#timer = this.#startTimer()
+  }
+
+  #startTimer(): { stop(): void } {
+    if (this.#hosted) return everyAligned(Math.max(hostedMs, 2 * this.#everyMs), this.#onTimer)
+    const timer = setInterval(this.#onTimer, this.#everyMs)
+    return { stop: () => clearInterval(timer) }
   }
 
   readonly #onTimer = (): void => {

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { type Log, type Metrics, noMetrics } from '@ringset/base/ports.ts'
+import { everyAligned } from '@ringset/base/timers/aligned.ts'
 
 /** A value that may be replaced while the process runs. */
 export interface Current<T> {
@@ -34,7 +35,7 @@ const reloadMs = 2_000
 export class Reloaded<T> implements Current<T> {
   readonly #options: ReloadedOptions<T>
   readonly #listeners: (() => void)[] = []
-  readonly #timer: NodeJS.Timeout
+  readonly #timer: { stop(): void }
   #texts: readonly string[]
   #value: T
   /** The last logged error. A successful reload clears it. */
@@ -45,7 +46,7 @@ export class Reloaded<T> implements Current<T> {
     this.#options = options
     this.#texts = options.paths.map(read)
     this.#value = options.parse(this.#texts)
-    this.#timer = setInterval(() => this.reload(), reloadMs).unref()
+    this.#timer = everyAligned(reloadMs, () => this.reload())
   }
 
   get value(): T {
@@ -79,7 +80,7 @@ export class Reloaded<T> implements Current<T> {
   }
 
   close(): void {
-    clearInterval(this.#timer)
+    this.#timer.stop()
   }
 }
 

@@ -1,3 +1,4 @@
+import type { Background } from '@ringset/base/collections/turn-budget.ts'
 import type { Clock, Log, Metrics, Random } from '@ringset/base/ports.ts'
 import type { TableView } from '@ringset/routing-table/table-view.ts'
 import type { EndpointId } from './endpoint.ts'
@@ -39,6 +40,8 @@ export interface RoleEnv extends Clock {
   windowBytes(to: EndpointId): number
   /** The `RecurringLag` of this process or of `peer`, whichever is larger. */
   lagMs(peer: EndpointId): number
+  /** The process's budget for background work. Without one, such work is done at once. */
+  readonly background?: Background
   /**
    * The `TenantWork` of the process. It may make the driver delay reading from a tenant's
    * connections.

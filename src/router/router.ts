@@ -149,7 +149,7 @@ export class Router implements Role {
     this.#leader = leader
     this.#handlers = handlers
     this.#leaderParts = Object.values(leader)
-    this.#steps = turnStepsOf(this.#leaderParts)
+    this.#steps = turnStepsOf(this.#leaderParts, env.background)
     const announcement = () =>
       announcementOf(options, env.bootId, this.#stoppingSinceMs !== undefined)
     this.#announcer = new Announcer(env, arbiters, announcement, options.announceMs)

@@ -1,4 +1,6 @@
+import { atOnce, type Background } from '@ringset/base/collections/turn-budget.ts'
 import { timeUnits } from '@ringset/base/units/units.ts'
+import { inSteps } from '@ringset/base/wait.ts'
 import { dayOf, partitionsOf, type SetStats } from '@ringset/protocol/statistics/set-stats.ts'
 import { UserSketch } from '@ringset/protocol/statistics/user-sketch.ts'
 import type { RoutingTable, Tenant } from '@ringset/routing-table/table.ts'
@@ -21,6 +23,7 @@ export interface RecorderPorts {
   readonly records: Records
   readonly figures: SetStats
   readonly scan: ScanRecords
+  readonly background?: Background
   table(): TableView
   /** Returns the current term if this replica is the leader, and 0 otherwise. */
   ledTerm(): number
@@ -105,7 +108,7 @@ export class StatisticsRecorder {
   }
 
   async #save(table: RoutingTable, wallMs: number): Promise<void> {
-    const { figures: stats, records, setId } = this.#ports
+    const { figures: stats, records, setId, background = atOnce } = this.#ports
     const sets = records.requireSets()
     await this.#census.refresh(table).catch(ignoreUnavailable)
     const hasFiles = this.#census.isComplete(table)
@@ -129,7 +132,12 @@ export class StatisticsRecorder {
       ])
       if (isHere) days.push(scope.today)
       days.push(...this.#meter.days.filter(day => this.#meter.of(day, tenant?.prefix)?.peak))
-      for (const day of new Set(days)) await this.#saveDay(scope, day, saved)
+      const kept = [...new Set(days)].filter(day => day > scope.today - keptDays)
+      const figures: [number, DayFigures][] = []
+      await inSteps(background, 'statistics', kept, day => {
+        figures.push([day, this.#statsOf(scope, day)])
+      })
+      for (const [day, ofDay] of figures) await this.#saveDay(scope, day, ofDay, saved)
     }
     this.#saved = saved
   }
@@ -145,13 +153,17 @@ export class StatisticsRecorder {
     return sizeBytes
   }
 
-  async #saveDay(scope: Scope, day: number, saved: Map<string, string>): Promise<void> {
+  async #saveDay(
+    scope: Scope,
+    day: number,
+    figures: DayFigures,
+    saved: Map<string, string>
+  ): Promise<void> {
     const { records, setId } = this.#ports
     const { tenant, owner, today } = scope
-    if (day <= today - keptDays) return
     const prefix = tenant?.prefix ?? ''
     const key = dayKey({ tenant: tenant?.id ?? allUsers, day, setId, prefix }, owner)
-    const { users, ...counted } = this.#statsOf(scope, day)
+    const { users, ...counted } = figures
     const input = JSON.stringify([counted, users.toText()])
     saved.set(key, input)
     if (this.#saved.get(key) === input) return
@@ -165,7 +177,7 @@ export class StatisticsRecorder {
     await days.update(owner, key, stored => withStats(stored, counted), dueAtMs)
   }
 
-  #statsOf({ tenant, partitions, present, today }: Scope, day: number) {
+  #statsOf({ tenant, partitions, present, today }: Scope, day: number): DayFigures {
     const { figures: stats } = this.#ports
     const counts = partitions.flatMap(one => stats.counts(one)).filter(one => one.day === day)
     const users = new UserSketch()
@@ -190,6 +202,8 @@ interface DayStats extends Pick<SetDay, 'messages' | 'newUsers'> {
   readonly intervals: readonly (readonly [interval: number, connections: number])[]
   readonly present: Scope['present'] | undefined
 }
+
+type DayFigures = DayStats & { readonly users: UserSketch }
 
 function withStats(stored: SetDay | undefined, stats: DayStats): SetDay {
   const connections = [...(stored?.connections ?? [])]

@@ -21,6 +21,7 @@ export function recordStatistics(routers: readonly LocalRouter[], node: NodeCont
       figures,
       ledTerm,
       records: node.records,
+      background: node.background,
       scan: (id, request) => node.callSet(id, 'RECORDS_SCAN', request),
       table: node.table,
       databaseBytes: (table, tenant) =>

@@ -1,3 +1,4 @@
+import { atOnce } from '@ringset/base/collections/turn-budget.ts'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import type { Membership } from '../types.ts'
@@ -16,6 +17,10 @@ class Harness {
   encodings = 0
   wakes = 0
   prepares = false
+  intervalShare = 1
+  hurries = 0
+  /** The queued background work. */
+  step: (() => boolean) | undefined
   #writing: { readonly write: ReplicaWrite; readonly done: () => void } | undefined
   readonly #live = new Map<string, string>()
   #held = this.#start()
@@ -36,7 +41,18 @@ class Harness {
         this.#writing = { write, done }
       }
     }
-    return new HeldRows(store as ReplicaStore, this.nowMs, this.storedApplied, () => this.wakes++)
+    const run = (_: unknown, step: () => boolean): void => {
+      this.step = step
+    }
+    const background = { ...atOnce, run, hurry: () => this.hurries++ }
+    const pace = { background, intervalShare: this.intervalShare }
+    return new HeldRows(
+      store as ReplicaStore,
+      this.nowMs,
+      this.storedApplied,
+      () => this.wakes++,
+      pace
+    )
   }
 
   /** Sets a live row's decoded value. Undefined deletes the row. */
@@ -143,7 +159,8 @@ describe('rows that are held', () => {
     expect(harness.write()?.applied).toBeUndefined()
     expect(harness.stored.size).toBe(1_000)
     for (let i = 0; i < 16_384; i++) harness.held.put(`r${i}`, Buffer.from('r'))
-    for (let slice = 0; slice < 16; slice++) harness.begin()
+    harness.begin()
+    while (harness.step!());
     expect(harness.write()).toMatchObject({ applied: 1 })
     expect(harness.write()).toBeUndefined()
     expect(harness.write(membership)).toMatchObject({ applied: 1, membership })
@@ -239,12 +256,41 @@ describe('rows that are held', () => {
     while (write === undefined) {
       const { encodings, wakes } = harness
       harness.live('2047', `${++harness.applied}`)
+      const isLast = harness.step?.() === false
       write = harness.begin()
-      expect(harness.encodings - encodings).toBeLessThanOrEqual(1_024)
-      expect(harness.wakes - wakes).toBe(write ? 0 : 1)
+      expect(harness.encodings - encodings).toBeLessThanOrEqual(17)
+      expect([harness.wakes - wakes, write !== undefined]).toEqual([Number(isLast), isLast])
     }
+    expect(harness.hurries).toBe(0)
     expect(write.rows!.size).toBe(16_384)
     expect(`${write.rows!.get('2047')}`).toBe(`${write.applied}`)
+  })
+
+  it('are hurried for a reader, and no longer encoded once a snapshot has replaced them', () => {
+    const harness = new Harness()
+    harness.applied = 1
+    for (let i = 0; i < 16_384; i++) harness.live(`${i}`, 'first')
+    harness.begin()
+    harness.held.whenStored(() => {})
+    harness.begin()
+    expect(harness.hurries).toBeGreaterThan(0)
+    harness.held.reset(1)
+    expect(harness.step!()).toBe(false)
+    expect(harness.write()?.rows?.size).toBe(0)
+  })
+
+  it('are written at different times by replicas that apply the same entries', () => {
+    const writtenAtMs = [0.95, 0.9].map(intervalShare => {
+      const harness = new Harness()
+      harness.intervalShare = intervalShare
+      harness.crash()
+      do {
+        harness.nowMs += 100
+        harness.live('row', `${++harness.applied}`)
+      } while (harness.write() === undefined)
+      return harness.nowMs
+    })
+    expect(writtenAtMs).toEqual([9_500, 9_000])
   })
 
   it('keep their readers waiting if a snapshot replaces a prepared write', () => {

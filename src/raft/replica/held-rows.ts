@@ -15,6 +15,7 @@
  * Range scans and snapshots read the database directly, so they must wait in `whenStored`.
  */
 
+import { atOnce, type Background } from '@ringset/base/collections/turn-budget.ts'
 import { assert } from '@ringset/base/errors.ts'
 import type { Membership } from '../types.ts'
 import { ReadAhead } from './read-ahead.ts'
@@ -36,13 +37,19 @@ const changedHeldMax = 16_384
  * once this many have accumulated.
  */
 const emptyEntriesMax = 1_000
-/** Rows encoded per event loop turn: about a millisecond of work. */
+/** Up to this many rows are encoded at once, which is about a millisecond of work. */
 const encodedAtOnce = 256
-/**
- * The encoding of one write takes at most this many turns. A busy process has long turns, and must
- * not fall behind its changes.
- */
-const encodingTurnsMax = 16
+const encodedPerStep = 16
+
+/** How a replica spreads its full writes, the *checkpoints*. */
+export interface CheckpointPace {
+  readonly background: Background
+  /**
+   * The share of the usual interval after which a checkpoint is due, up to 1. Replicas apply the
+   * same entries, so with equal intervals they would all write at the same time.
+   */
+  readonly intervalShare: number
+}
 
 interface Reader {
   readonly read: () => void
@@ -63,6 +70,7 @@ export class HeldRows implements Rows {
   readonly ahead: ReadAhead
   readonly #store: ReplicaStore
   readonly #wake: () => void
+  readonly #pace: CheckpointPace
   #added = new Map<string, Buffer>()
   #changed = new Map<string, Buffer | LiveRow | undefined>()
   /** The rows of the write in progress. */
@@ -70,7 +78,7 @@ export class HeldRows implements Rows {
   /** Set only while the store is preparing the write of `#writing`. */
   #prepared: Prepared | undefined
   /** The changed rows that are not encoded yet, while a write of all rows is due. */
-  #encoding: { readonly keys: string[]; readonly count: number } | undefined
+  #encoding: string[] | undefined
   /** The readers that are waiting for the next full write. */
   #readers: Reader[] = []
   /** The readers that have arrived since the last call of `write`. */
@@ -83,7 +91,14 @@ export class HeldRows implements Rows {
   #appliedMs: number
 
   /** @param wake asks the replica to call `write` soon. */
-  constructor(store: ReplicaStore, nowMs: number, applied: number, wake: () => void) {
+  constructor(
+    store: ReplicaStore,
+    nowMs: number,
+    applied: number,
+    wake: () => void,
+    pace: CheckpointPace = { background: atOnce, intervalShare: 1 }
+  ) {
+    this.#pace = pace
     this.#store = store
     this.ahead = new ReadAhead(store, wake)
     this.#wake = wake
@@ -153,6 +168,7 @@ export class HeldRows implements Rows {
       this.#appliedMs = nowMs
     }
     if (this.#newReaders.length > 0) this.#admitReaders()
+    if (this.#readers.length > 0) this.#pace.background.hurry()
     if (this.#prepared?.isReady) return this.#writePrepared(this.#prepared)
     if (this.#writing !== undefined) return undefined
     const urgent =
@@ -160,10 +176,11 @@ export class HeldRows implements Rows {
     if (applied === this.#writtenApplied && !urgent) return undefined
     const added = this.#added
     const changed = this.#changed.size
-    const heldMs = isTrimDue ? pauseMs : changedHeldMs
+    const { intervalShare } = this.#pace
+    const heldMs = isTrimDue ? pauseMs : intervalShare * changedHeldMs
     const old = nowMs - this.#appliedMs >= pauseMs || nowMs - this.#changedMs >= heldMs
     const worth = changed > 0 || added.size > 0 || applied - this.#writtenApplied >= emptyEntriesMax
-    const all = urgent || changed >= changedHeldMax || (old && worth)
+    const all = urgent || changed >= intervalShare * changedHeldMax || (old && worth)
     if (!all && added.size < addedHeldMax && this.#addedBytes < addedHeldBytes) return undefined
     if (all) return this.#writeAll(nowMs, applied, membership)
     this.#writing = this.#takeAdded()
@@ -205,10 +222,7 @@ export class HeldRows implements Rows {
    * @returns the applied index if the write was issued, or undefined while it is being prepared.
    */
   #writeAll(nowMs: number, applied: number, membership?: Membership): number | undefined {
-    if (membership === undefined && this.#encodeSome()) {
-      this.#wake()
-      return undefined
-    }
+    if (membership === undefined && this.#isEncoding()) return undefined
     assert(this.#writing === undefined, 'at most one write of rows is in progress')
     const rows = this.#takeAll()
     const readers = this.#readers.splice(0)
@@ -224,18 +238,27 @@ export class HeldRows implements Rows {
   }
 
   /**
-   * Encodes the next slice of the changed rows ahead of the write. If a row changes afterwards,
+   * Encodes the changed rows ahead of the write, if they are many. If a row changes afterwards,
    * `put` replaces its encoded value, so no stale bytes are written.
-   * @returns false if no slice is left, or if there are few enough rows to encode at once.
+   * @returns false if the rows can be written now.
    */
-  #encodeSome(): boolean {
+  #isEncoding(): boolean {
+    if (this.#encoding === undefined && this.#changed.size > encodedAtOnce) {
+      const keys = [...this.#changed.keys()]
+      const { background } = this.#pace
+      this.#encoding = keys
+      background.run('checkpoint', () => this.#encoding === keys && this.#encodeSome(keys))
+      if (this.#readers.length > 0) background.hurry()
+    }
+    return this.#encoding !== undefined && this.#encoding.length > 0
+  }
+
+  /** @returns whether keys are left. */
+  #encodeSome(keys: string[]): boolean {
     const changed = this.#changed
-    if (changed.size <= encodedAtOnce) return false
-    const count = Math.max(encodedAtOnce, Math.ceil(changed.size / encodingTurnsMax))
-    this.#encoding ??= { keys: [...changed.keys()], count }
-    const slice = this.#encoding.keys.splice(-this.#encoding.count)
-    for (const key of slice) changed.set(key, encoded(changed.get(key)))
-    return slice.length > 0
+    for (const key of keys.splice(-encodedPerStep)) changed.set(key, encoded(changed.get(key)))
+    if (keys.length === 0) this.#wake()
+    return keys.length > 0
   }
 
   #takeAll(): Map<string, Buffer | undefined> {
@@ -256,6 +279,7 @@ export class HeldRows implements Rows {
       this.#wake()
     })
     if (isPreparing) this.#prepared = prepared
+    if (prepared.readers.length > 0) this.#pace.background.hurry()
     return isPreparing
   }
 

@@ -3,6 +3,7 @@ import type { LogLineage } from '../lineage/lineage.ts'
 import type { Refounding } from '../lineage/refounding.ts'
 import type { RaftConfig, RaftStatus, Refusal } from '../raft-api.ts'
 import type { Membership, MembershipTarget, RaftMessage, ReplicaId } from '../types.ts'
+import type { CheckpointPace } from './held-rows.ts'
 import type { Readiness } from './read-ahead.ts'
 import type { ReadPlan, StateMachine } from './state-machine.ts'
 import type { ReplicaStore, RowPage, RowRange, SnapshotSource } from './store.ts'
@@ -30,6 +31,8 @@ export interface ReplicaOptions {
   readonly clock: Clock
   /** Like `clock.nowMs`, but it also advances during a call. Default: `clock.nowMs`. */
   runningMs?(): number
+  /** Default: checkpoints are encoded at once, at the usual interval. */
+  readonly checkpoints?: CheckpointPace
   /** It must be seeded differently at each start, because it also generates ids and nonces. */
   readonly random: Random
   readonly log: Log

@@ -122,7 +122,7 @@ class Replica implements ReplicaApi {
   #unwrittenMembership: Membership | undefined
 
   constructor(options: ReplicaOptions) {
-    const { store, bootstrap, log, wake } = options
+    const { store, bootstrap, log, wake, trim, checkpoints } = options
     const { hardState, applied, membership, quarantine } = store.recovered
     this.#options = options
     this.#lineage = new LocalLineage(options.machine)
@@ -150,7 +150,7 @@ class Replica implements ReplicaApi {
       nowMs,
       ((electionTicks + heartbeatTicks) * options.tickMs) / 2
     )
-    this.#rows = new HeldRows(store, nowMs, applied, wake)
+    this.#rows = new HeldRows(store, nowMs, applied, wake, checkpoints)
     const joins = bootstrap.learners.includes(options.config.id)
     // A learner without data ignores its stored membership, which may be left from a start with
     // another configuration.
@@ -186,7 +186,7 @@ class Replica implements ReplicaApi {
         this.#vouching.reached(this.#term, meta.term, meta.index)
       }
     })
-    this.#trimmer = new LogTrimmer(options.trim, options.spareBytes)
+    this.#trimmer = new LogTrimmer(trim, options.spareBytes, checkpoints?.intervalShare)
   }
 
   #createCore(hardState: HardState, membership: Membership): Raft {

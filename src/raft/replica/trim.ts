@@ -29,6 +29,7 @@ const neededEntries = 10_000_000
 export class LogTrimmer {
   readonly #limits: TrimLimits
   readonly #spareBytes: () => number
+  readonly #intervalShare: number
   #marks: { index: number; totalBytes: number }[] = []
   #totalBytes = 0
   #newEntries = 0
@@ -36,17 +37,28 @@ export class LogTrimmer {
   #compacted = 0
 
   /**
-   * Creates a trimmer with no recorded byte counts. @param spareBytes returns the free disk space.
+   * Creates a trimmer with no recorded byte counts.
+   * @param spareBytes returns the free disk space.
+   * @param intervalShare see `CheckpointPace`.
    */
-  constructor(limits: TrimLimits, spareBytes = () => Number.POSITIVE_INFINITY) {
+  constructor(limits: TrimLimits, spareBytes = () => Number.POSITIVE_INFINITY, intervalShare = 1) {
     this.#limits = limits
+    this.#intervalShare = intervalShare
     this.#spareBytes = spareBytes
   }
 
-  /** Whether the log has grown by an eighth of a limit since the last call of `compactTo`. */
+  /**
+   * Whether the log has grown by a quarter of its entries, or an eighth of its bytes, since the
+   * last call of `compactTo`. Each trim needs a checkpoint, and under normal load each message is
+   * an entry.
+   */
   get isDue(): boolean {
     const { trailingEntries, trailingBytes } = this.#limits
-    return 8 * this.#newEntries >= trailingEntries || 8 * this.#newBytes >= trailingBytes
+    const grown = Math.max(
+      (4 * this.#newEntries) / trailingEntries,
+      (8 * this.#newBytes) / trailingBytes
+    )
+    return grown >= this.#intervalShare
   }
 
   grown(entries: readonly LogEntry[]): void {

@@ -1,7 +1,9 @@
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
+import { atOnce, type Background } from '@ringset/base/collections/turn-budget.ts'
 import { assert, RingsetError } from '@ringset/base/errors.ts'
 import type { Log, Metrics } from '@ringset/base/ports.ts'
+import { everyAligned } from '@ringset/base/timers/aligned.ts'
 import { prepareFormat } from './data-format.ts'
 import type { DiskFaults } from './disk-faults.ts'
 import { type BatchSource, DiskWriter, type WriteTimes } from './disk-writer.ts'
@@ -77,6 +79,8 @@ export interface DatabaseOptions {
    * that no other replica has its data.
    */
   readonly guard?: { readonly isOnlyCopy: boolean }
+  /** The budget for checkpoints and the scrub. By default, their work is done at once. */
+  readonly background?: Background
   /** Injects disk faults. */
   readonly faults?: DiskFaults | undefined
 }
@@ -172,7 +176,7 @@ class LevelDatabase implements Database {
   readonly #heldFiles: HeldFiles
   readonly #reads: PointReads
   #incarnation = 0
-  #watermarkTimer: NodeJS.Timeout | undefined
+  #watermarkTimer: { stop(): void } | undefined
   /** True after the database has opened. */
   #serving = false
   #fatal: RingsetError | undefined
@@ -206,7 +210,7 @@ class LevelDatabase implements Database {
     metaPath,
     soleGroups
   }: Pick<LevelPlace, 'metaPath' | 'soleGroups'>): Promise<void> {
-    const { log, metrics, clusterNodeIdentity, faults } = this.#options
+    const { log, metrics, clusterNodeIdentity, faults, background = atOnce } = this.#options
     const level = this.#level
     const reads = this.#reads
     await reads.start()
@@ -237,7 +241,8 @@ class LevelDatabase implements Database {
       },
       recovered.sequence
     )
-    this.#parts = { level, reads, writer, meta, sweeper, log, fail: error => this.#stop(error) }
+    const fail = (error: RingsetError): void => this.#stop(error)
+    this.#parts = { level, reads, writer, meta, sweeper, background, log, fail }
     await this.#writeBase(recovered)
     meta.clearDamaged()
     this.#noteDurable()
@@ -255,9 +260,9 @@ class LevelDatabase implements Database {
     this.#guard = this.#options.guard && new DirectoryGuard(this.#options.directory)
     this.#heldFiles.start()
     this.#serving = true
-    this.#watermarkTimer = setInterval(() => {
+    this.#watermarkTimer = everyAligned(intervalMs, () => {
       if (!this.#checkDirectory()) this.#noteDurable()
-    }, intervalMs).unref()
+    })
   }
 
   #startScrub(meta: MetaFile, rowsDamaged: boolean): void {
@@ -270,6 +275,7 @@ class LevelDatabase implements Database {
       incarnation: this.#incarnation,
       wasDamaged: rowsDamaged || this.#replacesDamaged,
       periodMs: scrubMs,
+      background: this.#parts!.background,
       log,
       metrics,
       healing: () => [...meta.state.groups.values()].some(({ quarantined }) => quarantined),
@@ -313,7 +319,7 @@ class LevelDatabase implements Database {
   }
 
   async close(): Promise<void> {
-    clearInterval(this.#watermarkTimer)
+    this.#watermarkTimer?.stop()
     const { writer, meta } = this.#parts!
     await this.#scrub?.stop()
     if (this.#fatal === undefined) {
@@ -422,7 +428,7 @@ class LevelDatabase implements Database {
     // Check the directory first, because a missing file looks like damage or a failed disk.
     if (this.#checkDirectory()) return
     this.#fatal = error
-    clearInterval(this.#watermarkTimer)
+    this.#watermarkTimer?.stop()
     this.#parts?.writer.halt()
     if (error.code === 'DATA_DAMAGED' && error.facts.group === undefined) {
       this.#parts?.meta.markDatabaseDamaged()

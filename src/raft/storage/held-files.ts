@@ -1,6 +1,7 @@
 import { statSync } from 'node:fs'
 import { type FileHandle, open, readdir } from 'node:fs/promises'
 import { normalize, sep } from 'node:path'
+import { alignedDelayMs } from '@ringset/base/timers/aligned.ts'
 
 /** The maximum number of held files, enough for about 16 GiB of tables. */
 const heldFilesMax = 8_192
@@ -79,7 +80,7 @@ export class HeldFiles {
     const isChanging = this.#modifiedAtMs !== before
     const schedule = (): void => {
       if (this.#isClosed) return
-      const delayMs = isChanging ? changingIntervalMs : quietIntervalMs
+      const delayMs = isChanging ? changingIntervalMs : alignedDelayMs(quietIntervalMs)
       this.#timer = setTimeout(() => this.#look(isChanging), delayMs).unref()
     }
     if (isChanging || wasChanging) this.#updating = this.update().then(schedule)

@@ -1,3 +1,4 @@
+import type { Background } from '@ringset/base/collections/turn-budget.ts'
 import { assert, RingsetError } from '@ringset/base/errors.ts'
 import type { Log } from '@ringset/base/ports.ts'
 import type {
@@ -16,7 +17,7 @@ import { RaftGroupChecksum } from './raft-group-checksum.ts'
 import type { RaftGroupState, Remains } from './raft-group-state.ts'
 import type { PointReads } from './reads/point-reads.ts'
 import { readRecord } from './recovery/recover-group.ts'
-import { PreparedRows, sliceRows } from './rows/prepared-rows.ts'
+import { PreparedRows, unpreparedRowsMax } from './rows/prepared-rows.ts'
 import { RangeReads, type Unreadable } from './rows/range-read.ts'
 import { SmallRows } from './rows/small-rows.ts'
 import { readChunk } from './rows/snapshot-chunk.ts'
@@ -33,6 +34,7 @@ export interface ReplicaStoreParts {
   readonly writer: DiskWriter
   readonly meta: MetaFile
   readonly sweeper: Sweeper
+  readonly background: Background
   readonly log: Log
   /** Stops the process. */
   fail(error: RingsetError): void
@@ -150,9 +152,10 @@ export class LevelReplicaStore implements ReplicaStore, BatchSource {
   }
 
   prepareRows(rows: ReadonlyMap<string, Buffer | undefined>, done: () => void): boolean {
-    if (rows.size <= sliceRows || this.#isClosed) return false
+    if (rows.size <= unpreparedRowsMax || this.#isClosed) return false
     this.#prepared?.drop()
-    this.#prepared = new PreparedRows(rows, new WriteBatch(this.#parts.level), this.#rows, done)
+    this.#prepared = new PreparedRows(rows, new WriteBatch(this.#parts.level))
+    this.#prepared.start(this.#rows, this.#parts.background, done)
     return true
   }
 

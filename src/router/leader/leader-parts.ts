@@ -1,4 +1,5 @@
 import { TickList } from '@ringset/base/collections/tick-list.ts'
+import type { Background, WorkKind } from '@ringset/base/collections/turn-budget.ts'
 import type { EndpointId } from '@ringset/protocol/endpoint.ts'
 import type { RouterLimits } from '../limits.ts'
 import { OrderBuilder } from '../messaging/conversations/leader/order-builder.ts'
@@ -78,6 +79,7 @@ export interface LeaderPart {
   onSplit?(): void
   /** Handles timeouts and background work, only on the leader. See `Ticking`. */
   tick?(nowMs: number): number
+  readonly workKind?: WorkKind
   /** Submits this turn's commands and reads to the replica. May be called several times. */
   submit?(): void
   /**
@@ -235,11 +237,11 @@ function createMoves(ports: MoverPorts, puller: GapPuller, arbiters: LeaderPorts
 }
 
 /** Lists the parts that implement each step of a turn or tick. */
-export function turnStepsOf(parts: readonly LeaderPart[]) {
+export function turnStepsOf(parts: readonly LeaderPart[], background?: Background) {
   const having = <K extends keyof LeaderPart>(step: K) =>
     parts.filter((part): part is LeaderPart & Required<Pick<LeaderPart, K>> => step in part)
   return {
-    ticks: new TickList(having('tick')),
+    ticks: new TickList(having('tick'), background),
     submit: having('submit'),
     resume: having('resume'),
     flush: having('flush')

@@ -1,3 +1,4 @@
+import type { Background } from '@ringset/base/collections/turn-budget.ts'
 import type { Instruments } from '@ringset/base/ports.ts'
 import type { EndpointId } from '@ringset/protocol/endpoint.ts'
 import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/protocol/packets/kinds.ts'
@@ -22,6 +23,8 @@ export interface NodeContext extends Instruments {
   readonly records: Records
   readonly budgets: Budgets
   readonly forwarder: Forwarder
+  /** The process's time budget for work that no request waits for. */
+  readonly background: Background
   table(): TableView
   /** Sends a request to the set that owns a name. Rejects with the error of the response. */
   readonly call: CallRouter

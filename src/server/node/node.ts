@@ -71,7 +71,7 @@ import { LogRotation } from './observe/log-rotation.ts'
 import { createMetrics } from './observe/metrics.ts'
 import { ProcessMeter } from './observe/process-meter.ts'
 import { Placement } from './placement.ts'
-import { RoleRunner, type TurnLinks } from './role-runner.ts'
+import { RoleRunner } from './role-runner.ts'
 import { buildRoles, type NodeRoles } from './roles.ts'
 import { Administration } from './services/administration.ts'
 import { EntryPoints, type StartConsole } from './services/entry-points.ts'
@@ -276,7 +276,14 @@ export class Node implements RunningNode {
       nowMs: clock.nowMs,
       log: this.#log,
       metrics: this.#metrics,
-      links: this.#turnLinks(),
+      links: {
+        deliverLocal: () => this.#network.deliverLocal(),
+        tick: () => {
+          this.#network.tick()
+          this.#roles?.tick()
+          this.#guards?.tick()
+        }
+      },
       onLate: lateMs => this.#onLate(lateMs),
       onFatal: error => this.#fatal(error)
     })
@@ -377,17 +384,6 @@ export class Node implements RunningNode {
     this.#addresses?.onDial(address, failure !== undefined)
   }
 
-  #turnLinks(): TurnLinks {
-    return {
-      deliverLocal: () => this.#network.deliverLocal(),
-      tick: () => {
-        this.#network.tick()
-        this.#roles?.tick()
-        this.#guards?.tick()
-      }
-    }
-  }
-
   /**
    * Throws the `levelFault` of the cached table, before the database is opened. The node stops when
    * it adopts such a table, which is before it handles the packet that carried it (E-8).
@@ -447,21 +443,22 @@ export class Node implements RunningNode {
         metrics: this.#metrics,
         ...memory.database,
         scrubMs: config.storage.scrubMs,
+        background: this.#runner.budget,
         spareDescriptors: shareDescriptors(config.nodes.length).clients,
         faults: this.#parts.faults?.disk,
         onFatal: error => this.#fatal(error)
       })
       await this.#placement.establish(this.#network, this.#keeper.view().table)
-      this.#roles = await buildRoles(this.#parts, this.#database)
+      const roles = await buildRoles(this.#parts, this.#database)
+      this.#roles = roles
       this.#addresses = new AddressBook(config, this.#network, this.#keeper, this.#placement)
       this.#keeper.onAdopted(() => this.#runner.tableAdopted())
       await this.#parts.disk.check()
-      const history = new History(this.#parts, this.#roles)
-      this.#guards = this.#startGuards(this.#roles, history)
+      const history = new History(this.#parts, roles)
+      this.#guards = this.#startGuards(roles, history)
       await this.#network.listen()
       this.#runner.start()
       const routes = new RouteHandler(this.#parts)
-      const roles = this.#roles
       const context = openNodeContext(this.#parts, routes, roles.forwarder)
       await roles.listen(context)
       this.#routerObservers = await observeRouters(this.#parts, roles, context)

@@ -1,9 +1,11 @@
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer } from 'node:net'
 import { noMetrics, silentLog } from '@ringset/base/ports.ts'
+import { inSteps } from '@ringset/base/wait.ts'
 import { packet } from '@ringset/protocol/packets/packet.ts'
 import type { Role } from '@ringset/protocol/role.ts'
 import { expect, it, vi } from 'vitest'
+import { createMetrics } from './observe/metrics.ts'
 import { RoleRunner } from './role-runner.ts'
 
 const tickMs = 20
@@ -31,13 +33,13 @@ function rethrow(error: unknown): void {
   throw error
 }
 
-function runnerOf(role: Role, onFatal = rethrow): RoleRunner {
+function runnerOf(role: Role, onFatal = rethrow, metrics = noMetrics): RoleRunner {
   const runner = new RoleRunner({
     tickMs,
     announceMs: 100,
     nowMs: () => performance.now(),
     log: silentLog,
-    metrics: noMetrics,
+    metrics,
     links: { deliverLocal: () => false, tick: () => {} },
     onLate: () => {},
     onFatal
@@ -156,4 +158,26 @@ it('ticks no further role after one has broken an invariant', async () => {
     runner.start()
   })
   expect(tick).not.toHaveBeenCalled()
+})
+
+it('runs background work after the writes of a turn, and finishes it after a stop', async () => {
+  const runner = runnerOf(roleThat({}))
+  const events: string[] = []
+  const finished = inSteps(runner.budget, 'scrub', ['a', 'b', 'c'], name => {
+    events.push(name)
+    standStill(1)
+    runner.stop()
+  })
+  runner.turnEnd(() => events.push('written'))
+  await finished
+  expect(events).toEqual(['written', 'a', 'b', 'c'])
+})
+
+it('counts the time of a long turn under its cause', async () => {
+  const metrics = createMetrics()
+  const runner = runnerOf(roleThat({}), rethrow, metrics)
+  await inSteps(runner.budget, 'statistics', [50], standStill)
+  await expect
+    .poll(() => metrics.snapshot().long_turn_statistics_ms_total)
+    .toBeGreaterThanOrEqual(50)
 })

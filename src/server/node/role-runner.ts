@@ -5,7 +5,8 @@
  *
  * A *turn* is one pass of the event loop. Roles collect work while its events arrive. At its end
  * the runner calls `flush` on each active role, delivers the packets between local roles, and then
- * lets the links write. This batches work under load, and adds no wait when idle.
+ * lets the links write. This batches work under load, and adds no wait when idle. Background work
+ * comes last, within the turn's `TurnBudget`.
  *
  * Invariants:
  * - `nowMs` does not change during one event.
@@ -14,6 +15,7 @@
  */
 
 import { Queue } from '@ringset/base/collections/queue.ts'
+import { TurnBudget } from '@ringset/base/collections/turn-budget.ts'
 import type { Log, Metrics } from '@ringset/base/ports.ts'
 import { pause } from '@ringset/base/wait.ts'
 import type { TurnEnd } from '@ringset/net/packet-stream.ts'
@@ -21,9 +23,10 @@ import type { EndpointId } from '@ringset/protocol/endpoint.ts'
 import type { Packet } from '@ringset/protocol/packets/packet.ts'
 import type { Role } from '@ringset/protocol/role.ts'
 import { TickPlan } from '@ringset/protocol/tick-plan.ts'
+import { LongTurns } from './observe/long-turns.ts'
 
 /** Transports the roles' packets. Links use `RoleRunner.turnEnd` for their writes. */
-export interface TurnLinks {
+interface TurnLinks {
   /** Delivers packets between roles of this process. Returns false when there were none. */
   deliverLocal(): boolean
   /** Checks timeouts. Called after each tick of all roles, but not after a Raft-only tick. */
@@ -60,6 +63,16 @@ interface Hosted {
 
 /** Schedules the events, ticks and flushes of the roles that roles.ts has built. */
 export class RoleRunner {
+  /** It outlives `stop`, because closing the database waits for the scrub's queued work. */
+  readonly budget = new TurnBudget({
+    nowMs: () => performance.now(),
+    requestTurn: delayMs => this.#requestTurn(delayMs),
+    onLongTurn: turn => this.#longTurns.add(turn)
+  })
+  readonly #longTurns: LongTurns
+  #restTimer: NodeJS.Timeout | undefined
+  /** Whether the budget has asked for another turn directly after the current one. */
+  #isTurnWanted = false
   readonly #options: RunnerOptions
   readonly #roles: Role[] = []
   readonly #hosted = new Map<EndpointId | Role, Hosted>()
@@ -77,6 +90,7 @@ export class RoleRunner {
 
   constructor(options: RunnerOptions) {
     this.#options = options
+    this.#longTurns = new LongTurns(options.metrics)
     this.#plan = new TickPlan(options.tickMs, options.announceMs)
   }
 
@@ -87,6 +101,7 @@ export class RoleRunner {
   }
 
   start(): void {
+    this.#longTurns.start()
     for (const role of this.#roles) this.run(role, () => role.start())
     this.#schedule()
   }
@@ -139,7 +154,18 @@ export class RoleRunner {
 
   #scheduleEnd(): void {
     this.#ends = true
+    this.budget.begin()
     setImmediate(this.#endTurn)
+  }
+
+  #requestTurn(delayMs: number): void {
+    if (delayMs > 0) {
+      this.#restTimer ??= setTimeout(() => {
+        this.#restTimer = undefined
+        this.#requestTurn(0)
+      }, Math.ceil(delayMs))
+    } else if (this.#ends) this.#isTurnWanted = true
+    else this.#scheduleEnd()
   }
 
   /** See `RoleEnv.flushIn`. */
@@ -196,6 +222,7 @@ export class RoleRunner {
   stop(): void {
     this.#stopped = true
     clearTimeout(this.#timer)
+    this.#longTurns.stop()
   }
 
   /**
@@ -206,7 +233,7 @@ export class RoleRunner {
     const joined = this.#plan.pausing && this.#plan.joins(this.#options.nowMs())
     if (joined && !this.#stopped) {
       this.#plan.ticked()
-      this.#tickRoles()
+      this.budget.measure('tick', this.#tickRoles)
     }
     for (let round = 0; !this.#stopped; round++) {
       this.#eventMs = 'unread'
@@ -215,9 +242,16 @@ export class RoleRunner {
     }
     this.#eventMs = undefined
     for (let left = this.#atEnd.size; left > 0; left--) this.#atEnd.shift()!()
+    this.#isTurnWanted = false
+    try {
+      this.budget.end()
+    } catch (error) {
+      this.#fatal(error)
+    }
     this.#ends = false
     // Roles that have more work continue in the next turn.
-    if (this.#atEnd.size > 0 || (this.#due.size > 0 && !this.#stopped)) this.#scheduleEnd()
+    const hasWork = this.#atEnd.size > 0 || (this.#due.size > 0 && !this.#stopped)
+    if (hasWork || this.#isTurnWanted) this.#scheduleEnd()
     if ((joined || this.#plan.pausing) && !this.#stopped) this.#schedule()
   }
 
@@ -270,12 +304,13 @@ export class RoleRunner {
     if (this.#stopped) return
     const isScheduled = this.#ends
     this.#ends = true
-    this.#tickRoles()
+    if (!isScheduled) this.budget.begin()
+    this.budget.measure('tick', this.#tickRoles)
     if (!isScheduled) this.#endTurn()
     this.#schedule()
   }
 
-  #tickRoles(): void {
+  readonly #tickRoles = (): void => {
     this.#eventMs = 'unread'
     const isWhole = this.#plan.isWhole(this.nowMs())
     for (const role of this.#roles) {

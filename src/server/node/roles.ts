@@ -550,6 +550,7 @@ class RoleBuilder implements NodeRoles {
       cpuWait: () => this.#cpuWait.share(),
       windowBytes: to => network.windowBytes(to),
       lagMs: peer => network.lagWithMs(peer),
+      background: runner.budget,
       tenantWork
     }
   }
@@ -581,6 +582,7 @@ class RoleBuilder implements NodeRoles {
       log: logWith(log, { group }),
       metrics,
       trim: { trailingEntries, trailingBytes, ...drillLimits(config)?.trim },
+      checkpoints: { background: runner.budget, intervalShare: 1 - 0.05 * (self.replicaId % 7) },
       reluctant: () => disk.low,
       isDrained: id => isDrainedReplica(keeper.view().table, setId, id),
       roundTripMs: id => network.roundTripMs(`${group}/${id}`),

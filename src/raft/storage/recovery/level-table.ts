@@ -1,6 +1,8 @@
 import { type FileHandle, open } from 'node:fs/promises'
 import { ByteReader } from '@ringset/base/bytes.ts'
+import { atOnce } from '@ringset/base/collections/turn-budget.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
+import { inSteps } from '@ringset/base/wait.ts'
 import { crc32c, unmasked } from './crc32c.ts'
 import { keySuffixBytes, type LiveTable } from './level-manifest.ts'
 
@@ -53,7 +55,7 @@ export type TableRead<T> = Generator<Extent, T, Buffer>
 export async function checkTableFrame(table: LiveTable): Promise<void> {
   const file = await open(table.path, 'r')
   try {
-    dataBlocksOf(await runRead(readFrame(table), sourceOf(file)), table)
+    Array.from(dataBlocksOf(await runRead(readFrame(table), sourceOf(file)), table))
   } finally {
     await file.close()
   }
@@ -64,7 +66,8 @@ export async function checkTableFrame(table: LiveTable): Promise<void> {
  * `checkTableFrame`.
  */
 export async function* checkTable(
-  table: LiveTable
+  table: LiveTable,
+  background = atOnce
 ): AsyncGenerator<{ sizeBytes: number; rows: TableRow[] }> {
   const file = await open(table.path, 'r')
   try {
@@ -76,9 +79,10 @@ export async function* checkTable(
       const end = run.at(-1)!
       const sizeBytes = end.offset + end.sizeBytes - from
       const bytes = await runRead(readExtent(table, { offset: from, sizeBytes }), source)
-      const rows = run.flatMap(({ offset, sizeBytes }) => {
+      const rows: TableRow[] = []
+      await inSteps(background, 'scrub', run, ({ offset, sizeBytes }) => {
         const block = bytes.subarray(offset - from, offset - from + sizeBytes)
-        return rowsOf(contentOf(block, table, offset), table, offset)
+        rows.push(...rowsOf(contentOf(block, table, offset), table, offset))
       })
       yield { sizeBytes, rows }
     }
@@ -127,27 +131,28 @@ export function readHandle(reader: ByteReader): Extent {
   return { offset: reader.varint(), sizeBytes: reader.varint() + trailerBytes }
 }
 
-function dataBlocksOf({ index }: TableFrame, table: LiveTable): Extent[] {
-  return extentsIn(index, table, table.sizeBytes - footerBytes).map(([, extent]) => extent)
+/** Parses the index on demand, because that of a large table would take tens of milliseconds. */
+function* dataBlocksOf({ index }: TableFrame, table: LiveTable): Generator<Extent> {
+  for (const [, extent] of extentsIn(index, table, table.sizeBytes - footerBytes)) yield extent
 }
 
-function extentsIn(block: Buffer, table: LiveTable, offset: number): [string, Extent][] {
-  return entriesOf(block, table, offset).map(([key, value]) => [
-    key.toString('latin1'),
-    parsed(table, offset, () => readHandle(new ByteReader(value)))
-  ])
+function* extentsIn(block: Buffer, table: LiveTable, offset: number): Generator<[string, Extent]> {
+  for (const [key, value] of entriesOf(block, table, offset)) {
+    yield [key.toString('latin1'), parsed(table, offset, () => readHandle(new ByteReader(value)))]
+  }
 }
 
 /** Groups blocks that can be read together. */
-function runsOf(blocks: readonly Extent[]): Extent[][] {
-  const runs: Extent[][] = []
+function* runsOf(blocks: Iterable<Extent>): Generator<Extent[]> {
+  let run: Extent[] = []
   for (const block of blocks) {
-    const run = runs.at(-1)
-    const end = block.offset + block.sizeBytes
-    if (run !== undefined && end - run[0]!.offset <= readBytes) run.push(block)
-    else runs.push([block])
+    if (run.length > 0 && block.offset + block.sizeBytes - run[0]!.offset > readBytes) {
+      yield run
+      run = []
+    }
+    run.push(block)
   }
-  return runs
+  if (run.length > 0) yield run
 }
 
 function sourceOf(file: FileHandle): (extent: Extent) => Promise<Buffer> {
@@ -180,7 +185,7 @@ function contentOf(block: Buffer, table: LiveTable, offset: number): Buffer {
 }
 
 function rowsOf(block: Buffer, table: LiveTable, offset: number): TableRow[] {
-  return entriesOf(block, table, offset).map(([key, value]) => {
+  return Array.from(entriesOf(block, table, offset), ([key, value]) => {
     const end = key.length - keySuffixBytes
     return { key: key.subarray(0, end), value: key[end] === valueType ? value : undefined }
   })
@@ -191,21 +196,20 @@ function rowsOf(block: Buffer, table: LiveTable, offset: number): TableRow[] {
  * the remaining key length and the value length), then the rest of the key, then the value. The
  * block ends with the offsets of the complete keys and their count, each a u32.
  */
-function entriesOf(block: Buffer, table: LiveTable, offset: number): [Buffer, Buffer][] {
-  return parsed(table, offset, () => {
+function* entriesOf(block: Buffer, table: LiveTable, offset: number): Generator<[Buffer, Buffer]> {
+  const reader = parsed(table, offset, () => {
     const restarts = block.readUInt32LE(block.length - 4)
-    const reader = new ByteReader(block, 0, block.length - 4 * (restarts + 1))
-    const entries: [Buffer, Buffer][] = []
-    let key = Buffer.alloc(0)
-    while (reader.remaining > 0) {
-      const shared = reader.varint()
-      const rest = reader.varint()
-      const valueBytes = reader.varint()
-      key = Buffer.concat([key.subarray(0, shared), reader.raw(rest)])
-      entries.push([key, reader.raw(valueBytes)])
-    }
-    return entries
+    return new ByteReader(block, 0, block.length - 4 * (restarts + 1))
   })
+  let key = Buffer.alloc(0)
+  const readEntry = (): [Buffer, Buffer] => {
+    const shared = reader.varint()
+    const rest = reader.varint()
+    const valueBytes = reader.varint()
+    key = Buffer.concat([key.subarray(0, shared), reader.raw(rest)])
+    return [key, reader.raw(valueBytes)]
+  }
+  while (reader.remaining > 0) yield parsed(table, offset, readEntry)
 }
 
 /**

@@ -1,7 +1,9 @@
 import { open, readFile, stat, writeFile } from 'node:fs/promises'
 import { basename } from 'node:path'
+import type { Background } from '@ringset/base/collections/turn-budget.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
 import type { Log, Metrics } from '@ringset/base/ports.ts'
+import { inSteps } from '@ringset/base/wait.ts'
 import { isLogKey } from '../keys.ts'
 import type { Level } from '../level.ts'
 import { decodeRecord } from '../log/log-record.ts'
@@ -23,6 +25,7 @@ export interface ScrubOptions {
   readonly wasDamaged: boolean
   /** Approximate duration of a pass; shorter for a small database. */
   readonly periodMs: number
+  readonly background: Background
   readonly log: Log
   readonly metrics: Metrics
   /** Whether a group is being healed, and the remains of its former copy are not deleted yet. */
@@ -186,9 +189,12 @@ export class Scrub {
   }
 
   async #checkTable(table: LiveTable): Promise<void> {
-    for await (const { sizeBytes, rows } of checkTable(table)) {
-      for (const row of rows) {
-        if (isSound(row) || (await this.#isObsolete(row.key))) continue
+    const { background } = this.#options
+    for await (const { sizeBytes, rows } of checkTable(table, background)) {
+      const damaged: TableRow[] = []
+      await inSteps(background, 'scrub', rows, row => isSound(row) || damaged.push(row))
+      for (const row of damaged) {
+        if (await this.#isObsolete(row.key)) continue
         const facts = { file: table.path }
         throw new RingsetError('DATA_DAMAGED', `${table.path} has a damaged row`, facts)
       }

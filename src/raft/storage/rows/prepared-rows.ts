@@ -1,38 +1,40 @@
+import type { Background } from '@ringset/base/collections/turn-budget.ts'
 import type { WriteBatch } from '../write-batch.ts'
 import type { StoredRows } from './stored-rows.ts'
 
-/** The number of rows per slice, which is about a millisecond of work. */
-export const sliceRows = 192
-/** The limit on slices, so that a busy process with long event loop turns does not fall behind. */
-const slicesMax = 24
+/** Up to this many rows are added to a batch at once, which is about a millisecond of work. */
+export const unpreparedRowsMax = 192
+const rowsPerStep = 16
 
-/**
- * Adds many rows to a dedicated batch, one slice per event loop turn. Other batches proceed in the
- * meantime.
- */
+/** Adds many rows to a dedicated batch, in the background. Other batches proceed meanwhile. */
 export class PreparedRows {
   readonly rows: ReadonlyMap<string, Buffer | undefined>
   readonly batch: WriteBatch
-  #turn: NodeJS.Immediate
+  #isDropped = false
 
-  constructor(rows: PreparedRows['rows'], batch: WriteBatch, stored: StoredRows, done: () => void) {
+  constructor(rows: PreparedRows['rows'], batch: WriteBatch) {
     this.rows = rows
     this.batch = batch
-    const keys = [...rows.keys()]
-    const values = [...rows.values()]
-    const count = Math.max(sliceRows, Math.ceil(keys.length / slicesMax))
-    let next = 0
-    const addSlice = (): void => {
-      for (const end = Math.min(next + count, keys.length); next < end; next++) {
-        stored.stage(batch, keys[next]!, values[next])
+  }
+
+  /** Calls `done` when the batch is complete, unless it was dropped. */
+  start(stored: StoredRows, background: Background, done: () => void): void {
+    const entries = this.rows.entries()
+    background.run('checkpoint', () => {
+      if (this.#isDropped) return false
+      for (let i = 0; i < rowsPerStep; i++) {
+        const { value: row } = entries.next()
+        if (row === undefined) {
+          done()
+          return false
+        }
+        stored.stage(this.batch, row[0], row[1])
       }
-      if (next === keys.length) done()
-      else this.#turn = setImmediate(addSlice)
-    }
-    this.#turn = setImmediate(addSlice)
+      return true
+    })
   }
 
   drop(): void {
-    clearImmediate(this.#turn)
+    this.#isDropped = true
   }
 }

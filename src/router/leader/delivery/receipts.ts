@@ -73,6 +73,7 @@ const itemsMax = 1_000
 
 /** The leader's receipts that are not stored yet. */
 export class Receipts {
+  readonly workKind = 'receipts'
   hasWork = false
   readonly #ports: SharedPorts
   readonly #notices: Notices

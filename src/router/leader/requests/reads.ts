@@ -1,4 +1,5 @@
 import { FairQueue } from '@ringset/base/collections/fair-queue.ts'
+import { atOnce } from '@ringset/base/collections/turn-budget.ts'
 import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
 import { assert } from '@ringset/base/errors.ts'
 import { type EndpointId, isFrom } from '@ringset/protocol/endpoint.ts'
@@ -143,7 +144,11 @@ export class Reads {
   /** Answers confirmed reads for one time slice; the remaining reads are answered later. */
   flush(): void {
     this.hasWork = this.#batch.length + this.#due.size > 0
-    if (this.#due.size === 0) return
+    const { background = atOnce } = this.#parts.env
+    if (this.#due.size > 0) background.measure('reads', () => this.#serveSlice())
+  }
+
+  #serveSlice(): void {
     const { env, work } = this.#parts
     const startMs = env.runningMs()
     let nowMs = startMs

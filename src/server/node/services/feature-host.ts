@@ -21,6 +21,7 @@ export function openNodeContext(
     log,
     metrics,
     forwarder,
+    background: runner.budget,
     records: routes.records,
     budgets: routes.budgets,
     table: () => keeper.view(),

@@ -9,6 +9,7 @@ const stepSessions = 128
 
 /** Builds the persistent sort index for users with many conversations, one command per tick. */
 export class OrderBuilder {
+  readonly workKind = 'sweep'
   readonly #ports: SharedPorts
   /** The users who need a stored order, with their slots. */
   readonly #wanted = new Map<string, number>()

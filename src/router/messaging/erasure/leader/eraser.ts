@@ -53,6 +53,7 @@ const tenantShare = 0.5
  * progress is stored in the user's slot, so that another leader or set can continue.
  */
 export class Eraser {
+  readonly workKind = 'sweep'
   readonly #parts: RouterParts
   readonly #proposals: Proposals
   /** The erasures in progress, by uid. */

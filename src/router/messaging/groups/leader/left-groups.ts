@@ -9,6 +9,7 @@ const notedMax = 1_024
 
 /** Lazily removes groups from a user's index when a read finds that the user has left them. */
 export class LeftGroups {
+  readonly workKind = 'sweep'
   readonly #ports: SharedPorts
   /** The groups to remove, by user. */
   readonly #noted = new Map<string, GroupRef[]>()

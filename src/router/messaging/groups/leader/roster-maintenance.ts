@@ -12,6 +12,7 @@ const membersPerTick = 512
 
 /** Proposes large roster updates in steps when they do not fit in one entry. */
 export class RosterMaintenance {
+  readonly workKind = 'sweep'
   readonly #ports: SharedPorts
   readonly #groups: GroupRequests
   #isBusy = false

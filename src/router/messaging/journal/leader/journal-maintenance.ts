@@ -28,6 +28,7 @@ type Upkeep = 'configureJournal' | 'trimJournal' | 'trimSetAside' | 'reportLostC
  * that have ended without an event.
  */
 export class JournalMaintenance {
+  readonly workKind = 'sweep'
   readonly #ports: SharedPorts
   readonly #options: EventOptions
   #isConfiguring = false

@@ -56,6 +56,7 @@ const newTerm = (): Term => ({ nextMs: 0, queue: [], open: 0, pausedUntilMs: 0 }
  * schedule, one round of bounded work at a time, and does nothing while no session is due.
  */
 export class Expiry {
+  readonly workKind = 'sweep'
   readonly #ports: SharedPorts
   readonly #groups: GroupRequests
   readonly #proofs: ArchiveProofs

@@ -23,6 +23,7 @@ interface Scan {
 
 /** Removes the idempotency keys whose window has passed, a page of `KeptKeys` buckets at a time. */
 export class KeyExpiry {
+  readonly workKind = 'sweep'
   readonly #ports: SharedPorts
   #scan: Scan | undefined
   #idleSinceMs: number

@@ -1,0 +1,17 @@
+import { expect, it, vi } from 'vitest'
+import { everyAligned } from './aligned.ts'
+
+it('aligned checks share their wake-ups, whenever they were started', () => {
+  vi.useFakeTimers()
+  const wakeUps = new Set<number>()
+  let runs = 0
+  const timers = [1_000, 1_000, 2_000].map(everyMs => {
+    vi.advanceTimersByTime(130)
+    return everyAligned(everyMs, () => wakeUps.add(performance.now()) && runs++)
+  })
+  vi.advanceTimersByTime(10_000)
+  for (const timer of timers) timer.stop()
+  const left = vi.getTimerCount()
+  vi.useRealTimers()
+  expect({ wakeUps: wakeUps.size, runs, left }).toEqual({ wakeUps: 10, runs: 25, left: 0 })
+})
