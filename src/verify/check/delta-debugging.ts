@@ -1,8 +1,8 @@
 /**
  * Searches for the fewest items that still cause a failure (delta debugging, Zeller and
  * Hildebrandt). It yields each subset to try, and is resumed with whether that subset failed too,
- * so that the caller may run it synchronously or not, and may stop at any time. At the end, the last
- * subset that failed needs each of its items.
+ * so that the caller may run it synchronously or not, and may stop at any time. At the end, the
+ * last subset that failed needs each of its items.
  */
 export function* subsetsToTry<T>(items: readonly T[]): Generator<T[], void, boolean> {
   if (items.length === 0 || (yield [])) return
