@@ -51,9 +51,12 @@ export function inSteps<T>(
   })
 }
 
-/** A signal that aborts with `signal` or after `timeoutMs`. Either may be undefined. */
+/**
+ * A signal that aborts with `signal` or after `timeoutMs`. Either may be undefined. Unlike
+ * `AbortSignal.timeout`, it accepts a fractional timeout.
+ */
 export function signalWithTimeout(signal?: AbortSignal, timeoutMs?: number): AbortSignal {
-  const timeout = timeoutMs === undefined ? undefined : AbortSignal.timeout(timeoutMs)
+  const timeout = timeoutMs === undefined ? undefined : AbortSignal.timeout(Math.ceil(timeoutMs))
   // `AbortSignal.any` holds its sources weakly. Without a listener, the garbage collector of
   // Node 20 removes the timeout, which then never fires.
   timeout?.addEventListener('abort', () => {})

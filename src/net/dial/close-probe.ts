@@ -1,4 +1,5 @@
 import { connect } from 'node:net'
+import { signalWithTimeout } from '@ringset/base/wait.ts'
 import type { HostPort } from '../address.ts'
 
 /**
@@ -8,7 +9,7 @@ import type { HostPort } from '../address.ts'
  */
 export function closesWithin(server: HostPort, timeoutMs: number): Promise<boolean> {
   return new Promise(resolve => {
-    const socket = connect({ ...server, signal: AbortSignal.timeout(timeoutMs) })
+    const socket = connect({ ...server, signal: signalWithTimeout(undefined, timeoutMs) })
     socket.on('error', () => resolve(false)).once('end', () => resolve(true))
     socket.resume().unref().end()
   })

@@ -257,7 +257,9 @@ async function fetchText(
       ...(isJson && { 'content-type': 'application/json' })
     },
     body: isJson ? JSON.stringify(body) : ((body as Blob | undefined) ?? null),
-    signal: signal ? signalWithTimeout(signal, timeoutMs) : AbortSignal.timeout(timeoutMs)
+    signal: signal
+      ? signalWithTimeout(signal, timeoutMs)
+      : AbortSignal.timeout(Math.ceil(timeoutMs))
   })
   const retryAfter = response.headers.get('retry-after')
   return { status: response.status, text: await response.text(), retryAfter }
