@@ -37,6 +37,12 @@ describe('the cause of a death', () => {
     expect(crashCause(lines, { startedAtMs })).toBe('error storage_failed DISK_FULL')
   })
 
+  it('is an uncaught exception, even after a logged error', () => {
+    const before = line(1, { level: 'error', event: 'shortage_began' })
+    const lines = [before, '    ^', 'RangeError: no integer', '    at probe (a.js:1:2)']
+    expect(crashCause(lines, { startedAtMs })).toBe('RangeError: no integer at probe (a.js:1:2)')
+  })
+
   it('is unknown if the log has no error', () => {
     const before = [failed(-5, 'of the process before')]
     expect(crashCause(before, { startedAtMs })).toContain('no failure in its log')

@@ -5,6 +5,7 @@ import { dataFolder } from '@ringset/server/config/data-folder.ts'
 
 const tailBytes = 64 * 1024
 const causeMaxLength = 400
+const framesShown = 4
 /** The polling interval. Once a node restarts, its old process's exit is no longer visible. */
 const lookMs = 500
 
@@ -61,6 +62,13 @@ export function crashCause(
   const failure =
     own.findLast(({ event }) => event === 'node_failed') ??
     own.findLast(({ level }) => level === 'error')
+  // Node itself prints an uncaught exception, as plain text at the end of the log.
+  const plain = lines.slice(lines.findLastIndex(line => logged(line).time !== undefined) + 1)
+  const thrown = plain.findIndex(line => /^(\w*Error\b|FATAL ERROR)/.test(line))
+  if (thrown >= 0 && failure?.event !== 'node_failed') {
+    const words = plain.slice(thrown, thrown + 1 + framesShown).map(line => line.trim())
+    return words.join(' ').slice(0, causeMaxLength)
+  }
   if (failure === undefined) return 'no failure in its log'
   const { level, event, error, ...facts } = failure
   const { code, name, message, reason } = error ?? facts
