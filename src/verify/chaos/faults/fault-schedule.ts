@@ -1,7 +1,7 @@
 import { setMaxListeners } from 'node:events'
 import { RingsetError } from '@ringset/base/errors.ts'
 import type { Prng } from '@ringset/base/prng.ts'
-import { pause } from '@ringset/base/wait.ts'
+import { pause, waitUntil } from '@ringset/base/wait.ts'
 import { waitForSpareCpu } from '../../traffic/calibration.ts'
 import type { Ledger } from '../../traffic/ledger/ledger.ts'
 import type { Arena, DrillCluster } from '../cluster/arena.ts'
@@ -72,6 +72,9 @@ export interface FaultScheduleOptions {
 
 const unfinished = { text: 'not finished when the load ended', ok: false, isUnfinished: true }
 
+/** How long slot moves that faults have held up may continue after the repair. */
+const moveGraceMs = 30_000
+
 /** The faults that are not expected to cause a leader change. */
 const keepLeaders: readonly FaultAction[] = [
   'slowDisk',
@@ -103,6 +106,7 @@ export class FaultSchedule {
   readonly #operations: OperatorActions
   readonly #selections: readonly Selection[]
   readonly #ended = new AbortController()
+  readonly #operationsEnded = new AbortController()
   readonly #underWay = new Set<Promise<void>>()
   readonly #disturbed = new Set<string>()
   #timers: Promise<void>[] = []
@@ -115,13 +119,13 @@ export class FaultSchedule {
     this.#options = options
     this.#cluster = cluster
     // Lift the listener limit, because each fault in the scenario adds a listener.
-    setMaxListeners(0, this.#ended.signal)
+    setMaxListeners(0, this.#ended.signal, this.#operationsEnded.signal)
     this.#selections = selectionsOf(scenario.faults, namesOf(cluster.config))
     this.#leased = new LeasedFaults(cluster)
     this.#injector = processes
       ? new FaultInjector(processes, random, this.#leased, arena)
       : new RemoteInjector(cluster)
-    const { signal } = this.#ended
+    const { signal } = this.#operationsEnded
     const over = options.signal
     this.#operations = new OperatorActions({
       ...arena,
@@ -177,6 +181,8 @@ export class FaultSchedule {
    */
   async end(hopeless?: AbortSignal): Promise<void> {
     this.#ended.abort()
+    await this.#letMovesFinish(hopeless)
+    this.#operationsEnded.abort()
     await Promise.all(this.#timers)
     await Promise.allSettled(this.#underWay)
     try {
@@ -193,9 +199,29 @@ export class FaultSchedule {
     arena.changes.end(arena.changes.of('node'))
   }
 
+  /**
+   * Overlapping faults can block a move until the load ends, which would leave it without a result.
+   * Moves that repeat or are paced may outlast the load by design, so they are not waited for.
+   */
+  async #letMovesFinish(hopeless?: AbortSignal): Promise<void> {
+    const { scenario, signal: stopped } = this.#options
+    const isOpen = ({ action, line, repairedMs }: FaultRecord): boolean => {
+      const { every, atOnce, perSecond } = scenario.faults[line]!
+      return action === 'moveSlots' && repairedMs === 0 && !(every ?? atOnce ?? perSecond)
+    }
+    if (this.faults.every(({ action }) => isOperation(action))) return
+    const signal = AbortSignal.any([stopped, ...(hopeless ? [hopeless] : [])])
+    await waitUntil(() => !this.faults.some(isOpen), {
+      timeoutMs: moveGraceMs,
+      intervalMs: 100,
+      signal
+    })
+  }
+
   /** Starts no new faults and does not wait for those in progress. */
   async abandon(): Promise<void> {
     this.#ended.abort()
+    this.#operationsEnded.abort()
     await this.#leased.end()
     await Promise.allSettled([...this.#underWay])
   }
