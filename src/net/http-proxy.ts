@@ -5,6 +5,7 @@ import type { Duplex } from 'node:stream'
 import { type ConnectionOptions, connect } from 'node:tls'
 import { hostPort, isLoopback } from '@ringset/base/host-port.ts'
 import { NetworkBlock } from './clients/network-block.ts'
+import type { Abortable } from './dial/dialing-agent.ts'
 import { closeOnError } from './transports/socket-transport.ts'
 
 /** The idle timeout is below the 5 s after which many servers close an idle connection. */
@@ -83,7 +84,8 @@ export class HttpConnections {
     const headers = { ...options.headers, host: url.host }
     if (url.protocol === 'https:') {
       this.#tunnels ??= new TunnelAgent(proxy)
-      return httpsRequest(target, { ...options, headers, agent: this.#tunnels })
+      const abortable: Abortable = { dialSignal: options.signal }
+      return httpsRequest(target, { ...options, ...abortable, headers, agent: this.#tunnels })
     }
     const path = target.origin + url.pathname + url.search
     const forwarded = {
@@ -131,10 +133,10 @@ export class TunnelAgent extends HttpsAgent {
   }
 
   override createConnection(
-    options: RequestOptions,
+    options: RequestOptions & Abortable,
     done?: (error: Error | null, socket: Duplex) => void
   ): undefined {
-    openTunnel(this.#proxy, options.host!, Number(options.port)).then(
+    openTunnel(this.#proxy, options.host!, Number(options.port), options.dialSignal).then(
       socket => done!(null, connect({ ...(options as ConnectionOptions), socket })),
       error => done!(error, undefined as never)
     )
@@ -146,16 +148,24 @@ export function openTunnel(
   proxy: URL,
   host: string,
   port: number,
+  signal?: AbortSignal,
   timeoutMs = tunnelTimeoutMs
 ): Promise<Socket> {
   return new Promise((resolve, reject) => {
+    signal?.throwIfAborted()
     const path = hostPort(host, port)
     const send = proxy.protocol === 'https:' ? httpsRequest : httpRequest
     const tunnel = { ...toProxy(proxy, { host: path }), method: 'CONNECT', path, agent: false }
     const request = send(proxy.origin, tunnel)
     const timer = setTimeout(() => request.destroy(new Error('no answer')), timeoutMs)
-    const fail = (why: string): void => {
+    const abort = (): void => void request.destroy(new Error('aborted'))
+    signal?.addEventListener('abort', abort)
+    const stopWaiting = (): void => {
       clearTimeout(timer)
+      signal?.removeEventListener('abort', abort)
+    }
+    const fail = (why: string): void => {
+      stopWaiting()
       reject(new Error(`the proxy ${proxy.host} failed: ${why}`))
     }
     request.on('error', ({ message }) => fail(message))
@@ -164,7 +174,7 @@ export function openTunnel(
         socket.destroy()
         return fail(`status ${statusCode}`)
       }
-      clearTimeout(timer)
+      stopWaiting()
       resolve(socket)
     })
     endHandshake(request)

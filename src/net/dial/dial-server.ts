@@ -26,7 +26,11 @@ export async function dialServer(
   const connect = (at: HostPort): Socket =>
     tls ? connectTls({ ...at, ...tcp, ...tls, ...identity }) : connectTcp({ ...at, ...tcp })
   const socket = (await dial(to, { connect, timeoutMs: connectTimeoutMs, signal })).setNoDelay()
-  if (tls === undefined) return socket
+  return tls === undefined ? socket : await secured(socket, signal)
+}
+
+/** Waits for the TLS handshake. Destroys the socket if it fails, times out or is aborted. */
+export async function secured(socket: Socket, signal?: AbortSignal): Promise<Socket> {
   const timer = setTimeout(() => socket.destroy(new Error('timeout')), connectTimeoutMs)
   try {
     await once(socket, 'secureConnect', { signal })

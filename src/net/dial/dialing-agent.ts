@@ -8,6 +8,11 @@ import { dialServer } from './dial-server.ts'
 /** The idle timeout. It is below the 5 s after which many servers close an idle connection. */
 const idleMs = 4_000
 
+/** Node withholds a request's `signal` from its agent, so a request repeats it under this name. */
+export interface Abortable {
+  readonly dialSignal?: AbortSignal | undefined
+}
+
 /** A pool of HTTP connections that `dial` opens. */
 export class DialingAgent extends Agent {
   protocol: string
@@ -21,11 +26,12 @@ export class DialingAgent extends Agent {
   }
 
   override createConnection(
-    { host, port, secureContext }: ClientRequestArgs & Pick<ConnectionOptions, 'secureContext'>,
+    options: ClientRequestArgs & Abortable & Pick<ConnectionOptions, 'secureContext'>,
     done?: (error: Error | null, socket: Duplex) => void
   ): undefined {
+    const { host, port, secureContext, dialSignal } = options
     const tls = this.protocol === 'https:' ? { secureContext } : undefined
-    dialServer({ host: host!, port: Number(port) }, tls).then(
+    dialServer({ host: host!, port: Number(port) }, tls, {}, dialSignal).then(
       socket => done!(null, socket),
       error => done!(error, undefined as never)
     )

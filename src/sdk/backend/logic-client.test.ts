@@ -1,4 +1,6 @@
 import { tracingChannel } from 'node:diagnostics_channel'
+import { getEventListeners, once } from 'node:events'
+import { type AddressInfo, createServer, Socket } from 'node:net'
 import { PassThrough } from 'node:stream'
 import { noMetrics, silentLog } from '@ringset/base/ports.ts'
 import { Prng } from '@ringset/base/prng.ts'
@@ -9,8 +11,10 @@ import { createTableKeeper } from '@ringset/routing-table/create-table-keeper.ts
 import { encodeTable } from '@ringset/routing-table/table-codec.ts'
 import { type CallSamples, groupSamples, sampleCalls } from '@ringset/test/support/call-samples.ts'
 import { credentialText, testCredential } from '@ringset/test/support/credentials.ts'
+import { watchLeftovers } from '@ringset/test/support/leftovers.ts'
 import { realClock } from '@ringset/test/support/peer-network-harness.ts'
 import { oneSetTable } from '@ringset/test/support/router-table.ts'
+import { until } from '@ringset/test/support/until.ts'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import type { TracedCall } from './calls/call.ts'
 import { LogicClient } from './logic-client.ts'
@@ -138,6 +142,46 @@ it('ends a stream whose source is idle when it is closed', async () => {
   const next = client.appendAll(new PassThrough({ objectMode: true })).next()
   await Promise.all([expect(next).rejects.toMatchObject({ code: 'CANCELLED' }), client.close()])
 })
+
+it.for(['the TLS handshake', 'an open link'])(
+  'closes promptly, and leaves nothing behind, if its node freezes in %s',
+  async step => {
+    const router = await startRouter(1)
+    const toRouter = new Socket()
+    const front = createServer({ allowHalfOpen: true, pauseOnConnect: true })
+    await once(front.listen(0, '127.0.0.1'), 'listening')
+    await once(toRouter.connect(Number(router.entry.address.split(':')[1]), '127.0.0.1'), 'connect')
+    const entry = { ...router.entry, address: `127.0.0.1:${(front.address() as AddressInfo).port}` }
+    router.keeper.adopt(tableWith(entry, entry))
+    const leftovers = watchLeftovers()
+    const client = new LogicClient({ addresses: [entry.address], credential, deadlineMs })
+    const [socket] = (await once(front, 'connection')) as [Socket]
+    socket.on('error', () => {})
+    onTestFinished(async () => {
+      for (const each of [socket, toRouter]) each.destroy()
+      front.close()
+      await router.network.close()
+    })
+    if (step === 'an open link') {
+      socket.pipe(toRouter).pipe(socket)
+      await client.sequence('served')
+      socket.unpipe().pause()
+    }
+    const { signal } = new AbortController()
+    const options = { signal, waitForSet: true }
+    const large = { ...message, body: 'x'.repeat(1_000_000) }
+    const calls = Array.from({ length: 8 }, () => client.append(large, options).catch(e => e.code))
+    await until('a request', () => step !== 'an open link' || client.counters.requests > 1)
+    expect(leftovers()).toContain('socket')
+
+    const startMs = performance.now()
+    await client.close()
+    expect(performance.now() - startMs).toBeLessThan(3_000)
+    expect(new Set(await Promise.all(calls))).toEqual(new Set(['CANCELLED']))
+    expect(getEventListeners(signal, 'abort')).toEqual([])
+    await expect.poll(leftovers).toEqual([])
+  }
+)
 
 it('gets a newer table from a node that no call needs, and reports each change', async () => {
   const [removed, other] = await Promise.all([startRouter(1), startRouter(2)])

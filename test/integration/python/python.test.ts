@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { p2pSession, parseSession } from '@ringset/protocol/session.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { withEqualEntropy } from '../../support/equal-entropy.ts'
 import { programPath } from '../../support/programs.ts'
 import { pythonConsole, pythonEnv, pythonPackage } from '../../support/python.ts'
@@ -87,6 +87,23 @@ describe('the logic client for Python', () => {
     // This mode also reports slow callbacks, which depend on the machine.
     const output = stderr.replaceAll(/Executing <.*> took [\d.]+ seconds\n/g, '')
     expect(output).toMatch(/^\.+\n-+\nRan 14 tests in .*\n\nOK\n$/)
+  })
+
+  it('closes promptly and without warnings while all nodes are frozen', async () => {
+    const own = pythonConsole(dataFolder(test.directory).credentialFile, [test.peerAddress('m1')])
+    await own.evaluate('await logic.append("ann", "p2p/ann/frozen", "x")')
+    const signal = (name: NodeJS.Signals): void => {
+      for (const pid of test.pids().values()) process.kill(pid, name)
+    }
+    signal('SIGSTOP')
+    onTestFinished(() => signal('SIGCONT'))
+    // Together, these messages fill the buffers of the socket.
+    const sends = '[logic.append("ann", f"p2p/ann/f{i}", "x" * 10**6) for i in range(16)]'
+    const closing = 'asyncio.wait_for(logic.close(), 3)'
+    const steps = `(calls := asyncio.gather(*${sends}, return_exceptions=True)), await asyncio.wait([calls], timeout=0.3), await ${closing}`
+    const ends = `(${steps}) and sorted({error.code for error in await calls})`
+    expect(await own.evaluate(ends)).toEqual(['CLIENT_CLOSED'])
+    expect(await own.close()).toBe('')
   })
 
   it('has a counterpart for Node, whose copies store or refuse each message', async () => {

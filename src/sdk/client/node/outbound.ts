@@ -8,8 +8,8 @@ import { getOrInsert } from '@ringset/base/collections/lookup.ts'
 import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
 import { isWebSocket, preferringTcp } from '@ringset/base/host-port.ts'
 import { contextTrusting } from '@ringset/net/clients/gateway-sockets.ts'
-import { dialServer } from '@ringset/net/dial/dial-server.ts'
-import { DialingAgent } from '@ringset/net/dial/dialing-agent.ts'
+import { dialServer, secured } from '@ringset/net/dial/dial-server.ts'
+import { type Abortable, DialingAgent } from '@ringset/net/dial/dialing-agent.ts'
 import { HttpConnections, openTunnel, proxyFor } from '@ringset/net/http-proxy.ts'
 import { invalid } from '@ringset/protocol/arguments.ts'
 import type { Fetch } from '../api.ts'
@@ -97,11 +97,10 @@ export class Outbound {
           {},
           signal
         )
-      socket = (await openTunnel(proxy, host, port, connectTimeoutMs)).setNoDelay()
+      socket = (await openTunnel(proxy, host, port, signal, connectTimeoutMs)).setNoDelay()
       if (!isSecure) return socket
       socket = connectTls({ socket, host, secureContext, servername: isIP(host) ? '' : host })
-      await once(socket, 'secureConnect', { signal: AbortSignal.timeout(connectTimeoutMs) })
-      return socket
+      return await secured(socket, signal)
     } catch (cause) {
       socket?.destroy()
       const message = `cannot connect to ${address}: ${reasonOf(cause)}`
@@ -178,7 +177,8 @@ export class Outbound {
   #requestDirectly(url: URL, options: RequestOptions, trust: 'entry' | 'gateways'): ClientRequest {
     const { protocol } = url
     const agent = getOrInsert(this.#pools, protocol + trust, () => new DialingAgent(protocol))
-    const sent = send(url, { ...options, agent })
+    const abortable: Abortable = { dialSignal: options.signal }
+    const sent = send(url, { ...options, ...abortable, agent })
     return sent.once('socket', ({ remoteAddress = '', remotePort = 0 }) => {
       sent.once('error', () => agent.leave(remoteAddress, remotePort))
       sent.prependOnceListener('response', ({ statusCode }) => {

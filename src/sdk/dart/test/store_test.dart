@@ -443,6 +443,45 @@ void main() => runTests({
       await server.close(force: true);
     }
   },
+  'closing is prompt, and leaves no timer or socket, while the server is frozen': (_) async {
+    for (final scheme in ['http', 'https']) {
+      final server = await ServerSocket.bind(InternetAddress.loopbackIPv4, 0);
+      final (asked, ends, timers) = (Completer<void>(), <Future<void>>[], <Timer>[]);
+      final sockets = <Socket>[];
+      server.listen((socket) {
+        sockets.add(socket);
+        final reading = socket.listen((_) => asked.isCompleted ? null : asked.complete());
+        ends.add(reading.asFuture<void>().onError((_, _) {}).whenComplete(socket.destroy));
+      });
+      Timer kept(Timer timer) => (timers..add(timer)).last;
+      final watching = ZoneSpecification(
+        createTimer: (_, parent, zone, time, run) => kept(parent.createTimer(zone, time, run)),
+        createPeriodicTimer: (_, parent, zone, time, run) =>
+            kept(parent.createPeriodicTimer(zone, time, run)),
+      );
+      Future<void> openAndClose() async {
+        final client = await RingsetClient.open(
+          server: Server('$scheme://127.0.0.1:${server.port}'),
+          store: MemoryStore(),
+          tokens: TokenSource('ann', () async => 'token'),
+        );
+        await client.chat(const ConversationId.user('bob')).send('hi');
+        await asked.future;
+        await client.close();
+      }
+
+      // The earliest timeout of a request is 15 s.
+      const prompt = Duration(seconds: 5);
+      await runZoned(openAndClose, zoneSpecification: watching).timeout(prompt);
+      // `dart:io` cannot abort a TLS handshake.
+      if (scheme == 'http') await Future.wait(ends).timeout(prompt);
+      same(timers.where((timer) => timer.isActive).length, 0, 'timers of $scheme');
+      for (final socket in sockets) {
+        socket.destroy();
+      }
+      await server.close();
+    }
+  },
   'a sign-in is retried after the time that a proxy asks for': (_) async {
     final proxy = await HttpServer.bind(InternetAddress.loopbackIPv4, 0);
     final refusals = [(503, 0), (429, 1), (429, 30)];
