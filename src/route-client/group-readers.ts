@@ -6,7 +6,7 @@ import type { RouteClient } from './route-client.ts'
 import type { RequestOptions, RouteEnv } from './route-types.ts'
 
 type Readers = PayloadOf<'READ_BY_OK'>
-type Limits = Pick<RequestOptions<'READ_BY'>, 'deadlineMs' | 'meter' | 'signal'>
+type Limits = Omit<RequestOptions<'READ_BY'>, 'onDone'>
 
 /**
  * Answers READ_BY: asks the home set for the group's members, and then their sets for the read
@@ -17,16 +17,14 @@ export function findReaders(
   env: RouteEnv,
   route: RouteClient,
   { uid, session, msgid }: PayloadOf<'READ_BY'>,
-  { deadlineMs, meter, signal }: Limits,
+  limits: Limits,
   onDone: (result: Readers | RingsetError) => void
 ): void {
-  const deadlineAtMs = env.nowMs() + deadlineMs
+  const deadlineAtMs = env.nowMs() + limits.deadlineMs
   const key = parseSession(session).routingKey
   const payload = { uid, session, after: 0, enough: groupLimits.readByMembers + 1 }
   route.request({ key }, 'GROUP_MEMBERS', payload, {
-    deadlineMs,
-    meter,
-    signal,
+    ...limits,
     onDone: result => {
       if (result instanceof RingsetError) onDone(result)
       else if (result.payload.members.length > groupLimits.readByMembers) {
@@ -34,7 +32,7 @@ export function findReaders(
       } else {
         const uids = result.payload.members.map(member => member.uid)
         const leftMs = Math.max(deadlineAtMs - env.nowMs(), 1)
-        askSets(env, route, { session, msgid, uids }, { deadlineMs: leftMs, meter, signal }, onDone)
+        askSets(env, route, { session, msgid, uids }, { ...limits, deadlineMs: leftMs }, onDone)
       }
     }
   })
@@ -44,7 +42,7 @@ function askSets(
   env: RouteEnv,
   route: RouteClient,
   request: PayloadOf<'GROUP_READERS'>,
-  { deadlineMs, meter, signal }: Limits,
+  limits: Limits,
   onDone: (result: Readers | RingsetError) => void
 ): void {
   const table = env.table()
@@ -61,9 +59,7 @@ function askSets(
   for (const uids of bySet.values()) {
     const payload = { ...request, uids }
     route.request({ key: uids[0]! }, 'GROUP_READERS', payload, {
-      deadlineMs,
-      meter,
-      signal,
+      ...limits,
       onDone: result => {
         if (result instanceof RingsetError) failure ??= result
         else {

@@ -52,15 +52,8 @@ export function isOutage(code: ErrorCode, retryAfterMs: number): boolean {
  * Marks a duplicate as `retried` if an earlier attempt of the same request went unanswered, because
  * that attempt may be the one that stored the message. Each process that retries must call this.
  */
-export function afterRetries<T extends { duplicate: boolean; retried?: boolean | undefined }>(
-  result: T,
-  maybeDone: boolean
-): T {
-  return result.duplicate && maybeDone ? { ...result, retried: true } : result
-}
-
-/** Like `afterRetries`, for the response to a request of any kind. */
 export function answerAfterRetries<P extends Packet>(received: P, maybeDone: boolean): P {
   if (!maybeDone || received.kind !== 'APPEND_OK') return received
-  return { ...received, payload: afterRetries(received.payload, true) }
+  const { payload } = received
+  return payload.duplicate ? { ...received, payload: { ...payload, retried: true } } : received
 }

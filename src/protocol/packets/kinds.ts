@@ -67,7 +67,7 @@ import {
 import { errorPayload } from './link-payloads.ts'
 import { ackCodec, sendCodec } from './message-codecs.ts'
 import { recordKinds } from './record-kinds.ts'
-import { requestKinds, retried, rewritten } from './request-kinds.ts'
+import { requestKinds, rewritten } from './request-kinds.ts'
 import { retentionKinds } from './retention-kinds.ts'
 import { roomKinds } from './room-kinds.ts'
 import { userDataKinds } from './user-data-kinds.ts'
@@ -94,6 +94,8 @@ const send = struct(
   undefined,
   sendCodec(hardLimits, messageHeader, hasKey)
 )
+/** For a duplicate: the fields of APPEND_OK that show which attempt has stored the message. */
+const repeat = added(optional(record({ retried: bool(), sameDevice: optional(bool()) })), undefined)
 const ack = struct(
   {
     clientMsgId: uint(),
@@ -102,10 +104,10 @@ const ack = struct(
     duplicate: bool(),
     atMs: uint(),
     rewritten,
-    retried
+    repeat
   },
   undefined,
-  ackCodec(hardLimits, bool(), rewritten, retried)
+  ackCodec(hardLimits, bool(), rewritten, repeat)
 )
 /** The sessions that the cursors cover: see share.ts. */
 const share = uintTo(shareMax)

@@ -150,14 +150,14 @@ interface AckFields {
   duplicate: boolean
   atMs: number
   rewritten?: { type: number; body: Buffer } | undefined
-  retried?: boolean | undefined
+  repeat?: { retried: boolean; sameDevice?: boolean | undefined } | undefined
 }
 
 export const ackCodec = (
   limits: Limits,
   bool: Codec<boolean>,
   rewritten: Codec<AckFields['rewritten']>,
-  retried: Codec<AckFields['retried']>
+  repeat: Codec<AckFields['repeat']>
 ): Codec<AckFields> => ({
   write(w, ack) {
     w.varint(ack.clientMsgId)
@@ -166,7 +166,7 @@ export const ackCodec = (
     bool.write(w, ack.duplicate)
     w.varint(ack.atMs)
     rewritten.write(w, ack.rewritten)
-    retried.write(w, ack.retried)
+    repeat.write(w, ack.repeat)
   },
   read(r) {
     const clientMsgId = r.varint()
@@ -180,7 +180,7 @@ export const ackCodec = (
       duplicate,
       atMs: r.varint(),
       rewritten: rewritten.read(r),
-      retried: retried.read(r)
+      repeat: repeat.read(r)
     }
   }
 })

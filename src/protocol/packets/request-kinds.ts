@@ -119,7 +119,7 @@ const registered = struct({ newerConnSeq: uint(), position, isRolledBack, guest:
 /** Set by a logic if a hook has changed the message. */
 export const rewritten = added(optional(rewrittenBody), undefined)
 /** Set on a duplicate if an unanswered attempt of the same request may have stored the message. */
-export const retried = added(optional(bool()), undefined)
+const retried = added(optional(bool()), undefined)
 /** For a duplicate: whether the stored message has the request's device id, if that is known. */
 const sameDevice = added(optional(bool()), undefined)
 const appended = struct({

@@ -119,9 +119,8 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
     const place = platform.open(store, owner, onSignOut, options.polling)
     this.#place = place
     this.#network = place.network
-    const isShared = place.database !== undefined
     this.#guard = new StoreGuard(options)
-    const saved = place.store && this.#newSavedState(place.store, isShared)
+    const saved = place.store && this.#newSavedState(place.store, place.database !== undefined)
     this.#saved = saved
     this.#book = new AddressBook(options.addresses, this.#random, platform.selectAddresses)
     this.#relays = new RelayChoice(this.#book, options.relays, clock)
@@ -140,7 +139,8 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
     this.#events = new Emitter(this.#onListenerFailure)
     this.#sender = new Sender({
       clock,
-      hasRandomIds: isShared || (options.keepUnsent && saved !== undefined),
+      hasNewDevice: options.deviceId === undefined && saved === undefined,
+      hasRandomIds: place.database !== undefined || (options.keepUnsent && saved !== undefined),
       saved: options.keepUnsent ? saved : undefined,
       onAdded: () => this.#pump(),
       onSent: session => this.#conversations.sent(session),

@@ -268,10 +268,9 @@ export class ClientRequests {
       return
     }
     const { clientMsgId, session } = request.payload
-    const { msgid, duplicate, atMs, rewritten, sameDevice } = result.payload
-    // No retry can have stored a message that is from another device.
-    const retried = sameDevice === false ? undefined : result.payload.retried
-    const ack = { clientMsgId, session, msgid, duplicate, atMs, rewritten, retried }
+    const { msgid, duplicate, atMs, rewritten, retried = false, sameDevice } = result.payload
+    const repeat = duplicate ? { retried, sameDevice } : undefined
+    const ack = { clientMsgId, session, msgid, duplicate, atMs, rewritten, repeat }
     this.#env.metrics.count('transfer_acks_total')
     this.#links.send(connection.connId, answer(request, 'ACK', ack))
   }

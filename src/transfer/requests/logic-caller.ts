@@ -63,6 +63,8 @@ type CallerEnv = Pick<RoleEnv, 'bootId' | 'metrics' | 'nowMs' | 'random' | 'send
 export interface LogicCallerOptions {
   readonly setId: string
   readonly nodeId: string
+  /** Set if the callers also use other sets' logics, so that `setId` must yield too. */
+  readonly isOneOfSeveral?: boolean
   /**
    * Limits on the number of pending requests and on their total message size. One set may use at
    * most a quarter of each (I-5).
@@ -90,6 +92,8 @@ const waitsForSet = new Set<LogicRequest>(['REGISTER', 'UNREGISTER', 'SYNC'])
 
 /** The requests to one set. */
 interface SetCalls {
+  /** The result of `#hangs` at the last tick. */
+  isHanging: boolean
   readonly quota: SetQuota
   readonly load: SetLoad
   /** Reads and other requests that are deferred until the queue shrinks, oldest first. */
@@ -239,16 +243,43 @@ export class LogicCaller {
 
   /** Whether a request must make room for its user's requests to other sets. */
   #mustYield(set: SetCalls, isCrowded: IsCrowded | undefined): boolean {
+    return this.#hangs(set) && isCrowded?.() === true
+  }
+
+  /** Whether a set leaves its requests unanswered, while its callers could use other sets. */
+  #hangs(set: SetCalls): boolean {
+    const { setId, attemptMs, isOneOfSeveral } = this.#options
     // Without pending requests, the silence may be over, and only a new request can show that.
-    if (!set.load.isSilentFor(this.#options.attemptMs / 2) || set.quota.pending === 0) return false
-    return set !== this.#sets.get(this.#options.setId) && isCrowded?.() === true
+    if (!set.load.isSilentFor(attemptMs / 2) || set.quota.pending === 0) return false
+    if (set !== this.#sets.get(setId)) return true
+    // The local set gets longer, because an election or a slow hook also silences it. Silence
+    // is measured only during first attempts, so the threshold must stay below their timeout.
+    const hasOthers = isOneOfSeveral === true && this.#env.table().table?.sets.length !== 1
+    return hasOthers && set.load.isSilentFor((3 / 4) * attemptMs)
+  }
+
+  /** Makes room as soon as a set begins to hang, instead of at the timeout of each attempt. */
+  #noticeHang(set: SetCalls): void {
+    const wasHanging = set.isHanging
+    set.isHanging = this.#hangs(set)
+    if (wasHanging || !set.isHanging) return
+    for (const call of this.#calls.values()) if (call.set === set) this.#yieldIfCrowded(call)
+  }
+
+  /** Returns true if the request was returned to its sender. */
+  #yieldIfCrowded(call: Call): boolean {
+    if (!this.#mustYield(call.set, call.isCrowded)) return false
+    const maybeDone = call.maybeDone || call.sentTo !== undefined
+    this.#finish(call, new RingsetError(maybeDone ? 'TIMEOUT' : 'SET_UNAVAILABLE'))
+    return true
   }
 
   #callsTo(setId: string, nowMs: number): SetCalls {
     const known = this.#sets.get(setId)
     if (known !== undefined) return known
     const quota = this.#quotas.of(setId, nowMs)
-    const set = { quota, load: new SetLoad(nowMs, this.#loads), deferred: new Set<Call>() }
+    const load = new SetLoad(nowMs, this.#loads)
+    const set = { quota, load, deferred: new Set<Call>(), isHanging: false }
     this.#sets.set(setId, set)
     this.#loads.push(set.load)
     return set
@@ -359,6 +390,7 @@ export class LogicCaller {
     let delayMs = 0
     for (const set of this.#sets.values()) {
       set.load.tick(nowMs)
+      this.#noticeHang(set)
       if (set.deferred.size > 0) this.#startDeferred(set)
       delayMs = Math.max(delayMs, set.load.delayMs)
     }
@@ -386,10 +418,8 @@ export class LogicCaller {
       this.#picker.failed(call.sentTo)
       this.#settle(call)
     }
-    if (this.#mustYield(call.set, call.isCrowded)) {
-      this.#finish(call, new RingsetError(call.maybeDone ? 'TIMEOUT' : 'SET_UNAVAILABLE'))
-    } else if (now < call.deadlineAtMs && !call.set.quota.budget.take(now))
-      this.#wake(call, now + 50)
+    if (this.#yieldIfCrowded(call)) return
+    if (now < call.deadlineAtMs && !call.set.quota.budget.take(now)) this.#wake(call, now + 50)
     else this.#attempt(call)
   }
 

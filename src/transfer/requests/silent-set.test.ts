@@ -22,11 +22,13 @@ describe('a gateway, while another set hangs,', () => {
     { count: 1_000, sizeBytes: 10, kept: 250 },
     { count: 18, sizeBytes: 60_000, kept: 4 }
   ])(
-    'returns most of $count messages to a client that needs the room',
+    'returns most of $count messages after a second, if their client needs the room',
     ({ count, sizeBytes, kept }) => {
       const { harness, connId, errors, own, dead } = start()
       for (let i = 1; i <= count; i++) harness.send(connId, i, Buffer.alloc(sizeBytes), dead)
-      harness.pass(2_100)
+      harness.pass(900)
+      expect(errors()).toEqual([])
+      harness.pass(200)
       expect(errors()).toEqual(Array(count - kept).fill('TIMEOUT'))
       harness.take('APPEND')
       harness.send(connId, count + 1, Buffer.alloc(sizeBytes), dead)
@@ -41,16 +43,19 @@ describe('a gateway, while another set hangs,', () => {
     harness.send(connId, 1, Buffer.from('hi'), dead)
     harness.pass(10_000)
     expect(errors()).toEqual([])
-    const stored = { msgid: 1, duplicate: true, atMs: 1 }
+    const stored = { msgid: 1, duplicate: true, atMs: 1, sameDevice: true }
     harness.reply(harness.take('APPEND').at(-1)!, 'APPEND_OK', stored)
-    expect(harness.links.take(connId, 'ACK')[0]!.payload.retried).toBe(true)
+    expect(harness.links.take(connId, 'ACK')[0]!.payload.repeat).toEqual({
+      retried: true,
+      sameDevice: true
+    })
   })
 
   it("frees a user's read slots, and fails no request for another set", () => {
     const { harness, errors, read, own, dead } = start()
     for (let i = 1; i <= 20; i++) read(dead, i)
     read(own, 21)
-    harness.pass(2_200)
+    harness.pass(1_200)
     expect(harness.take('RETENTION').map(({ packet }) => packet.payload.session)).toContain(own)
     expect(errors().length).toBeGreaterThan(16)
   })

@@ -258,6 +258,15 @@ describe('an outage', () => {
     expect(await within(4_000, patient)).toBe(1)
   })
 
+  it("is waited for by a group's requests that take several steps", async () => {
+    world.stop('s2')
+    await vi.advanceTimersByTimeAsync(1_200)
+    const group = world.calls.group(ofS2, { uid: ofS2, waitForSet: true })
+    const readers = group.readBy(1).catch(error => error.code)
+    await vi.advanceTimersByTimeAsync(5_000)
+    expect(await Promise.race([readers, 'open'])).toBe('open')
+  })
+
   it('lets a waiting stream serve other sets up to its buffer, and then finish in order', async () => {
     world.stop('s2')
     const messages = names(600).map((body, i) => ({

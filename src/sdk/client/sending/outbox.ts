@@ -23,7 +23,7 @@ import type { MessageOrder } from '@ringset/protocol/message-order.ts'
 import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import { hardLimits } from '@ringset/protocol/packets/layouts.ts'
 import type { MessageHeader } from '@ringset/protocol/packets/message-header.ts'
-import { afterRetries, isOutage, refusal } from '@ringset/route-client/message-refusal.ts'
+import { isOutage, refusal } from '@ringset/route-client/message-refusal.ts'
 import { OrderedMessage, SendWindow } from '@ringset/route-client/send-window.ts'
 import { notSent } from '../client-ended.ts'
 import { StalledQueues } from './stalled-queues.ts'
@@ -288,7 +288,7 @@ export class Outbox {
     const queue = this.#queues.get(item.session)!
     if (queue.window.messages[0] === item) queue.progressAtMs = nowMs
     this.#stalled.release(queue, queue.window.messages, true)
-    this.#finish(item, afterRetries(ack, item.inDoubt > 1))
+    this.#finish(item, ack)
   }
 
   /** Handles an ERROR response to a message. Returns false if the sequence number is unknown. */

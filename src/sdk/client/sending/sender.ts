@@ -21,7 +21,7 @@ import { onAbort } from '../promises.ts'
 import { DecodedBody } from '../receiving/received-message.ts'
 import type { SavedState } from '../store/saved-state.ts'
 import type { StoredValues } from '../store/store.ts'
-import { duplicateOf } from './duplicate.ts'
+import { duplicateOf, KeyedCalls } from './duplicate.ts'
 import { freshKeyId, freshStream, idOfKey } from './message-key.ts'
 import { defaultOutboxOptions, Outbox, Outgoing, type SendResult } from './outbox.ts'
 import { pipeline, type Source } from './pipeline.ts'
@@ -59,6 +59,8 @@ interface SendRequest {
 
 interface SenderOptions {
   readonly clock: Clock
+  /** Whether this client invents its device id, so that no other client or run has used it. */
+  readonly hasNewDevice: boolean
   /**
    * Whether message ids are random. Sequential ids cannot be shared with other tabs, or with later
    * runs that resend unsent messages.
@@ -90,6 +92,7 @@ export class Sender {
   })
   readonly #options: SenderOptions
   readonly #unsent: UnsentMessages | undefined
+  readonly #keyedCalls: KeyedCalls | undefined
   /** The last timestamp used. Timestamps are unique, so restored messages keep their order. */
   #lastAtMs = 0
   #ended: RingsetError | undefined
@@ -99,6 +102,7 @@ export class Sender {
 
   constructor(options: SenderOptions) {
     this.#options = options
+    this.#keyedCalls = options.hasNewDevice ? new KeyedCalls() : undefined
     this.#unsent = options.saved && new UnsentMessages(options.saved)
     // The outbox has no message ids until the device has started.
     this.outbox = new Outbox(options.clock.nowMs(), freshStream(), 1, 1, defaultOutboxOptions)
@@ -147,6 +151,7 @@ export class Sender {
       item.resolve = resolve
       item.reject = reject
       item.outlastsFailure = request.outlastsFailure
+      if (item.key !== undefined && this.#keyedCalls) item.ownAfterMs = this.#keyedCalls.begin(item)
       // Do this first, because `#add` may complete the message immediately.
       item.stopWatching = request.signal && this.#watch(request.signal, item)
       this.#unsent?.keep(item)
@@ -294,6 +299,7 @@ export class Sender {
   #report(item: OwnMessage, result: SendResult): void {
     const { session } = item
     item.stopWatching?.()
+    if (item.key !== undefined) this.#keyedCalls?.end(item, result)
     if (result instanceof RingsetError) item.reject?.(result)
     else if (item.resolve !== undefined) {
       this.#options.onSent(session)
@@ -310,7 +316,7 @@ export class Sender {
   }
 }
 
-function statusOf(item: Outgoing, result: SendResult | undefined): OutgoingStatus {
+function statusOf(item: OwnMessage, result: SendResult | undefined): OutgoingStatus {
   const message = new UnsentView(item)
   if (result === undefined) return { message, state: 'waiting' }
   if (result instanceof RingsetError) return { message, state: 'failed', error: result }
@@ -338,8 +344,14 @@ function keptForNextRun(cause: RingsetError): RingsetError {
   return new RingsetError('CANCELLED', text, { reason, kept: true }, cause)
 }
 
-function sentOf({ session, key }: Outgoing, ack: PayloadOf<'ACK'>): Sent {
-  const { msgid, atMs, rewritten } = ack
-  const sent = { session, msgid, atMs, ...duplicateOf(ack, key === undefined ? 'call' : 'shared') }
+function sentOf({ session, key, inDoubt, ownAfterMs }: OwnMessage, ack: PayloadOf<'ACK'>): Sent {
+  const { msgid, atMs, rewritten, duplicate, repeat } = ack
+  const answer = {
+    duplicate,
+    retried: repeat?.retried || inDoubt > 1,
+    sameDevice: repeat?.sameDevice
+  }
+  const scope = key === undefined ? 'call' : atMs > ownAfterMs ? 'device' : 'shared'
+  const sent = { session, msgid, atMs, ...duplicateOf(answer, scope) }
   return rewritten ? { ...sent, rewritten: decodeBody(rewritten).content } : sent
 }

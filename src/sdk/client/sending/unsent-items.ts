@@ -18,6 +18,8 @@ export class OwnMessage extends Outgoing {
   resolve: ((sent: Sent) => void) | undefined
   reject: ((error: RingsetError) => void) | undefined
   stopWatching: (() => void) | undefined
+  /** See `KeyedCalls.begin`. */
+  ownAfterMs = Number.POSITIVE_INFINITY
   // `UnsentItems` maintains the following fields.
   readonly unsentLink: Link<OwnMessage> = new Link(this)
   result: SendResult | undefined

@@ -60,7 +60,7 @@ export class LogicCallers {
     return getOrInsert(this.#bySet, setId, () => {
       // Each queue numbers its own requests. Metrics are off, as they would count as a gateway's.
       const env = { ...this.#env, bootId: this.#env.random.id48(), metrics: noMetrics }
-      return new LogicCaller(env, { setId, nodeId: this.#nodeId, ...limits })
+      return new LogicCaller(env, { setId, nodeId: this.#nodeId, isOneOfSeveral: true, ...limits })
     })
   }
 }
