@@ -55,8 +55,20 @@ def burst(peers, timeout_s=None, latency_s=1):
     return sum(not isinstance(result, Exception) for result in results), seconds
 
 
-def during_outage(code, wait_for_set):
-    """Sends a message to a set whose routers fail with `code` for 10 s. Returns its outcome."""
+async def append(calls, timeout_s=120):
+    return (await calls.append("z", p2p_session("z", "y"), "x", None, timeout_s)).msgid
+
+
+async def latest(calls):
+    return (await calls.latest(["group/g"], 120))["group/g"]
+
+
+async def lookup(calls):
+    return (await calls.lookup(["z"], 120))["z"]
+
+
+def during_outage(code, wait_for_set, call=append):
+    """Calls a set whose routers fail with `code` for 10 s. Returns the outcome."""
 
     async def attempt(request, _table, _router):
         await asyncio.sleep(0.1)
@@ -71,7 +83,7 @@ def during_outage(code, wait_for_set):
             routers[set_id] = [Router(1, "n1", "a:1", is_voter=True, is_up=False)]
         calls._routing._attempt = attempt
         try:
-            return (await calls.append("z", p2p_session("z", "y"), "x", None, 120)).msgid
+            return await call(calls)
         except RingsetError as error:
             return error.code
 
@@ -84,6 +96,10 @@ class Outages(unittest.TestCase):
         self.assertEqual(during_outage("TIMEOUT", True), (300, 10))
         self.assertEqual(during_outage("TIMEOUT", False), ("SET_INTERRUPTED", 1))
         self.assertEqual(during_outage("UNREACHABLE", False), ("SET_UNAVAILABLE", 1))
+        self.assertEqual(during_outage("TIMEOUT", False, latest), ("SET_INTERRUPTED", 1))
+        self.assertEqual(during_outage("TIMEOUT", False, lookup), ("SET_UNAVAILABLE", 1))
+        for code, reported in [("TIMEOUT", "TIMEOUT"), ("UNREACHABLE", "SET_UNAVAILABLE")]:
+            self.assertEqual(during_outage(code, True, lambda it: append(it, 5.5)), (reported, 5))
 
     def test_do_not_delay_another_set(self):
         async def run():

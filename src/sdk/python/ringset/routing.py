@@ -471,8 +471,9 @@ class Routing:
 
 
 def _outage(set_id: str, request: Request) -> RingsetError:
-    may_have_effect = request.in_doubt and request.kind in (Kind.APPEND, Kind.SEQUENCE)
-    code = "SET_INTERRUPTED" if may_have_effect else "SET_UNAVAILABLE"
+    """The codes are those of the Node client, which never reports a lookup as interrupted."""
+    is_interrupted = request.in_doubt and request.kind != Kind.LOOKUP
+    code = "SET_INTERRUPTED" if is_interrupted else "SET_UNAVAILABLE"
     return RingsetError(code, f"set {set_id} is down")
 
 
