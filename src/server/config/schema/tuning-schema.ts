@@ -87,9 +87,7 @@ export const limits = z.strictObject({
     range: { initial: 100_000, min: 255, max: 1_000_000 },
     about:
       'Maximum number of unexpired idempotency keys per sender and conversation. At the limit, messages with new keys are refused.',
-    tradeOff:
-      'A key takes about 20 bytes. During a slot move, writes to the slot are blocked while ' +
-      'its keys are copied.',
+    tradeOff: 'A key takes about 20 bytes, which a slot move has to copy.',
     isSettable: true
   }),
   newConversationsPerHour: count({
