@@ -1,0 +1,62 @@
+import { RingsetError } from '@ringset/base/errors.ts'
+import { featureLevels } from '@ringset/routing-table/feature-level.ts'
+import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
+import { MemoryRecords } from '@ringset/test/support/memory-records.ts'
+import { describe, expect, it } from 'vitest'
+import { botKeys } from './bots.ts'
+import { botRecords } from './records.ts'
+
+const uid = 'deploy:bot'
+
+/** A bot whose key was renewed after a sign-out, both before cluster version 4.1. */
+async function start() {
+  const memory = new MemoryRecords()
+  const table = { level: featureLevels.botSignOuts as number }
+  const access = { bannedSinceMs: 0, notBeforeMs: 5 }
+  const context = {
+    records: memory.records,
+    table: () => ({ table }),
+    asBackend: () => ({ request: async () => ({ users: [{ ...access }] }) })
+  } as unknown as ServiceContext
+  const bots = memory.records.collection(botRecords.bot)
+  await bots.put(uid, uid, { keyHash: 'hash', createdAtMs: 1 })
+  return {
+    memory,
+    table,
+    bots,
+    works: async () => (await botKeys(context).hashOf(uid)) === 'hash',
+    // A logic client changes only the routers' state, and knows nothing of the key.
+    ban: () => Object.assign(access, { bannedSinceMs: 9, notBeforeMs: 9 }),
+    unban: () => Object.assign(access, { bannedSinceMs: 0 })
+  }
+}
+
+describe('a bot key from before cluster version 4.1', () => {
+  it('keeps working, until a ban revokes it for good', async () => {
+    const { works, ban, unban } = await start()
+    expect([await works(), await works()]).toEqual([true, true])
+    ban()
+    unban()
+    expect(await works()).toBe(false)
+  })
+
+  it('is revoked if it is first seen during a ban', async () => {
+    const { works, ban, unban } = await start()
+    ban()
+    expect(await works()).toBe(false)
+    unban()
+    expect(await works()).toBe(false)
+  })
+
+  it('works while its set refuses writes, and is unchanged while a rollback is possible', async () => {
+    const { memory, table, bots, works } = await start()
+    table.level--
+    expect(await works()).toBe(true)
+    table.level++
+    memory.onCall = kind => {
+      if (kind !== 'RECORDS_READ') throw new RingsetError('DISK_NEARLY_FULL')
+    }
+    expect(await works()).toBe(true)
+    expect((await bots.get(uid, uid))!.value).toEqual({ keyHash: 'hash', createdAtMs: 1 })
+  })
+})
