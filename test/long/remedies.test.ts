@@ -184,10 +184,11 @@ describe('the advice leads to a healthy cluster', { timeout }, () => {
   })
 
   it('after a replica of a retired set has returned', async () => {
-    const { test, cli, bob, say } = await start(threeInFirstSet)
+    const { test, cli, bob, eve, say } = await start(threeInFirstSet)
     await say(['s1-a'], bob, 'kept')
     await untilApplied(test, 's1-a', 1)
     await test.cluster.killNode('s1-a')
+    await runAdvised(cli, `user ban ${eve} --exact`)
     await say(['s1-b', 's1-c'], bob, 'lost 1', 'lost 2')
     await untilApplied(test, 's1-b', 3)
     await runAdvised(cli, 'node stop s1-b')
@@ -201,6 +202,7 @@ describe('the advice leads to a healthy cluster', { timeout }, () => {
     await test.cluster.startNode('s1-b')
     const { stdout } = await follow(cli, 'HistoryAbandoned', '--yes')
     expect(exportedTexts(stdout)).toEqual(['lost 1', 'lost 2'])
+    await expect(test.client(eve).connect()).rejects.toMatchObject({ code: 'BANNED' })
     await runAdvised(cli, 'node start s1-c')
     await runAdvised(cli, 'recover --yes')
     await becomesHealthy(cli)

@@ -14,7 +14,7 @@ import {
   closedGroupsOf,
   groupName,
   isDamaged,
-  keptReplicasOf
+  survivorsOf
 } from '@ringset/operations/recovery/diagnosis.ts'
 import { exportDropped } from '@ringset/operations/recovery/dropped-messages.ts'
 import { Recovery, type RepairPlan } from '@ringset/operations/recovery/recovery.ts'
@@ -94,7 +94,12 @@ async function recover(
     const replay =
       isNeeded && plan.undecided.length === 0
         ? await planReplay(
-            { control, survivors: keptReplicasOf(plan), closing: closedGroupsOf(plan) },
+            {
+              control,
+              survivors: survivorsOf(plan),
+              abandoned: plan.abandoned.map(({ set }) => set),
+              closing: closedGroupsOf(plan)
+            },
             [],
             options
           )

@@ -173,20 +173,6 @@ export function survivorsOf({ arbiters, resumed, retired }: Diagnosis): Map<stri
   return survivors
 }
 
-/**
- * Like `survivorsOf`, with the leaders of the sets that have abandoned copies. The revocations of
- * all other replicas of these groups are replayed.
- */
-export function keptReplicasOf(diagnosis: Diagnosis): Map<string, string> {
-  const kept = survivorsOf(diagnosis)
-  for (const { id, router } of listedSets(clusterStatus(diagnosis.sample))) {
-    if (router.leader !== null && diagnosis.abandoned.some(({ set }) => set === id)) {
-      kept.set(id, router.leader)
-    }
-  }
-  return kept
-}
-
 /** Whether any group needs a repair. */
 export function isDamaged({ arbiters, resumed, retired }: Diagnosis): boolean {
   return arbiters !== undefined || resumed.length + retired.length > 0

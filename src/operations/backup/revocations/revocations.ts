@@ -44,6 +44,8 @@ export type ChosenHistory =
        * or '' for the arbiters. All running replicas of these groups are sources.
        */
       readonly survivors: ReadonlyMap<string, string>
+      /** Sets with abandoned replicas, which are sources even if their set has been retired. */
+      readonly abandoned?: readonly string[]
       /** The groups that the repair closes, because they lose data. */
       readonly closing?: readonly string[]
     }
@@ -105,8 +107,8 @@ export class RevocationReplay {
     // A replaced cluster is closed when it takes its stores back.
     const closing = of.closing ?? (modeOf(chosen.table) === 'replaced' ? [''] : [])
     const replay = new RevocationReplay(chosen, chosen.table.clusterId, closing, directory, choices)
-    for (const one of await readReplicas(of.control, [...of.survivors.keys()], chosen.table))
-      replay.#add(one)
+    const sets = new Set([...of.survivors.keys(), ...(of.abandoned ?? [])])
+    for (const one of await readReplicas(of.control, [...sets], chosen.table)) replay.#add(one)
     return replay
   }
 
