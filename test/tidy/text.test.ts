@@ -80,6 +80,10 @@ describe('what is written', () => {
     expect(named.filter(code => !(code in errorCodes))).toEqual([])
   })
 
+  it('has no conflict markers', () => {
+    expect(files.filter(path => /^(<{7}|>{7}) /m.test(readText(path)))).toEqual([])
+  })
+
   it('has comments of at most 100 columns, which the formatter does not check', () => {
     const sources = files.filter(path => path.endsWith('.ts') || path.endsWith('.tsx'))
     expect(sources.length).toBeGreaterThan(500)

@@ -104,13 +104,13 @@ export class GroupTraffic {
     return [...this.#groups.values()].map(({ name }) => name)
   }
 
-  /** Runs one random operation in a random group. */
-  async operate(): Promise<void> {
+  /** Runs one operation in a random group: a change of its members, or else a random one. */
+  async operate(isChange = false): Promise<void> {
     const { random, clientOf } = this.#options
     const group = [...this.#groups.values()][random.below(this.#groups.size)]!
     const members = [...group.members].filter(([, { isMember }]) => isMember).map(([uid]) => uid)
     const uid = members[random.below(members.length || 1)] ?? group.owner
-    const choice = random.below(operationsPerChange)
+    const choice = isChange ? 0 : random.below(operationsPerChange)
     try {
       if (choice === 0) await this.#change(group, uid)
       else if (choice === 1) {
@@ -204,15 +204,13 @@ export class GroupTraffic {
       })
     }
     const sent = clientOf(uid).send({ group: group.name }, content, { timeoutMs })
-    const { msgid } = await sent.catch(error => {
+    const { msgid } = await history.ledger.track('send to a group', sent, error => {
       // The sender may have been removed in the meantime.
       const isFormer =
         codeOf(error) === 'NOT_MEMBER' && this.#unsteady.has(`${uid} ${group.session}`)
-      history.ledger.addError(isFormer ? 'send as a former member' : 'send to a group', error)
       if (!isFormer) record(codeOf(error))
-      throw error
+      return isFormer ? 'send as a former member' : 'send to a group'
     })
-    history.ledger.add('send to a group', 'ok')
     record()
     group.latest = Math.max(group.latest, msgid)
     history.add(uid, 'ok', 'group.result', group.session, { uid, id, msgid })

@@ -39,7 +39,8 @@ function setUp(
   } as unknown as RunningCluster
   const leased = { do: async () => disturb(running), undo: async () => {}, end: async () => {} }
   const changes = new OpenChanges(dataFolder(root))
-  const injector = new FaultInjector(cluster, new Prng(1), leased, { changes })
+  const interrupt = new AbortController()
+  const injector = new FaultInjector(cluster, new Prng(1), leased, { changes }, interrupt.signal)
   const folder = dataFolder(root)
   const level = (id: string) => join(folder.nodeFolder(id), 'db', 'level')
   for (const id of running) {
@@ -49,7 +50,7 @@ function setUp(
   const read = (id: string) => readFileSync(join(level(id), '000003.log'), 'utf8')
   const write = (id: string, text: string) => writeFileSync(join(level(id), '000003.log'), text)
   const act = (action: ProcessAction, ...nodes: string[]) => injector.do({} as never, action, nodes)
-  return { root, running, changes, injector, act, level, read, write }
+  return { root, running, changes, interrupt, injector, act, level, read, write }
 }
 
 describe('process faults', () => {
@@ -90,6 +91,15 @@ describe('process faults', () => {
     const beganMs = performance.now()
     expect(await mute.act('syncError', 'a')).toBeGreaterThanOrEqual(beganMs)
     expect(mute.injector.failStops).toEqual([{ action: 'syncError', node: 'a', stopped: true }])
+  })
+
+  it('do not count a node that an interrupted drill has stopped', async () => {
+    const { act, injector, interrupt, running } = setUp()
+    const failing = act('syncError', 'a')
+    interrupt.abort()
+    running.delete('a')
+    await failing
+    expect(injector.failStops).toEqual([])
   })
 
   it('restore an older data directory and delete the copy', async () => {

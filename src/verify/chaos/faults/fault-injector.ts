@@ -27,6 +27,8 @@ const reserveBytes = 2 ** 40
  * Timeout for a process to stop after a disk error. Under load it writes many times in this period.
  */
 const failStopMs = 5_000
+/** How long a process that has not stopped is then watched for writes. */
+const writesOnMs = 2_000
 /** Timeout for a resumed process to respond. */
 const resumeMs = 10_000
 const pollMs = 20
@@ -40,6 +42,8 @@ export interface FailStop {
   readonly action: ProcessAction
   readonly node: string
   readonly stopped: boolean
+  /** Whether it has since completed writes, which a slow process would not do. */
+  readonly wroteOn?: boolean
 }
 
 /** Injects faults into the processes of a cluster and repairs them. */
@@ -55,6 +59,7 @@ export class FaultInjector {
   readonly #leased: Pick<LeasedFaults, 'do' | 'undo'>
   readonly #disks: NodeDisks | undefined
   readonly #changes: OpenChanges
+  readonly #signal: AbortSignal | undefined
   readonly failStops: FailStop[] = []
   /**
    * Serialises starts, because a node reads the configuration when it starts, and a fault may
@@ -62,13 +67,18 @@ export class FaultInjector {
    */
   #starts: Promise<unknown> = Promise.resolve()
 
-  /** @param leased injects the faults that nodes apply to themselves. */
+  /**
+   * @param leased injects the faults that nodes apply to themselves.
+   * @param signal interrupts the drill.
+   */
   constructor(
     cluster: RunningCluster,
     random: Prng,
     leased: Pick<LeasedFaults, 'do' | 'undo'>,
-    { changes, disks }: Pick<Arena, 'changes' | 'disks'>
+    { changes, disks }: Pick<Arena, 'changes' | 'disks'>,
+    signal?: AbortSignal
   ) {
+    this.#signal = signal
     this.#disks = disks
     this.#cluster = cluster
     this.#changes = changes
@@ -139,9 +149,25 @@ export class FaultInjector {
     const hasStopped = (): boolean => !this.#cluster.isRunning(node)
     await waitUntil(hasStopped, { timeoutMs: failStopMs, intervalMs: pollMs })
     const stopped = hasStopped()
-    this.failStops.push({ action, node, stopped })
+    // An interrupted drill stops its nodes itself.
+    if (this.#signal?.aborted) return inForceMs
+    const wroteOn = !stopped && inForceMs > 0 && (await this.#writesOn(node))
+    this.failStops.push({ action, node, stopped, ...(wroteOn && { wroteOn }) })
     // The process may write and stop before it has confirmed the fault.
     return inForceMs === 0 && stopped ? askedMs : inForceMs
+  }
+
+  /** Whether a node counts further writes as successful. */
+  async #writesOn(node: string): Promise<boolean> {
+    const writes = async (): Promise<number> => {
+      const { nodes } = await this.#cluster.control.sample({ isFresh: true })
+      const { metrics } = nodes.find(({ id }) => id === node)?.status ?? {}
+      return metrics?.storage_synced_batches_total ?? Number.NaN
+    }
+    const before = await writes()
+    const hasWritten = async (): Promise<boolean> => (await writes()) > before
+    const wait = { timeoutMs: writesOnMs, intervalMs: 10 * pollMs, signal: this.#signal }
+    return (await waitUntil(hasWritten, wait)) === true
   }
 
   async #damage(action: ProcessAction, id: string): Promise<void> {

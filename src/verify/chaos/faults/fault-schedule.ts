@@ -123,7 +123,7 @@ export class FaultSchedule {
     this.#selections = selectionsOf(scenario.faults, namesOf(cluster.config))
     this.#leased = new LeasedFaults(cluster)
     this.#injector = processes
-      ? new FaultInjector(processes, random, this.#leased, arena)
+      ? new FaultInjector(processes, random, this.#leased, arena, options.signal)
       : new RemoteInjector(cluster)
     const { signal } = this.#operationsEnded
     const over = options.signal

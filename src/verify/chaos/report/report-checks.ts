@@ -188,7 +188,7 @@ export function ownChecks(
   if (facts.failStops.length > 0) inTime.push(stopped(facts))
   if (expectsOperations(facts)) inTime.push(operated(facts))
   if (expect.slotsMoved !== undefined) inTime.push(moved(facts, expect.slotsMoved))
-  const checks: ReportCheck[] = inTime.map(check => ({ ...check, timeLimit: true }))
+  const checks: ReportCheck[] = inTime.map(check => ({ timeLimit: true, ...check }))
   checks.push(...recoveryChecks(facts))
   if (facts.unread !== undefined) checks.push(readBack(facts.unread))
   if (facts.invalid !== undefined) checks.push(unreadable(facts.invalid))
@@ -476,7 +476,10 @@ function stopped({ failStops }: RunFacts): ReportCheck {
     name: 'fail-stop',
     ok: ranOn.length === 0,
     detail: `${failStops.length - ranOn.length} of ${failStops.length} processes with a failed disk stopped`,
-    examples: ranOn.slice(0, examplesMax).map(({ action, node }) => `${action}: ${node} continued`)
+    examples: ranOn.slice(0, examplesMax).map(({ action, node, wroteOn }) => {
+      return `${action}: ${node} continued${wroteOn ? ' to write' : ''}`
+    }),
+    timeLimit: !ranOn.some(({ wroteOn }) => wroteOn)
   }
 }
 

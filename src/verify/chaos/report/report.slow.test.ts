@@ -436,6 +436,30 @@ describe('a report', () => {
     expect(worst.slice(2).every(({ due }) => Math.abs(due - 5) > 1)).toBe(true)
   })
 
+  it('never excuses a process that writes on after its disk has failed', () => {
+    const slowExit = buildReport(facts({ ...busy, failStops: [fullDisk(false)] }))
+    expect(slowExit).toMatchObject({ safety: 'pass', time: 'inconclusive' })
+    const failStops = [{ ...fullDisk(false), wroteOn: true }]
+    expect(buildReport(facts({ ...busy, failStops })).safety).toBe('fail')
+  })
+
+  it.each([
+    ['fail', 3],
+    ['interrupted', 4]
+  ])('says %s if a removed member has got msgid %i, and another is behind', (verdict, msgid) => {
+    const history = oneAcknowledged()
+    const got = (uid: string, entry: object) =>
+      history.add(`${uid}/d`, 'ok', 'group.message', 'group/g', { uid, device: 'd', entry })
+    const event = { kind: 'event', from: 'a', owner: 'a', history: 'joined' }
+    got('b', { ...event, msgid: 1, action: 'create', uids: ['a', 'b'] })
+    got('b', { ...event, msgid: 2, action: 'remove', uids: ['b'] })
+    got('b', { kind: 'content', from: 'a', id: 'x', msgid })
+    for (const uid of ['a', 'b'])
+      history.add('members', 'ok', 'unfinished', null, { uid, device: 'd' })
+    const { checks } = buildReport(facts({ interrupted: true, judgement: history.judge() }))
+    expect(checks.find(({ name }) => name === 'groups')!.ok).toBe(verdict !== 'fail' && 'unknown')
+  })
+
   it('decides only final checks of an interrupted drill', () => {
     const open = buildReport(facts({ interrupted: true, judgement: unread.judge() }))
     expect(open.verdict).toBe('interrupted')

@@ -21,6 +21,8 @@ export class GroupModel {
   readonly entries: GroupEntry[] = []
   /** Group rules that the timeline violates. */
   readonly problems: string[] = []
+  /** Whether messages are missing, which may have changed the memberships. */
+  hasGaps = false
   /** The msgid of the newest break; 0 without one. */
   lastBreak = 0
   readonly #lost: Interval[] = []
@@ -48,6 +50,7 @@ export class GroupModel {
       // A group that begins in a recovered slot has a break before its first member.
       const isFirst = previous === 0 && entry.action === 'create'
       if (previous !== expected && !isFirst) {
+        this.hasGaps = true
         this.problems.push(`no user received the messages ${previous + 1} to ${expected}`)
       }
       previous = entry.msgid

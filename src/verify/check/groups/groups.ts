@@ -64,6 +64,10 @@ export class Groups {
     for (const [session, group] of this.#groups) {
       const model = new GroupModel(group.entries.values())
       const bad = (text: string): void => this.#findings.bad(() => `${quote(session)}: ${text}`)
+      if (model.hasGaps && this.#unfinished.size > 0) {
+        this.#findings.undecided(() => `${quote(session)}: no user received some messages yet`)
+        continue
+      }
       for (const problem of model.problems) bad(problem)
       this.#findings.judged += group.results.length + group.states.length + group.threads.length
       const unseen = (msgid: number): void => {

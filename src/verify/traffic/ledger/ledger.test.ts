@@ -16,3 +16,9 @@ it('counts an error as a failure only if the operation certainly had no effect',
   const errors = Object.fromEntries(ledger.errorsOf(requestKinds))
   expect(errors).toEqual({ BAD_UID: 1, TIMEOUT: 1, INTERNAL: 1 })
 })
+
+it('counts an operation as unknown until it has ended', () => {
+  const ledger = new Ledger()
+  void ledger.track('send a message', new Promise(() => {}))
+  expect(ledger.rows().map(ledgerText)).toEqual(['send a message: 0 ok, 1 unknown'])
+})

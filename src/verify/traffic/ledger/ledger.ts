@@ -57,15 +57,25 @@ export class Ledger {
     errors.set(code, (errors.get(code) ?? 0) + 1)
   }
 
-  /** Records the outcome of `work`, and passes it on. */
-  async track<T>(kind: OperationKind, work: Promise<T>): Promise<T> {
+  /**
+   * Records the outcome of `work`, and passes it on. Until then, the outcome is unknown.
+   * @param kindOf the kind under which an error is recorded, if not `kind`.
+   */
+  async track<T>(
+    kind: OperationKind,
+    work: Promise<T>,
+    kindOf = (_: unknown): OperationKind => kind
+  ): Promise<T> {
+    this.add(kind, 'unknown')
     try {
       const result = await work
       this.add(kind, 'ok')
       return result
     } catch (error) {
-      this.addError(kind, error)
+      this.addError(kindOf(error), error)
       throw error
+    } finally {
+      this.add(kind, 'unknown', -1)
     }
   }
 

@@ -107,6 +107,7 @@ const final = [
   'presence',
   'sequences',
   'handlers',
+  'groups',
   'ownership',
   'epochs',
   'terms',
