@@ -2,21 +2,25 @@
  * `npm run compare` runs ringset, ejabberd with PostgreSQL, and NATS JetStream under the same load,
  * and prints the result as Markdown. docs/operate/performance.md explains the method.
  *
- * The speed of a machine drifts, so the contenders take turns, and each round begins with a
- * different one. Only one runs at a time, always with new processes and empty data.
+ * The speed of a machine drifts, so the contenders take turns in short rounds, in reverse order in
+ * every other round, and only results of the same round are compared. Only one runs at a time,
+ * always with new processes and empty data.
  */
-import { statfsSync } from 'node:fs'
+import { statfsSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { grouped } from '@ringset/base/counted.ts'
 import { wholeNumber } from '@ringset/operations/cli/options.ts'
 import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
+import { describeEnvironment } from '@ringset/verify/bench/bench.ts'
 import { Command, Option } from 'commander'
 import { runsOnShippedNode, shippedNode } from '../../cmd/packaging/shipped-node.ts'
 import { root } from '../tidy/files.ts'
 import type { Contender } from './contender.ts'
 import { ejabberd } from './ejabberd.ts'
 import { nats } from './nats.ts'
-import { report } from './report.ts'
+import { recordingFile } from './pages.ts'
+import { roundsMin } from './paired.ts'
+import { type Comparison, report } from './report.ts'
 import { ringset } from './ringset.ts'
 import { type Load, type RunResult, run } from './run.ts'
 
@@ -33,13 +37,14 @@ interface Options extends Load {
   readonly build?: readonly string[]
   readonly rounds: number
   readonly anyNode?: true
+  readonly record?: true
 }
 
 /** TMPFS_MAGIC in statfs(2). */
 const tmpfsType = 0x01021994
 
 /** Throws one error that lists everything that is missing. */
-function prepare({ only, build = [], anyNode }: Options): Contender[] {
+function prepare({ only, build = [], anyNode, record, rounds, seconds }: Options): Contender[] {
   if (process.platform !== 'linux') throw new Error('The comparison needs Linux.')
   const problems = new Set<string>()
   if (!runsOnShippedNode && !anyNode) {
@@ -52,8 +57,11 @@ function prepare({ only, build = [], anyNode }: Options): Contender[] {
       `${tmpdir()} is in memory, where a sync costs nothing. Set TMPDIR to a folder on a disk, such as /var/tmp.`
     )
   }
+  if (record && (only !== undefined || rounds < roundsMin || seconds === 0)) {
+    problems.add(`--record needs all contenders, all phases, and at least ${roundsMin} rounds.`)
+  }
   const chosen = only?.map(name => contenders[name]) ?? Object.values(contenders)
-  const found = [...build.map(folder => () => ringset(folder)), ...chosen].flatMap(create => {
+  const found = [...chosen, ...build.map(folder => () => ringset(folder))].flatMap(create => {
     try {
       return create()
     } catch (error) {
@@ -68,9 +76,9 @@ function prepare({ only, build = [], anyNode }: Options): Contender[] {
     )
   }
   return found.map((one, i) => {
-    const isAmbiguous =
-      i < build.length && found.some(other => other !== one && other.name === one.name)
-    return isAmbiguous ? { ...one, name: `${one.name} in ${build[i]}` } : one
+    const folder = build[i - chosen.length]
+    const isAmbiguous = folder && found.some(other => other !== one && other.name === one.name)
+    return isAmbiguous ? { ...one, name: `${one.name} in ${folder}` } : one
   })
 }
 
@@ -78,31 +86,52 @@ async function compare(options: Options): Promise<void> {
   const rows = prepare(options).map(contender => ({ ...contender, runs: [] as RunResult[] }))
   const { stop } = new StopSignals()
   for (let round = 0; round < options.rounds; round++) {
-    for (const i of rows.keys()) {
-      const row = rows[(i + round) % rows.length]!
+    for (const row of round % 2 === 0 ? rows : rows.toReversed()) {
       process.stderr.write(`Round ${round + 1} of ${options.rounds}, ${row.name}: `)
       const result = await run(row, options, stop)
       row.runs.push(result)
       const { contacts, random, steady } = result
-      const otherPercent = Math.max(contacts.otherPercent, random.otherPercent, steady.otherPercent)
-      console.error(
-        `${grouped(contacts.perSecond)} and ${grouped(random.perSecond)} messages/s, other work ${grouped(otherPercent)} % CPU`
-      )
+      const saturated = [contacts, random].flatMap(phase => phase ?? [])
+      const otherPercent = Math.max(...[steady, ...saturated].map(phase => phase.otherPercent))
+      const rates = saturated.map(({ perSecond }) => `${grouped(perSecond)}/s, `).join('')
+      console.error(`p99 ${steady.p99Ms} ms, ${rates}other work ${grouped(otherPercent)} % CPU`)
     }
   }
-  console.log(report(rows, options))
+  const { users, rate, inFlight, seconds, steadySeconds } = options
+  const { cores, cpu, node } = describeEnvironment()
+  const comparison: Comparison = {
+    load: { users, rate, inFlight, seconds, steadySeconds },
+    machine: { cores, cpu, node },
+    rows: rows.map(({ name, guarantee, runs }) => ({ name, guarantee, runs }))
+  }
+  if (options.record) writeFileSync(recordingFile, `${JSON.stringify(comparison, shortened)}\n`)
+  console.log(report(comparison))
 }
 
+const shortened = (_: string, value: unknown): unknown =>
+  typeof value === 'number' && !Number.isInteger(value) ? Number(value.toPrecision(4)) : value
+
 await new Command('npm run compare --')
-  .description('Compares the build in dist/ with NATS JetStream and ejabberd, in about 15 minutes.')
+  .description('Compares the build in dist/ with NATS JetStream and ejabberd, in about 20 minutes.')
   .addOption(
     new Option('--only <names...>', 'the contenders (default: all)').choices(
       Object.keys(contenders)
     )
   )
   .option('--build <folders...>', 'further built checkouts of ringset')
-  .option('--rounds <n>', 'runs of each contender', wholeNumber(1, 100), 3)
-  .option('--seconds <n>', 'measured time of each phase', wholeNumber(1, 3_600), 10)
+  .option(
+    '--rounds <n>',
+    `runs of each contender; an interval needs ${roundsMin}`,
+    wholeNumber(1, 100),
+    9
+  )
+  .option(
+    '--seconds <n>',
+    'measured time of each saturated phase; 0 omits them',
+    wholeNumber(0, 3_600),
+    3
+  )
+  .option('--steady-seconds <n>', 'measured time of the steady phase', wholeNumber(1, 3_600), 6)
   .option(
     '--warm-up <seconds>',
     'the same for all (default: what each needs)',
@@ -113,6 +142,7 @@ await new Command('npm run compare --')
   .option('--in-flight <n>', 'unfinished messages at saturation', wholeNumber(1, 10_000), 512)
   .option('--timeout <seconds>', 'until a message counts as lost', wholeNumber(1, 3_600), 60)
   .option('--any-node', `accept another Node than version ${shippedNode}, which ships`)
+  .option('--record', 'save the result, from which `npm run docs` writes the documentation')
   .action(compare)
   .parseAsync()
   .catch(error => {

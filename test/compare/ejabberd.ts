@@ -41,7 +41,7 @@ export function ejabberd(): Contender {
   return {
     name: `ejabberd ${/[\d.]+/.exec(found)} with PostgreSQL ${postgresVersion}`,
     guarantee: 'on one disk; delivery is tracked in memory',
-    warmUpSeconds: 10,
+    warmUpSeconds: 2,
     start: (sandbox, users) => start({ erl, env, postgres }, sandbox, users)
   }
 }

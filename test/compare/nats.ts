@@ -34,7 +34,7 @@ export function nats(delivery: Delivery): Contender {
   return {
     name: `NATS JetStream ${version}, ${delivery === 'republish' ? 'push only' : 'durable consumers'}`,
     guarantee: `on 2 of 3 disks; ${delivery === 'republish' ? 'delivery is not tracked' : 'each delivery is synced to one'}`,
-    warmUpSeconds: 10,
+    warmUpSeconds: 2,
     start: sandbox => start(program, delivery, sandbox)
   }
 }

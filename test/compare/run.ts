@@ -13,8 +13,10 @@ export interface Load {
   readonly rate: number
   /** Messages in flight in the saturated phase. */
   readonly inFlight: number
-  /** The measured part of each phase. */
+  /** The measured time of each saturated phase, or 0 to leave them out. */
   readonly seconds: number
+  /** The measured time of the steady phase. */
+  readonly steadySeconds: number
   /** Warm-up time for each phase, in seconds. Default: what the contender needs. */
   readonly warmUp?: number
   /** Seconds after the end of a phase in which all its messages must arrive. */
@@ -35,15 +37,15 @@ export interface RunResult {
   /** A fixed rate, with ten contacts for each user. */
   readonly steady: PhaseResult
   /** Saturation, with ten contacts for each user. */
-  readonly contacts: PhaseResult
+  readonly contacts: PhaseResult | undefined
   /** Saturation, with random recipients. Many of these messages start a conversation. */
-  readonly random: PhaseResult
+  readonly random: PhaseResult | undefined
   readonly messages: number
   readonly duplicates: number
 }
 
-/** The same for all contenders. The steady phase has already warmed up their processes. */
-const saturationWarmUpSeconds = 10
+/** The same for all contenders. Each phase has warmed up their processes for the next. */
+const saturationWarmUpSeconds = { contacts: 4, random: 1 }
 const signInsAtOnce = 20
 const below = (count: number): number => Math.floor(Math.random() * count)
 
@@ -66,8 +68,7 @@ export async function run(
 }
 
 async function measure(contender: Contender, load: Load, sandbox: Sandbox): Promise<RunResult> {
-  const { users, rate, inFlight, warmUp = contender.warmUpSeconds } = load
-  const saturationWarmUp = load.warmUp ?? saturationWarmUpSeconds
+  const { users, rate, inFlight, seconds, warmUp = contender.warmUpSeconds } = load
   const service = await contender.start(sandbox, users)
   const ledger = new Ledger(sandbox.fail)
   const senders = new Array<Send>(users)
@@ -88,9 +89,11 @@ async function measure(contender: Contender, load: Load, sandbox: Sandbox): Prom
   // The users form a ring. A user's contacts are the five neighbours on either side.
   const toContacts = { service, ledger, load, exchange: () => exchange(5) }
   const toAnyone = { ...toContacts, exchange: () => exchange(users) }
-  const steady = await phase(toContacts, warmUp, { perSecond: rate })
-  const contacts = await phase(toContacts, saturationWarmUp, { inFlight })
-  const random = await phase(toAnyone, saturationWarmUp, { inFlight })
+  const steady = await phase(toContacts, warmUp, { perSecond: rate, seconds: load.steadySeconds })
+  const saturate = (traffic: Traffic, warmUpSeconds: number) =>
+    seconds > 0 ? phase(traffic, load.warmUp ?? warmUpSeconds, { inFlight, seconds }) : undefined
+  const contacts = await saturate(toContacts, saturationWarmUpSeconds.contacts)
+  const random = await saturate(toAnyone, saturationWarmUpSeconds.random)
   const stored = (await service.stored?.()) ?? ledger.sent
   if (stored !== ledger.sent) throw new Error(`${stored} of ${ledger.sent} messages were stored.`)
   return { steady, contacts, random, messages: ledger.sent, duplicates: ledger.duplicates }
@@ -107,7 +110,7 @@ interface Traffic {
 async function phase(
   { service, ledger, load, exchange }: Traffic,
   warmupSeconds: number,
-  pace: { perSecond: number } | { inFlight: number }
+  pace: { seconds: number } & ({ perSecond: number } | { inFlight: number })
 ): Promise<PhaseResult> {
   const latencies = new LatencyRecorder()
   let readCpu: (() => CpuUsage) | undefined
@@ -124,9 +127,9 @@ async function phase(
     if (readCpu !== undefined) latencies.record(performance.now() - dueMs)
   }
   const refusalsBefore = await service.refusals()
-  const plan = { ...pace, warmupSeconds, seconds: load.seconds, onWindow }
+  const plan = { ...pace, warmupSeconds, onWindow }
   const loop = 'inFlight' in plan ? closedLoop(operation, plan) : openLoop(operation, plan)
-  const result = await within((warmupSeconds + load.seconds + load.timeout) * 1_000, loop)
+  const result = await within((warmupSeconds + pace.seconds + load.timeout) * 1_000, loop)
   if (result === undefined) {
     const problem =
       ledger.missing > 0
@@ -138,7 +141,7 @@ async function phase(
   const { perSecond } = result
   const [before = 0, after = 0] = await Promise.all([receipts.start, receipts.end])
   const receiptsPercent =
-    after > 0 ? (100 * (after - before)) / (perSecond * load.seconds) : Number.NaN
+    after > 0 ? (100 * (after - before)) / (perSecond * pace.seconds) : Number.NaN
   const cpuMicros = (10_000 * cpu!.serversPercent) / perSecond
   return { ...latencies.summary(), ...cpu!, perSecond, refusals, cpuMicros, receiptsPercent }
 }

@@ -28,7 +28,9 @@ function compare(words: string) {
 }
 
 it('the comparison measures real servers, and leaves nothing behind', async () => {
-  const { running, leftovers } = compare('--seconds 1 --warm-up 0 --only ringset ejabberd')
+  const { running, leftovers } = compare(
+    '--seconds 1 --steady-seconds 1 --warm-up 0 --only ringset ejabberd'
+  )
   const { stdout } = await running
   expect(stdout).toMatch(/^\| ringset [^|]+\| [1-9].*\n\| ejabberd [^|]+\| [1-9]/m)
   expect(stdout).toContain('messages arrived; none arrived twice')

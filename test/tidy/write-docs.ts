@@ -2,6 +2,7 @@
 import { featurePages } from './feature-pages.ts'
 import '../support/registered-features.ts'
 import { readFileSync, writeFileSync } from 'node:fs'
+import { withComparison, withRanking } from '../compare/pages.ts'
 import { protocolVectors } from '../support/protocol-vectors.ts'
 import { chartSchema, chartSchemaPath } from './chart-schema.ts'
 import { withAlertRules, withChecks } from './health-pages.ts'
@@ -13,7 +14,9 @@ for (const [name, update] of [
   ['reference/limits.md', limitsPage],
   ['reference/health-checks.md', withChecks],
   ['../cluster-configs/monitoring/alerts.yml', withAlertRules],
-  ['architecture.md', withLayers]
+  ['architecture.md', withLayers],
+  ['operate/performance.md', withComparison],
+  ['../README.md', withRanking]
 ] as const) {
   const url = new URL(`../../docs/${name}`, import.meta.url)
   writeFileSync(url, update(readFileSync(url, 'utf8')))
