@@ -66,8 +66,11 @@ export class Driver {
     setMaxListeners(0, this.signal)
   }
 
-  /** Calls `start` at this rate, with the time when each call was due. */
-  pace(perSecond: number, start: (dueMs: number) => Promise<void> | void): void {
+  /**
+   * Calls `start` at this rate, with the time when each call was due.
+   * @param isFixed whether the rate ignores `factor`.
+   */
+  pace(perSecond: number, start: (dueMs: number) => Promise<void> | void, isFixed = false): void {
     if (perSecond === 0) return
     let dueMs = performance.now()
     const turn = (): void => {
@@ -75,7 +78,7 @@ export class Driver {
       const nowMs = performance.now()
       for (let count = 0; dueMs <= nowMs && count < startsPerTurn; count++) {
         const operation = start(dueMs)
-        dueMs += 1_000 / (perSecond * this.factor)
+        dueMs += 1_000 / (isFixed ? perSecond : perSecond * this.factor)
         if (operation !== undefined) this.track(operation)
       }
       timer = setTimeout(turn, Math.max(1, dueMs - performance.now()))

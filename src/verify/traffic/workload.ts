@@ -201,7 +201,7 @@ export class Workload {
     const groupRate = plan.groups ? (plan.groupOperationsPerSecond ?? 0) : 0
     this.#driver.pace(groupRate, () => this.#groupTraffic.operate())
     // Memberships must also change during the faults of a drill that was calibrated to a low rate.
-    this.#driver.pace(groupRate > 0 ? 0.25 : 0, () => this.#groupTraffic.operate(true))
+    this.#driver.pace(groupRate > 0 ? 0.25 : 0, () => this.#groupTraffic.operate(true), true)
     if (backends) this.#driver.pace(plan.backendOperationsPerSecond, () => backends.operate())
   }
 
