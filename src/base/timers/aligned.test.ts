@@ -1,3 +1,4 @@
+import { EventEmitter, once } from 'node:events'
 import { expect, it, vi } from 'vitest'
 import { everyAligned } from './aligned.ts'
 
@@ -14,4 +15,15 @@ it('aligned checks share their wake-ups, whenever they were started', () => {
   const left = vi.getTimerCount()
   vi.useRealTimers()
   expect({ wakeUps: wakeUps.size, runs, left }).toEqual({ wakeUps: 10, runs: 25, left: 0 })
+})
+
+it('stays on its own timers when a later test installs fake ones', async () => {
+  const checked = new EventEmitter()
+  const timer = everyAligned(10, () => checked.emit('run'))
+  vi.useFakeTimers()
+  await once(checked, 'run')
+  const fakes = vi.getTimerCount()
+  vi.useRealTimers()
+  timer.stop()
+  expect(fakes).toBe(0)
 })

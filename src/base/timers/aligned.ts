@@ -10,6 +10,8 @@ export function alignedDelayMs(everyMs: number): number {
 
 /** Like `setInterval`, with `alignedDelayMs`. It does not keep the process running. */
 export function everyAligned(everyMs: number, check: () => void): { stop(): void } {
+  // Keep the functions, as an interval would, even if a test replaces the global ones.
+  const { setTimeout, clearTimeout } = globalThis
   const start = () => setTimeout(run, alignedDelayMs(everyMs)).unref()
   const run = (): void => {
     timer = start()
