@@ -36,7 +36,7 @@ const stats = [
 /** Above this share of a core, other work on the machine distorts the result. */
 const otherPercentMax = 25
 
-/** The figures by which the systems are ranked. */
+/** The metrics by which the systems are ranked. */
 function mainColumns({ load }: Comparison): Column[] {
   const saturated: Column[] = [
     ['ten contacts: messages/s', 'contacts', 'perSecond'],
