@@ -3,6 +3,7 @@
  * Only the processes and the control connections between the two are fakes.
  */
 
+import { AsyncLocalStorage } from 'node:async_hooks'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -37,12 +38,27 @@ const root = mkdtempSync(join(tmpdir(), 'ringset-fault-pairs-'))
 const level = join(dataFolder(root).nodeFolder(target), 'db', 'level')
 writeFileSync(dataFolder(root).configFile, '{}')
 
+/**
+ * Only the code of a run gets the fake clock. Other files in this process may leave connections
+ * that are still closing or retrying, and their timers must not be counted.
+ */
+const inRun = new AsyncLocalStorage<true>()
+
 beforeEach(() => {
+  const realTimeout = setTimeout
   const timers = ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval'] as const
   vi.useFakeTimers({ toFake: [...timers, 'performance'] })
   vi.advanceTimersByTime(1)
+  const fakeTimeout = setTimeout
+  vi.stubGlobal('setTimeout', (...given: Parameters<typeof setTimeout>) =>
+    (inRun.getStore() ? fakeTimeout : realTimeout)(...given)
+  )
 })
-afterEach(() => void vi.useRealTimers())
+afterEach(() => {
+  inRun.disable()
+  vi.unstubAllGlobals()
+  vi.useRealTimers()
+})
 afterAll(() => rmSync(root, { recursive: true, force: true }))
 
 /** A process with one connection to each peer. */
@@ -84,7 +100,11 @@ type Request = Parameters<FaultHandler['set']>[0]
  * Runs the faults to their end.
  * @param refuses whether the target responds to a request with an error, without applying it.
  */
-async function run(faults: ScenarioFault[], refuses = (_: Request) => false) {
+function run(faults: ScenarioFault[], refuses = (_: Request) => false) {
+  return inRun.run(true, runSchedule, faults, refuses)
+}
+
+async function runSchedule(faults: ScenarioFault[], refuses: (request: Request) => boolean) {
   const nodes = new Map(config.nodes.map(({ id }) => [id, new FakeNode()]))
   const errors: unknown[] = []
   const events: string[] = []

@@ -1,17 +1,15 @@
 import { packet } from '@ringset/protocol/packets/packet.ts'
-import { afterEach } from 'vitest'
+import { onTestFinished } from 'vitest'
 import {
   type NetworkTestOptions,
   type NetworkUnderTest,
   startNetwork
 } from './peer-network-harness.ts'
 
-const started: NetworkUnderTest[] = []
-
 /** Starts a process that is stopped when the test ends. */
 export async function start(options: NetworkTestOptions): Promise<NetworkUnderTest> {
   const under = await startNetwork(options)
-  started.push(under)
+  onTestFinished(() => under.network.close())
   return under
 }
 
@@ -25,10 +23,6 @@ export async function pair(
   a.network.learn('y', b.address)
   return [a, b]
 }
-
-afterEach(async () => {
-  await Promise.all(started.splice(0).map(under => under.network.close()))
-})
 
 export const numbered = (sequence: number) =>
   packet('LOOKUP', { uids: ['a'] }, { bootId: 5, sequence })

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { type ClientScheme, frameSchemes } from '@ringset/base/host-port.ts'
 import { packet } from '@ringset/protocol/packets/packet.ts'
-import { afterEach, beforeAll, describe } from 'vitest'
+import { beforeAll, describe, onTestFinished } from 'vitest'
 import {
   type ListenerTestOptions,
   type ListenerUnderTest,
@@ -10,8 +10,6 @@ import {
 import { frameOf, RawPeer } from './raw-peer.ts'
 import { until } from './until.ts'
 
-const started: ListenerUnderTest[] = []
-const raws: RawPeer[] = []
 let scheme: ClientScheme = 'tcp'
 let compress = false
 
@@ -38,20 +36,15 @@ function describeOver(
 
 export async function start(options: ListenerTestOptions = {}): Promise<ListenerUnderTest> {
   const under = await startListener(options)
-  started.push(under)
+  onTestFinished(() => under.listener.stop())
   return under
 }
 
 export function dial(under: ListenerUnderTest): RawPeer {
   const raw = new RawPeer(under.ports[scheme], scheme, { compress })
-  raws.push(raw)
+  onTestFinished(() => void raw.socket.destroy())
   return raw
 }
-
-afterEach(async () => {
-  for (const raw of raws.splice(0)) raw.socket.destroy()
-  await Promise.all(started.splice(0).map(under => under.listener.stop()))
-})
 
 export const connectPacket = packet('CONNECT', {
   token: 't',

@@ -80,6 +80,12 @@ describe('what is written', () => {
     expect(named.filter(code => !(code in errorCodes))).toEqual([])
   })
 
+  // Test files share their modules, so such a hook would apply only to the first file.
+  it('has no test hooks at the top level of a helper', () => {
+    const helpers = files.filter(path => /(?<!\.test)\.tsx?$/.test(path))
+    expect(helpers.filter(path => /^(after|before)(All|Each)\(/m.test(readText(path)))).toEqual([])
+  })
+
   it('has no conflict markers', () => {
     expect(files.filter(path => /^(<{7}|>{7}) /m.test(readText(path)))).toEqual([])
   })
