@@ -95,6 +95,8 @@ export interface Database {
    * @param groupId the group's name, at most 200 bytes of UTF-8.
    */
   group(groupId: string): Promise<MeasuredStore>
+  /** The names of the groups that were recovered or have been created since. */
+  groupIds(): string[]
   /**
    * Deletes the log and the rows of a group, if it exists. No replica may use its store. Its term
    * and vote are kept.
@@ -306,6 +308,10 @@ class LevelDatabase implements Database {
     const vote = parts.meta.state.groups.get(groupId)
     const store = this.#store(freshRaftGroup(this.#recoverOptions(), groupId, vote), true)
     return store
+  }
+
+  groupIds(): string[] {
+    return [...this.#stores.keys()]
   }
 
   async erase(groupId: string): Promise<void> {

@@ -8,6 +8,8 @@ import { tableFileName } from './table-cache.ts'
 /** Names of the groups in the database. */
 export const arbiterGroup = 'arbiter'
 export const routerGroup = (set: string): string => `router/${set}`
+/** The inverse of `routerGroup`; an empty string for the arbiter group. */
+export const setOfGroup = (group: string): string => group.split('/')[1] ?? ''
 
 /** Groups whose only replica is on this node, with their names for messages. */
 export function soleGroups(

@@ -11,7 +11,7 @@ import { type Database, openDatabase } from '@ringset/raft/storage'
 import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
 import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import { isAccessRow, readAccessRows } from '@ringset/server/node/backup/access-rows.ts'
-import { arbiterGroup, routerGroup } from '@ringset/server/node/sole-groups.ts'
+import { setOfGroup } from '@ringset/server/node/sole-groups.ts'
 import { cachedTableIn } from '@ringset/server/node/table-cache.ts'
 import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import { clusterStatus, listedSets } from '@ringset/server/services/control/cluster-status.ts'
@@ -150,7 +150,6 @@ export async function readNodeFolders(
   const cached = new Map(folders.map(folder => [folder, cachedTableIn(folder)]))
   const tables = [...cached.values()].filter(table => table !== undefined)
   const clusterIds = new Set(tables.map(({ clusterId }) => clusterId))
-  const sets = ['', ...new Set(tables.flatMap(({ sets }) => sets.map(({ id }) => id)))]
   const nodes: { folder: string; clusterId: string; node: string; replicas: ReplicaData[] }[] = []
   for (const [folder, table] of cached) {
     try {
@@ -159,7 +158,7 @@ export async function readNodeFolders(
       const { clusterId } = table ?? (clusterIds.size === 1 ? tables[0]! : {})
       if (clusterId === undefined)
         throw new RingsetError('NO_TABLE', `${folder} has no routing table`)
-      nodes.push({ folder, clusterId, ...(await readDatabase(folder, sets, restoredAtMs)) })
+      nodes.push({ folder, clusterId, ...(await readDatabase(folder, restoredAtMs)) })
     } catch (error) {
       onFailure(folder, error)
     }
@@ -188,7 +187,7 @@ export async function readNodeFolders(
  * Works on a copy, because opening a database modifies it and the original may be needed as
  * evidence.
  */
-async function readDatabase(folder: string, sets: readonly string[], restoredAtMs?: number) {
+async function readDatabase(folder: string, restoredAtMs?: number) {
   // Prefer /var/tmp, because /tmp is often memory-backed.
   const directory = mkdtempSync(join(process.env.TMPDIR ?? '/var/tmp', 'ringset-folders-'))
   const cleanUp = removeAtExit(directory)
@@ -205,8 +204,9 @@ async function readDatabase(folder: string, sets: readonly string[], restoredAtM
       return open()
     })
     const replicas: ReplicaData[] = []
-    for (const set of sets) {
-      const store = await database.group(set === '' ? arbiterGroup : routerGroup(set))
+    // A retired set is no longer in the routing table, but only it may know of a revocation.
+    for (const group of database.groupIds()) {
+      const [set, store] = [setOfGroup(group), await database.group(group)]
       const { applied, quarantine } = store.recovered
       if (store.lastIndex() === 0 || quarantine !== undefined) continue
       const rows = { getRow: store.getState.bind(store), readRows: store.readRange.bind(store) }
