@@ -167,12 +167,9 @@ async function watch(cluster: RunningCluster, stop: AbortSignal, json: boolean):
     const former = picture
     picture = pictureOf(await cluster.control.sample(), former)
     if (view !== undefined) {
-      view.draw([
-        '',
-        ...statusLines(picture, true),
-        '',
-        paint('press Ctrl-C to stop the cluster', 'dim')
-      ])
+      // In a small terminal, the view displaces the links, and loses its own last lines.
+      const hint = 'press Ctrl-C to stop the cluster; `ringset console` prints the console link'
+      view.draw(['', paint(hint, 'dim'), ...statusLines(picture, true)])
     } else if (former !== undefined && !json) {
       for (const event of clusterEvents(former.status, picture.status)) {
         print(`${new Date().toISOString()} ${event}`)
