@@ -113,7 +113,9 @@ it('they have correct types', async () => {
 it("the README's program prints its results and ends", async () => {
   const program = blocks(readText('README.md'), 'ts')[0]!
     .replace('http://127.0.0.1:7080', entry)
-    .replace('127.0.0.1:7101', test.peerAddress('m1'))
+    // The tour kills the first node.
+    .replace('127.0.0.1:7101', '127.0.0.1:1')
+    .replace('127.0.0.1:7201', test.peerAddress('m1'))
     .replace('.ringset', test.directory)
     .replaceAll(/'(ann|bob)'/g, "'$1-2'")
   const words = ['--input-type=module', '-e', program]

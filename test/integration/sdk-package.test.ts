@@ -268,7 +268,8 @@ describe('the examples of docs/build/logic-client.md', () => {
       const name = /^\/\/ (\S+)/.exec(example)![1]!
       const code = example
         .replaceAll(/(from |require\()'ringset/g, '$&-sdk')
-        .replace('127.0.0.1:7101', cluster.peerAddress('m1'))
+        .replace('127.0.0.1:7101', '127.0.0.1:1')
+        .replace('127.0.0.1:7201', cluster.peerAddress('m1'))
         .replace('.ringset', cluster.directory)
       writeFileSync(join(folder, name), code)
       return name

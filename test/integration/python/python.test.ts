@@ -58,7 +58,8 @@ describe('the logic client for Python', () => {
     await ringset('deploy', 'pki', 'issue', 'backend', 'shop')
     await test.client('ann').connect()
     const program = blocks(readText('docs/build/python.md'), 'python')[0]!
-      .replace('127.0.0.1:7101', test.peerAddress('m2'))
+      .replace('127.0.0.1:7101', '127.0.0.1:1')
+      .replace('127.0.0.1:7201', test.peerAddress('m2'))
       .replace('.ringset', test.directory)
     const { stdout } = await python('-c', program)
     expect(stdout).toMatch(/^1 \{'p2p\/ann\/shop': 1\}\nonline\nRoute\(epoch=\d+, slot=627,/)
