@@ -89,7 +89,7 @@ Object.assign(globalThis, {
       return { read: text.length, written: bytes.length }
     }
   },
-  console: { log, warn: log, error: log },
+  console: { log, warn: log, error: log, assert: (holds, ...words) => holds || log(...words) },
   performance: { now: () => Date.now() },
   crypto: {
     getRandomValues: array => array.set(array.map(() => Math.random() * 2 ** 32)) ?? array
