@@ -155,6 +155,32 @@ describe('the advice leads to a healthy cluster', { timeout }, () => {
     expect((await runAdvised(cli, 'recover')).stdout).toContain('Nothing to recover')
   })
 
+  it('after a recovery that has left behind only revocations', async () => {
+    const { test, cli, eve } = await start()
+    const connect = (id: string) => `--connect=${test.cluster.control.node(id).address}`
+    await runAdvised(cli, 'app key create leaked --scope messages:write')
+    const hasKey = async () => (await test.cluster.control.node('m3').table()).apiKeys?.length === 1
+    await eventually('m3 has the key', timeout, hasKey)
+    await cutOffM3(test, ['m1', 'm2'])
+    await runAdvised(cli, `user ban ${eve} --exact ${connect('m1')}`)
+    await runAdvised(cli, `app key revoke leaked --yes ${connect('m1')}`)
+    for (const id of ['m1', 'm2']) await test.cluster.killNode(id)
+    await runAdvised(cli, `recover --yes ${connect('m3')}`)
+    expect(await hasKey()).toBe(true)
+
+    await cutOffM3(test, [])
+    await test.cluster.startNode('m1')
+    await test.cluster.startNode('m2')
+    const advice = async () => flat((await cli.run('doctor')).stdout)
+    await expect
+      .poll(advice, { timeout })
+      .toMatch(/arbiters: replica 1 on m1 was removed by a recovery → run `ringset recover`/)
+    expect(flat((await runAdvised(cli, 'recover --yes')).stdout)).toContain('API keys: leaked')
+    await expect.poll(hasKey).toBe(false)
+    await expect(test.client(eve).connect()).rejects.toMatchObject({ code: 'BANNED' })
+    expect((await runAdvised(cli, 'recover')).stdout).toContain('Nothing to recover')
+  })
+
   it('after the repair of a stale majority, whose third replica was down', async () => {
     const { test, cli, bob, say, nodeFolder } = await start(threeInFirstSet)
     const majority = ['s1-a', 's1-b']

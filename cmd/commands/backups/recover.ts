@@ -90,20 +90,20 @@ async function recover(
       plan.table.closure !== undefined ||
       plan.learners.length + plan.abandoned.length + plans.length > 0 ||
       existsSync(savedReplayIn(options.data))
-    const isNeeded = isDamaged(plan) || isUnfinished || options.newer !== undefined
+    const hasWork = isDamaged(plan) || isUnfinished || options.newer !== undefined
+    const chosen = {
+      control,
+      survivors: survivorsOf(plan),
+      abandoned: plan.leftBehind,
+      closing: closedGroupsOf(plan)
+    }
     const replay =
-      isNeeded && plan.undecided.length === 0
-        ? await planReplay(
-            {
-              control,
-              survivors: survivorsOf(plan),
-              abandoned: plan.abandoned.map(({ set }) => set),
-              closing: closedGroupsOf(plan)
-            },
-            [],
-            options
-          )
+      (hasWork || plan.leftBehind.length > 0) && plan.undecided.length === 0
+        ? await planReplay(chosen, [], options)
         : undefined
+    // Only its log tells whether a replica that was left behind has revocations of its own.
+    const { revocations, deletions } = replay?.report ?? {}
+    const isNeeded = hasWork || Object.keys({ ...revocations, ...deletions }).length > 0
     const file = plan.dropped.some(it => it.mayExport) ? exportFile(options) : undefined
     if (isNeeded) {
       plans.push(planReport(plan, file, replay?.report))
@@ -120,7 +120,7 @@ async function recover(
       note('The state of the cluster has changed, so it needs a new plan.')
       continue
     }
-    await replay?.run(control)
+    if (isNeeded) await replay?.run(control)
     await recovery.recordExports(plan)
     if (options.json) printJson({ plans, isRecovered: plans.length > 0 })
     else print(`${isNeeded ? 'Recovered' : 'Nothing to recover'}. Next: ringset doctor${target}`)

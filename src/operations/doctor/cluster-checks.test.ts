@@ -124,6 +124,26 @@ describe('the checks of a cluster', () => {
     expect(textsWith([1])).not.toContain(verdict.text)
   })
 
+  it('do not ask to update the configuration of a replaced machine that has returned', () => {
+    const textsWith = (membership: string) => {
+      const raft = { replica: 3, membership }
+      const { routers, arbiters } = statusWith({
+        routers: [{ set: 's1', raft }],
+        arbiters: [{ raft }]
+      })
+      const say = (status: NodeStatus, id: number): NodeStatus =>
+        id === 3
+          ? { ...status, routers, arbiters, configurationId: 'old' }
+          : { ...status, configurationId: 'new' }
+      return wrong({ say })
+        .map(({ text, remedy }) => `${text}: ${remedy}`)
+        .join('\n')
+    }
+    expect(textsWith('voter')).toContain('the configuration file of n3 differs')
+    expect(textsWith('removed')).not.toContain('differs')
+    expect(textsWith('removed')).toContain('if n3 was replaced, switch it off')
+  })
+
   it('report a problem once, even if two checks find it', () => {
     const findings = ['file-copies', 'files'].map(check => warn(check, 'no store', 'add one'))
     expect(withoutContradictions(findings)).toEqual([findings[0]])

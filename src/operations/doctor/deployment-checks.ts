@@ -6,7 +6,11 @@ import type { BackupSettings } from '@ringset/server/config/schema/backup-schema
 import { textOf } from '@ringset/server/config/text-of.ts'
 import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import type { Finding } from '@ringset/server/services/health/finding.ts'
-import { adviceFor, shortList } from '@ringset/server/services/health/guarantee-checks.ts'
+import {
+  adviceFor,
+  shortList,
+  withoutReplaced
+} from '@ringset/server/services/health/guarantee-checks.ts'
 import { pathsOf } from '../deploy/deploy-folder.ts'
 import { withPublicAddresses } from '../deploy/edits.ts'
 import { missingKeyAdvice } from '../deploy/recovery-key.ts'
@@ -24,9 +28,10 @@ export function deploymentChecks(folder: DataFolder, sample: ClusterSample): Fin
   if (!existsSync(folder.connectFile)) return []
   const unfinished = unfinishedChange(folder)
   if (unfinished.length > 0) return unfinished
+  const members = withoutReplaced(sample)
   return [
-    ...uninstalledEdits(folder, sample),
-    ...uninstalledFiles(folder, sample),
+    ...uninstalledEdits(folder, members),
+    ...uninstalledFiles(folder, members),
     ...missingKey(folder)
   ]
 }

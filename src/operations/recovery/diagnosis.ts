@@ -3,7 +3,8 @@ import { waitUntil } from '@ringset/base/wait.ts'
 import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import {
   type AbandonedCopy,
-  abandonedCopies
+  abandonedCopies,
+  leftBehind
 } from '@ringset/server/services/control/abandoned-histories.ts'
 import type {
   ClusterControl,
@@ -43,6 +44,8 @@ export interface Diagnosis {
   readonly avoided: readonly string[]
   /** What earlier repairs have left behind. It is exported once no group is damaged. */
   readonly abandoned: readonly AbandonedCopy[]
+  /** The groups with replicas that earlier repairs have left behind, with or without messages. */
+  readonly leftBehind: readonly string[]
 }
 
 /** How long to wait for elections. Any group that can elect a leader does so within this time. */
@@ -143,7 +146,8 @@ export function diagnose(
     }),
     avoided,
     abandoned:
-      stopped.length > 0 ? [] : abandonedCopies(reports, table).filter(it => isSelected(it.set))
+      stopped.length > 0 ? [] : abandonedCopies(reports, table).filter(it => isSelected(it.set)),
+    leftBehind: [...new Set(leftBehind(reports, table).map(it => it.set))].filter(isSelected)
   }
 }
 

@@ -44,7 +44,7 @@ export type ChosenHistory =
        * or '' for the arbiters. All running replicas of these groups are sources.
        */
       readonly survivors: ReadonlyMap<string, string>
-      /** Sets with abandoned replicas, which are sources even if their set has been retired. */
+      /** Groups with abandoned replicas, which are sources even if their set has been retired. */
       readonly abandoned?: readonly string[]
       /** The groups that the repair closes, because they lose data. */
       readonly closing?: readonly string[]

@@ -1,6 +1,6 @@
 /*
- * Finds the replicas that a recovery has left behind with messages of their own. The recovery
- * removed them because they did not respond, so it could not export those messages. They may even
+ * Finds the replicas that a recovery has left behind. The recovery removed them because they did
+ * not respond, so it could not export their messages or replay their revocations. They may even
  * have been serving users on the other side of a network partition. No leader overwrites a removed
  * replica, so its data can still be read when its node returns.
  */
@@ -16,32 +16,62 @@ export interface AbandonedCopy {
   readonly messages: number | undefined
 }
 
-/** The abandoned copies on the responsive nodes. */
-export function abandonedCopies(
+/** A removed replica of a history that a recovery has abandoned. */
+export interface LeftBehind {
+  /** The set id, or an empty string for the arbiter group. */
+  readonly set: string
+  readonly copy: Copy
+  /** The most advanced replica of the group's present history. Undefined if the set was retired. */
+  readonly current: Copy | undefined
+}
+
+/** The replicas that recoveries have left behind on the responsive nodes. */
+export function leftBehind(
   nodes: readonly NodeHistories[],
   table: RoutingTable | undefined
-): AbandonedCopy[] {
+): LeftBehind[] {
   if (table === undefined) return []
   const removed = nodes.flatMap(({ routers }) =>
     routers.flatMap(({ set, raft }) => (raft?.membership === 'removed' ? set : []))
   )
-  return [...new Set(removed)].flatMap(set => {
+  return ['', ...new Set(removed)].flatMap(set => {
     const copies = copiesOf(nodes, set)
-    const isRetired = table.sets.every(({ id }) => id !== set)
+    const isRetired = set !== '' && table.sets.every(({ id }) => id !== set)
     const [current] = copies
       .filter(({ raft }) => raft.membership === 'voter')
       .sort((a, b) => b.raft.applied - a.raft.applied)
-    return copies.flatMap((copy): AbandonedCopy | [] => {
-      const { raft, router, lineage, node } = copy
+    return copies.flatMap((copy): LeftBehind | [] => {
+      const { raft, router, lineage } = copy
       if (raft.membership !== 'removed' || raft.damaged) return []
-      if (messagesOf(copy) <= (router?.exportedMessages ?? 0)) return []
       // A set that was removed in the usual way has given all its slots away.
-      if (isRetired) return router?.slots ? { set, node: node.nodeId, messages: undefined } : []
-      if (current === undefined || lineage.refoundedAt >= current.lineage.refoundedAt) return []
-      const messages = messagesOf(copy) - messagesAtFork(copy, current)
-      return messages > 0 ? { set, node: node.nodeId, messages } : []
+      if (isRetired) return router?.slots ? { set, copy, current: undefined } : []
+      const isOlder = current !== undefined && lineage.refoundedAt < current.lineage.refoundedAt
+      return isOlder ? { set, copy, current } : []
     })
   })
+}
+
+/** The replicas of `leftBehind` that have messages to export. */
+export function abandonedCopies(
+  nodes: readonly NodeHistories[],
+  table: RoutingTable | undefined
+): AbandonedCopy[] {
+  return leftBehind(nodes, table).flatMap(({ set, copy, current }): AbandonedCopy | [] => {
+    if (set === '' || messagesOf(copy) <= (copy.router?.exportedMessages ?? 0)) return []
+    const node = copy.node.nodeId
+    if (current === undefined) return { set, node, messages: undefined }
+    const messages = messagesOf(copy) - messagesAtFork(copy, current)
+    return messages > 0 ? { set, node, messages } : []
+  })
+}
+
+/**
+ * Whether the cluster has removed all replicas of a node, as when it replaces a machine. Such a
+ * node may start again with the configuration that it had then.
+ */
+export function isReplaced({ routers, arbiters }: NodeHistories): boolean {
+  const replicas = [...routers, ...arbiters]
+  return replicas.length > 0 && replicas.every(({ raft }) => raft?.membership === 'removed')
 }
 
 /**

@@ -1,4 +1,5 @@
 import { drainSubject, isDrained, nodeOfZone } from '@ringset/routing-table/zones.ts'
+import { leftBehind } from '../control/abandoned-histories.ts'
 import type { ClusterSample, NodeSample } from '../control/cluster-control.ts'
 import type { RaftGroupView, ReplicaView } from '../control/cluster-status.ts'
 import { type Case, type Check, type Facts, ofCluster, perNode, topic } from './check.ts'
@@ -163,7 +164,19 @@ const replicas = topic('replicas', {
   ReplicaRemoved: {
     severity: 'notice',
     remedy: 'remove its role from the configuration',
-    find: perReplica(({ role }) => role === 'removed' && 'was removed')
+    find: perReplica(({ role, node }, { set = '' }, { reports, table }) => {
+      if (role !== 'removed') return false
+      const isLeftBehind = leftBehind(reports, table).some(
+        one => one.set === set && one.copy.node.nodeId === node
+      )
+      const retire = `if ${node} was replaced, switch it off and erase it; otherwise remove the role from the configuration`
+      return isLeftBehind
+        ? [
+            'was removed by a recovery',
+            `run \`ringset recover\` to replay its revocations. Then, ${retire}`
+          ]
+        : ['was removed', retire]
+    })
   },
   ReplicaInQuarantine: {
     severity: 'degraded',

@@ -3,6 +3,7 @@ import { ageMaxMs } from '#config/guarantees/backups.ts'
 import { guaranteeNames, judge, weakenings } from '#config/guarantees/guarantees.ts'
 import { groupName, startOrReplace } from '#config/guarantees/losses.ts'
 import { advice, ownSupervisor } from '#config/guarantees/supervisors.ts'
+import { isReplaced } from '../control/abandoned-histories.ts'
 import { backupFactsOf } from '../control/backup-facts.ts'
 import type { ClusterControl, ClusterSample } from '../control/cluster-control.ts'
 import { clusterStatus, type ReplicaView } from '../control/cluster-status.ts'
@@ -139,8 +140,13 @@ function reportedFindings(all: readonly NodeStatus[], check: string): Finding[] 
   })
 }
 
+/** Omits replaced nodes, whose files no installation will update. */
+export function withoutReplaced(sample: ClusterSample): ClusterSample {
+  return { ...sample, nodes: sample.nodes.filter(({ status }) => !status || !isReplaced(status)) }
+}
+
 function differentFiles(sample: ClusterSample): Finding[] {
-  const known = sample.nodes.filter(({ status }) => status?.configurationId)
+  const known = withoutReplaced(sample).nodes.filter(({ status }) => status?.configurationId)
   const others = known.filter(
     ({ status }) => status!.configurationId !== known[0]!.status!.configurationId
   )
