@@ -94,7 +94,12 @@ export const botRecords = {
     credentials: {
       // This field changes only when the bot is deleted, so a restore deletes the record again.
       createdAtMs: { title: 'deleted bots', deletes: 'record', isMarker: true },
-      keyHash: { title: 'bot keys', deletes: 'text', isStandalone: true },
+      keyHash: {
+        title: 'bot keys',
+        deletes: 'text',
+        isStandalone: true,
+        notBeforeField: 'keyNotBeforeMs'
+      },
       'webhook.secret': { title: 'bot webhooks', deletes: 'field', isStandalone: true }
     },
     keyStamps: { keyStamp: 'bot keys', 'webhook.keyStamp': 'bot webhooks' },

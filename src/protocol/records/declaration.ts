@@ -37,10 +37,15 @@ export interface CredentialRule {
    */
   readonly deletes?: 'record' | 'field' | 'text'
   /**
-   * True if the secret alone gives access, and no sign-out ends it. A restore after a break-in
-   * deletes it, unless it can rule out a revocation.
+   * True if the secret alone gives access, and signing all users out does not end it. A restore
+   * after a break-in deletes it, unless it can rule out a revocation.
    */
   readonly isStandalone?: boolean
+  /**
+   * If a ban or a sign-out of its user revokes the secret: the field with the user's `notBeforeMs`
+   * when the secret was issued.
+   */
+  readonly notBeforeField?: string
   /** True for a field that is no secret, and only detects the deletion of its record. */
   readonly isMarker?: boolean
 }

@@ -2,7 +2,7 @@
 import type { Declaration } from './declaration.ts'
 
 export const featureCollections: readonly Omit<Declaration<unknown>, 'schema'>[] = [
-  {"quota":10000,"name":"local-bot","credentials":{"createdAtMs":{"title":"deleted bots","deletes":"record","isMarker":true},"keyHash":{"title":"bot keys","deletes":"text","isStandalone":true},"webhook.secret":{"title":"bot webhooks","deletes":"field","isStandalone":true}},"keyStamps":{"keyStamp":"bot keys","webhook.keyStamp":"bot webhooks"},"atQuota":"rationed","erasure":"owner","export":"secret","scope":"user"},
+  {"quota":10000,"name":"local-bot","credentials":{"createdAtMs":{"title":"deleted bots","deletes":"record","isMarker":true},"keyHash":{"title":"bot keys","deletes":"text","isStandalone":true,"notBeforeField":"keyNotBeforeMs"},"webhook.secret":{"title":"bot webhooks","deletes":"field","isStandalone":true}},"keyStamps":{"keyStamp":"bot keys","webhook.keyStamp":"bot webhooks"},"atQuota":"rationed","erasure":"owner","export":"secret","scope":"user"},
   {"quota":10000,"name":"bot-commands","erasure":"owner","export":"operational","scope":"user"},
   {"quota":10000,"name":"bot-delivery","hasTasks":true,"erasure":"owner","export":"operational","scope":"user"},
   {"quota":0,"name":"bot-cursor","erasure":"owner","export":"operational","scope":"user"},

@@ -2,7 +2,7 @@ import { revocationKeepMs } from '@ringset/protocol/revocations/revocations.ts'
 import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import { expect, it } from 'vitest'
 import type { History } from './history.ts'
-import { gapAfter } from './replay-plan.ts'
+import { gapAfter, planOf } from './replay-plan.ts'
 
 const backupAtMs = Date.now() - 60_000
 
@@ -49,4 +49,30 @@ it.each<[string, History, History[]]>([
 it('fails closed after a cut-off or a break-in', () => {
   expect(gapAfter(backup, [state()], { untilMs: backupAtMs + 5 })?.sinceMs).toBe(backupAtMs + 5)
   expect(gapAfter(backup, [state()], { isBreakIn: true })?.sinceMs).toBe(backupAtMs)
+})
+
+it.each([
+  ['from before cluster version 4.1', undefined, undefined],
+  ['from before the sign-out', 4, undefined],
+  ['from after the sign-out', 5, ['ci:bot']]
+])('a replayed sign-out decides about a bot key %s', (_, keyNotBeforeMs, remaining) => {
+  const [owner, value] = ['ci:bot', { keyHash: 'hash', createdAtMs: 1, keyNotBeforeMs }]
+  const records = [{ collection: 'local-bot', owner, key: owner, value }]
+  const signOut = { kind: 'signOut', name: owner, subject: '5', from: 1, to: 0 } as const
+  const plan = planOf({
+    chosen: { ...state({}, { tenants: [] }), records, groups: new Map() },
+    sources: [
+      state({ logs: [[{ ...signOut, atMs: Date.now(), sequence: 1, branch: 1 }]] }, { tenants: [] })
+    ],
+    gap: undefined,
+    isBlind: false,
+    hasReverted: () => true,
+    affectsAll: true,
+    lists: new Map()
+  })
+  expect(plan.remaining['bot keys']).toEqual(remaining)
+  expect(plan.due.map(({ kind }) => kind)).toEqual([
+    'signOut',
+    ...(remaining ? [] : ['credential'])
+  ])
 })

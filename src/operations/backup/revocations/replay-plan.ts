@@ -104,7 +104,7 @@ export function planOf(input: ReplayInput): ReplayPlan {
     permissionsIn(record, record.value).map(permission => ({ ...permission, record }))
   )
   const mayApply = applicability(chosen, held)
-  const expand = wildcardExpansion(chosen, held)
+  const expand = expansion(chosen, held)
   const due = missed.due.flatMap(expand)
   const effective = due.filter(mayApply)
   const reverted = held.filter(({ name }) => input.hasReverted(name))
@@ -183,18 +183,34 @@ export function gapAfter(
   return untilMs === undefined ? undefined : { sinceMs: untilMs, reason: 'that is the cut-off' }
 }
 
-/** Returns a function that replaces a wildcard record by one record for each matching secret. */
-function wildcardExpansion({ groups }: ChosenData, held: readonly Held[]) {
+/**
+ * Returns a function that replaces a wildcard record by one record for each matching secret, and
+ * adds to a sign-out the secrets that it revokes. A secret from an earlier version does not record
+ * its age, so the sign-out alone would not end it.
+ */
+function expansion({ groups }: ChosenData, held: readonly Held[]) {
   const byName = new Map<string, Held[]>()
   for (const one of held) getOrInsert(byName, one.name, () => []).push(one)
+  const secretsOf = (record: RevocationRecord, isRevoked: (one: Held) => boolean) =>
+    (byName.get(record.name) ?? [])
+      .filter(isRevoked)
+      .map(({ kind, subject, place }) => ({ ...record, kind, subject, place }))
   return (record: RevocationRecord): RevocationRecord[] => {
-    if (!isWildcard(record)) return [record]
     const { kind, name, place, atMs } = record
-    if (kind === 'signOut') return [{ ...record, subject: `${atMs + 1}` }]
+    if (kind === 'signOut') {
+      const subject = isWildcard(record) ? `${atMs + 1}` : record.subject
+      const isOlder = (one: Held): boolean => {
+        const field = ruleOf(one)?.notBeforeField
+        return field !== undefined && Number(one.record.value[field] ?? 0) < Number(subject)
+      }
+      return [{ ...record, subject }, ...secretsOf({ ...record, ...revoked }, isOlder)]
+    }
+    if (!isWildcard(record)) return [record]
     if (kind === 'invitation') return [{ ...record, subject: groups.get(name)?.invitation ?? '' }]
-    return (byName.get(name) ?? [])
-      .filter(one => one.place?.collection === place?.collection && one.place?.path === place?.path)
-      .map(({ subject, place }) => ({ ...record, subject, place }))
+    return secretsOf(
+      record,
+      one => one.place?.collection === place?.collection && one.place?.path === place?.path
+    )
   }
 }
 
