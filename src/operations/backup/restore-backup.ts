@@ -49,6 +49,8 @@ export interface RestoredCluster {
   readonly clusterId: string
   /** The ids of the clusters from which the restored cluster descends. */
   readonly ancestors: readonly string[]
+  /** Its feature level. */
+  readonly level: number
   readonly nodeIds: readonly string[]
   readonly secrets: RestoredSecrets
   /** What the operator must know or do before the cluster has all its data. */
@@ -113,6 +115,7 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoredCl
     manifest,
     clusterId,
     ancestors: ancestorsOf(table),
+    level: table.level,
     nodeIds: nodes.map(({ id }) => id),
     secrets,
     warnings

@@ -14,6 +14,7 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync } from 'node:fs'
 import { basename, resolve } from 'node:path'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { isClosed } from '@ringset/routing-table/access/access-rules.ts'
+import { clusterVersionOf } from '@ringset/routing-table/feature-level.ts'
 import { familyOf, modeOf } from '@ringset/routing-table/lineage.ts'
 import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
@@ -182,7 +183,7 @@ async function presentTable(target: RestoreTarget): Promise<RoutingTable | undef
 /** Returns warnings about replacing this cluster. Throws USAGE if that is probably not intended. */
 function judgeReplacement(
   { request, startsOver }: RestoreRun,
-  { manifest, ancestors }: RestoredCluster,
+  { manifest, ancestors, level }: RestoredCluster,
   present: RoutingTable
 ): string[] {
   const { clusterId, origin } = present
@@ -199,7 +200,11 @@ function judgeReplacement(
     const text = `cluster ${clusterId} was already restored from the backup of ${new Date(origin.backupAtMs).toISOString()}. To restore again and discard its changes since ${new Date(manifest.atMs).toISOString()}, add --again`
     throw new RingsetError('USAGE', text)
   }
-  return isRelated ? [] : [`The current cluster ${clusterId} is not related to this backup.`]
+  if (!isRelated) return [`The current cluster ${clusterId} is not related to this backup.`]
+  if (level >= present.level) return []
+  return [
+    `The cluster version falls from ${clusterVersionOf(present.level)} to ${clusterVersionOf(level)}, which disables the newer features until you run \`ringset upgrade --finalize\`.`
+  ]
 }
 
 /** Runs `work` with everything that may have recorded revocations since the backup. */
