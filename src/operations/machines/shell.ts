@@ -48,7 +48,12 @@ export function openShell(ssh: string, onWarning: (text: string) => void): Shell
     if (code !== 0) {
       const reason = errors.trim().split('\n').slice(-errorLinesMax).join('\n')
       const exit = signal ? `interrupted by ${signal}; run the command again` : `exit code ${code}`
-      throw new RingsetError('MACHINE_FAILED', `${host}: ${reason || exit}`, { host })
+      // ssh exits with 255 if it fails itself, and a shell with 127 if a program is missing.
+      const isLogin = code === 255 || code === 127 || /\bsudo\b/.test(reason)
+      const facts = isLogin
+        ? { host }
+        : { host, remedy: 'Fix the problem, then rerun the command.' }
+      throw new RingsetError('MACHINE_FAILED', `${host}: ${reason || exit}`, facts)
     }
     for (const warning of errors.match(/(?<=^warning: ).*/gm) ?? [])
       onWarning(`${host}: ${warning}`)
