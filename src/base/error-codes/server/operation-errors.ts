@@ -134,7 +134,7 @@ export const operationErrors = {
   LAST_SET: refusal(
     157,
     'No other set can accept the slots.',
-    'Add a set first, or cancel the removal of another set with `ringset set add`.'
+    'Add a set first, or cancel the removal of another set with `ringset set add SET`.'
   ),
   SET_PINNED: refusal(
     158,
@@ -144,7 +144,7 @@ export const operationErrors = {
   SET_DRAINING: refusal(
     159,
     'The set is being removed and accepts no slots or users.',
-    'Choose another set, or cancel the removal with `ringset set add`.'
+    'Choose another set, or cancel the removal with `ringset set add SET`.'
   ),
   SET_LOST: causedBy(
     'cluster',
