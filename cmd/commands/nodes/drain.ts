@@ -6,6 +6,7 @@ import { Stops } from '@ringset/operations/roll/stops.ts'
 import { ZoneOperator } from '@ringset/operations/zones/zone-operator.ts'
 import { isDrained, zoneOfNode } from '@ringset/routing-table/zones.ts'
 import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import { stopFault } from '@ringset/server/services/health/stop-safety.ts'
 import type { Command } from 'commander'
 import { type DrainOptions, runPlan, showDrain } from './zone.ts'
 
@@ -25,7 +26,7 @@ export function configureDrain(command: Command): void {
 async function drain(control: ClusterControl, id: string, options: DrainOptions): Promise<void> {
   const { state, changed, seconds } = await showDrain(control, zoneOfNode(id), options)
   const risk = await new Stops(control).permit([id]).then(
-    () => undefined,
+    () => riskBesideOtherDrains(control, id),
     error => {
       if (error instanceof RingsetError) return error
       throw error
@@ -43,6 +44,13 @@ async function drain(control: ClusterControl, id: string, options: DrainOptions)
   print(`node ${id} ${done}: no leader, connection or export is left, ${seconds.toFixed(1)} s`)
   print(isSafeToStop ? 'it is safe to stop now' : clean(`it is not safe to stop: ${risk.message}`))
   note(`afterwards: ringset node undrain ${id}`)
+}
+
+/** The cluster counts the other drained nodes as available, but they may be about to stop too. */
+async function riskBesideOtherDrains(control: ClusterControl, id: string) {
+  const sample = await control.sample({ isFresh: true, isBrief: true })
+  const hasOthers = sample.nodes.some(node => node.id !== id && isDrained(sample.table, node.id))
+  return hasOthers ? stopFault(sample, [id], { withoutDrained: true }) : undefined
 }
 
 export function configureUndrain(command: Command): void {

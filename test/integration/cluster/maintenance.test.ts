@@ -100,7 +100,10 @@ it('a drained node is safe to stop, and makes the other voters indispensable', a
   expect(clusterStatus(sample).sets[0]!.router.leader).not.toBe(leader)
   expect(clusterStatus(sample).drainedZones).toBeUndefined()
   expect(healthOf(sample).warnings).toContain(`node ${leader} is drained`)
-  expect(await refusal(leader === 'm1' ? 'm2' : 'm1')).toContain('set s1: 1 of 3 voters')
+  const other = leader === 'm1' ? 'm2' : 'm1'
+  expect(await refusal(other)).toContain('set s1: 1 of 3 voters')
+  expect(await node('drain', other, '--force')).toMatchObject({ isSafeToStop: false })
+  await node('undrain', other)
   expect(await refusal('m9')).toContain('NODE_UNKNOWN')
   expect(await node('undrain', leader)).toMatchObject({ state: 'active', changed: true })
 })

@@ -7,6 +7,7 @@
 
 import { RingsetError } from '@ringset/base/errors.ts'
 import { onOtherMachines } from '@ringset/protocol/paths/machines.ts'
+import { isDrained } from '@ringset/routing-table/zones.ts'
 import type { ClusterSample } from '../control/cluster-control.ts'
 import {
   clusterStatus,
@@ -20,6 +21,8 @@ export interface StopScope {
   readonly withoutArbiters?: boolean | undefined
   /** Allows the stop in a cluster without redundancy, at the cost of a brief outage. */
   readonly mayPause?: boolean | undefined
+  /** Counts drained nodes as stopped, because their operators may stop them at any moment. */
+  readonly withoutDrained?: boolean | undefined
 }
 
 export interface NamedGroup {
@@ -56,7 +59,8 @@ export function stopFault(
   const departure: Departure = {
     ids,
     name: `${ids.length === 1 ? 'node' : 'nodes'} ${ids.join(', ')}`,
-    stays: id => running.has(id) && !ids.includes(id)
+    stays: id =>
+      running.has(id) && !ids.includes(id) && !(scope.withoutDrained && isDrained(sample.table, id))
   }
   for (const group of namedGroups(sample, scope)) {
     const fault = majorityFault(group, departure)
