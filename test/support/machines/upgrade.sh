@@ -17,6 +17,11 @@ level=$(fact status.level)
 version=$(fact status.clusterVersion)
 previous_proxy=$(proxy)
 archives/previous/ringset profile set ann --name Ann
+head -c 50000 /dev/urandom >attachment
+archives/previous/ringset send --as bob --to bob --file attachment
+archives/previous/ringset backup run
+previous_backup=$(ringset backup list --json | node -p 'JSON.parse(fs.readFileSync(0)).backups[0].name')
+ringset send --as bob --to bob 'after the backup'
 
 echo '== A rollback needs no quorum'
 ringset upgrade --hosts a.example.com --rate 5
@@ -83,3 +88,12 @@ ringset upgrade --finalize | grep "cluster version raised from $version"
 refused 'cannot roll back' ringset upgrade --rollback archives/previous --dry-run
 healthy
 check_traffic
+
+echo '== A backup of the previous release restores'
+ringset restore "$previous_backup" --accept-unsigned --yes | tee plan.txt
+grep 'The cluster version falls' plan.txt
+ringset chat download 1 --as bob --with bob -o restored
+cmp attachment restored/attachment
+ringset chat history --as bob --with bob | tee restored.txt
+grep 'after the backup' restored.txt && exit 1
+healthy
