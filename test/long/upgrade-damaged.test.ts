@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { promisify } from 'node:util'
 import { freePorts } from '@ringset/operations/launch/free-ports.ts'
-import { highestLevel, oldestLevel } from '@ringset/routing-table/feature-level.ts'
+import { highestLevel } from '@ringset/routing-table/feature-level.ts'
 import type { ClusterStatus } from '@ringset/server/services/control/cluster-status.ts'
 import { expect, it, onTestFinished } from 'vitest'
 import { CommandLine } from '../support/command-line.ts'
@@ -38,6 +38,7 @@ it('a damaged cluster is rolled back, unless it is finalized', { timeout }, asyn
   })
   writeFileSync(configFile, JSON.stringify({ cluster: { name: 'c' }, sets: [{ id: 's1' }], nodes }))
   await oldCli('up', '--detach', '--config', configFile)
+  const { level: previousLevel } = await cli.status<ClusterStatus>()
   const upgrade = async () => {
     await expect.poll(async () => (await cli.run('status')).code, { timeout }).toBe(0)
     await cli.json('upgrade', '--rate', '5')
@@ -49,7 +50,7 @@ it('a damaged cluster is rolled back, unless it is finalized', { timeout }, asyn
     const rollback = ['upgrade', '--rollback', program]
     expect((await cli.run(...rollback)).stderr).toContain('--force')
     expect(await cli.json(...rollback, '--force')).toMatchObject({ unreachable: lost })
-    expect(await levels()).toEqual(nodes.map(({ id }) => (lost.includes(id) ? 0 : oldestLevel)))
+    expect(await levels()).toEqual(nodes.map(({ id }) => (lost.includes(id) ? 0 : previousLevel)))
     for (const id of lost) await oldCli('node', 'start', id)
   }
 

@@ -16,7 +16,7 @@ healthy
 level=$(fact status.level)
 version=$(fact status.clusterVersion)
 previous_proxy=$(proxy)
-archives/previous/ringset profile set ann --name Ann
+for uid in ann bob; do archives/previous/ringset api update-profile uid=$uid name=$uid; done
 head -c 50000 /dev/urandom >attachment
 archives/previous/ringset send --as bob --to bob --file attachment
 archives/previous/ringset backup run
