@@ -3,6 +3,7 @@ import { readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
+import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { testDeployment } from '@ringset/test/support/deployment.ts'
 import { expect, it } from 'vitest'
 import { deploymentChecks } from '../doctor/deployment-checks.ts'
@@ -54,7 +55,9 @@ it('SeaweedFS cannot be dropped while the files are in it', async () => {
 it('`doctor` names the secrets that have changed since the last installation', async () => {
   const { directory } = await testDeployment(1)
   const texts = (...revisions: number[]) => {
-    const nodes = revisions.map(installedRevision => ({ status: { installedRevision } }))
+    const nodes = revisions.map(installedRevision => ({
+      status: statusWith({ installedRevision })
+    }))
     const sample = { nodes } as unknown as ClusterSample
     return deploymentChecks(dataFolder(directory), sample).map(({ text }) => text)
   }

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import { prepareSecrets } from '@ringset/server/services/pki/prepare-secrets.ts'
+import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { decrypterFor } from '#backup/repository/repository.ts'
 import { initDeployment, readDeployment, updateDeployment } from '#deploy/deploy.ts'
@@ -83,7 +84,9 @@ it('an existing recovery key gains a signing key, and `doctor` asks for it until
   write(pathsOf(copy).recoveryKey, readFileSync(pathsOf(directory).recoveryKey))
   await updateDeployment(copy)
   expect(remedies()).toEqual([])
-  const outdated = { nodes: [{ status: { installedRevision: 2 } }] } as unknown as ClusterSample
+  const outdated = {
+    nodes: [{ status: statusWith({ installedRevision: 2 }) }]
+  } as unknown as ClusterSample
   expect(deploymentChecks(dataFolder(copy), outdated)).toMatchObject([
     { level: 'warn', text: expect.stringMatching(/not installed: pki\/backup-signing.key$/) }
   ])
