@@ -12,7 +12,7 @@ import { arbiterGroup } from '../../src/verify/sim/topology.ts'
 import { Trace } from '../../src/verify/sim/trace.ts'
 import { World } from '../../src/verify/sim/world.ts'
 import { mutantNamed } from '../mutants/registry.ts'
-import { sample } from '../support/sample.ts'
+import { isLongRun, sample } from '../support/sample.ts'
 import { calm, leaderOf, play, repeatedly } from '../support/scripted-world.ts'
 
 const mustPass = ({ ok, check, text }: SimVerdict): void =>
@@ -63,6 +63,29 @@ describe('a set whose replicas all start from older disks', () => {
     mustPass(verdict)
     expect(crashes).toBeGreaterThan(0)
   })
+
+  if (isLongRun)
+    it('is rolled back only once slow links have delivered their packets', () => {
+      const swarm = {
+        sets: 2,
+        rollback: 'connected',
+        latencyMeanMs: 8,
+        shared: false,
+        lanes: false
+      } as const
+      const verdict = play({ seed: 1, seconds: 3, world: swarm }, world => {
+        const slow = (factor: number) => (): void => {
+          const own = nodesOf(world, world.rollback!.setId!)
+          for (const node of own) {
+            for (const other of world.nodes.filter(other => !own.includes(other)))
+              world.network.setSlow(node, other, factor)
+          }
+        }
+        world.kernel.schedule(2_000, slow(5_000))
+        world.kernel.schedule(2_900, slow(1))
+      })
+      mustPass(verdict)
+    })
 
   it('is not protected if its witnesses forget it', () => {
     const world = { sets: 3, rollback: 'connected' } as const

@@ -70,6 +70,12 @@ export class SimNetwork {
     }
   }
 
+  /** When the last packet in transit arrives. Until then, its link delivers no later packet. */
+  get lastArrivalMs(): number {
+    const sides = this.links.flatMap(({ a, b }) => [a, b])
+    return Math.max(0, ...sides.flatMap(side => [side.arrivesAtMs, side.urgentAtMs]))
+  }
+
   homeOf(endpoint: EndpointId): SimProcess | undefined {
     return this.#homes.get(endpoint)
   }

@@ -74,6 +74,10 @@ export class SetRollback {
     const world = this.#world
     const { kernel, topology } = world
     for (const { drive } of world.nodes) drive.mayStall = false
+    // A packet on a slow link blocks that link long after the fault. Until it arrives, a witness
+    // can neither learn the set's position nor answer.
+    const { lastArrivalMs } = world.network
+    if (lastArrivalMs > kernel.nowMs() + downMs) kernel.runUntil(lastArrivalMs)
     const isServing = (): boolean =>
       topology.groups.every(group => world.leadersOf(group).length === 1) &&
       world.devices.every(({ state }) => state === 'connected') &&
