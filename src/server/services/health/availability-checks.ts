@@ -169,7 +169,7 @@ const replicas = topic('replicas', {
       const isLeftBehind = leftBehind(reports, table).some(
         one => one.set === set && one.copy.node.nodeId === node
       )
-      const retire = `if ${node} was replaced, switch it off and erase it; otherwise remove the role from the configuration`
+      const retire = `if ${node} was replaced, switch it off; otherwise remove the role from the configuration`
       return isLeftBehind
         ? [
             'was removed by a recovery',
