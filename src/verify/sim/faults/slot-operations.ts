@@ -8,6 +8,7 @@ import { simTenant, simVersion } from '../cluster/sim-roles.ts'
 import type { CoveragePoint } from '../coverage-points.ts'
 import { pick } from '../swarm.ts'
 import { arbiterGroup, slotCount } from '../topology.ts'
+import { replayedSessions } from '../users/sim-replayer.ts'
 import type { World } from '../world.ts'
 
 /**
@@ -144,6 +145,9 @@ function slotOf(world: World, random: Prng): number {
   }
   if (world.groups !== undefined && random.below(3) > 0) {
     return view.slotOf(pick(random, world.groups.keys))
+  }
+  if (world.replayer !== undefined && random.below(3) > 0) {
+    return view.slotOf(parseSession(pick(random, replayedSessions)).routingKey)
   }
   if (choice === 0) return random.below(view.table.slotCount)
   if (choice === 1) return view.slotOf(parseSession(session).routingKey)

@@ -9,13 +9,14 @@ import { SimFailure } from '../invariants/invariants.ts'
 const deadlineMs = 2_000
 const pauseMs = 500
 const uid = 'q0'
-const sessions = ['q1', 'q2', 'q3'].map(peer => p2pSession(uid, peer))
-/** The backlog size. It exceeds the 255 keys that routers remember regardless of age. */
-const backlogMessages = 270
+export const replayedSessions = ['q1', 'q2', 'q3'].map(peer => p2pSession(uid, peer))
+/** It exceeds the 255 keys that routers remember regardless of age. */
+const firstBacklogMessages = 270
 
 /**
  * A queue consumer that restarts repeatedly, and replays its whole backlog of keyed messages each
- * time. It checks that a key always gets the same msgid (I-4).
+ * time. The backlog keeps growing, so that keys are also added while their slot moves. It checks
+ * that a key always gets the same msgid (I-4).
  */
 export class SimReplayer extends RouteRole {
   working = true
@@ -41,12 +42,14 @@ export class SimReplayer extends RouteRole {
     const nowMs = this.#env.nowMs()
     if (this.isBusy || !this.working || nowMs < this.#nextAtMs) return
     this.#nextAtMs = nowMs + pauseMs
-    if (this.#env.table().epoch > 0) this.#replay(sessions[this.#runs++ % sessions.length]!)
+    if (this.#env.table().epoch === 0) return
+    this.#replay(replayedSessions[this.#runs++ % replayedSessions.length]!)
   }
 
   #replay(session: string): void {
     const appends = new OrderedAppends(this.#env, this.route)
     const sender = { session, uid, deviceId: `run-${this.#runs}`, hasKey: true }
+    const backlogMessages = firstBacklogMessages + this.#runs
     this.#openCalls = backlogMessages
     for (let key = 0; key < backlogMessages; key++) {
       const content = { clientMsgId: firstKeyId + key, type: 0, body: Buffer.from(`${key}`) }
