@@ -15,9 +15,9 @@ const firstPieceMs = 1_600
 const filledMs = 3_000
 const quiet: Partial<Swarm> = { users: 4, sendEveryMs: 1_000, snapshotChunkBytes: 128 * 1024 }
 
-function fill(world: World): void {
+function fill(world: World, messagesAtOnce = 25): void {
   repeatedly(world, { fromMs: 1_000, untilMs: filledMs, everyMs: 50 }, () => {
-    for (const device of world.devices) device.sendSome(25)
+    for (const device of world.devices) device.sendSome(messagesAtOnce)
   })
 }
 
@@ -114,7 +114,7 @@ describe.each(seeds)('on a slow link, seed %d', seed => {
 
   it('several slots move at once', () => {
     const found = measured({ seed, seconds: 20, world: {} }, world => {
-      fill(world)
+      fill(world, 35)
       at(world, filledMs + 2_000, () => {
         // 1.5 Mbit/s between all nodes, including within the sets.
         for (const node of world.nodes) narrow(world, node, 187_500)

@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest'
 import { atArbiter } from '../../src/verify/sim/faults/slot-operations.ts'
 import { pick } from '../../src/verify/sim/swarm.ts'
 import type { World } from '../../src/verify/sim/world.ts'
-import { sample } from '../support/sample.ts'
+import { isLongRun, sample } from '../support/sample.ts'
 import { play, repeatedly } from '../support/scripted-world.ts'
 
 const namesOf = (world: World): string[] => [
@@ -52,7 +52,9 @@ describe('tenants that are added while slots move', () => {
     ['crashes', { amendments: true, journal: true, faults: [{ kind: 'crash', everyMs: 700 }] }]
   ]
   it.each(sample(worlds, 1))('lose nothing in a world with %s', (_, world) => {
-    const verdict = play({ seed: 1, seconds: 5, world }, one => addAndMove(one, 1, 5_000))
+    // Moves take longer in the worlds with faults, which only the long runs include.
+    const seconds = isLongRun ? 10 : 5
+    const verdict = play({ seed: 1, seconds, world }, one => addAndMove(one, 1, seconds * 1_000))
     expect(verdict.ok, `${verdict.check}: ${verdict.text}`).toBe(true)
     expect(verdict.marks['split slot moved']).toBeGreaterThan(0)
   })

@@ -21,7 +21,9 @@ class Calm {
       lookups: false,
       detours: false,
       repeats: 0,
-      diskMeanMs: 1
+      diskMeanMs: 1,
+      // A leader whose disk stalls is replaced.
+      diskSpikes: 0
     }
     const shape = { sets: 1, routers: 3, arbiters: 3, spare: false, users: 3, sendEveryMs: 2_000 }
     const network = { latencyMinMs: 0.1, latencyMeanMs: 0.5, drift: 0 }
