@@ -39,6 +39,9 @@ const codeTypes: ReadonlySet<string> = new Set(['code', 'object shape'])
  */
 const http2Holder = { field: 'nghttp2', path: 'nghttp2' }
 
+/** The bundler tells equal names from different modules apart by a suffix, as in `parts$1`. */
+const sourceName = (name: string): string => name.replace(/\$\d+$/, '')
+
 /** Reads the flat arrays of a snapshot as a graph, whose nodes are numbers from 0, the root. */
 class HeapGraph {
   readonly count: number
@@ -69,7 +72,7 @@ class HeapGraph {
 
   /** The class of an object; empty for a string, a function or V8's own data. */
   classOf(node: number): string {
-    return this.typeOf(node) === 'object' ? this.nameOf(node) : ''
+    return this.typeOf(node) === 'object' ? sourceName(this.nameOf(node)) : ''
   }
 
   /** The strong references of a node. Only those of properties and variables have a name. */
@@ -103,7 +106,8 @@ export function takeCensus(heap: HeapSnapshot): HeapCensus {
     for (const { type, name, to } of graph.edgesOf(node)) {
       if (name === '_events') census.listeners += listenersIn(graph, to)
       if (holderOf[to] !== undefined || codeTypes.has(graph.typeOf(to))) continue
-      const field = type === 'context' ? name : hasFields && name && `${className}.${name}`
+      const field =
+        type === 'context' ? sourceName(name) : hasFields && name && `${className}.${name}`
       holderOf[to] = field ? { field, path: `${holder.field} > ${field}` } : holder
       queue.push(to)
     }

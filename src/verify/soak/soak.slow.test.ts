@@ -87,6 +87,20 @@ it('finds a leaking map by its name, and leaking timers and listeners, in a real
   expect(growing).toEqual(['timers', 'listeners', expect.stringContaining('Gateway.#closed')])
 })
 
+it('knows buffers whose variables and classes the bundler has renamed, in a real heap', () => {
+  const program = `
+    class History$2 { #points = []; add(point) { this.#points.push(point) } }
+    const partsOf$1 = new Map()
+    const history = new History$2()
+    globalThis.add = id => { partsOf$1.set(id, [id]); history.add([id]) }
+    for (let round = 0; round < 3; round++) {
+      for (let i = 0; i < 2_000; i++) add(round * 2_000 + i)
+      require('node:v8').writeHeapSnapshot(String(round))
+    }`
+  const growing = seriesOfProgram(program).flatMap(series => (series.isGrowing ? series.name : []))
+  expect(growing).toEqual(['earlier routing tables', 'chart points'])
+})
+
 it('lets the header tables of HTTP/2 connections fill, in a real heap', () => {
   const program = `
     const { once } = require('node:events')
