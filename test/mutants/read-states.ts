@@ -5,22 +5,6 @@ const busy = { sets: 2, users: 6, sendEveryMs: 100, faults: [], tiny: false, tok
 
 export const readStateMutants: readonly Mutant[] = [
   {
-    name: 'reads-stay-behind',
-    breaks: 'The read cursors of a user do not move with the slot.',
-    noticedBy: ['read-state'],
-    world: { ...busy, faults: [{ kind: 'moveSlots', everyMs: 300 }] },
-    tamper: () => ({
-      packet: sent => {
-        if (sent.kind !== 'SLOT_READ_OK') return sent
-        const sessions = sent.payload.sessions.map(session => {
-          const members = session.state.members.map(member => ({ ...member, readTo: 0, seen: 0 }))
-          return { ...session, state: { ...session.state, members } }
-        })
-        return { ...sent, payload: { ...sent.payload, sessions } }
-      }
-    })
-  },
-  {
     name: 'early-receipts',
     breaks: 'A gateway reports one more message than a device has.',
     noticedBy: ['receipts'],

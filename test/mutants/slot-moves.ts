@@ -154,6 +154,20 @@ export const moveMutants: readonly Mutant[] = [
       }))
   },
   {
+    name: 'reads-stay-behind',
+    breaks: 'The read cursors of a user do not move with the slot.',
+    noticedBy: ['read-state'],
+    world: { ...moves, sets: 2, users: 6, tokenMs: 0 },
+    tamper: world =>
+      ofReads(world, read => ({
+        ...read,
+        sessions: read.sessions.map(session => {
+          const members = session.state.members.map(member => ({ ...member, readTo: 0, seen: 0 }))
+          return { ...session, state: { ...session.state, members } }
+        })
+      }))
+  },
+  {
     name: 'index-left-behind',
     breaks: 'The session lists of users do not move with the slot.',
     noticedBy: ['liveness', 'copies', 'read-state'],
