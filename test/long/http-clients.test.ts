@@ -1,5 +1,7 @@
 import { execFileSync, spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { cpSync, mkdtempSync, rmSync } from 'node:fs'
+import { type AddressInfo, connect, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { packagePath } from '@ringset/server/config/package-path.ts'
@@ -38,6 +40,34 @@ beforeAll(() => {
 })
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
+const foreignError = 'HTTP/1.1 502 Bad Gateway\r\ncontent-length: 16\r\n\r\n{"message":"no"}'
+
+/** What a proxy makes of the first responses, before it closes each connection. */
+const damages: readonly ((response: Buffer) => Buffer | string)[] = [
+  response => response.subarray(0, 10),
+  response => response.subarray(0, response.indexOf('content-length')),
+  response => response.subarray(0, -10),
+  // Only the final newline is missing, so the body is valid JSON.
+  response => response.subarray(0, -1),
+  () => foreignError
+]
+
+/** Starts that proxy, and returns its URL. */
+async function damagingProxy(url: string): Promise<string> {
+  const left = [...damages]
+  const proxy = createServer(client => {
+    const server = connect(Number(new URL(url).port), '127.0.0.1')
+    for (const socket of [client, server]) socket.on('error', () => {})
+    client.on('close', () => server.destroy()).pipe(server)
+    const damage = left.shift()
+    if (damage === undefined) server.pipe(client)
+    else server.once('data', response => client.end(damage(response)))
+  })
+  onTestFinished(() => void proxy.close())
+  await once(proxy.listen(0, '127.0.0.1'), 'listening')
+  return `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`
+}
+
 describe('a person', () => {
   let site: ApiCluster
   beforeAll(async () => {
@@ -45,9 +75,9 @@ describe('a person', () => {
   })
   afterAll(() => site?.test.close())
 
-  it.for(languages)('chats with the example in %s', async uid => {
+  it.for(languages)('chats with the example in %s, after broken responses', async uid => {
     const [program, ...words] = examples[uid]().chat
-    const child = spawn(program!, [...words, site.url, site.test.token(uid)])
+    const child = spawn(program!, [...words, await damagingProxy(site.url), site.test.token(uid)])
     onTestFinished(() => void child.kill())
     let output = ''
     for (const stream of [child.stdout, child.stderr]) {
@@ -72,7 +102,7 @@ async function usersCheck(name: string, command: readonly string[]) {
   onTestFinished(() => rmSync(drill.folder, { recursive: true, force: true }))
   const exit = await drill.ended
   const { checks } = JSON.parse(drill.output) as { checks: ReportCheck[] }
-  const failed = checks.filter(({ ok }) => ok === false).map(check => check.name)
+  const failed = checks.filter(({ ok }) => ok === false)
   return { exit, failed, ...checks.find(check => check.name === 'program-users') }
 }
 

@@ -51,8 +51,8 @@ func (c Client) Call(method string, request, answer any, key string, timeout tim
 			if err == nil && response.StatusCode == http.StatusOK {
 				return json.Unmarshal(data, answer)
 			}
-			// The error of a proxy has no JSON.
-			if json.Unmarshal(data, &problem) == nil && !problem.Retry {
+			// An incomplete answer and the error of a proxy have no code.
+			if json.Unmarshal(data, &problem) == nil && problem.Code != "" && !problem.Retry {
 				return &problem
 			}
 		}

@@ -53,10 +53,10 @@ public record Client(String url, String token, String device) {
       try {
         var response = HTTP.send(post.build(), HttpResponse.BodyHandlers.ofString());
         if (response.statusCode() == 200) return JSON.fromJson(response.body(), answer);
-        // The error of a proxy has no JSON.
+        // The error of a proxy has no code.
         if (response.body().startsWith("{")) {
           var problem = JSON.fromJson(response.body(), Problem.class);
-          if (!problem.retry()) throw new Refused(problem);
+          if (problem.code() != null && !problem.retry()) throw new Refused(problem);
           wantedMs = problem.retryAfterMs();
         }
       } catch (IOException error) {
