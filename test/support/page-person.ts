@@ -1,9 +1,10 @@
 import { join } from 'node:path'
 import { axe } from '@ringset/tools/axe.ts'
 import type { Browser, BrowserContextOptions, Locator, Page } from '@ringset/tools/playwright.ts'
+import { hangTimeoutMs } from './hang-timeout.ts'
 import { layoutFaults } from './page-layout.ts'
 
-const timeout = 20_000
+const timeout = hangTimeoutMs(20_000)
 /** If this variable is set, tests save screenshots in that directory. */
 const pictures = process.env.RINGSET_PICTURES
 

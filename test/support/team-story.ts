@@ -1,5 +1,6 @@
 import type { Browser } from '@ringset/tools/playwright.ts'
 import { afterAll, beforeAll, expect, it } from 'vitest'
+import { hangTimeoutMs } from './hang-timeout.ts'
 import { type Person, visit } from './page-person.ts'
 import { startTeamCluster, teamPassword } from './team.ts'
 import { type TestCluster, threeNodes } from './test-cluster.ts'
@@ -21,6 +22,15 @@ class TeamStory {
 
   open(link: string): Promise<Person> {
     return visit(this.browser, link, this.problems, { permissions: ['notifications'] })
+  }
+
+  /** What each person sees, to explain a failure. */
+  async screens(): Promise<string> {
+    const screens = this.people.map(async ({ page }, i) => {
+      const [text = ''] = await page.locator('body').allInnerTexts()
+      return `Person ${i + 1} at ${page.url()}: ${text.replace(/\s*\n\s*/g, ' | ')}`
+    })
+    return (await Promise.all(screens)).join('\n')
   }
 
   async choosePassword(person: Person): Promise<Person> {
@@ -107,7 +117,8 @@ export function teamStory(launch: () => Promise<Browser>): TeamStory {
   })
   afterAll(() => Promise.all([story.browser?.close(), story.test?.close()]))
   const step = (name: string, run: (story: TeamStory) => Promise<void>) =>
-    it(name, { timeout: 180_000 }, async () => {
+    it(name, { timeout: hangTimeoutMs(180_000) }, async ({ onTestFailed }) => {
+      onTestFailed(async () => console.log(await story.screens()))
       await run(story)
       expect(story.problems).toEqual([])
     })
@@ -209,9 +220,13 @@ async function findRaftGroup({ people: [bob, ...others] }: TeamStory): Promise<v
   for (const person of others) {
     await person.choose('Browse groups')
     await person.page.getByLabel('Search public groups').fill('des')
+    // The button moves when the search result replaces the whole list, and a click could miss it.
+    await expect
+      .poll(() => person.dialog.locator('.team-row b').allInnerTexts())
+      .toEqual(['Design'])
     if (person === others[0]) await inspect(person, 'groups')
     await person.choose('Join Design')
-    await person.field.waitFor()
+    await person.page.getByRole('main', { name: 'Design' }).waitFor()
   }
   await bob!.write('Which colour?')
 }
