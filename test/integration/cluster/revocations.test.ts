@@ -3,6 +3,7 @@ import type { Source } from '@ringset/operations/backup/revocations/revocations.
 import { describe, expect, it } from 'vitest'
 import { planReplay, type ReplayOptions } from '../../../cmd/commands/backups/replay.ts'
 import type { ReplayReport } from '../../../cmd/commands/backups/replay-text.ts'
+import { hangTimeoutMs } from '../../support/hang-timeout.ts'
 import { erase } from '../../support/revocations/grants.ts'
 import { AccessModel } from '../../support/revocations/model.ts'
 import { Site } from '../../support/revocations/site.ts'
@@ -146,7 +147,7 @@ it.each(sample([1, 2, 3], 1))(
     })
     await site.test.client('ann').connect()
   },
-  900_000
+  hangTimeoutMs(900_000)
 )
 
 it('a replay destroys nothing by itself, and continues after a failure without its source', async () => {

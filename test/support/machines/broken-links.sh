@@ -18,11 +18,15 @@ drop() {
 both() { drop "$1" "$2" "${3-}"; drop "$2" "$1" "${3-}"; }
 repair() { for number in 1 2 3; do ssh 10.99.0.$number nft flush ruleset; done; }
 metrics() { for number in 1 2 3; do ssh 10.99.0.$number curl -s http://127.0.0.1:7041/metrics; done; }
-# Prints the HTTP status of a call through one proxy.
+# Prints the HTTP status of a call through one proxy, and the code of its error.
 call() {
-  curl -s -o /dev/null -w '%{http_code}' --max-time "$2" --connect-to "::10.99.0.$1:" \
+  local body=answer-$BASHPID.json
+  : >$body
+  curl -s -o $body -w '%{http_code}' --max-time "$2" --connect-to "::10.99.0.$1:" \
     --oauth2-bearer "$token" -d '{}' https://chat.example.com/api/v1/list-conversations ||
     echo ", exit code $?"
+  sed -n 's/.*"code":"\([A-Z_]*\)".*/ \1/p' $body
+  rm $body
 }
 
 users=()
