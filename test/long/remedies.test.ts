@@ -272,6 +272,11 @@ describe('the advice leads to a healthy cluster', { timeout }, () => {
     await test.startAll()
     await say(['s1-a'], bob, 'new')
     await runAdvised(cli, 'app key create new --scope all')
+    // The set reports its progress once a second, and nothing else knows of the new message.
+    await eventually('the arbiters witness the new message', timeout, async () => {
+      const { arbiters } = await test.cluster.control.node('a1').status()
+      return arbiters[0]!.history!.witnessed.find(({ set }) => set === 's1')?.messages === 2
+    })
     await test.cluster.killNode(id)
     rmSync(nodeFolder(id), { recursive: true })
     cpSync(stale, nodeFolder(id), { recursive: true })
