@@ -53,6 +53,8 @@ const buffers: readonly (readonly [name: string, holder: RegExp, ceilingBytes: n
   ['prefetched rows', /ReadAhead\.#(young|old)$/, perNode.replicas * mib * 2],
   // Up to eight write buffers of 16 MiB, with a hash of 16 bytes for a row of 64 bytes.
   ['recently written keys', /RecentKeys\.#runs$/, ((8 * 16 * mib) / 64) * 16],
+  // They grow with the data on disk, by less than 1 MiB an hour. Their own limit is far higher.
+  ['indexes of table files', /IndexCache\.#cached|TableIndex\.#/, 32 * mib],
   ['row caches', /\.young$|Table\.#old$|Dedup\.#old$/, cacheBytes * 2]
 ]
 

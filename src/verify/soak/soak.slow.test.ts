@@ -23,22 +23,23 @@ it('tells a noisy leak from a holder that fluctuates', () => {
   expect(isNearlySorted([185, 93, 112, 221, 156, 116, 170, 157, 186])).toBe(false)
 })
 
-it.each(['Store.#log > RaftGroupLog.#records', 'Replica.#ahead > ReadAhead.#young'])(
-  '%s may fill, but not beyond its ceiling',
-  holder => {
-    const problems = (...sizesMib: number[]): string[] => {
-      const counts = { timers: 0, listeners: 0, descriptors: 0 }
-      const sizes = sizesMib.map(mib => ({
-        ...counts,
-        holders: new Map([[holder, mib * 2 ** 20]])
-      }))
-      return seriesOf(sizes).flatMap(series => problemOf(series) ?? [])
-    }
-    expect(problems(0, 1, 2)).toEqual([])
-    expect(problems(300, 600, 900)).toEqual([expect.stringContaining('the ceiling is')])
-    expect(problems(900, 900, 900)).toHaveLength(1)
+it.each([
+  'Store.#log > RaftGroupLog.#records',
+  'Replica.#ahead > ReadAhead.#young',
+  'IndexCache.#cached > TableIndex.#filters'
+])('%s may fill, but not beyond its ceiling', holder => {
+  const problems = (...sizesMib: number[]): string[] => {
+    const counts = { timers: 0, listeners: 0, descriptors: 0 }
+    const sizes = sizesMib.map(mib => ({
+      ...counts,
+      holders: new Map([[holder, mib * 2 ** 20]])
+    }))
+    return seriesOf(sizes).flatMap(series => problemOf(series) ?? [])
   }
-)
+  expect(problems(0, 1, 2)).toEqual([])
+  expect(problems(300, 600, 900)).toEqual([expect.stringContaining('the ceiling is')])
+  expect(problems(900, 900, 900)).toHaveLength(1)
+})
 
 it.each([
   ['pass', 60, { holder: 'Delivery.#unsent > UnsentChanges.#recent' }],
