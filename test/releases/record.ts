@@ -61,6 +61,7 @@ import { addAccounts, addFactors, personalize, removeUsers } from './write-peopl
 const unrecorded = [
   'command dropCopy',
   'command resetMembers',
+  'command unlistSessions',
   'device-reset',
   'diverged',
   'era',
@@ -198,14 +199,11 @@ async function writeServices(site: ReleaseSite) {
     await importWorkspace(site)
     await personalize(mei, endpoint)
     await removeUsers(site)
-    await cli.json(
-      'set',
-      'pin',
-      'add',
-      'mei',
-      '--set',
-      (await site.test.setOf('mei')) === 's1' ? 's2' : 's1'
-    )
+    // `desk` has so many conversations that the move builds their sort index.
+    for (const uid of ['mei', 'desk']) {
+      const other = (await site.test.setOf(uid)) === 's1' ? 's2' : 's1'
+      await cli.json('set', 'pin', 'add', uid, '--set', other)
+    }
     await cli.json('tenant', 'add', 'toms', '--prefix', 'tom')
     await site.test.cluster.control.api.sendMessage({ from: 'tom', to: 'tom', text: 'counted' })
     // The webhook refuses it, so its event is dead-lettered. That would have prevented `tenant
