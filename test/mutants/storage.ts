@@ -27,13 +27,15 @@ const snapshots = {
 export const storageMutants: readonly Mutant[] = [
   {
     name: 'early-ack',
-    breaks: 'The disk reports a write before it is complete.',
+    breaks: 'The disk reports a write of log entries before it is complete.',
     noticedBy: ['quorum'],
     world: powerLosses,
     tamper: () => ({
       store: (store, { process }) =>
         withMethods(store, {
           write: (write, done) => {
+            // A node that cannot read back its rows would stop before it can lose a message.
+            if (!write.entries?.length) return store.write(write, done)
             store.write(write, () => {})
             process.soon(done)
           }
