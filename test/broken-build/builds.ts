@@ -58,7 +58,8 @@ function build(
 
 /** One build for each claim of a drill, and for each kind of fault that can lose a message. */
 export const brokenBuilds: readonly BrokenBuild[] = [
-  build('all-at-once.yaml', 'early-ack', ['loss', 'reassigned', 'session-log']),
+  // Its witness fences a set that has lost entries, so often no read can show the loss.
+  build('all-at-once.yaml', 'early-ack', ['loss', 'reassigned', 'session-log', 'durability']),
   build('all-at-once.yaml', 'sequence-again', ['sequences']),
   build('power-loss', 'unsynced-ack', ['loss', 'reassigned', 'session-log', 'durability']),
   // The replicas detect the fork and halt, which may happen before any user sees a wrong result.
