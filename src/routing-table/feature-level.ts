@@ -46,7 +46,11 @@ export const featureLevels = {
   /** What an API key creates names that key, and stops working if the key is declared leaked. */
   leakedKeys: 10,
   /** A bot's key records the last sign-out before it, so that any later one revokes it. */
-  botSignOuts: 10
+  botSignOuts: 10,
+
+  // Version 5.0.0.
+  /** The replicas of a group compare hashes of their rows. */
+  comparedReplicas: 11
 } as const
 
 /** The highest feature level that this program knows. */
@@ -56,7 +60,8 @@ export const highestLevel: number = Math.max(...Object.values(featureLevels))
 const clusterVersions: Readonly<Record<number, string>> = {
   8: '3.0',
   9: '4.0',
-  10: '4.1'
+  10: '4.1',
+  11: '5.0'
 }
 
 /**

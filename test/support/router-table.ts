@@ -19,7 +19,7 @@ export function routerTable(
     moves: [],
     grey: [],
     tenants: [],
-    level: 10,
+    level: 11,
     pins: [],
     sets: setIds.map(id => ({
       id,
