@@ -12,6 +12,8 @@
  *
  * Invariants:
  * - The known term never decreases, so a late hint cannot bring back the leader of an older term.
+ * - A queued request holds no place, neither in the window nor as a probe. Every holder of a place
+ *   is thus on its way to a router or has a retry scheduled, and the queue always moves again.
  * - Retries leave the queue before first attempts. Among first attempts, users take turns.
  */
 
@@ -300,6 +302,7 @@ export class SetFlow {
   }
 
   queue(pending: Pending): void {
+    this.#probes.delete(pending)
     if (pending.sends > 0) this.#retries.add(pending)
     else pending.queued = this.#firstAttempts.add(userOf(pending), pending, 1)
   }
