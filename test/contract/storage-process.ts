@@ -1,4 +1,4 @@
-import { writeSync } from 'node:fs'
+import { appendFileSync, writeSync } from 'node:fs'
 import type { RingsetError } from '@ringset/base/errors.ts'
 import { openAt } from './level-harness.ts'
 import { liesOf, runAsync, Workload, workloadGroups } from './store-workload.ts'
@@ -42,11 +42,32 @@ async function write(directory: string): Promise<never> {
   }
 }
 
+/**
+ * `cycle DIRECTORY JOURNAL`: fills the write buffer many times, with a restart, and appends what
+ * each group has acknowledged to the journal of sync-recorder.c.
+ */
+async function cycle(directory: string, journal: string): Promise<void> {
+  for (const steps of [330, 40]) {
+    const database = await openAt(directory, { writeBufferBytes: 64 * 1024 })
+    const workload = await Workload.on(database, 30)
+    const store = await database.group(workloadGroups[0])
+    for (let step = 0; step < steps; step++) {
+      appendFileSync(journal, `acknowledged ${(await workload.run(1)).join(' ')}\n`)
+      for (const part of step % 8 === 0 ? [1, 2] : []) {
+        const added = new Map([[`added ${store.lastIndex()} ${part}`, Buffer.alloc(5_000, 'a')]])
+        await runAsync(done => store.write({ added, sync: false }, () => done(true)))
+      }
+    }
+    await database.close()
+  }
+}
+
 const [mode, directory, last] = process.argv.slice(2)
 if (mode === 'check') {
   check(directory!, Number(last)).then(status => process.exit(status))
 } else {
-  write(directory!).catch(error => {
+  const writing = mode === 'cycle' ? cycle(directory!, last!) : write(directory!)
+  writing.catch(error => {
     console.error(error)
     process.exit(9)
   })

@@ -1,5 +1,5 @@
-import { open, readdir, readFile, rename } from 'node:fs/promises'
-import { join } from 'node:path'
+import { mkdir, open, readdir, readFile, rename } from 'node:fs/promises'
+import { dirname, join, resolve } from 'node:path'
 import { RingsetError } from '@ringset/base/errors.ts'
 import type { Log } from '@ringset/base/ports.ts'
 import { ignoreMissing } from './recovery/open-level.ts'
@@ -65,6 +65,15 @@ async function writeFormat(directory: string, format: number): Promise<void> {
   await sync(draft, `${format}\n`)
   await rename(draft, join(directory, fileName))
   await sync(directory)
+}
+
+/** Creates a directory and its missing parents, durably. */
+export async function makeDirectory(directory: string): Promise<void> {
+  const first = await mkdir(directory, { recursive: true })
+  if (first === undefined) return
+  for (let made = resolve(directory); made.length >= resolve(first).length; made = dirname(made)) {
+    await sync(dirname(made))
+  }
 }
 
 /** Makes a file or directory durable, after replacing the file's content with `text`, if given. */

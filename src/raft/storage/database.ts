@@ -1,10 +1,9 @@
-import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { atOnce, type Background } from '@ringset/base/collections/turn-budget.ts'
 import { assert, RingsetError } from '@ringset/base/errors.ts'
 import type { Log, Metrics } from '@ringset/base/ports.ts'
 import { everyAligned } from '@ringset/base/timers/aligned.ts'
-import { prepareFormat } from './data-format.ts'
+import { makeDirectory, prepareFormat } from './data-format.ts'
 import type { DiskFaults } from './disk-faults.ts'
 import { type BatchSource, DiskWriter, type WriteTimes } from './disk-writer.ts'
 import { HeldFiles } from './held-files.ts'
@@ -24,6 +23,8 @@ import {
 import { type Recovered, recoverDatabase } from './recovery/recover-database.ts'
 import { freshRaftGroup, garbageOf } from './recovery/recover-group.ts'
 import { Scrub } from './recovery/scrub.ts'
+import { shadowSplitKeys } from './recovery/split-keys.ts'
+import { undoTornManifest } from './recovery/torn-manifest.ts'
 import { LevelReplicaStore, type MeasuredStore, type ReplicaStoreParts } from './replica-store.ts'
 import type { Identity } from './rows/state-rows.ts'
 import { Sweeper } from './rows/sweeper.ts'
@@ -130,10 +131,12 @@ export async function openDatabase(options: DatabaseOptions): Promise<Database> 
   const metaPath = join(directory, 'meta')
   const place = { directory: join(directory, 'level'), metaPath, soleGroups, log }
   try {
-    await mkdir(directory, { recursive: true })
+    await makeDirectory(directory)
     await prepareFormat(directory, log)
     try {
+      await undoTornManifest(place)
       await mustBeOpenable(place)
+      await shadowSplitKeys(place.directory)
       return await openOnce(options, place, false)
     } catch (error) {
       const failure = storageError(error)
@@ -237,6 +240,7 @@ class LevelDatabase implements Database {
         log,
         metrics,
         superWindowBytes: superWindowBuffers * writeBufferOf(this.#options),
+        needsDriveFlush: process.platform === 'darwin',
         faults,
         checkDirectory: () => this.#checkDirectory(),
         fail: error => this.#stop(error)

@@ -16,9 +16,9 @@ class FakeBatch {
 
 const setUp = () => {
   const faults = new DiskFaults({ float: () => 0.5 })
-  const start = (sync = true): FakeBatch => {
+  const start = (): FakeBatch => {
     const batch = new FakeBatch()
-    faults.write(batch as unknown as WriteBatch, sync).then(
+    faults.write(batch as unknown as WriteBatch).then(
       () => batch.reported.push('done'),
       error => {
         batch.error = error
@@ -38,12 +38,8 @@ describe('a disk with injected faults', () => {
   it('writes normally without a fault', async () => {
     const { start } = setUp()
     const synced = start()
-    const loose = start(false)
     await settled()
-    expect([synced.reported, loose.reported]).toEqual([
-      ['synced', 'done'],
-      ['written', 'done']
-    ])
+    expect(synced.reported).toEqual(['synced', 'done'])
   })
 
   it('is slow, and releases waiting writes immediately when the fault ends', async () => {

@@ -42,12 +42,12 @@ export class DiskFaults {
   }
 
   /** Writes a batch with the current faults. */
-  async write(batch: WriteBatch, sync: boolean): Promise<void> {
+  async write(batch: WriteBatch): Promise<void> {
     const { delayMs, jitterMs } = this.#fault
     if (delayMs > 0 || jitterMs > 0) await this.#delay(delayMs + jitterMs * this.#random.float())
     const { failure } = this.#fault
     if (failure === 'full') throw ioError('No space left on device')
-    await batch.write(sync && failure === 'none')
+    await batch.write(failure === 'none')
     if (failure === 'sync') throw ioError('Input/output error')
   }
 

@@ -1,6 +1,6 @@
 import type { RingsetError } from '@ringset/base/errors.ts'
 import { noMetrics, silentLog } from '@ringset/base/ports.ts'
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { type BatchSource, DiskWriter } from './disk-writer.ts'
 import type { Level } from './level.ts'
 import type { MetaFile } from './meta-file.ts'
@@ -60,7 +60,7 @@ class Source implements BatchSource {
   }
 }
 
-function setUp() {
+function setUp(needsDriveFlush = false) {
   const level = new FakeLevel()
   const metaWrites: (() => void)[] = []
   const failures: RingsetError[] = []
@@ -74,6 +74,7 @@ function setUp() {
       log: silentLog,
       metrics: noMetrics,
       superWindowBytes: 1000,
+      needsDriveFlush,
       fail: error => failures.push(error)
     },
     0
@@ -114,13 +115,44 @@ describe('the disk writer', () => {
     expect(order).toEqual(['1'])
     expect(level.writes.map(it => [it.keys, it.sync])).toEqual([
       [['1'], true],
-      [['2', '3'], false]
+      [['2', '3'], true]
     ])
     level.writes[1]!.finish()
     await turn()
     expect(order).toEqual(['1', '2', '3'])
     expect(source.wroteCount).toBe(2)
-    expect(writer.durableSequence).toBe(1)
+    expect(writer.durableSequence).toBe(2)
+  })
+
+  it('lets a lazy write share the next batch, and writes it alone if none comes', async () => {
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
+    onTestFinished(() => void vi.useRealTimers())
+    const { level, writer } = setUp()
+    const source = new Source()
+    writer.enqueueLazily(source.add('rows'), () => {})
+    await turn()
+    writer.enqueue(source.add('entries'), true, () => {})
+    await turn()
+    writer.enqueueLazily(source.add('more rows'), () => {})
+    level.writes[0]!.finish()
+    await turn()
+    expect(level.writes.map(it => it.keys)).toEqual([['rows', 'entries']])
+    vi.runAllTimers()
+    await turn()
+    expect(level.writes[1]).toMatchObject({ keys: ['more rows'], sync: true })
+  })
+
+  it('acknowledges a batch on macOS only when the drive has flushed its cache', async () => {
+    const { level, writer, metaWrites } = setUp(true)
+    const done = vi.fn()
+    writer.enqueue(new Source().add('1'), true, done)
+    await turn()
+    expect(metaWrites).toHaveLength(0)
+    level.writes[0]!.finish()
+    await turn()
+    expect(done).not.toHaveBeenCalled()
+    metaWrites[0]!()
+    expect(done).toHaveBeenCalledOnce()
   })
 
   it('writes the meta file before a batch that changes term or vote', async () => {

@@ -1,7 +1,11 @@
 /*
  * Group commit for all Raft groups of a process, which share one database. An fsync is slow, so
  * while one batch is being written, all further writes collect in the next (double buffering,
- * Ongaro's dissertation §10.2). A batch is synced if any of its writers asks for that.
+ * Ongaro's dissertation §10.2).
+ *
+ * Every batch is synced, even if its writers do not need that. LevelDB switches to a new
+ * write-ahead log without syncing the old one, so a power cut could otherwise lose an unsynced
+ * batch and keep a later one. Writes that nobody waits for are delayed briefly to share an fsync.
  *
  * Each batch carries a *super record*: a sequence number and checksums that chain it to the
  * previous batch. From these, the next start detects a batch that is missing from the database's
@@ -9,6 +13,7 @@
  *
  * Invariants:
  * - At most one batch is in flight, and callbacks run in order, after their batch is written.
+ * - A batch starts only when all earlier batches are durable.
  * - After a failed write nothing more is written and no callback runs, so Raft never acknowledges
  *   data that may not be on disk.
  */
@@ -51,6 +56,12 @@ export interface DiskWriterParts {
    * write-ahead log.
    */
   readonly superWindowBytes: number
+  /**
+   * Whether LevelDB's fsync leaves the data in the drive's cache, as on macOS. Node's fsync uses
+   * F_FULLFSYNC there, which flushes the whole cache, so each batch is followed by a write of the
+   * meta file.
+   */
+  readonly needsDriveFlush: boolean
   /** Set only in processes that allow fault injection. */
   readonly faults?: DiskFaults | undefined
   /** Halts the writer if the files that it writes are no longer in its directory. */
@@ -71,6 +82,8 @@ const recentForMs = 60_000
 /** A write is acknowledged only if the directory was checked within this time. */
 const directoryCheckMs = 100
 const floorSteps = 8
+/** How long a write that nobody waits for may wait for another write. */
+const lingerMs = 5
 /** A batch larger than this is not reused, so that its memory is freed. */
 const keptBatchBytes = 1024 * 1024
 /** Schedules microtasks: `resolved.then` costs a fraction of `queueMicrotask`. */
@@ -95,12 +108,16 @@ export class DiskWriter {
   /** An array is enough, because a process has few groups. */
   readonly #sources: SourceState[] = []
   #hasQueued = false
+  /** Whether a queued write must start as soon as possible. */
+  #isDue = false
+  #lingerTimer: NodeJS.Timeout | undefined
   #callbacks: (() => void)[] = []
+  /** Whether a writer waits for the next batch to be durable. Only such batches are timed. */
   #sync = false
   /** The current or most recent batch. The fields below describe it. */
   #batch: WriteBatch
   #served: (() => void)[] = []
-  #isSynced = false
+  #isTimed = false
   #startMs = 0
   /** A ring buffer of recent synced write durations. */
   readonly #syncsMs = new Float64Array(recentSyncs)
@@ -156,10 +173,25 @@ export class DiskWriter {
     this.touch(source)
   }
 
+  /** Like `enqueue`, but waits up to `lingerMs` for another write to share the batch with. */
+  enqueueLazily(source: BatchSource, done: () => void): void {
+    this.#callbacks.push(done)
+    this.#stateOf(source).isQueued = true
+    this.#hasQueued = true
+    if (!this.#isDue) this.#lingerTimer ??= setTimeout(this.#hurry, lingerMs)
+  }
+
   /** Queues the writes of `source` for the next batch, without a callback. */
   touch(source: BatchSource): void {
     this.#stateOf(source).isQueued = true
     this.#hasQueued = true
+    this.#hurry()
+  }
+
+  readonly #hurry = (): void => {
+    if (this.#lingerTimer !== undefined) clearTimeout(this.#lingerTimer)
+    this.#lingerTimer = undefined
+    this.#isDue = true
     this.#schedule()
   }
 
@@ -202,10 +234,10 @@ export class DiskWriter {
     this.#scheduled = false
     if (this.#failed) return
     this.#busy = true
-    this.#hasQueued = false
+    this.#hasQueued = this.#isDue = false
     this.#served = this.#callbacks
     this.#callbacks = []
-    this.#isSynced = this.#sync
+    this.#isTimed = this.#sync
     this.#sync = false
     const batch = this.#nextBatch()
     this.#batch = batch
@@ -262,9 +294,13 @@ export class DiskWriter {
 
   readonly #write = (): void => {
     if (this.#failed) return
-    const written =
-      this.#parts.faults?.write(this.#batch, this.#isSynced) ?? this.#batch.write(this.#isSynced)
-    written.then(this.#wrote, this.#fail)
+    const { faults, needsDriveFlush } = this.#parts
+    const written = faults?.write(this.#batch) ?? this.#batch.write()
+    written.then(needsDriveFlush ? this.#flushDrive : this.#wrote, this.#fail)
+  }
+
+  readonly #flushDrive = (): void => {
+    if (!this.#failed) this.#parts.meta.write(this.#wrote)
   }
 
   readonly #wrote = (): void => {
@@ -275,13 +311,12 @@ export class DiskWriter {
     }
     if (this.#failed) return
     const { metrics } = this.#parts
-    const sync = this.#isSynced
-    metrics.count(sync ? 'storage_synced_batches_total' : 'storage_unsynced_batches_total')
+    metrics.count('storage_synced_batches_total')
     metrics.count('storage_written_bytes_total', this.#batch.sizeBytes)
     metrics.observe('storage_batch_operations', this.#batch.operations)
     metrics.observe('storage_batch_ms', nowMs - this.#startMs)
-    if (sync) {
-      this.#durableSequence = this.#sequence
+    this.#durableSequence = this.#sequence
+    if (this.#isTimed) {
       this.#syncsMs[this.#syncs++ % recentSyncs] = nowMs - this.#startMs
       this.#syncedAtMs = nowMs
     }
@@ -290,8 +325,9 @@ export class DiskWriter {
     }
     this.#busy = false
     for (const done of this.#served) if (!this.#failed) done()
-    if (this.#hasQueued) this.#schedule()
-    else if (this.#idle.length > 0) for (const resolve of this.#idle.splice(0)) resolve()
+    if (this.#isDue) this.#schedule()
+    else if (!this.#hasQueued && this.#idle.length > 0)
+      for (const resolve of this.#idle.splice(0)) resolve()
   }
 
   readonly #fail = (error: Error): void => {

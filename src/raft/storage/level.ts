@@ -5,7 +5,7 @@ import { type DatabaseOptions, type Iterator, Level as LevelBinding } from 'leve
 /**
  * The version of `classic-level` in package.json. `level` accepts any 3.x, but the storage calls
  * private methods of the binding, and reads the files of its LevelDB. Before you change it, check
- * the private calls in write-batch.ts and the file formats in reads/, and run test/contract.
+ * the private calls here and the file formats in reads/, and run test/contract.
  */
 export const bindingVersion = '3.0.0'
 
@@ -22,15 +22,62 @@ function loadedVersion(): string {
 
 /**
  * On Node, `level` is a LevelDB binding (`classic-level`). Its types cover only the
- * browser-compatible API; this interface adds what the storage needs from LevelDB itself.
+ * browser-compatible API; this interface adds what the storage needs from LevelDB itself. It omits
+ * the methods that would hold a snapshot: see `WithoutSnapshots`.
  */
-export interface Level extends LevelBinding<Buffer, Buffer> {
+export interface Level extends Omit<LevelBinding<Buffer, Buffer>, SnapshotHolder> {
   /** The size of the files that hold the range, including deleted rows. */
   approximateSize(start: Buffer, end: Buffer): Promise<number>
   compactRange(start: Buffer, end: Buffer): Promise<void>
 }
 
-export type LevelIterator = Iterator<Level, Buffer, Buffer>
+type SnapshotHolder = 'get' | 'getMany' | 'has' | 'hasMany' | 'snapshot'
+
+export type LevelIterator = Iterator<unknown, Buffer, Buffer>
+
+/** The methods that `classic-level` implements for `abstract-level`. */
+interface BindingInternals {
+  snapshot(): { _close(): Promise<void> }
+  detachResource(resource: object): void
+  _iterator(options: object): unknown
+  _clear(options: object): Promise<void>
+}
+
+const Binding = LevelBinding as unknown as new (
+  directory: string,
+  options: DatabaseOptions<Buffer, Buffer>
+) => BindingInternals
+
+/**
+ * A LevelDB in which no snapshot stays open. While one is open, a compaction keeps several versions
+ * of a key, and may end a table between them. LevelDB 1.20 can later compact the first table
+ * without the second, which brings a deleted or overwritten value back (google/leveldb#320).
+ *
+ * The binding holds a snapshot for the lifetime of each iterator, including that of `clear`. An
+ * iterator does not need it: it pins its tables and write buffers, and copies the snapshot's
+ * sequence number when it is created.
+ */
+class WithoutSnapshots extends Binding {
+  override _iterator(options: object): unknown {
+    return this.#withBriefSnapshot(snapshot => super._iterator({ ...options, snapshot }))
+  }
+
+  override _clear(options: object): Promise<void> {
+    return this.#withBriefSnapshot(snapshot => super._clear({ ...options, snapshot }))
+  }
+
+  /** @param create must create its LevelDB iterator before it returns. */
+  #withBriefSnapshot<T>(create: (snapshot: object) => T): T {
+    const snapshot = this.snapshot()
+    try {
+      return create(snapshot)
+    } finally {
+      // This releases it synchronously. The public `close` would also disable the iterator.
+      void snapshot._close()
+      this.detachResource(snapshot)
+    }
+  }
+}
 
 /**
  * A batch with the methods that `abstract-level` requires of an implementation. The public methods
@@ -58,12 +105,15 @@ export function createBatch(level: Level): LevelBatch {
  */
 export function createLevel(
   directory: string,
-  options: Pick<DatabaseOptions<Buffer, Buffer>, 'writeBufferSize' | 'cacheSize'> = {}
+  options: Pick<
+    DatabaseOptions<Buffer, Buffer>,
+    'writeBufferSize' | 'cacheSize' | 'errorIfExists'
+  > = {}
 ): Level {
-  return new LevelBinding<Buffer, Buffer>(directory, {
+  return new WithoutSnapshots(directory, {
     keyEncoding: 'buffer',
     valueEncoding: 'buffer',
     compression: false,
     ...options
-  }) as Level
+  }) as unknown as Level
 }

@@ -48,8 +48,11 @@ const sweepRecords = 256
  * The sampling interval. It is prime, so that it does not align with a pattern in the deleted rows.
  */
 const sampleEvery = 17
-/** Time slice for adding rows of a snapshot to a batch, so that the event loop is not blocked. */
-const installSliceMs = 1
+/**
+ * Time slice for adding rows of a snapshot to a batch, so that the event loop is not blocked. Each
+ * batch costs an fsync, so on a slow disk the slice is as long as an fsync, within these bounds.
+ */
+const installSliceMs = { min: 1, max: 8 }
 
 /**
  * One group's part of the process's database. Its fields are the state including all queued writes,
@@ -224,7 +227,9 @@ export class LevelReplicaStore implements ReplicaStore, BatchSource {
       dirty.standing = true
     }
     if (write.compactTo !== undefined) this.#compact(write.compactTo)
-    this.#parts.writer.enqueue(this, write.sync, done)
+    const isLazy = !write.sync && write.rows === undefined && write.added !== undefined
+    if (isLazy) this.#parts.writer.enqueueLazily(this, done)
+    else this.#parts.writer.enqueue(this, write.sync, done)
   }
 
   openSnapshot(): SnapshotSource {
@@ -296,6 +301,7 @@ export class LevelReplicaStore implements ReplicaStore, BatchSource {
     const { sweeper, writer } = this.#parts
     this.#afterNextWrite.push(() => {
       sweeper.add(keys.logRange(0, log.start.index + 1))
+      sweeper.flush()
       sweeper.whenSwept(() => this.#switchToInstall(hardState, done))
     })
     writer.enqueue(this, true, () => {})
@@ -341,12 +347,17 @@ export class LevelReplicaStore implements ReplicaStore, BatchSource {
     this.#kept.log.stage(batch, keys)
     if (this.#queuedRows.length > 0) this.#stageRows(batch)
     const installing = this.#installing
-    installing?.rows.stageSome(batch, installing.queued, installSliceMs)
+    installing?.rows.stageSome(batch, installing.queued, this.#installSliceMs())
     const waiting = installing?.queued.length ?? 0
     // The stored record must not count a chunk whose rows are still queued.
     if (waiting === 0) this.#installedChunks = this.#state.install?.chunks ?? 0
     this.#dirty.stage(batch, this.#installedChunks)
     this.#dirty.install = waiting > 0
+  }
+
+  #installSliceMs(): number {
+    const { min, max } = installSliceMs
+    return Math.min(max, Math.max(min, this.#parts.writer.times().recentMs))
   }
 
   #stageRows(batch: WriteBatch): void {

@@ -39,8 +39,11 @@ export class WriteBatch {
     this.operations++
   }
 
-  /** Writes the batch. It must not be modified until the promise settles. */
-  write(sync: boolean): Promise<void> {
+  /**
+   * Writes the batch. It must not be modified until the promise settles.
+   * @param sync false only to simulate a failed fsync.
+   */
+  write(sync = true): Promise<void> {
     // Check the status here, because the binding would use a closed database without checking.
     if (this.#level.status !== 'open') return Promise.reject(new Error('the database is closed'))
     return this.#batch._write(sync ? synced : unsynced)

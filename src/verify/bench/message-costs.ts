@@ -10,7 +10,6 @@ const metricNames: Readonly<Record<string, string>> = {
   process_cpu_seconds_total: 'processorMs',
   router_entry_commands_count: 'logEntries',
   storage_synced_batches_total: 'syncs',
-  storage_unsynced_batches_total: 'unsyncedBatches',
   storage_written_bytes_total: 'storedBytes',
   storage_flushed_bytes_total: 'flushedBytes',
   storage_compacted_bytes_total: 'compactedBytes',

@@ -146,17 +146,20 @@ export class PointReads {
   }
 
   /**
-   * Like `get`, but without blocking the event loop. The values are at least as new as when the
-   * call was made.
+   * Like `get`, but reads the tables in another thread. Recent keys are in LevelDB's memory, and
+   * are read at once: its asynchronous reads would hold a snapshot. The values are at least as new
+   * as when the call was made.
    */
   async getMany(keys: readonly Buffer[]): Promise<(Buffer | undefined)[]> {
     const values = new Array<Buffer | undefined>(keys.length)
-    const recent: number[] = []
     const failed: number[] = []
+    const askLevel = (at: number): void => {
+      values[at] = this.#counted(this.#options.level.getSync(keys[at]!))
+    }
     const search = async (at: number): Promise<void> => {
       const key = keys[at]!
       const hash = hashOf(key)
-      if (!this.#tablesDecide(hash)) return void recent.push(at)
+      if (!this.#tablesDecide(hash)) return askLevel(at)
       try {
         values[at] = this.#valueOf(await this.#search(key, hash))
       } catch (error) {
@@ -164,16 +167,11 @@ export class PointReads {
         failed.push(at)
       }
     }
-    const askLevel = async (positions: readonly number[]): Promise<void> => {
-      if (positions.length === 0) return
-      const stored = await this.#options.level.getMany(positions.map(at => keys[at]!))
-      for (const [i, at] of positions.entries()) values[at] = this.#counted(stored[i])
-    }
-    await Promise.all([...keys.map((_, at) => search(at)), askLevel(recent.splice(0))])
+    await Promise.all(keys.map((_, at) => search(at)))
     if (failed.length === 0) return values
     await this.update()
     await Promise.all(failed.splice(0).map(search))
-    await askLevel([...recent, ...failed])
+    for (const at of failed) askLevel(at)
     return values
   }
 

@@ -36,6 +36,11 @@ export function crc32c(bytes: Uint8Array, from = 0, to = bytes.length): number {
   return ~c >>> 0
 }
 
+/** A checksum as LevelDB stores it: see `unmasked`. */
+export function masked(checksum: number): number {
+  return (((checksum >>> 15) | (checksum << 17)) + 0xa282ead8) >>> 0
+}
+
 /**
  * Reverses LevelDB's checksum masking. LevelDB stores checksums rotated and shifted, because a
  * checksum over bytes that contain checksums is weak.

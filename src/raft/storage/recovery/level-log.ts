@@ -1,4 +1,5 @@
-import { crc32c, unmasked } from './crc32c.ts'
+import { ByteReader, ByteWriter } from '@ringset/base/bytes.ts'
+import { crc32c, masked, unmasked } from './crc32c.ts'
 
 /**
  * LevelDB's log format, used for its write-ahead log and its manifest. It has blocks of 32 KiB,
@@ -69,6 +70,7 @@ export function* readLogRecords(
   let parts: Buffer[] | undefined
   for (let from = 0; from < file.length; from += logBlockBytes) {
     const { fragments, damagedAt } = readLogBlock(file.subarray(from, from + logBlockBytes))
+    if (fragments.length === 0) parts = undefined
     for (const { kind, data, end } of fragments) {
       if (kind === fragmentKinds.full || kind === fragmentKinds.first) {
         parts = []
@@ -85,4 +87,60 @@ export function* readLogRecords(
     parts = undefined
     onDamage(from + damagedAt)
   }
+}
+
+/** The bytes that append a record to a log of `sizeBytes`, in a new block: its end may be torn. */
+export function appendedRecord(sizeBytes: number, record: Buffer): Buffer {
+  const dataBytes = logBlockBytes - headerBytes
+  const parts = [Buffer.alloc((logBlockBytes - (sizeBytes % logBlockBytes)) % logBlockBytes)]
+  for (let at = 0; at < record.length; at += dataBytes) {
+    const { full, first, middle, last } = fragmentKinds
+    const isLast = at + dataBytes >= record.length
+    const fragment = Buffer.concat([Buffer.alloc(headerBytes), record.subarray(at, at + dataBytes)])
+    fragment.writeUInt16LE(fragment.length - headerBytes, 4)
+    fragment[6] = at === 0 ? (isLast ? full : first) : isLast ? last : middle
+    fragment.writeUInt32LE(masked(crc32c(fragment, 6)))
+    parts.push(fragment)
+  }
+  return Buffer.concat(parts)
+}
+
+/**
+ * A record of the write-ahead log is a batch: the sequence number of its first operation u64 ·
+ * number of operations u32 · operations (type u8 · key · value, unless it is a deletion).
+ */
+const batchHeaderBytes = 12
+const putOperation = 1
+
+export interface Operation {
+  readonly key: Buffer
+  /** Undefined for a deletion. */
+  readonly value: Buffer | undefined
+}
+
+export function* operationsOf(batch: Buffer): Generator<Operation> {
+  const reader = new ByteReader(batch, batchHeaderBytes)
+  while (reader.remaining > 0) {
+    const isPut = reader.u8() === putOperation
+    const key = reader.bytes(reader.remaining)
+    yield { key, value: isPut ? reader.bytes(reader.remaining) : undefined }
+  }
+}
+
+export function lastSequenceOf(batch: Buffer): number {
+  return batch.readUIntLE(0, 6) + batch.readUInt32LE(8) - 1
+}
+
+export function encodeBatch(firstSequence: number, operations: readonly Operation[]): Buffer {
+  const header = Buffer.alloc(batchHeaderBytes)
+  header.writeUIntLE(firstSequence, 0, 6)
+  header.writeUInt32LE(operations.length, 8)
+  const writer = new ByteWriter()
+  writer.raw(header)
+  for (const { key, value } of operations) {
+    writer.u8(value === undefined ? 0 : putOperation)
+    writer.bytes(key)
+    if (value !== undefined) writer.bytes(value)
+  }
+  return writer.finish()
 }

@@ -59,20 +59,36 @@ export const keySuffixBytes = 8
  * errors.
  */
 export async function readManifest(directory: string): Promise<LiveFiles> {
+  return await liveFilesAfter(await new ManifestReader(directory).read(), directory)
+}
+
+/** The live files according to the first edits of a manifest. */
+export async function liveFilesAfter(
+  edits: readonly ManifestEdit[],
+  directory: string
+): Promise<LiveFiles> {
   const placed = new Map<string, PlacedTable>()
   let logNumber = 0
-  for (const edit of await new ManifestReader(directory).read()) {
+  for (const edit of edits) {
     for (const { level, number } of edit.deleted) placed.delete(`${level} ${number}`)
     for (const table of edit.added) placed.set(`${table.level} ${table.number}`, table)
     logNumber = edit.logNumber ?? logNumber
   }
   const tables = [...placed.values()].sort((a, b) => a.number - b.number)
-  const oldestLog = `${padded(logNumber)}.log`
+  const oldestLog = logName(logNumber)
   const logs = (await readdir(directory)).filter(it => it.endsWith('.log') && it >= oldestLog)
   return {
     tables: new Map(tables.map(table => [table.number, table])),
     logs: logs.sort().map(log => join(directory, log))
   }
+}
+
+export function logName(number: number): string {
+  return `${padded(number)}.log`
+}
+
+export async function manifestPath(directory: string): Promise<string> {
+  return join(directory, (await readFile(join(directory, 'CURRENT'), 'utf8')).trimEnd())
 }
 
 /** Tails a manifest. LevelDB only appends to it, until the database is opened again. */
@@ -92,7 +108,7 @@ export class ManifestReader {
    */
   async read(): Promise<ManifestEdit[]> {
     const directory = this.#directory
-    this.#path ??= join(directory, (await readFile(join(directory, 'CURRENT'), 'utf8')).trimEnd())
+    this.#path ??= await manifestPath(directory)
     const file = this.#path
     const from = this.#end - (this.#end % logBlockBytes)
     const records = readLogRecords(await readFrom(file, from), at => {
@@ -127,7 +143,7 @@ async function readFrom(path: string, offset: number): Promise<Buffer> {
   }
 }
 
-function decodeEdit(record: Buffer, directory: string): ManifestEdit {
+export function decodeEdit(record: Buffer, directory: string): ManifestEdit {
   const edit: ManifestEdit = { deleted: [], added: [] }
   const reader = new ByteReader(record)
   const text = (): Buffer => reader.bytes(reader.remaining)

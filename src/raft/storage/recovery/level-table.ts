@@ -155,7 +155,7 @@ function* runsOf(blocks: Iterable<Extent>): Generator<Extent[]> {
   if (run.length > 0) yield run
 }
 
-function sourceOf(file: FileHandle): (extent: Extent) => Promise<Buffer> {
+export function sourceOf(file: FileHandle): (extent: Extent) => Promise<Buffer> {
   return async ({ offset, sizeBytes }) => {
     const bytes = Buffer.allocUnsafe(sizeBytes)
     return bytes.subarray(0, (await file.read(bytes, 0, sizeBytes, offset)).bytesRead)

@@ -46,6 +46,19 @@ export async function openLevel(directory: string, writeBufferBytes: number): Pr
 }
 
 /**
+ * Throws DATA_LOCKED if another process has the database open. Call it before changing the files
+ * of a database that has a CURRENT file.
+ */
+export async function mustBeClosed(directory: string): Promise<void> {
+  try {
+    // LevelDB takes its lock, and then fails because the database exists, without reading it.
+    await createLevel(directory, { errorIfExists: true }).open()
+  } catch (error) {
+    if (!/exists/.test(String((error as Error).cause))) throw error
+  }
+}
+
+/**
  * Throws DATA_DAMAGED for a database that LevelDB must not open. LevelDB deletes all tables if
  * CURRENT is missing, may abort the process if a table's index is damaged, and replaces a damaged
  * log by its readable part, which may be the only copy.

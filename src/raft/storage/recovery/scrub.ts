@@ -194,7 +194,7 @@ export class Scrub {
       const damaged: TableRow[] = []
       await inSteps(background, 'scrub', rows, row => isSound(row) || damaged.push(row))
       for (const row of damaged) {
-        if (await this.#isObsolete(row.key)) continue
+        if (this.#isObsolete(row.key)) continue
         const facts = { file: table.path }
         throw new RingsetError('DATA_DAMAGED', `${table.path} has a damaged row`, facts)
       }
@@ -204,8 +204,8 @@ export class Scrub {
   }
 
   /** Whether the damaged row was replaced by another version or deleted. */
-  async #isObsolete(key: Buffer): Promise<boolean> {
-    const value = await this.#options.level.get(key, { fillCache: false })
+  #isObsolete(key: Buffer): boolean {
+    const value = this.#options.level.getSync(key, { fillCache: false })
     return value === undefined || isSound({ key, value })
   }
 

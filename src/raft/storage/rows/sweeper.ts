@@ -1,6 +1,7 @@
 import type { KeyRange } from '../keys.ts'
 import type { Level } from '../level.ts'
 
+const noKey = Buffer.of(0)
 const sliceKeys = 10_000
 /**
  * Number of row slices per compaction. One compaction takes a fraction of a second, and closing the
@@ -80,6 +81,14 @@ export class Sweeper {
   /** Calls `done` when all ranges that were added so far are deleted. */
   whenSwept(done: () => void): void {
     this.#add(async () => done())
+  }
+
+  /**
+   * Makes the deletions so far durable, by flushing the write buffer. A later synced write is not
+   * enough, because it may go to a new write-ahead log.
+   */
+  flush(): void {
+    this.#add(() => this.#level.compactRange(noKey, noKey))
   }
 
   #add(task: () => Promise<void>): void {

@@ -1,0 +1,104 @@
+/*
+ * Releases before 5.0.0 kept LevelDB snapshots open, so their databases may have a *split key*: one
+ * table ends with its newer version, and the next table of that level begins with an older one. A
+ * compaction of the first table alone would bring the older version back (see level.ts).
+ *
+ * The remedy is to write the newest version again. It then lies above both tables, and the
+ * compaction that takes it down merges all versions. LevelDB starts compacting as soon as it opens,
+ * so the write is appended to the write-ahead log beforehand. This runs at every start, because a
+ * downgrade may have split more keys.
+ */
+
+import { open, readFile } from 'node:fs/promises'
+import { TableLevels } from '../reads/table-levels.ts'
+import { hashOf, readIndex, readVersion, type Version } from '../reads/table-search.ts'
+import { mustBeDamage } from '../storage-errors.ts'
+import {
+  appendedRecord,
+  encodeBatch,
+  lastSequenceOf,
+  type Operation,
+  operationsOf,
+  readLogRecords
+} from './level-log.ts'
+import {
+  liveFilesAfter,
+  type ManifestEdit,
+  ManifestReader,
+  type PlacedTable
+} from './level-manifest.ts'
+import { runRead, sourceOf } from './level-table.ts'
+import { mustBeClosed } from './open-level.ts'
+
+/** Makes the split keys of a closed database harmless. Throws DATA_LOCKED and I/O errors. */
+export async function shadowSplitKeys(directory: string): Promise<void> {
+  // A missing or damaged manifest is left to LevelDB.
+  const edits = await new ManifestReader(directory).read().catch(() => [])
+  const keys = splitKeysOf(edits)
+  if (keys.size === 0) return
+  await mustBeClosed(directory)
+  const { logs } = await liveFilesAfter(edits, directory)
+  let sequence = edits.at(-1)!.lastSequence ?? 0
+  for (const path of logs) {
+    for (const { record } of readLogRecords(await readFile(path), () => {})) {
+      sequence = Math.max(sequence, lastSequenceOf(record))
+      for (const { key } of operationsOf(record)) keys.delete(key.toString('latin1'))
+    }
+  }
+  const levels = new TableLevels()
+  for (const edit of edits) levels.apply(edit)
+  const rewrites: Operation[] = []
+  for (const key of keys.values()) {
+    const version = await endangeredVersion(levels, key).catch(error => void mustBeDamage(error))
+    if (version !== undefined) rewrites.push({ key, value: version.value })
+  }
+  if (rewrites.length === 0 || logs.length === 0) return
+  await append(logs.at(-1)!, encodeBatch(sequence + 1, rewrites))
+}
+
+/**
+ * The keys that any edit has split, including those whose tables have since moved apart. The first
+ * edit of a manifest lists all tables, and each edit lists those of a level in key order.
+ */
+function splitKeysOf(edits: readonly ManifestEdit[]): Map<string, Buffer> {
+  const keys = new Map<string, Buffer>()
+  for (const { added } of edits) {
+    for (const [i, { level, smallest }] of added.entries()) {
+      const before = added[i - 1]
+      if (level === 0 || before?.level !== level || !before.largest.equals(smallest)) continue
+      keys.set(smallest.toString('latin1'), smallest)
+    }
+  }
+  return keys
+}
+
+/** A key's newest version, unless it is above all its other versions. */
+async function endangeredVersion(levels: TableLevels, key: Buffer): Promise<Version | undefined> {
+  const found: (Version & { level: number })[] = []
+  for (const table of levels.covering(key)) {
+    const version = await versionIn(table, key)
+    if (version !== undefined) found.push({ ...version, level: table.level })
+  }
+  const [newest, ...older] = found.sort((a, b) => b.sequence - a.sequence)
+  return older.some(({ level }) => level > 0 && level <= newest!.level) ? newest : undefined
+}
+
+async function versionIn(table: PlacedTable, key: Buffer): Promise<Version | undefined> {
+  const file = await open(table.path)
+  try {
+    const block = (await runRead(readIndex(table), sourceOf(file))).blockOf(key, hashOf(key))
+    return block && (await runRead(readVersion(table, block, key), sourceOf(file)))
+  } finally {
+    await file.close()
+  }
+}
+
+async function append(log: string, record: Buffer): Promise<void> {
+  const file = await open(log, 'a')
+  try {
+    await file.appendFile(appendedRecord((await file.stat()).size, record))
+    await file.sync()
+  } finally {
+    await file.close()
+  }
+}
