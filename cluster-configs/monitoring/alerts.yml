@@ -159,6 +159,34 @@ groups:
         annotations:
           summary: "Upgrade not finalized: {{ $labels.subject }}"
           description: "Run `ringset upgrade --finalize`, or roll the upgrade back."
+      - alert: RingsetReplicaOutvoted
+        expr: max by (cluster, subject) (ringset_health_finding{code="ReplicaOutvoted"})
+        for: 0m
+        labels: { severity: critical }
+        annotations:
+          summary: "Replica outvoted: {{ $labels.subject }}"
+          description: "The replica is rebuilt as soon as all other replicas of its group are healthy. Check its disk and memory (docs/operate/troubleshooting.md#replicas-differ)."
+      - alert: RingsetReplicasDisagree
+        expr: max by (cluster, subject) (ringset_health_finding{code="ReplicasDisagree"})
+        for: 0m
+        labels: { severity: critical }
+        annotations:
+          summary: "Replicas disagree: {{ $labels.subject }}"
+          description: "Nothing is overwritten. Start any replica that is down, or choose the right one (docs/operate/troubleshooting.md#replicas-differ)."
+      - alert: RingsetReplicasDiffered
+        expr: max by (cluster, subject) (ringset_health_finding{code="ReplicasDiffered"})
+        for: 0m
+        labels: { severity: warning }
+        annotations:
+          summary: "Replicas differed: {{ $labels.subject }}"
+          description: "Check the disk and memory of that node, and the kept rows (docs/operate/troubleshooting.md#replicas-differ). This warning ends after a day."
+      - alert: RingsetComparisonOverdue
+        expr: max by (cluster, subject) (ringset_health_finding{code="ComparisonOverdue"})
+        for: 60m
+        labels: { severity: warning }
+        annotations:
+          summary: "Comparison overdue: {{ $labels.subject }}"
+          description: "Run: ringset set replica compare."
       - alert: RingsetRepeatedElections
         expr: max by (cluster, subject) (ringset_health_finding{code="RepeatedElections"})
         for: 0m

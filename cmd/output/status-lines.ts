@@ -18,11 +18,13 @@ import {
   type RaftGroupView,
   type SetView
 } from '@ringset/server/services/control/cluster-status.ts'
+import { comparedText } from '@ringset/server/services/control/views/comparison-view.ts'
 import type {
   HandlerView,
   RelayView,
   SinkView
-} from '@ringset/server/services/control/service-views.ts'
+} from '@ringset/server/services/control/views/service-views.ts'
+import { sentence } from '@ringset/server/services/health/check.ts'
 import type { Health } from '@ringset/server/services/health/health.ts'
 import { busiestStatsLines, runningText } from './handlers/handler-lines.ts'
 import type { Picture, SetRates } from './rates.ts'
@@ -54,6 +56,7 @@ export function statusLines(picture: Picture, withRates: boolean): string[] {
     '',
     ...setLines(picture, shown),
     ...wrapped(movesLines(status)),
+    ...wrapped(comparedLines(status)),
     ...(status.sinks.length > 0 ? ['', ...sinkLines(status.sinks)] : []),
     ...(status.relays ? ['', ...relayLines(status.relays)] : []),
     ...(status.handlers ? ['', ...handlerLines(status.handlers)] : []),
@@ -61,6 +64,12 @@ export function statusLines(picture: Picture, withRates: boolean): string[] {
     '',
     ...nodeLines(picture, shown)
   ]
+}
+
+function comparedLines({ arbiter, sets }: ClusterStatus): string[] {
+  const active = sets.filter(({ state }) => state !== 'lost' && state !== 'unlisted')
+  const text = comparedText([arbiter, ...active.map(({ router }) => router)])
+  return text ? [sentence(text)] : []
 }
 
 function serviceLine({ service }: Health): string {

@@ -39,7 +39,7 @@ const append = fc
     prevIndex: index,
     prevTerm: index,
     commit: index,
-    parts: fc.array(fc.tuple(fc.constantFrom<EntryKind>(0, 1, 2), fc.nat(3), data), {
+    parts: fc.array(fc.tuple(fc.constantFrom<EntryKind>(0, 1, 2, 3), fc.nat(3), data), {
       maxLength: 6
     })
   })
@@ -112,6 +112,16 @@ const message: fc.Arbitrary<RaftMessage> = fc.oneof(
     installed: flag,
     index
   }),
+  fc.record({
+    type: fc.constant('compareAnswer' as const),
+    ...addressed,
+    index,
+    incarnation: index,
+    cut: fc.option(fc.string({ unit: 'grapheme' }), { nil: undefined }),
+    rows: index,
+    data
+  }),
+  fc.record({ type: fc.constant('compareAgain' as const), ...addressed, pass: index }),
   fc.record({ type: fc.constant('timeoutNow' as const), ...addressed }),
   fc.record({
     type: fc.constant('readIndex' as const),

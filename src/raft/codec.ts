@@ -1,10 +1,21 @@
 import { ByteReader, ByteWriter } from '@ringset/base/bytes.ts'
-import { bool, type Codec, type Field, list, oneOf, struct, uint } from '@ringset/base/fields.ts'
+import {
+  bool,
+  type Codec,
+  type Field,
+  list,
+  oneOf,
+  optional,
+  struct,
+  uint
+} from '@ringset/base/fields.ts'
 import { platformBytes } from '@ringset/base/platform-bytes.ts'
+import { rowKeyField } from './comparison/comparison-codec.ts'
 import { lineageField } from './lineage/lineage.ts'
 import { badRaftBytes, membershipField, replicaId } from './membership-codec.ts'
 import {
   type EntryKind,
+  entryKinds,
   type LogEntry,
   type MessageOf,
   type RaftMessage,
@@ -30,7 +41,10 @@ const nextChunk: Field<number> = {
   write: (writer, value) => writer.varint(value + 1),
   read: reader => reader.varint() - 1
 }
-const chunkData: Codec<Buffer> = {
+const copiedBytes: Field<Buffer> = {
+  minBytes: 1,
+  type: 'bytes',
+  parts: [],
   write: (writer, data) => writer.bytes(data),
   read: reader => Buffer.from(reader.bytes(reader.remaining))
 }
@@ -64,7 +78,7 @@ const bodies = {
     chunk: uint(),
     last: bool(),
     crc: uint(),
-    data: { minBytes: 1, type: 'bytes', parts: [], ...chunkData }
+    data: copiedBytes
   }),
   snapshotAnswer: struct({ snapshotId: uint(), nextChunk, installed: bool(), index: uint() }),
   timeoutNow: struct({}),
@@ -85,7 +99,15 @@ const bodies = {
     incarnation: uint(),
     founders: list(struct({ id: replicaId, incarnation: uint() }), 255)
   }),
-  lineage: struct({ wantsAnswer: bool() })
+  lineage: struct({ wantsAnswer: bool() }),
+  compareAnswer: struct({
+    index: uint(),
+    incarnation: uint(),
+    cut: optional(rowKeyField),
+    rows: uint(),
+    data: copiedBytes
+  }),
+  compareAgain: struct({ pass: uint() })
 } satisfies Record<Exclude<MessageType, 'append'>, unknown>
 
 /** The first byte of a message is the position of its type in this list. */
@@ -93,7 +115,7 @@ const types = ['append', ...Object.keys(bodies)] as MessageType[]
 
 const headerBytes = 64
 const entryHeaderBytes = 14
-const highestKind = 2
+const highestKind = Math.max(...Object.values(entryKinds))
 
 /**
  * Whether a message may overtake others on a link, so that bulk data does not delay elections.
@@ -101,7 +123,7 @@ const highestKind = 2
  * predecessor, and both must be sent again.
  */
 export function mayOvertake({ type }: RaftMessage): boolean {
-  return type !== 'append' && type !== 'snapshot'
+  return type !== 'append' && type !== 'snapshot' && type !== 'compareAnswer'
 }
 
 /** An upper estimate of the encoded size of a message, so that the writer does not have to grow. */
@@ -111,7 +133,7 @@ function sizeHint(message: RaftMessage): number {
     for (const entry of message.entries) bytes += entry.data.length + entryHeaderBytes
     return bytes
   }
-  return message.type === 'snapshot' ? headerBytes + 800 + message.data.length : headerBytes
+  return 'data' in message ? headerBytes + 800 + message.data.length : headerBytes
 }
 
 /** Encodes a message into a new buffer. Its numbers must be safe integers ≥ 0. */

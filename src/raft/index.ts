@@ -56,6 +56,13 @@ export {
 export { jointVote } from './quorum.ts'
 export type { Membership, MembershipTarget } from './types.ts'
 
+/** The comparison of the replicas' rows. */
+
+export type {
+  Difference,
+  Pass
+} from './comparison/comparison-api.ts'
+
 /** The comparison of logs after a rollback, for recovery tools. */
 
 export {

@@ -1,4 +1,5 @@
 import type {
+  EntryKind,
   HardState,
   LogEntry,
   Membership,
@@ -169,8 +170,11 @@ export interface RaftCore {
    * @returns the violated rule, if any.
    */
   step(message: RaftMessage): string | undefined
-  /** Appends one normal entry per item. Returns the index and term of the first entry. */
-  propose(data: readonly Buffer[]): { readonly index: number; readonly term: number } | Refusal
+  /** Appends one entry per item, by default a normal one. Returns the position of the first. */
+  propose(
+    data: readonly Buffer[],
+    kind?: EntryKind
+  ): { readonly index: number; readonly term: number } | Refusal
   /**
    * Starts a membership change. It is joint when it affects more than one voter; the leader then
    * leaves the joint state automatically.

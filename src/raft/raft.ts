@@ -70,6 +70,7 @@ import {
 import { type RaftInitial, RaftState } from './state.ts'
 import type { MembershipTarget } from './types.ts'
 import {
+  type EntryKind,
   entryKinds,
   isFromLeader,
   type Membership,
@@ -305,7 +306,10 @@ export class Raft implements RaftCore {
     askForCommit(state)
   }
 
-  propose(data: readonly Buffer[]): { readonly index: number; readonly term: number } | Refusal {
+  propose(
+    data: readonly Buffer[],
+    kind: EntryKind = entryKinds.normal
+  ): { readonly index: number; readonly term: number } | Refusal {
     const state = this.#state
     if (state.role !== 'leader') return 'notLeader'
     if (state.handOverTo !== 0) return 'handingOver'
@@ -316,7 +320,7 @@ export class Raft implements RaftCore {
     if (state.uncommittedBytes > 0 && total > state.config.maxUncommittedBytes) return 'overloaded'
     state.uncommittedBytes = total
     const index = state.log.lastIndex + 1
-    for (const item of data) appendOwn(state, entryKinds.normal, item)
+    for (const item of data) appendOwn(state, kind, item)
     return { index, term: state.term }
   }
 

@@ -8,7 +8,7 @@ import type { LogLineage } from './lineage/lineage.ts'
 /** A replica's id within its Raft group, from 1 to 255. Ids are never reused. 0 means none. */
 export type ReplicaId = number
 
-export const entryKinds = { normal: 0, noop: 1, config: 2 } as const
+export const entryKinds = { normal: 0, noop: 1, config: 2, compare: 3 } as const
 export type EntryKind = (typeof entryKinds)[keyof typeof entryKinds]
 
 export interface LogEntry {
@@ -16,9 +16,9 @@ export interface LogEntry {
   readonly term: number
   readonly kind: EntryKind
   /**
-   * The entry's payload. It is opaque for a normal entry, an encoded `Membership` for `config`, and
-   * empty or a new branch's id for a `noop`. It never changes, and the log owns it, so it must not
-   * be a view of a socket's buffer.
+   * The entry's payload. It is opaque for a normal entry, an encoded `Membership` for `config`,
+   * empty or a new branch's id for a `noop`, and a range of rows for `compare`. It never changes,
+   * and the log owns it, so it must not be a view of a socket's buffer.
    */
   readonly data: Buffer
 }
@@ -160,6 +160,23 @@ export type RaftMessage =
       incarnation: number
       /** The other founders, for a replica that took part in the founding. */
       founders: readonly Founder[]
+    } & Addressed)
+  | ({
+      type: 'compareAnswer'
+      /** The index of the `compare` entry. */
+      index: number
+      incarnation: number
+      /** Set if the range is too large here. It can be compared up to this key. */
+      cut: string | undefined
+      /** The number of rows in the range. */
+      rows: number
+      /** The encoded rows or their hash, as the entry has asked. */
+      data: Buffer
+    } & Addressed)
+  | ({
+      type: 'compareAgain'
+      /** The pass after which the sender was rebuilt, or in which it was absent. */
+      pass: number
     } & Addressed)
 
 /**

@@ -151,6 +151,8 @@ describe('an upgrade with accounts, files and an archive', { timeout }, () => {
       expect((await cli.run('upgrade', ...rollback)).stderr).toContain('cannot roll back')
       const { msgid } = sentIn(team).at(-1)!
       await expect.poll(() => hasExpired(msgid), patiently).toBe(true)
+      // Both versions have written the same rows.
+      expect(await cli.run('set', 'replica', 'compare')).toMatchObject({ code: 0 })
     } finally {
       isOver = true
       await Promise.all(traffic)

@@ -55,6 +55,22 @@ export const storageMutants: readonly Mutant[] = [
     })
   },
   {
+    name: 'compared-late',
+    breaks:
+      'A replica hashes a range of rows as of a later index than the one that it was asked for.',
+    noticedBy: ['rows'],
+    world: { ...snapshots, faults: [], compareMs: 300, snapshotChunkBytes: 256 },
+    tamper: () => ({
+      store: (store, { process }) =>
+        withMethods(store, {
+          readRange: (range, done) => {
+            if (!range.before.endsWith('\0')) return store.readRange(range, done)
+            process.after(600, () => store.readRange(range, done))
+          }
+        })
+    })
+  },
+  {
     name: 'drops-tail',
     breaks: 'At its start, a replica drops the log entries that are not applied to its rows yet.',
     noticedBy: ['leader-completeness'],

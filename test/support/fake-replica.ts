@@ -112,6 +112,12 @@ export class FakeReplica implements ReplicaApi {
     this.#machine.reset()
   }
 
+  comparison() {
+    return { isOutvoted: false, isOverdue: false }
+  }
+
+  compare(): undefined {}
+
   leading(): boolean {
     return this.#group.leader === this.#id
   }

@@ -26,6 +26,7 @@ export const calm: Partial<Swarm> = {
   turnMs: 0.1,
   trailingEntries: 1_000,
   snapshotChunkBytes: 2_048,
+  compareMs: 0,
   heartbeatMaxMs: 5_000,
   transferLeaseMs: 4_000,
   tiny: false,

@@ -7,11 +7,13 @@ import {
   replicaNumber,
   reportHandOver
 } from '../../replica-changes.ts'
+import { configureCompare } from './compare-replicas.ts'
 
 export function configureRouter(command: Command): void {
   withExample(command, 'ringset set replica hand-over s1', 'ringset set replica add s1 --node s1-d')
   configureHandOver(command)
   addMemberCommands(command, 'router')
+  configureCompare(command)
 }
 
 function configureHandOver(command: Command): void {

@@ -12,11 +12,14 @@ import { serviceOfHandler } from '@ringset/routing-table/handlers/rejected-versi
 import { tableLimits } from '@ringset/routing-table/table-rules.ts'
 import { tenantNamed } from '@ringset/routing-table/tenants.ts'
 import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
-import { handlerStatsViews, handlerViews } from '@ringset/server/services/control/handler-views.ts'
+import {
+  handlerStatsViews,
+  handlerViews
+} from '@ringset/server/services/control/views/handler-views.ts'
 import type {
   HandlerStatsView,
   HandlerView
-} from '@ringset/server/services/control/service-views.ts'
+} from '@ringset/server/services/control/views/service-views.ts'
 import { type Command, InvalidArgumentError } from 'commander'
 import { runningText, statsLines } from '../../output/handlers/handler-lines.ts'
 

@@ -8,7 +8,7 @@ import {
   type HandlerRoute,
   handlerRoutes,
   handlerViews
-} from '@ringset/server/services/control/handler-views.ts'
+} from '@ringset/server/services/control/views/handler-views.ts'
 import type { Command } from 'commander'
 
 export function configureRoute(command: Command): void {

@@ -2,7 +2,7 @@ import { clean, paint, tableLines } from '@ringset/operations/cli/terminal.ts'
 import type {
   HandlerStatsView,
   HandlerView
-} from '@ringset/server/services/control/service-views.ts'
+} from '@ringset/server/services/control/views/service-views.ts'
 
 const errorOutcomes = ['failed', 'timeout', 'lost', 'overloaded', 'unavailable']
 const busiestRows = 30

@@ -5,6 +5,7 @@ import type { ClusterConfig, NodeConfig } from '@ringset/server/config/schema/sc
 import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import { nodeVersions } from '@ringset/server/services/control/cluster-status.ts'
 import { foreignTables, type IssuedTable } from '@ringset/server/services/control/issued-tables.ts'
+import { comparedText } from '@ringset/server/services/control/views/comparison-view.ts'
 import { activeRaftGroups } from '@ringset/server/services/health/availability-checks.ts'
 import type { Check, Facts } from '@ringset/server/services/health/check.ts'
 import { limitText } from '@ringset/server/services/health/client-checks.ts'
@@ -65,6 +66,7 @@ function healthyTexts(facts: Facts, { dueEpoch = facts.status.epoch }: Surroundi
     disks: [`${reports.length} have enough free space`, diskOutlooks(facts).map(outlookText)[0]],
     storage: `since the nodes started, compactions wrote ${mebibytes(total('compacted_bytes'))} for ${mebibytes(total('written_bytes'))} of writes, and ${reads} found their row`,
     damage: 'no damaged files',
+    comparison: comparedText(groups.map(({ view }) => view)),
     'client-ports': 'no refused pages or proxies',
     'rate-limits': delays.length > 0 ? delays : 'no rate limit has delayed a caller recently',
     sinks: mode === 'production' && sinks.length && `${counted(sinks.length, 'sink')} up to date`,

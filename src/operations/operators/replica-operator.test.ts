@@ -64,6 +64,7 @@ class FakeCluster implements OperatedCluster {
       if (refusal !== undefined) throw refusal
     }
     const calls: ReturnType<OperatedCluster['node']>['calls'] = {
+      compareReplicas: () => Promise.reject(new Error('not expected')),
       transferLeadership: async ({ set, to }) => {
         called(`transfer ${set} ${to}`)
         const from = this.leader

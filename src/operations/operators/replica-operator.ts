@@ -1,3 +1,4 @@
+import { setTimeout as pause } from 'node:timers/promises'
 import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { decisiveZone } from '@ringset/routing-table/zones.ts'
@@ -17,6 +18,10 @@ import type {
   RequestOf
 } from '@ringset/server/services/control/control-source.ts'
 import { atLeader } from '@ringset/server/services/control/leader-calls.ts'
+import {
+  comparisonView,
+  type PassView
+} from '@ringset/server/services/control/views/comparison-view.ts'
 
 /** The part of `ClusterControl` needed for replica changes. */
 export interface OperatedCluster {
@@ -27,7 +32,7 @@ export interface OperatedCluster {
   node(
     id: string
   ): Pick<ControlClient, 'status'> &
-    Callable<'transferLeadership' | 'changeReplica' | 'placeReplica'>
+    Callable<'transferLeadership' | 'compareReplicas' | 'changeReplica' | 'placeReplica'>
 }
 type OperatedNode = ReturnType<OperatedCluster['node']>
 
@@ -54,10 +59,15 @@ export interface ChangeReport extends PlacedReplica, Members {
   readonly handOver: HandOverReport | null
 }
 
+export interface ComparisonReport extends PassView {
+  readonly set: string
+}
+
 /** Identifies the arbiter group wherever a set id is expected. */
 export const arbiterGroup = ''
 
 const defaultTimeoutMs = 5_000
+const comparisonPollMs = 250
 /** Transient errors that follow a leader or membership change. */
 const passing: readonly ErrorCode[] = ['NOT_LEADER', 'NO_LEADER', 'UNREACHABLE', 'CHANGE_PENDING']
 
@@ -96,6 +106,23 @@ export class ReplicaOperator {
         gapMs: done.gapMs
       }
     })
+  }
+
+  /** Compares all rows of a group's replicas in a new pass, and waits for its end. */
+  async compare(set: string, onProgress: (rows: number) => void): Promise<ComparisonReport> {
+    let requested: number | undefined
+    for (;;) {
+      const { hasEnded, running, last } = await this.#atLeader(set, async (node, view) => {
+        const { pass, comparison } = await node.calls.compareReplicas({ set, pass: requested })
+        requested = pass
+        const hasEnded = (comparison?.last?.number ?? 0) >= pass
+        return { hasEnded, ...comparisonView(comparison!, view.replicas) }
+      })
+      if (hasEnded) return { set: shortName(set), ...last! }
+      if (running !== null) onProgress(running.rows)
+      if (this.#over?.aborted) throw new RingsetError('CANCELLED', 'the pass continues')
+      await pause(comparisonPollMs)
+    }
   }
 
   /**

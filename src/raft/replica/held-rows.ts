@@ -139,6 +139,15 @@ export class HeldRows implements Rows {
     this.#changed.set(key, undefined)
   }
 
+  /** The selected keys whose latest value may be missing from the database, in any order. */
+  heldKeys(isSelected: (key: string) => boolean): string[] {
+    const keys = new Set<string>()
+    for (const rows of [this.#added, this.#changed, this.#writing]) {
+      for (const key of rows?.keys() ?? []) if (isSelected(key)) keys.add(key)
+    }
+    return [...keys]
+  }
+
   /**
    * Calls `read` as soon as the database holds exactly the rows as of some applied index, no older
    * than the index at this call. The database does not change until `read` returns.

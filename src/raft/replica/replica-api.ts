@@ -1,4 +1,5 @@
 import type { Clock, Log, Metrics, Random } from '@ringset/base/ports.ts'
+import type { ComparisonOptions, ComparisonStatus } from '../comparison/comparison-api.ts'
 import type { LogLineage } from '../lineage/lineage.ts'
 import type { Refounding } from '../lineage/refounding.ts'
 import type { RaftConfig, RaftStatus, Refusal } from '../raft-api.ts'
@@ -64,6 +65,8 @@ export interface ReplicaOptions {
   readonly windowBytes?: (id: ReplicaId) => number
   /** Whether any of the replica's database files are damaged; called in every tick. */
   damaged?(): boolean
+  /** Without it, the replicas' rows are not compared. */
+  readonly comparison?: ComparisonOptions
   /** Returns the usable disk space in bytes, excluding the reserve. Default: unlimited. */
   spareBytes?(): number
   /** Sends a message to `message.to`, or drops it. It must not call back into this replica. */
@@ -101,6 +104,13 @@ export interface ReplicaApi {
   status(): RaftStatus
   lineage(): LineageStatus
   stability(): Stability
+  comparison(): ComparisonStatus
+  /**
+   * Has all rows compared now, without pauses, in a pass that starts after this call.
+   * @param pass the result of an earlier call, to renew that request with a new leader.
+   * @returns the number of that pass, or undefined if this replica is not `leading`.
+   */
+  compare(pass?: number): number | undefined
   /** Reads a row, reflecting all entries applied so far. */
   getRow(key: string): Buffer | undefined
   /**
@@ -117,9 +127,9 @@ export interface ReplicaApi {
   readBeforeApply(plan: ReadPlan): void
   /**
    * Opens a frozen view of all rows that reflects all entries applied before the call. `done` runs
-   * in a later turn, and gets undefined if this replica is not the leader by then. The caller must
-   * close the view.
-   * @param isLocal if true, the view is opened even if this replica is not the leader.
+   * in a later turn, and gets undefined if this replica is not the leader by then, or is outvoted.
+   * The caller must close the view.
+   * @param isLocal if true, the view is opened in those cases too.
    */
   openSnapshot(done: (source: SnapshotSource | undefined) => void, isLocal?: boolean): void
   /**

@@ -20,12 +20,14 @@
  * - Data loss: `Vouching` detects that this replica's disk has been rolled back, and `LineageGuard`
  *   detects that two replicas have different histories. An operator then *refounds* the group from
  *   one log, or *abandons* the group to read what is left.
- * - Timeouts: `Starvation`, `Distance` and `DiskDelay` lengthen them for a slow CPU, network or
- *   disk. `Evacuation` moves the leadership out of drained zones.
+ * - Wrong rows: `Comparison` finds a replica that a majority contradicts, which is then rebuilt.
+ * - Leadership: `Timeouts` adapts to a slow machine. `Evacuation` leaves drained zones.
  */
 
 import { Queue } from '@ringset/base/collections/queue.ts'
 import { assert } from '@ringset/base/errors.ts'
+import { Comparison } from '../comparison/comparison.ts'
+import type { ComparisonStatus } from '../comparison/comparison-api.ts'
 import { Evacuation } from '../evacuation.ts'
 import { LineageGuard } from '../lineage/lineage-guard.ts'
 import { beginsBranch, branchEntry, LocalLineage } from '../lineage/local-lineage.ts'
@@ -34,18 +36,17 @@ import { decodeMembership } from '../membership-codec.ts'
 import { handOverTarget } from '../operator-rules.ts'
 import { Raft } from '../raft.ts'
 import type { RaftStatus, Ready, Refusal } from '../raft-api.ts'
-import type { MembershipTarget } from '../types.ts'
+import { Timeouts } from '../timeouts/timeouts.ts'
 import {
   entryKinds,
   type HardState,
   type LogEntry,
   type Membership,
+  type MembershipTarget,
   type RaftMessage,
   type ReplicaId,
   type Role
 } from '../types.ts'
-import { DiskDelay } from './disk-delay.ts'
-import { Distance } from './distance.ts'
 import { HeldRows } from './held-rows.ts'
 import { MessageGate } from './message-gate.ts'
 import { PendingProposals } from './pending-proposals.ts'
@@ -60,7 +61,6 @@ import type {
 } from './replica-api.ts'
 import { SnapshotReceiver } from './snapshot-receiver.ts'
 import { defaultChunkBytes, SnapshotSender } from './snapshot-sender.ts'
-import { Starvation } from './starvation.ts'
 import type { ReadPlan, StateMachine } from './state-machine.ts'
 import type { ReplicaStore, RowPage, RowRange, SnapshotSource } from './store.ts'
 import { TickGrid } from './tick-grid.ts'
@@ -96,6 +96,7 @@ class Replica implements ReplicaApi {
   readonly #guard: LineageGuard
   readonly #gate: MessageGate
   readonly #evacuation: Evacuation
+  readonly #comparison: Comparison
 
   #role: Role = 'follower'
   #leader: ReplicaId = 0
@@ -106,9 +107,7 @@ class Replica implements ReplicaApi {
   #quarantined: boolean
   #applied: number
   readonly #grid: TickGrid
-  readonly #starvation: Starvation
-  readonly #distance: Distance
-  readonly #diskDelay: DiskDelay
+  readonly #timeouts: Timeouts
 
   readonly #proposals = new PendingProposals()
   readonly #reads = new ReadQueue()
@@ -142,14 +141,7 @@ class Replica implements ReplicaApi {
     this.#applied = applied
     const nowMs = options.clock.nowMs()
     this.#grid = new TickGrid(options.tickMs, options.config.heartbeatTicks, nowMs)
-    const { electionTicks, heartbeatTicks } = options.config
-    const electionMs = options.config.electionTicks * options.tickMs
-    this.#distance = new Distance(electionMs, id => options.roundTripMs?.(id))
-    this.#diskDelay = new DiskDelay(electionMs)
-    this.#starvation = new Starvation(
-      nowMs,
-      ((electionTicks + heartbeatTicks) * options.tickMs) / 2
-    )
+    this.#timeouts = new Timeouts(options, nowMs)
     this.#rows = new HeldRows(store, nowMs, applied, wake, checkpoints)
     const joins = bootstrap.learners.includes(options.config.id)
     // A learner without data ignores its stored membership, which may be left from a start with
@@ -167,6 +159,7 @@ class Replica implements ReplicaApi {
       ...ports,
       chunkBytes: peer => Math.min(chunkBytes, options.windowBytes?.(peer) ?? chunkBytes),
       term: () => this.#term,
+      maySend: () => !this.#comparison.isOutvoted,
       whenStored: read => this.#rows.whenStored(read),
       match: peer => this.#raft.status().progress.find(({ id }) => id === peer)?.match ?? 0,
       onEnd: (peer, ok, index) => this.#raft.reportSnapshot(peer, ok, index)
@@ -187,6 +180,15 @@ class Replica implements ReplicaApi {
       }
     })
     this.#trimmer = new LogTrimmer(trim, options.spareBytes, checkpoints?.intervalShare)
+    this.#comparison = new Comparison({
+      ...options,
+      rows: this.#rows,
+      send,
+      raft: () => this.#raft,
+      vouching: this.#vouching,
+      setTrusted: isTrusted => this.#setTrusted(isTrusted),
+      discardLog: leader => this.#discardLog('outvoted_rows_discarded', leader)
+    })
   }
 
   #createCore(hardState: HardState, membership: Membership): Raft {
@@ -220,15 +222,17 @@ class Replica implements ReplicaApi {
         this.#vouching.forgetPeers()
         this.#vouching.awaitHealing()
       },
-      onYield: leader => this.#discardLog(leader)
+      onYield: leader => {
+        if (this.#replacesLog || this.#appending > 0) return
+        this.#discardLog('idle_history_discarded', leader)
+      }
     })
   }
 
   /** Discards the log as if the disk were empty, but keeps the term and vote. */
-  #discardLog(leader: ReplicaId): void {
-    if (this.#replacesLog || this.#appending > 0) return
+  #discardLog(event: string, leader: ReplicaId): void {
     const { bootstrap, log } = this.#options
-    log.warn('idle_history_discarded', { leader, lastIndex: this.#lineage.lastIndex })
+    log.warn(event, { leader, lastIndex: this.#lineage.lastIndex })
     this.#vouching.awaitHealing()
     this.#receiver.installEmpty(bootstrap, hardState => {
       this.#unwrittenMembership = undefined
@@ -254,15 +258,16 @@ class Replica implements ReplicaApi {
       membership,
       members: () => this.#raft.status().membership,
       acknowledged: peer => this.#raft.acknowledged(peer),
-      trust: () => {
-        this.#quarantined = false
-        this.#raft.trust()
-      },
-      distrust: () => {
-        this.#quarantined = true
-        this.#raft.distrust()
-      }
+      trust: () => this.#setTrusted(true),
+      distrust: () => this.#setTrusted(false)
     })
+  }
+
+  #setTrusted(isTrusted: boolean): void {
+    this.#quarantined = !isTrusted
+    this.#comparison.skipLog()
+    if (isTrusted) this.#raft.trust()
+    else this.#raft.distrust()
   }
 
   leading(): boolean {
@@ -290,9 +295,17 @@ class Replica implements ReplicaApi {
   }
 
   stability(): Stability {
-    const { recentElections, factor } = this.#starvation
+    const { recentElections, factor } = this.#timeouts.starvation
     const isAlone = this.#raft.status().membership.voters.length === 1
     return { recentElections, timeoutFactor: isAlone ? 1 : factor }
+  }
+
+  comparison(): ComparisonStatus {
+    return this.#comparison.status()
+  }
+
+  compare(pass?: number): number | undefined {
+    return this.#comparison.request(pass)
   }
 
   getRow(key: string): Buffer | undefined {
@@ -320,7 +333,8 @@ class Replica implements ReplicaApi {
   }
 
   openSnapshot(done: (source: SnapshotSource | undefined) => void, isLocal = false): void {
-    const mayOpen = (): boolean => this.#serving || (isLocal && !this.#receiver.finishing)
+    const mayOpen = (): boolean =>
+      isLocal ? !this.#receiver.finishing : this.#serving && !this.#comparison.isOutvoted
     this.#rows.whenStored(() => done(mayOpen() ? this.#store.openSnapshot() : undefined))
     this.#writeRows()
   }
@@ -339,7 +353,7 @@ class Replica implements ReplicaApi {
   }
 
   roundTripMs(): number {
-    return this.#distance.roundTripMs
+    return this.#timeouts.distance.roundTripMs
   }
 
   appending(): boolean {
@@ -424,6 +438,7 @@ class Replica implements ReplicaApi {
     this.#applyQueue = new Queue()
     this.#machine.reset()
     this.#trimmer.reset(index)
+    this.#comparison.load()
   }
 
   /** Whether the replica is currently withdrawn from its group. */
@@ -446,7 +461,7 @@ class Replica implements ReplicaApi {
       this.#sender.onAnswer(message)
       return
     }
-    if (this.#receiver.finishing) return
+    if (this.#receiver.finishing || this.#comparison.takes(message)) return
     this.#raft.lateTicks = this.#grid.behind(this.#options.clock.nowMs())
     const rule = this.#raft.step(message)
     if (rule !== undefined) {
@@ -467,38 +482,21 @@ class Replica implements ReplicaApi {
     if (this.#isWithdrawn || this.#replacesLog) return
     this.#gate.tick()
     const damaged = this.#options.damaged?.() === true
-    this.#raft.damaged = damaged
+    this.#raft.damaged = damaged || this.#comparison.needsRebuild
     const { config, isDrained } = this.#options
-    const isReluctant = damaged || this.#options.reluctant?.() === true
+    const isReluctant =
+      damaged || this.#comparison.isOutvoted || this.#options.reluctant?.() === true
     this.#raft.reluctant = isReluctant || isDrained?.(config.id) === true
     this.#raft.lateTicks = 0
     this.#evacuation.tick(nowMs, this.#leader, isReluctant)
-    this.#starvation.tick(nowMs)
-    const distance = this.#distance
-    if (nowMs >= distance.checkAtMs) this.#checkDistance(nowMs)
-    // A slow disk or a drained zone does not lengthen a leader's timeouts: the leader must notice
-    // quickly that it should transfer leadership.
-    const isLeader = this.#role === 'leader'
-    const ofDisk = isLeader ? 1 : this.#diskDelay.factor
-    const ofZone = isLeader ? 1 : this.#evacuation.timeoutFactor
-    this.#raft.timeoutFactor = ofZone * Math.max(this.#starvation.factor, distance.factor, ofDisk)
+    this.#timeouts.tick(nowMs, this.#raft, this.#role === 'leader', this.#evacuation.timeoutFactor)
     const { windowBytes } = this.#options
     if (this.#role === 'leader' && windowBytes !== undefined) this.#raft.setWindows(windowBytes)
     const ticks = this.#grid.advance(nowMs, heartbeatDue => this.#raft.tick(heartbeatDue))
     if (ticks === 0) return
     this.#sender.tick()
     this.#vouching.tick(ticks)
-  }
-
-  /**
-   * Adapts the timeouts to the network. Only the queueing delays to the leader and to the fastest
-   * majority count, so that one congested link does not delay a failover among the others.
-   */
-  #checkDistance(nowMs: number): void {
-    const { voters } = this.#raft.status().membership
-    const queueOf = (id: ReplicaId): number => this.#options.queueMs?.(id) ?? 0
-    const ofMajority = voters.map(queueOf).sort((a, b) => a - b)[voters.length >> 1] ?? 0
-    this.#distance.check(nowMs, voters, Math.max(ofMajority, queueOf(this.#leader)))
+    this.#comparison.tick(nowMs)
   }
 
   ticksToNext(): number {
@@ -514,6 +512,7 @@ class Replica implements ReplicaApi {
    */
   #heal(): void {
     this.#quarantined = false
+    this.#comparison.skipLog()
     this.#gate.close()
     this.#options.log.info('replica_healed', { applied: this.#applied })
     this.#store.write({ healed: true, standing: this.#vouching.healed(), sync: true }, () => {
@@ -534,7 +533,7 @@ class Replica implements ReplicaApi {
     this.#raft.lateTicks = this.#grid.behind(this.#options.clock.nowMs())
     const others = this.#raft.status().membership.voters.filter(voter => voter !== id)
     const rank = this.#evacuation.rankAmong(others)
-    this.#raft.forgetLeader(this.#grid.staggerTicks(rank, this.#distance.roundTripMs))
+    this.#raft.forgetLeader(this.#grid.staggerTicks(rank, this.roundTripMs()))
   }
 
   flush(): void {
@@ -596,7 +595,7 @@ class Replica implements ReplicaApi {
     const startedMs = clock.nowMs()
     this.#store.write({ hardState, truncateFrom, entries, sync }, () => {
       this.#appending--
-      if (sync) this.#diskDelay.synced(clock.nowMs() - startedMs)
+      if (sync) this.#timeouts.diskDelay.synced(clock.nowMs() - startedMs)
       const { term, lastTerm, lastIndex } = append.ack
       this.#vouching.reached(term, lastTerm, lastIndex)
       raft.appended(append.ack)
@@ -618,7 +617,7 @@ class Replica implements ReplicaApi {
 
   #onRoleChange(change: { role: Role; leader: ReplicaId; term: number }): void {
     const ledBefore = this.#role === 'leader' && this.#term === change.term
-    if (change.term !== this.#term) this.#starvation.termChanged()
+    if (change.term !== this.#term) this.#timeouts.starvation.termChanged()
     this.#role = change.role
     this.#leader = change.leader
     this.#term = change.term
@@ -632,6 +631,7 @@ class Replica implements ReplicaApi {
   #setServing(serving: boolean): void {
     if (this.#serving === serving) return
     this.#serving = serving
+    this.#comparison.setLeading(serving)
     this.#options.onLeadership?.(serving)
   }
 
@@ -660,6 +660,8 @@ class Replica implements ReplicaApi {
     } else if (entry.kind === entryKinds.config) {
       this.#unwrittenMembership = decodeMembership(entry.data)
       this.#raft.applied(entry.index, this.#unwrittenMembership)
+    } else if (entry.kind === entryKinds.compare) {
+      this.#comparison.apply(entry)
     } else if (beginsBranch(entry)) {
       this.#lineage.apply(entry, this.#rows)
       this.#guard.review()

@@ -10,6 +10,8 @@ interface SenderPorts {
   readonly log: Log
   chunkBytes(peer: ReplicaId): number
   term(): number
+  /** False while this replica's rows must not spread. Streams then fail, and are tried again. */
+  maySend(): boolean
   /** Calls `read` when a snapshot can be opened (see `HeldRows.whenStored`). */
   whenStored(read: () => void): void
   /** The index up to which a follower is known to have the log. */
@@ -87,6 +89,10 @@ export class SnapshotSender {
 
   start(peer: ReplicaId): void {
     if (this.#streams.has(peer)) return
+    if (!this.#ports.maySend()) {
+      this.#ports.onEnd(peer, false, 0)
+      return
+    }
     this.#wanted.add(peer)
     this.#ports.whenStored(() => {
       if (this.#wanted.delete(peer)) this.#open(peer)
@@ -122,6 +128,7 @@ export class SnapshotSender {
     stream.data = undefined
     stream.source.next(this.#ports.chunkBytes(peer), ({ data, last }) => {
       if (this.#streams.get(peer) !== stream) return
+      if (!this.#ports.maySend()) return this.#end(peer, stream, false, 0)
       stream.chunk += 1
       stream.crc = crc32(data, stream.crc)
       stream.sizeBytes += data.length

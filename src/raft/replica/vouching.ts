@@ -129,6 +129,10 @@ export class Vouching {
     return this.#standing
   }
 
+  get incarnation(): number {
+    return this.#incarnation
+  }
+
   /** Whether this replica may have forgotten a vote or a term: see `readForPeer`. */
   get amnesiac(): boolean {
     return !this.#member || this.#standing === 'returning'

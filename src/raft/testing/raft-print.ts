@@ -60,6 +60,8 @@ function printBody(message: RaftMessage): string {
       )
     case 'snapshotAnswer':
       return message.installed ? ` installed=${message.index}` : ` next=${message.nextChunk}`
+    case 'compareAnswer':
+    case 'compareAgain':
     case 'lineage':
     case 'timeoutNow':
       return ''

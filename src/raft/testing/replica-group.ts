@@ -1,7 +1,9 @@
+import { createHash } from 'node:crypto'
 import { crc32 } from '@ringset/base/crc32.ts'
 import { noMetrics, silentLog } from '@ringset/base/ports.ts'
 import { Prng } from '@ringset/base/prng.ts'
 import { decodeRaftMessage, encodeRaftMessage } from '../codec.ts'
+import type { Difference } from '../comparison/comparison-api.ts'
 import type { RaftConfig, Refusal } from '../raft-api.ts'
 import { createReplica } from '../replica/replica.ts'
 import type { ProposeOutcome, ReplicaApi } from '../replica/replica-api.ts'
@@ -78,6 +80,8 @@ interface GroupOptions {
   readonly down?: readonly number[]
   /** The first voters; the others of the three replicas join. Default: all three. */
   readonly founders?: readonly number[]
+  /** The period of the comparison of rows. Default: only on request. */
+  readonly compareMs?: number
 }
 
 /**
@@ -92,6 +96,10 @@ export class ReplicaGroup {
   readonly reluctant = new Set<number>()
   /** Replicas with damaged files. */
   readonly damaged = new Set<number>()
+  /** The differing rows that the leaders have kept. */
+  readonly kept: Difference[] = []
+  /** Whether leaders fail to keep differing rows. */
+  isFull = false
   /** Returns true to drop a message. */
   lose: (message: RaftMessage) => boolean = () => false
   /** May replace a message. */
@@ -156,6 +164,16 @@ export class ReplicaGroup {
       trim,
       reluctant: () => this.reluctant.has(id),
       damaged: () => this.damaged.has(id),
+      comparison: {
+        periodMs: () => this.#options.compareMs ?? 0,
+        isEnabled: () => true,
+        hash: data => createHash('sha256').update(data).digest(),
+        keep: (difference, done) => {
+          if (!this.isFull) this.kept.push(difference)
+          node.disk.group('g').write({ sync: true }, () => done(!this.isFull))
+        },
+        rangeBytes: 256
+      },
       send: message => this.#send(message),
       wake: () => {}
     })

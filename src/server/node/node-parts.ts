@@ -11,6 +11,7 @@ import type { GuaranteeWatch } from './guarantees/guarantee-watch.ts'
 import type { DiskForecast } from './guards/disk-forecast.ts'
 import type { DiskGuard } from './guards/disk-guard.ts'
 import type { IsolationGuard } from './guards/isolation-guard.ts'
+import type { KeptRows } from './guards/kept-rows.ts'
 import type { ShortageGuard } from './guards/shortage-guard.ts'
 import type { LiveSettings } from './live-settings.ts'
 import type { NodeSecrets } from './node-secrets.ts'
@@ -37,6 +38,7 @@ export interface NodeParts {
   readonly runner: RoleRunner
   readonly disk: DiskGuard
   readonly forecast: DiskForecast
+  readonly keptRows: KeptRows
   readonly shortages: ShortageGuard
   readonly isolation: IsolationGuard
   readonly promises: GuaranteeWatch

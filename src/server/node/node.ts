@@ -50,6 +50,7 @@ import type { CheckRepository } from './guarantees/repository-watch.ts'
 import { DiskForecast } from './guards/disk-forecast.ts'
 import { DiskGuard } from './guards/disk-guard.ts'
 import { IsolationGuard } from './guards/isolation-guard.ts'
+import { KeptRows } from './guards/kept-rows.ts'
 import { LagGuard, lagGuardOptions, type ProcessLoad } from './guards/lag-guard.ts'
 import { RepairGuard } from './guards/repair-guard.ts'
 import { retainedBytes } from './guards/retained-bytes.ts'
@@ -233,6 +234,7 @@ export class Node implements RunningNode {
       runner: this.#runner,
       disk: this.#guardDisk(config, clock),
       forecast: this.#forecastDisk(config, clock),
+      keptRows: new KeptRows(this.#folder, () => this.#parts),
       shortages: this.#guardShortages(),
       isolation: new IsolationGuard(this.#network, hostPort(node.host, node.peerPort), log),
       promises: this.#watchGuarantees(settings, node, clock),
@@ -497,6 +499,7 @@ export class Node implements RunningNode {
       if (++checks % idleDiskChecks !== 0 && this.#runner.isIdle && !this.#parts.disk.low) return
       void this.#parts.disk.check()
       void rotation.check()
+      void this.#parts.keptRows.prune()
     })
   }
 

@@ -8,6 +8,7 @@
  * through `RoleRunner`, which flushes it afterwards. Client ports stay closed until `listen`.
  */
 
+import { createHash } from 'node:crypto'
 import { availableParallelism } from 'node:os'
 import type { Duplex } from 'node:stream'
 import type { Arbiter } from '@ringset/arbiter'
@@ -47,6 +48,7 @@ import {
 } from '@ringset/raft'
 import type { Database, MeasuredStore } from '@ringset/raft/storage'
 import type { Router } from '@ringset/router'
+import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
 import { isDrainedReplica } from '@ringset/routing-table/zones.ts'
 import {
   defaultTransferLimits,
@@ -589,6 +591,15 @@ class RoleBuilder implements NodeRoles {
       queueMs: id => network.queueMs(`${group}/${id}`),
       windowBytes: id => network.windowBytes(`${group}/${id}`),
       damaged: () => this.#database.damage() !== undefined,
+      comparison: {
+        periodMs: () => config.storage.compareMs,
+        isEnabled: () => hasLevel(keeper.view().table, featureLevels.comparedReplicas),
+        hash: data => createHash('sha256').update(data).digest(),
+        keep: (difference, done) =>
+          void this.#parts.keptRows
+            .keep(self.endpoint.startsWith('router/') ? `set-${setId}` : 'arbiters', difference)
+            .then(isKept => runner.run(self.role(), () => done(isKept)))
+      },
       spareBytes: () => disk.spareBytes,
       wake: () => runner.wake(self.role())
     })

@@ -14,6 +14,7 @@ export const coveragePoints = [
   'message repeated late',
   'writes lost with a process',
   'snapshot installed',
+  'replicas compared',
   'snapshot sent while the log is trimmed',
   'install interrupted by a crash',
   'install resumed',

@@ -24,6 +24,7 @@ const simplifications: readonly Partial<Swarm>[] = [
   { tiny: false },
   { lasting: false },
   { snapshotChunkBytes: 128 * 1024 },
+  { compareMs: 0 },
   { drift: 0 },
   { diskSpikes: 0 },
   { trailingEntries: 10_000 },

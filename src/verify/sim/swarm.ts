@@ -90,6 +90,8 @@ export interface Swarm extends ClusterShape {
   readonly cpuWait: number
   readonly trailingEntries: number
   readonly snapshotChunkBytes: number
+  /** The interval at which replicas compare their rows, or 0 for never. */
+  readonly compareMs: number
   readonly heartbeatMaxMs: number
   readonly transferLeaseMs: number
   /** Whether the routers use very small batches, windows, pages and caches. */
@@ -346,6 +348,7 @@ function sometimes(kind: FaultKind, random: Random, timesMs: number[]): Swarm['f
 function drawFeatures(seed: number) {
   return {
     pushLoss: 0,
+    compareMs: pick(new Prng(seed, 'comparisons'), [0, 0, 300, 2_000]),
     frozen: new Prng(seed, 'frozen').below(2) === 0,
     detours: new Prng(seed, 'detours').below(2) === 0,
     lookups: new Prng(seed, 'lookups').below(2) === 0,

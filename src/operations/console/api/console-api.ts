@@ -11,7 +11,7 @@ import type {
   HandlerView,
   RelayView,
   SinkView
-} from '@ringset/server/services/control/service-views.ts'
+} from '@ringset/server/services/control/views/service-views.ts'
 import type { DiskOutlook, Finding } from '@ringset/server/services/health/finding.ts'
 import type { Action, ApiAction, Fault, Issue } from './actions.ts'
 

@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib'
 import { getU32, putU32, putU48 } from '@ringset/base/bytes.ts'
-import type { EntryKind, LogEntry } from '../../types.ts'
+import { type EntryKind, entryKinds, type LogEntry } from '../../types.ts'
 import { Scratch } from '../rows/scratch.ts'
 
 /**
@@ -12,7 +12,7 @@ const format = 1
 const headerBytes = 15
 const entryHeaderBytes = 11
 const trailerBytes = 4
-const maxKind = 2
+const maxKind = Math.max(...Object.values(entryKinds))
 
 const scratch = new Scratch()
 

@@ -243,6 +243,12 @@ export const storage = z.strictObject({
     about:
       'Interval at which the checksums of all database files are verified. Damage is repaired from other replicas. 0 disables verification.',
     tradeOff: 'A lower value finds damage sooner, but reads more from the disk.'
+  }),
+  compareMs: milliseconds({
+    range: { initial: 86_400_000, min: 0, max: 31_536_000_000 },
+    about:
+      'Interval at which the replicas of each group compare all their rows. A replica that a majority contradicts is rebuilt. 0 compares only on request.',
+    tradeOff: 'A lower value finds a wrong row sooner, but reads more from the disks.'
   })
 })
 

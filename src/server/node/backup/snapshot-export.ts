@@ -79,6 +79,10 @@ export class SnapshotExport {
   read(number: number): Promise<Chunk> {
     const source = this.#source
     this.#idle.refresh()
+    const { replica, localStore } = this.#group
+    if (localStore === undefined && replica.comparison().isOutvoted) {
+      throw interrupted('a majority of the replicas contradicts this one')
+    }
     if (this.#newest?.number === number) return this.#newest.chunk
     if (source === undefined || this.#reading || number !== (this.#newest?.number ?? -1) + 1) {
       throw new RingsetError('USAGE', 'chunks must be read one at a time, in order')

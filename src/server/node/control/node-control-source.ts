@@ -3,6 +3,7 @@ import { pause } from '@ringset/base/wait.ts'
 import { checkUid } from '@ringset/protocol/session.ts'
 import type { Database } from '@ringset/raft/storage'
 import { explainRoute } from '@ringset/routing-table/explain-route.ts'
+import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
 import { readCredential } from '#config/secrets.ts'
 import { ClusterControl } from '#services/control/cluster-control.ts'
 import { type ControlSource, changeOf, memberChanges } from '#services/control/control-source.ts'
@@ -80,9 +81,7 @@ export function nodeControlSource(
     ...archiveCalls(parts, routes),
     ...eventCalls(parts, routes, exports),
     ...stopCalls(guard, steering),
-    transferLeadership: async ({ set, to }) => operatorOf(parts, roles, set).handOver(to),
-    changeReplica: async ({ set, replica, change }) =>
-      operatorOf(parts, roles, set).change(changeOf(memberChanges, change), replica),
+    ...groupCalls(parts, roles),
     drainTransfer: async command => ({ changed: drains.drain(command) }),
     undrainTransfer: async command => drains.undrain(command),
     drainZone: async ({ zone, nodes }) => ({
@@ -169,6 +168,24 @@ function stopCalls(
 }
 
 /** @param set the set id, or an empty string for the arbiter group. */
+/** The calls to the leader of one Raft group. */
+function groupCalls(
+  parts: NodeParts,
+  roles: NodeRoles
+): Pick<ControlSource, 'transferLeadership' | 'compareReplicas' | 'changeReplica'> {
+  return {
+    transferLeadership: async ({ set, to }) => operatorOf(parts, roles, set).handOver(to),
+    compareReplicas: async ({ set, pass }) => {
+      if (!hasLevel(parts.keeper.view().table, featureLevels.comparedReplicas)) {
+        throw new RingsetError('FEATURE_DISABLED', 'comparing replicas needs cluster version 5.0')
+      }
+      return operatorOf(parts, roles, set).compare(pass)
+    },
+    changeReplica: async ({ set, replica, change }) =>
+      operatorOf(parts, roles, set).change(changeOf(memberChanges, change), replica)
+  }
+}
+
 function operatorOf(
   { clock, runner }: NodeParts,
   roles: NodeRoles,

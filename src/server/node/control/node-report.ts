@@ -1,10 +1,14 @@
 import { hostPort } from '@ringset/base/host-port.ts'
 import { version } from '@ringset/base/version.ts'
-import type { RaftStatus, ReplicaApi } from '@ringset/raft'
+import type { Pass, RaftStatus, ReplicaApi } from '@ringset/raft'
 import { peekTable } from '@ringset/routing-table/table-codec.ts'
 import { clientPorts, entriesOf, relayAddresses } from '#config/node-ports.ts'
 import { homeZoneOf } from '#config/rules/zone-rules.ts'
-import type { NodeObservation, NodeStatus } from '#services/control/control-source.ts'
+import type {
+  NodeObservation,
+  NodeStatus,
+  ReplicaComparison
+} from '#services/control/control-source.ts'
 import { outcomeMetrics } from '#services/health/outcome-checks.ts'
 import { emptyReport } from '../guarantees/guarantee-watch.ts'
 import { handlerStatus } from '../monitor/handler-metrics.ts'
@@ -235,6 +239,7 @@ export function replicaStatus(
   return {
     ...replica.stability(),
     lineage: { ...lineage, rivals: [...rivals], branches: status.leader === 0 ? branches : [] },
+    comparison: comparisonStatus(replica),
     replica: status.id,
     role: status.role,
     term: status.term,
@@ -255,6 +260,21 @@ export function replicaStatus(
     outgoing: [...status.membership.outgoing],
     membership: membershipOf(status, listed)
   }
+}
+
+export function comparisonStatus(replica: ReplicaApi): ReplicaComparison {
+  const { running, last, lastDiffering, isOverdue } = replica.comparison()
+  return {
+    ...(running && { running: passStatus(running) }),
+    ...(last && { last: passStatus(last) }),
+    ...(lastDiffering && { lastDiffering: passStatus(lastDiffering) }),
+    isOverdue
+  }
+}
+
+/** Leaves out the position of a pass, because the key of a row can name a user. */
+function passStatus({ after, startedMs, outvoted, ...pass }: Pass) {
+  return { ...pass, outvoted: outvoted.map(({ id }) => id) }
 }
 
 /** The membership of a replica, according to its log and the routing table. */

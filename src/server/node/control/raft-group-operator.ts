@@ -12,6 +12,7 @@ import {
   withVoter
 } from '@ringset/raft'
 import type { MemberChange, Members, ResponseOf } from '#services/control/control-source.ts'
+import { comparisonStatus } from './node-report.ts'
 
 /** The result of a leadership transfer. */
 export type HandOver = ResponseOf<'transferLeadership'>
@@ -65,6 +66,13 @@ export class RaftGroupOperator {
       }
       await this.#ports.pause()
     }
+  }
+
+  /** Requests a comparison of the replicas' rows. Throws NOT_LEADER. */
+  compare(requested: number | undefined): ResponseOf<'compareReplicas'> {
+    const pass = this.#replica.compare(requested)
+    if (pass === undefined) throw new RingsetError('NOT_LEADER')
+    return { pass, comparison: comparisonStatus(this.#replica) }
   }
 
   /** Throws the change's validation errors, PROPOSAL_DROPPED if leadership was lost, or TIMEOUT. */

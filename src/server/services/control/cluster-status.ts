@@ -19,14 +19,15 @@ import type {
   ReplicaStatus,
   RouterStatus
 } from './control-source.ts'
-import { handlerStatsViews, handlerViews } from './handler-views.ts'
 import {
   awaitsHealing,
   type StoppedRaftGroup,
   stoppedRaftGroups,
   stoppedText
 } from './histories.ts'
-import type { HandlerStatsView, HandlerView, RelayView, SinkView } from './service-views.ts'
+import { type ComparisonView, comparisonView } from './views/comparison-view.ts'
+import { handlerStatsViews, handlerViews } from './views/handler-views.ts'
+import type { HandlerStatsView, HandlerView, RelayView, SinkView } from './views/service-views.ts'
 
 /**
  * A replica missing more entries than this is lagging. The arbiters' limit is lower, because they
@@ -42,6 +43,8 @@ export interface RaftGroupView {
   /** Whether a membership change is in progress (joint consensus). */
   readonly joint: boolean
   readonly replicas: readonly ReplicaView[]
+  /** The comparisons of the replicas' rows, unless no replica responds. */
+  readonly comparison?: ComparisonView
   /** Set if replicas have rolled back and the group cannot recover automatically. */
   readonly stopped?: {
     readonly cause: StoppedRaftGroup['cause']
@@ -566,12 +569,17 @@ function groupView(
     ({ status, own }) => status.metrics.storage_damaged_files && awaitsHealing(own.raft)
   )
   const damage = 2 * damaged.length >= replicas.length && { isDamaged: true }
+  const [newest] = members.toSorted(
+    (a, b) => (b.own.raft?.applied ?? 0) - (a.own.raft?.applied ?? 0)
+  )
+  const comparison = (raft ?? newest?.own.raft)?.comparison
   return {
     leader: leading?.status.nodeId ?? null,
     term: raft?.term ?? Math.max(0, ...members.map(({ own }) => own.raft?.term ?? 0)),
     commit: raft?.commit ?? 0,
     joint: (raft?.outgoing.length ?? 0) > 0,
     replicas: replicas.sort((a, b) => a.id - b.id),
+    ...(comparison && { comparison: comparisonView(comparison, replicas) }),
     ...(stopped && { stopped: { cause: stopped.cause, text: stoppedText(stopped), ...damage } })
   }
 }

@@ -4,8 +4,8 @@ import { counted } from '@ringset/base/counted.ts'
 import type { HandlerOutcome } from '@ringset/protocol/handlers/handler-outcomes.ts'
 import { serviceOfHandler } from '@ringset/routing-table/handlers/rejected-versions.ts'
 import type { ClusterSample } from '../control/cluster-control.ts'
-import { handlerStatsViews, handlerViews } from '../control/handler-views.ts'
-import type { HandlerStatsView } from '../control/service-views.ts'
+import { handlerStatsViews, handlerViews } from '../control/views/handler-views.ts'
+import type { HandlerStatsView } from '../control/views/service-views.ts'
 import { type Case, type CheckBody, type Facts, topic } from './check.ts'
 
 /**

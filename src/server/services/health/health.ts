@@ -14,6 +14,7 @@ import { availabilityChecks } from './availability-checks.ts'
 import { cacheChecks } from './cache-checks.ts'
 import type { Check, Facts } from './check.ts'
 import { clientChecks } from './client-checks.ts'
+import { comparisonChecks } from './comparison-checks.ts'
 import { dataChecks } from './data-checks.ts'
 import type { Finding, Impact } from './finding.ts'
 import { guaranteeChecks } from './guarantee-checks.ts'
@@ -27,6 +28,7 @@ import { timeChecks } from './time-checks.ts'
 /** The checks of the cluster itself, excluding its deployment and its dependencies. */
 export const clusterChecks: readonly Check[] = [
   ...dataChecks,
+  ...comparisonChecks,
   ...availabilityChecks,
   ...resourceChecks,
   ...cacheChecks,

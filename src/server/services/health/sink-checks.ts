@@ -1,5 +1,5 @@
 import { counted } from '@ringset/base/counted.ts'
-import type { SinkView } from '../control/service-views.ts'
+import type { SinkView } from '../control/views/service-views.ts'
 import { type Check, type CheckBody, ofCluster, topic } from './check.ts'
 
 /**

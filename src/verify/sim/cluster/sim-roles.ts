@@ -1,4 +1,5 @@
 import { Arbiter } from '@ringset/arbiter'
+import { crc32 } from '@ringset/base/crc32.ts'
 import { Prng } from '@ringset/base/prng.ts'
 import { defaultLogicLimits, Logic } from '@ringset/logic'
 import {
@@ -17,6 +18,7 @@ import {
   type StateMachine
 } from '@ringset/raft'
 import { defaultRouterLimits, Router } from '@ringset/router'
+import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
 import { isDrainedReplica } from '@ringset/routing-table/zones.ts'
 import {
   type defaultBalanceSettings,
@@ -308,6 +310,16 @@ function replica(
       metrics: world.metrics,
       trim: { trailingEntries: world.swarm.trailingEntries, trailingBytes },
       snapshotChunkBytes: world.swarm.snapshotChunkBytes,
+      comparison: {
+        periodMs: () => world.swarm.compareMs,
+        isEnabled: () => hasLevel(process.keeper.view().table, featureLevels.comparedReplicas),
+        hash: data => Buffer.from(`${crc32(data)}`),
+        keep: (difference, done) => {
+          replicaWatch.differs(difference, site)
+          process.soon(() => done(true))
+        },
+        rangeBytes: 8 * world.swarm.snapshotChunkBytes
+      },
       isDrained: id =>
         isDrainedReplica(
           process.keeper.view().table,

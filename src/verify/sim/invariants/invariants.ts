@@ -121,6 +121,9 @@ export class Invariants {
     this.#order.delete(group)
   }
 
+  /** The keys of the rows that a script has falsified on some replica. */
+  readonly falsified = new Set<string>()
+
   get elections(): number {
     return this.#leaders.size
   }
@@ -130,7 +133,9 @@ export class Invariants {
     const marks = life.of(group)
     const { term, commit, applied, lastIndex } = status
     // After a fork, a replica may discard an idle branch. `TimeTravel` checks what it has lost.
-    if (this.mayFork && status.quarantined) marks.commit = marks.applied = 0
+    // A replica with falsified rows discards everything.
+    const mayDiscard = this.mayFork || this.falsified.size > 0
+    if (mayDiscard && status.quarantined) marks.commit = marks.applied = 0
     if (term < marks.term || commit < marks.commit || applied < marks.applied) {
       const now = `term ${term}, commit ${commit}, applied ${applied}`
       throw new SimFailure(

@@ -1,6 +1,6 @@
 import { getOrInsert } from '@ringset/base/collections/lookup.ts'
 import { crc32 } from '@ringset/base/crc32.ts'
-import type { RaftMessage, ReplicaApi, ReplicaId, ReplicaStore } from '@ringset/raft'
+import type { Difference, RaftMessage, ReplicaApi, ReplicaId, ReplicaStore } from '@ringset/raft'
 import type { ClusterContext, SimProcess } from '../cluster/sim-process.ts'
 import type { Site } from '../tampering.ts'
 import { type Effect, SimFailure } from './invariants.ts'
@@ -76,6 +76,7 @@ export class ReplicaWatch {
     else if (event === 'replica_behind_itself') marks.hit('older copy of a replica noticed')
     else if (event === 'set_fenced') this.#judgeFence(facts)
     else if (event === 'histories_diverged') this.#judgeFence(facts)
+    else if (event === 'replicas_compared') marks.hit('replicas compared')
     else if (event === 'set_resumed') marks.hit('set resumed')
     else if (event === 'session_diverged') marks.hit('conflicting copy dropped')
     else if (event === 'transfer_cut_off') marks.hit('gateway left as it was cut off')
@@ -90,6 +91,14 @@ export class ReplicaWatch {
       this.#installing.delete(process)
       marks.hit('snapshot installed')
     }
+  }
+
+  /** Checks that a comparison of the replicas reports only rows that were falsified. */
+  differs({ index, rows }: Difference, { group }: Site): void {
+    const wrong = rows.find(({ key }) => !this.#world.invariants.falsified.has(key))
+    if (wrong === undefined) return
+    const text = `the replicas of ${group} report that ${JSON.stringify(wrong.key)} differs at ${index}`
+    throw new SimFailure('rows', text)
   }
 
   #judgeFence(facts: { setId?: string }): void {

@@ -4,8 +4,8 @@ import { InstanceChoice } from '@ringset/routing-table/handlers/instance-choice.
 import { isRejected } from '@ringset/routing-table/handlers/rejected-versions.ts'
 import type { CanaryRule, StableVersion } from '@ringset/routing-table/table.ts'
 import { poolIdOf } from '@ringset/routing-table/table-rules.ts'
-import type { ClusterSample } from './cluster-control.ts'
-import type { NodeStatus } from './control-source.ts'
+import type { ClusterSample } from '../cluster-control.ts'
+import type { NodeStatus } from '../control-source.ts'
 import type { HandlerStatsView, HandlerView } from './service-views.ts'
 
 type Sample = Pick<ClusterSample, 'nodes' | 'table'>

@@ -1,0 +1,280 @@
+import type { Clock, Log } from '@ringset/base/ports.ts'
+import type { RaftStatus } from '../raft-api.ts'
+import { encodeRow } from '../replica/row-format.ts'
+import type { ReplicaStore } from '../replica/store.ts'
+import type { MessageOf, ReplicaId } from '../types.ts'
+import type { ComparisonOptions, DifferingRow, Pass, Passes } from './comparison-api.ts'
+import { decodeRows, entryFormat, type Question } from './comparison-codec.ts'
+import { compareKeys, endOfKeys } from './range-view.ts'
+import { differingRows } from './verdict.ts'
+
+export interface PassLeaderPorts {
+  readonly options: ComparisonOptions
+  readonly rangeBytes: number
+  readonly store: ReplicaStore
+  readonly clock: Clock
+  readonly log: Log
+  /** When the replica started, by `clock.nowMs`. */
+  readonly startedMs: number
+  status(): RaftStatus
+  /** Proposes a `compare` entry. Returns its index, or undefined if it was refused. */
+  propose(data: Buffer): number | undefined
+}
+
+type Answer = MessageOf<'compareAnswer'>
+
+/** One question, from its proposal to the last answer. */
+interface Round {
+  readonly question: Question
+  /** Undefined if the proposal was refused. */
+  readonly index: number | undefined
+  readonly answers: Map<ReplicaId, Answer>
+  /** The number of earlier attempts, which have timed out. */
+  readonly retries: number
+  readonly deadlineMs: number
+}
+
+/** The timeout doubles with each retry, so a silent replica is left out after 31 seconds. */
+const firstTimeoutMs = 1_000
+const retriesMax = 4
+/**
+ * The pause between two ranges at the start of a pass, as a share of the period: half a second for
+ * a day. It halves `halvingsPerPeriod` times in a period, so that a small database is read slowly,
+ * and a large one still ends in time, without an estimate of its size.
+ */
+const firstRestShare = 1 / 172_800
+const halvingsPerPeriod = 10
+/** A pass that is due waits this share of the period after the start of the process. */
+const startShare = 1 / 144
+/** A replica that was absent gets another pass after this share of the period. */
+const missedShare = 1 / 24
+
+/** Leads the passes of a group for one term. One range is compared at a time. */
+export class PassLeader {
+  readonly #ports: PassLeaderPorts
+  /** The state that the next entry stores. */
+  #passes: Passes
+  /** Whether the end of a pass has yet to be proposed. */
+  #hasEnded = false
+  #round: Round | undefined
+  #lastIndex = 0
+  /** Whether a read of the store, or the host's `keep`, is in progress. */
+  #isBusy = false
+  #isStopped = false
+  #restUntilMs = 0
+  /** The passes up to this number were requested, and so run without pauses. */
+  #requested = 0
+  #isFollowUpWanted = false
+  /** The members that are not waited for, until they answer in time again. */
+  readonly #silent = new Set<ReplicaId>()
+
+  constructor(ports: PassLeaderPorts, passes: Passes) {
+    this.#ports = ports
+    this.#passes = passes
+  }
+
+  stop(): void {
+    this.#isStopped = true
+  }
+
+  /** See `ReplicaApi.compare`. */
+  request(number?: number): number {
+    const next = ((this.#passes.running ?? this.#passes.last)?.number ?? 0) + 1
+    const wanted = Math.min(number ?? next, next)
+    this.#requested = Math.max(this.#requested, wanted)
+    this.#restUntilMs = 0
+    return wanted
+  }
+
+  /** Notes that a replica was rebuilt since the pass `number`, or has missed a part of it. */
+  followUp(number: number): void {
+    const { running, last } = this.#passes
+    if (running === undefined && last?.number === number) this.#isFollowUpWanted = true
+  }
+
+  tick(nowMs: number): void {
+    if (this.#round !== undefined) {
+      if (nowMs >= this.#round.deadlineMs) this.#onTimeout(this.#round)
+    } else if (this.#hasEnded) this.#proposeEnd()
+    else if (!this.#isBusy && nowMs >= this.#restUntilMs) {
+      if (this.#passes.running === undefined && this.#isDue(nowMs)) this.#beginPass()
+      if (this.#passes.running !== undefined) this.#beginRange(this.#passes.running.after)
+    }
+  }
+
+  onAnswer(answer: Answer): void {
+    if (answer.index >= this.#lastIndex) this.#silent.delete(answer.from)
+    const round = this.#round
+    if (round?.index !== answer.index || !this.#members().includes(answer.from)) return
+    round.answers.set(answer.from, answer)
+    if (this.#awaited(round).length === 0) this.#judge(round)
+  }
+
+  #isDue(nowMs: number): boolean {
+    const { options, clock, startedMs } = this.#ports
+    const { last } = this.#passes
+    const periodMs = options.periodMs()
+    // A time in the future comes from a wrong clock, and must not postpone the next pass.
+    const sinceMs = (atMs = 0): number => Math.abs(clock.wallMs() - atMs)
+    const isFollowUp =
+      this.#isFollowUpWanted &&
+      (last!.differingRows > 0 || (periodMs > 0 && sinceMs(last!.endedMs) > missedShare * periodMs))
+    const isScheduled =
+      periodMs > 0 &&
+      (last === undefined || sinceMs(last.startedMs) >= periodMs) &&
+      nowMs - startedMs >= startShare * periodMs
+    if (this.#requested > (last?.number ?? 0)) return options.isEnabled()
+    // A group of one has nothing to compare, unless it has shrunk since a difference was found.
+    const isOpen = last !== undefined && last.differingRows > 0
+    if (!isFollowUp && !isScheduled && !(isOpen && this.#members().length === 1)) return false
+    return options.isEnabled() && (isOpen || this.#members().length > 1)
+  }
+
+  #beginPass(): void {
+    const running: Pass = {
+      number: (this.#passes.last?.number ?? 0) + 1,
+      startedMs: Math.floor(this.#ports.clock.wallMs()),
+      endedMs: 0,
+      after: '',
+      rows: 0,
+      missed: [],
+      differingRows: 0,
+      undecidedRows: 0,
+      outvoted: [],
+      keptBy: []
+    }
+    this.#isFollowUpWanted = false
+    this.#passes = { ...this.#passes, running }
+  }
+
+  /** Chooses the end of the next range from the stored rows, which need not be current. */
+  #beginRange(after: string): void {
+    const { store, rangeBytes } = this.#ports
+    this.#isBusy = true
+    store.readRange({ after, before: endOfKeys, maxBytes: rangeBytes }, ({ rows, more }) => {
+      this.#isBusy = false
+      this.#ask({ after, through: more ? rows.at(-1)![0] : undefined, wantsRows: false })
+    })
+  }
+
+  #ask(question: Question, retries = 0): void {
+    if (this.#isStopped) return
+    const index = this.#ports.propose(encodeRow(entryFormat, { passes: this.#passes, question }))
+    const deadlineMs = this.#ports.clock.nowMs() + firstTimeoutMs * 2 ** retries
+    this.#round = { question, index, answers: new Map(), retries, deadlineMs }
+  }
+
+  #members(): ReplicaId[] {
+    return this.#ports.status().progress.map(({ id }) => id)
+  }
+
+  #awaited({ answers }: Round): ReplicaId[] {
+    return this.#members().filter(id => !answers.has(id) && !this.#silent.has(id))
+  }
+
+  #onTimeout(round: Round): void {
+    const { id: own, progress } = this.#ports.status()
+    // Until this replica has answered, the entry may not even be committed.
+    if (round.answers.has(own)) {
+      const awaited = this.#awaited(round)
+      for (const { id, reachable } of progress) {
+        const isGivenUp = round.retries === retriesMax || (!reachable && this.#isUrgent)
+        if (isGivenUp && awaited.includes(id)) this.#silent.add(id)
+      }
+    }
+    if (round.answers.has(own) && this.#awaited(round).length === 0) this.#judge(round)
+    else this.#ask(round.question, Math.min(round.retries + 1, retriesMax))
+  }
+
+  #judge(round: Round): void {
+    const { question } = round
+    const answers = [...round.answers.values()]
+    const [cut] = answers.flatMap(answer => answer.cut ?? []).sort(compareKeys)
+    this.#round = undefined
+    this.#lastIndex = round.index!
+    if (cut !== undefined) this.#ask({ ...question, through: cut })
+    else if (answers.every(({ data }) => data.equals(answers[0]!.data))) this.#endRange(round)
+    else if (!question.wantsRows) this.#ask({ ...question, wantsRows: true })
+    else this.#keepDifference(round)
+  }
+
+  /** Has the host store the differing rows, and only then records the verdict. */
+  #keepDifference(round: Round): void {
+    const { options, status } = this.#ports
+    const copies = new Map([...round.answers].map(([id, { data }]) => [id, decodeRows(data)]))
+    const rows = differingRows(copies, status().membership)
+    this.#isBusy = true
+    options.keep({ pass: this.#passes.running!.number, index: round.index!, rows }, isKept => {
+      this.#isBusy = false
+      if (this.#isStopped) return
+      this.#recordVerdict(round, rows, isKept)
+      this.#endRange(round)
+    })
+  }
+
+  #recordVerdict({ answers, index }: Round, rows: readonly DifferingRow[], isKept: boolean): void {
+    const pass = this.#passes.running!
+    const losers = [...new Set(rows.flatMap(({ outvoted }) => outvoted))]
+    const undecided = rows.filter(({ outvoted }) => !isKept || outvoted.length === 0).length
+    const running: Pass = {
+      ...pass,
+      differingRows: pass.differingRows + rows.length,
+      undecidedRows: pass.undecidedRows + undecided,
+      outvoted: [
+        ...pass.outvoted.filter(({ id }) => !losers.includes(id)),
+        ...losers.map(id => ({ id, incarnation: answers.get(id)!.incarnation }))
+      ],
+      keptBy: union(pass.keptBy, isKept ? [this.#ports.status().id] : [])
+    }
+    this.#passes = { ...this.#passes, running }
+    const facts = { index: index!, rows: rows.length, undecided, outvoted: losers.join(' ') }
+    this.#ports.log.error('rows_differ', facts)
+  }
+
+  #endRange({ question: { through }, answers }: Round): void {
+    const { clock, options, log } = this.#ports
+    const before = this.#passes.running!
+    const absent = this.#members().filter(id => !answers.has(id))
+    const pass: Pass = {
+      ...before,
+      after: through ?? '',
+      endedMs: through === undefined ? Math.max(Math.floor(clock.wallMs()), 1) : 0,
+      rows: before.rows + Math.max(...[...answers.values()].map(({ rows }) => rows)),
+      missed: union(before.missed, absent)
+    }
+    if (through === undefined) {
+      const lastDiffering = pass.differingRows > 0 ? pass : this.#passes.lastDiffering
+      this.#passes = { running: undefined, last: pass, lastDiffering }
+      this.#silent.clear()
+      const { number, rows, differingRows } = pass
+      log.info('replicas_compared', { pass: number, rows, differingRows })
+      this.#proposeEnd()
+      return
+    }
+    this.#passes = { ...this.#passes, running: pass }
+    if (this.#isUrgent) {
+      this.#beginRange(through)
+      return
+    }
+    const periodMs = options.periodMs()
+    const halvings =
+      (halvingsPerPeriod * Math.abs(clock.wallMs() - pass.startedMs)) / (periodMs || 1)
+    this.#restUntilMs = clock.nowMs() + (firstRestShare * periodMs) / 2 ** halvings
+  }
+
+  #proposeEnd(): void {
+    const data = encodeRow(entryFormat, { passes: this.#passes, question: undefined })
+    this.#hasEnded = this.#ports.propose(data) === undefined
+  }
+
+  /** Whether an operator or a repair waits for the running pass. */
+  get #isUrgent(): boolean {
+    const { running, last } = this.#passes
+    const isRepairing = running!.differingRows > 0 || (last?.outvoted.length ?? 0) > 0
+    return isRepairing || this.#requested >= running!.number
+  }
+}
+
+function union(a: readonly ReplicaId[], b: readonly ReplicaId[]): ReplicaId[] {
+  return [...new Set([...a, ...b])].sort((x, y) => x - y)
+}

@@ -1,0 +1,60 @@
+import fc from 'fast-check'
+import { expect, it } from 'vitest'
+import { HeldRows } from '../replica/held-rows.ts'
+import { MemoryDisk } from '../storage/memory/memory-store.ts'
+import { compareKeys, type RangeView, viewRange } from './range-view.ts'
+
+const key = fc.string({
+  unit: fc.constantFrom('a', 'b', '\0', '\uff5e', '😀'),
+  minLength: 1,
+  maxLength: 3
+})
+const change = fc.tuple(key, fc.option(fc.string({ maxLength: 8 }), { nil: undefined }))
+const byBytes = (a: string, b: string) => Buffer.compare(Buffer.from(a), Buffer.from(b))
+
+it('orders keys as their UTF-8 bytes', () => {
+  fc.assert(fc.property(key, key, (a, b) => Math.sign(compareKeys(a, b)) === byBytes(a, b)))
+})
+
+it('shows the rows as of its call, whether they are stored, being written or held', () => {
+  const changes = fc.array(change, { maxLength: 30 })
+  const phases = fc.tuple(changes, changes, changes, changes)
+  const range = fc.record({ after: key, through: fc.option(key, { nil: undefined }) })
+  fc.assert(
+    fc.property(phases, range, fc.nat(200), ([stored, writing, held, later], range, maxBytes) => {
+      const disk = new MemoryDisk()
+      const store = disk.group('g')
+      const rows = new HeldRows(store, 0, 0, () => {})
+      const model = new Map<string, Buffer>()
+      const apply = (list: typeof stored) => {
+        for (const [key, text] of list) {
+          for (const target of [rows, model]) target.delete(key)
+          if (text === undefined) continue
+          rows.put(key, Buffer.from(text))
+          model.set(key, Buffer.from(text))
+        }
+      }
+      const write = () => rows.write(0, 0, { voters: [1], outgoing: [], learners: [] })
+      apply(stored)
+      write()
+      disk.completeAll()
+      apply(writing)
+      write()
+      apply(held)
+      const expected = [...model].sort(([a], [b]) => byBytes(a, b))
+      let view: RangeView | undefined
+      viewRange({ store, rows }, range, maxBytes, found => (view = found))
+      apply(later)
+      disk.completeAll()
+
+      const end = view!.cut ?? range.through ?? '\u{10ffff}'
+      expect(view!.rows).toEqual(
+        expected
+          .filter(([key]) => byBytes(key, range.after) > 0 && byBytes(key, end) <= 0)
+          .map(([key, value]) => ({ key, value }))
+      )
+      if (view!.cut !== undefined) expect(byBytes(view!.cut, range.after)).toBe(1)
+    }),
+    { numRuns: 500 }
+  )
+})
