@@ -184,6 +184,7 @@ class Run {
     const nemesis = new Nemesis(world, this.#options.faults)
     this.#nemesis = nemesis
     world.kernel.runUntil(faultMs)
+    world.replicaWatch.startsComparisons = false
     nemesis.stop()
     rollback?.run()
     if (rollback instanceof TimeTravel) return

@@ -348,7 +348,7 @@ function sometimes(kind: FaultKind, random: Random, timesMs: number[]): Swarm['f
 function drawFeatures(seed: number) {
   return {
     pushLoss: 0,
-    compareMs: pick(new Prng(seed, 'comparisons'), [0, 0, 300, 2_000]),
+    compareMs: pick(new Prng(seed, 'comparisons'), [0, 0, 1_000, 3_000]),
     frozen: new Prng(seed, 'frozen').below(2) === 0,
     detours: new Prng(seed, 'detours').below(2) === 0,
     lookups: new Prng(seed, 'lookups').below(2) === 0,

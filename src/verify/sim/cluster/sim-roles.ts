@@ -311,7 +311,7 @@ function replica(
       trim: { trailingEntries: world.swarm.trailingEntries, trailingBytes },
       snapshotChunkBytes: world.swarm.snapshotChunkBytes,
       comparison: {
-        periodMs: () => world.swarm.compareMs,
+        periodMs: () => (replicaWatch.startsComparisons ? world.swarm.compareMs : 0),
         isEnabled: () => hasLevel(process.keeper.view().table, featureLevels.comparedReplicas),
         hash: data => Buffer.from(`${crc32(data)}`),
         keep: (difference, done) => {

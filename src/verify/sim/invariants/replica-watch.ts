@@ -25,6 +25,8 @@ const dataLosses = ['wipe', 'newDisk', 'oldDisk', 'logDamage']
 
 /** Observes all replicas: checks invariants of their logs and disks, and counts rare situations. */
 export class ReplicaWatch {
+  /** False after the faults, because the final checks wait until the logs stop growing. */
+  startsComparisons = true
   readonly #world: ReplicaContext
   readonly #groups = new Map<string, RaftGroupFacts>()
   /** Replica → last index on its disk before the disk lost data. */
