@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter } from '@ringset/base/bytes.ts'
-import { assert } from '@ringset/base/errors.ts'
+import { assert, RingsetError } from '@ringset/base/errors.ts'
 import {
   blob,
   bool,
@@ -156,7 +156,8 @@ const numbers = {
   lease: 103,
   leak: 120
 }
-const commands = list(variant(layouts, numbers))
+export const arbiterCommand = variant(layouts, numbers)
+const commands = list(arbiterCommand)
 export const commandTypes = Object.keys(layouts)
 export type ArbiterCommand = ValueOf<typeof commands>[number]
 
@@ -178,6 +179,17 @@ export function encodeCommands(given: readonly ArbiterCommand[]): Buffer {
   writer.u8(formatVersion)
   commands.write(writer, [...given])
   return writer.copy()
+}
+
+/** Whether every field is within its limit. Otherwise the command would stop each replica. */
+export function fitsEntry(given: readonly ArbiterCommand[]): boolean {
+  try {
+    decodeCommands(encodeCommands(given))
+    return true
+  } catch (error) {
+    if (error instanceof RingsetError && error.code === 'BAD_PACKET') return false
+    throw error
+  }
 }
 
 /** Decodes a log entry. Throws if it is malformed. */

@@ -49,7 +49,12 @@ import type { ReplicaEntry, RoutingTable } from '@ringset/routing-table/table.ts
 import { encodeTable } from '@ringset/routing-table/table-codec.ts'
 import type { TableKeeper } from '@ringset/routing-table/table-keeper.ts'
 import { stamped } from './access/table-revocations.ts'
-import { type AnnouncedProcess, commandLevels, encodeCommands } from './arbiter-commands.ts'
+import {
+  type AnnouncedProcess,
+  commandLevels,
+  encodeCommands,
+  fitsEntry
+} from './arbiter-commands.ts'
 import {
   ArbiterMachine,
   type ArbiterResult,
@@ -549,9 +554,16 @@ export class Arbiter implements Role {
     if (batch.length > 0) this.#proposeBatch(batch)
   }
 
-  #proposeBatch(batch: readonly Change[]): void {
+  #proposeBatch(changes: readonly Change[]): void {
     assert(!this.#inFlight, 'an arbiter has at most one proposal in flight')
-    const data = encodeCommands(batch.flatMap(change => this.#commandsOf(change)))
+    const all = new Map(changes.map(change => [change, this.#commandsOf(change)]))
+    const batch = changes.filter(change => {
+      const fits = fitsEntry(all.get(change)!)
+      if (!fits) this.#callers.refuse(change.caller, 'BAD_PACKET')
+      return fits
+    })
+    if (batch.length === 0) return
+    const data = encodeCommands(batch.flatMap(change => all.get(change)!))
     const refusal = this.#replica.propose(data, outcome => this.#onOutcome(batch, outcome))
     if (refusal === undefined) {
       this.#inFlight = true

@@ -2,7 +2,7 @@ import { shortTextIn } from './collections/recent-texts.ts'
 import { RingsetError } from './errors.ts'
 import { platformBytes } from './platform-bytes.ts'
 
-// Bounds are checked once per field or frame. Buffer's own methods would check every number.
+// These functions trust their callers, which check bounds once per field or frame.
 
 export function putU16(buffer: Uint8Array, at: number, value: number): void {
   buffer[at] = value >>> 8
@@ -50,7 +50,8 @@ const shortText = 48
 
 /**
  * A growable big-endian writer. `finish()` returns a view of the inner buffer. Use a writer once,
- * or call `reset()` after the bytes have been copied or sent.
+ * or call `reset()` after the bytes have been copied or sent. The fixed-width methods throw
+ * BAD_PACKET for a number that does not fit.
  */
 export class ByteWriter {
   #target: Buffer
@@ -97,22 +98,26 @@ export class ByteWriter {
   }
 
   u8(value: number): void {
+    if ((value & 0xff) !== value) throw doesNotFit(value)
     if (this.#length >= this.#target.length) this.#grow(1)
     this.#target[this.#length++] = value
   }
 
   u16(value: number): void {
+    if ((value & 0xffff) !== value) throw doesNotFit(value)
     const at = this.claim(2)
     putU16(this.#target, at, value)
   }
 
   u32(value: number): void {
+    if (value >>> 0 !== value) throw doesNotFit(value)
     const at = this.claim(4)
     putU32(this.#target, at, value)
   }
 
   /** 48-bit unsigned integer. */
   u48(value: number): void {
+    if (!Number.isInteger(value) || value < 0 || value >= 2 ** 48) throw doesNotFit(value)
     const at = this.claim(6)
     putU48(this.#target, at, value)
   }
@@ -361,6 +366,10 @@ export class ByteReader {
     if (this.#position !== this.#end)
       throw new RingsetError('BAD_PACKET', 'unexpected trailing bytes')
   }
+}
+
+function doesNotFit(value: number): RingsetError {
+  return new RingsetError('BAD_PACKET', 'a number does not fit its field', { value })
 }
 
 function pastEnd(): RingsetError {

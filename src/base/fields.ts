@@ -26,6 +26,12 @@ export interface Field<T> extends Codec<T> {
   readonly openEnded?: boolean
   /** The derived codec of a struct that has a handwritten one. A test compares the two. */
   readonly derived?: Codec<unknown> | undefined
+  /** The fields that it is made of. A test generates values at their limits. */
+  readonly of?: {
+    readonly item?: Field<unknown>
+    readonly shape?: Readonly<Record<string, Field<unknown>>>
+    readonly wire?: Field<unknown>
+  }
 }
 
 const noParts: readonly string[] = []
@@ -173,6 +179,7 @@ export function list<T>(item: Field<T>, limit = Number.MAX_SAFE_INTEGER): Field<
   return {
     minBytes: 1,
     type: `list ≤ ${limit} of ${item.type}`,
+    of: { item },
     parts: noParts,
     write: (w, values) => {
       w.varint(values.length)
@@ -198,6 +205,7 @@ export function optional<T>(item: Field<T>): Field<T | undefined> {
   return {
     minBytes: 1,
     type: `optional ${item.type}`,
+    of: { item },
     parts: noParts,
     openEnded: item.openEnded === true,
     write: (w, value) => {
@@ -277,6 +285,7 @@ export function struct<const S extends Record<string, Field<never> | Field<unkno
     openEnded,
     type: name ?? `{ ${parts.join(', ')} }`,
     parts,
+    of: { shape },
     derived: codec && derived,
     ...(codec ?? derived)
   }
@@ -302,6 +311,7 @@ export function record<const S extends Record<string, Field<never> | Field<unkno
     minBytes: 1 + body.minBytes,
     type: name ?? `record ${body.type}`,
     parts: body.parts,
+    of: { shape },
     write: (w, value) => {
       const start = w.beginSized()
       body.write(w, value)
@@ -324,6 +334,7 @@ export function converted<Wire, T>(
 ): Field<T> {
   return {
     ...field,
+    of: { wire: field },
     write: (w, value) => field.write(w, toWire(value)),
     read: r => fromWire(field.read(r))
   }
@@ -346,6 +357,7 @@ export function variant<const S extends Record<string, Field<never> | Field<unkn
   const fieldsOf = (type: string) => shapes[type] as Field<unknown>
   return {
     ...types,
+    of: { shape: shapes },
     openEnded: Object.values(shapes).some(shape => shape.openEnded),
     write: (w, value) => {
       const { type } = value as { readonly type: string }

@@ -50,7 +50,9 @@ export const featureLevels = {
 
   // Version 5.0.0.
   /** The replicas of a group compare hashes of their rows. */
-  comparedReplicas: 11
+  comparedReplicas: 11,
+  /** A message can go to more than 255 other sets. */
+  wideAppends: 11
 } as const
 
 /** The highest feature level that this program knows. */

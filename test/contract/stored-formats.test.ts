@@ -807,6 +807,15 @@ routerScript.push(
   step('importOrder', { ...streamed, uid: 'dan', count: 7 }),
   step('unlistSessions', { ...streamed, sessions: [copy.session] })
 )
+routerScript.push([
+  'appendWide',
+  writer => {
+    const content = { clientMsgId: 1, type: 0, body: Buffer.from('hello') }
+    const payload = { session: notes, uid: unseen, deviceId: 'wide', ...content }
+    const targetSets = Array<string>(256).fill('s')
+    writeAppend(writer, ofRevoked.slot, ofRevoked.slotEpoch, { localMembers: 0, targetSets }, payload)
+  }
+])
 
 const node = { nodeId: 'n7', address: '10.0.0.7:7000' }
 const gateway = {

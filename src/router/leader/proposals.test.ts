@@ -89,6 +89,16 @@ describe('the commands of a turn', () => {
     expect([...logged[0]!.subarray(13)]).toEqual([commands.routeEpoch.number, 3])
   })
 
+  it('are refused if a replica could not decode them, without an effect on the others', () => {
+    const { proposals, logged, results, propose, headers } = harness([], 10)
+    propose(2 ** 53)
+    propose(3)
+    proposals.submit()
+    expect(results).toEqual([{ error: 'BAD_PACKET' }])
+    expect(headers()).toMatchObject([{ count: 1 }])
+    expect([...logged[0]!.subarray(13)]).toEqual([commands.routeEpoch.number, 3])
+  })
+
   it('are not logged without the earlier ones, on which they may depend', () => {
     const { proposals, logged, results, propose } = harness([undefined, 'overloaded'], 1)
     for (const epoch of [1, 2, 3]) propose(epoch)

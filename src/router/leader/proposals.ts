@@ -12,6 +12,7 @@
  * - Commands are logged in the order of writing. If Raft refuses an entry, those queued behind it
  *   fail too, since they may depend on it.
  * - Each command gets exactly one result, and is never proposed in a later term.
+ * - A command that a replica could not decode, or does not know yet, is refused.
  * - Pending commands are bounded in number and bytes: at the limit, `open` returns undefined.
  */
 
@@ -26,7 +27,7 @@ import type { ProposeOutcome, Refusal, ReplicaApi } from '@ringset/raft'
 import { hasLevel, oldestLevel } from '@ringset/routing-table/feature-level.ts'
 import { declaredTenants, type SlotSpace, slotTotal } from '@ringset/routing-table/slot-of.ts'
 import type { RouterLimits } from '../limits.ts'
-import { commandError } from '../state/commands/command.ts'
+import { commandError, unfitNumber } from '../state/commands/command.ts'
 import { beginEntry, finishEntry, handlerOf } from '../state/commands.ts'
 import type { RowWork } from '../state/rows/row-work.ts'
 
@@ -87,8 +88,8 @@ export class Proposals {
   #fullBytes = 0
   /** Position of the command that is being written. */
   #commandAt = 0
-  /** Commands that need a higher cluster feature level. The next `submit` refuses them. */
-  readonly #disabled: Waiting[] = []
+  /** Commands that must not be logged. The next `submit` refuses them. */
+  readonly #withdrawn: { readonly waiting: Waiting; readonly code: ErrorCode }[] = []
   #pendingCommands = 0
   #pendingBytes = 0
   #lastBatch = 0
@@ -177,11 +178,11 @@ export class Proposals {
    * entry grows meanwhile, so under load the size of entries adapts to the speed of the disk.
    */
   submit(): void {
-    if (this.#disabled.length > 0) this.#refuseDisabled()
+    if (this.#withdrawn.length > 0) this.#refuseWithdrawn()
     const { env, replica } = this.#options
     if (this.#full.size === 0 && (replica.appending() || this.#deferForBatching())) return
     if (this.#open !== undefined) this.#close(this.#open)
-    this.hasWork = this.#disabled.length > 0
+    this.hasWork = this.#withdrawn.length > 0
     if (this.#full.size > 0) this.#proposedAtMs = env.nowMs()
     let refusal: Refusal | undefined
     for (let left = this.#full.size; left > 0 && this.#full.size > 0; left--) {
@@ -212,7 +213,7 @@ export class Proposals {
    * callers may safely retry.
    */
   onLeadership(): void {
-    this.#refuseDisabled()
+    this.#refuseWithdrawn()
     if (this.#open !== undefined) this.#close(this.#open)
     for (let left = this.#full.size; left > 0; left--) this.#fail(this.#takeFull(), 'NO_LEADER')
   }
@@ -259,29 +260,31 @@ export class Proposals {
 
   #add(waiting: Waiting): void {
     const open = this.#open!
-    const { level } = handlerOf(this.#writer.target[this.#commandAt]!)
-    if (!hasLevel(this.#options.env.table().table, level ?? oldestLevel)) {
-      this.#disable(open, waiting)
-      return
+    const { env } = this.#options
+    const { target } = this.#writer
+    const number = target[this.#commandAt]!
+    if (number === unfitNumber) {
+      env.log.error('command_exceeds_limit', { command: target[this.#commandAt + 1]! })
+      this.#withdraw(open, waiting, 'BAD_PACKET')
+    } else if (!hasLevel(env.table().table, handlerOf(number).level ?? oldestLevel)) {
+      this.#withdraw(open, waiting, 'FEATURE_DISABLED')
+    } else {
+      open.commands.push(waiting)
+      this.#pendingCommands++
     }
-    open.commands.push(waiting)
-    this.#pendingCommands++
   }
 
-  /**
-   * Withdraws a command that exceeds the cluster's feature level, because a replica running an
-   * older version would stop when it reached the command.
-   */
-  #disable(open: OpenEntry, waiting: Waiting): void {
+  /** Withdraws the command just written, because a replica would stop when it reached it. */
+  #withdraw(open: OpenEntry, waiting: Waiting, code: ErrorCode): void {
     this.#writer.truncate(this.#commandAt)
     if (open.commands.length === 0) this.#open = undefined
-    this.#disabled.push(waiting)
+    this.#withdrawn.push({ waiting, code })
     this.hasWork = true
   }
 
-  #refuseDisabled(): void {
-    for (const waiting of this.#disabled.splice(0)) {
-      this.#settle(waiting, commandError('FEATURE_DISABLED'))
+  #refuseWithdrawn(): void {
+    for (const { waiting, code } of this.#withdrawn.splice(0)) {
+      this.#settle(waiting, commandError(code))
     }
   }
 

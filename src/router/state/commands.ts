@@ -10,9 +10,9 @@ import { recordCommands } from '../messaging/records/state/record-commands.ts'
 import { archiveCommands } from '../messaging/retention/state/archive-commands.ts'
 import { retentionCommands } from '../messaging/retention/state/retention-commands.ts'
 import { roomCommands } from '../messaging/rooms/state/room-commands.ts'
-import { amendArchived, append, appendKeyed } from './commands/append.ts'
+import { amendArchived, append, appendKeyed, appendWide } from './commands/append.ts'
 import { channelCommands } from './commands/channel-commands.ts'
-import type { Command, Handler } from './commands/command.ts'
+import { type Command, type Handler, unfitNumber, writeChecked } from './commands/command.ts'
 import { cursorCommands } from './commands/cursor-commands.ts'
 import { importCommands } from './commands/import-commands.ts'
 import { recoveryCommands } from './commands/recovery-commands.ts'
@@ -31,6 +31,7 @@ export const commands = {
   append,
   amendArchived,
   appendKeyed,
+  appendWide,
   ...archiveCommands,
   ...channelCommands,
   ...cursorCommands,
@@ -61,7 +62,7 @@ const handlers: (Handler | undefined)[] = []
 for (const handler of Object.values(commands)) {
   const { number } = handler
   const isFree = handlers[number] === undefined && !retiredNumbers.includes(number)
-  assert(isFree, 'each command has its own number', { number })
+  assert(isFree && number !== unfitNumber, 'each command has its own number', { number })
   handlers[number] = handler
 }
 
@@ -100,8 +101,7 @@ export function writeCommand<K extends CommandName>(
   command: CommandOf<K>
 ): void {
   const { number, layout } = commands[name] as Command<unknown>
-  writer.u8(number)
-  layout.write(writer, command)
+  writeChecked(writer, number, layout, command)
 }
 
 /**

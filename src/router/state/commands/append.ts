@@ -15,10 +15,10 @@
  *   and the sender's permissions into the entry.
  */
 
-import type { ByteReader, ByteWriter } from '@ringset/base/bytes.ts'
+import type { ByteWriter } from '@ringset/base/bytes.ts'
 import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
 import { assert } from '@ringset/base/errors.ts'
-import { optional, struct, uint } from '@ringset/base/fields.ts'
+import { list, optional, struct, uint } from '@ringset/base/fields.ts'
 import { platformBytes } from '@ringset/base/platform-bytes.ts'
 import { messageTypes } from '@ringset/protocol/content/message-check.ts'
 import {
@@ -29,13 +29,12 @@ import {
 import { breakMessage, eraMessages, ordinalOf } from '@ringset/protocol/eras.ts'
 import { fileLimits } from '@ringset/protocol/files.ts'
 import { firstKeyId } from '@ringset/protocol/message-key.ts'
-import { type AppendOrder, appendOrder, defaultWindow } from '@ringset/protocol/message-order.ts'
+import { defaultWindow } from '@ringset/protocol/message-order.ts'
 import type { ThreadLink } from '@ringset/protocol/packets/conversation-layouts.ts'
 import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { hardLimits, type Message, messageHeader } from '@ringset/protocol/packets/layouts.ts'
+import { type Message, name } from '@ringset/protocol/packets/layouts.ts'
 import {
   isAmendment,
-  isContent,
   type MessageHeader,
   messageKinds,
   plainHeader
@@ -47,7 +46,6 @@ import {
   type ArchivedTarget,
   archivedTarget,
   judgeAmendment,
-  type SenderPermissions,
   type Verdict
 } from '../../messaging/conversations/state/amendment-rules.ts'
 import { voided } from '../../messaging/conversations/state/amendments.ts'
@@ -60,7 +58,7 @@ import {
 import { logRecall } from '../../messaging/revocations/state/session-revocations.ts'
 import { contentRefusal } from '../../messaging/threads/state/thread-rules.ts'
 import type { RouterState } from '../router-state.ts'
-import { backEndSender, type EarlierAttempt } from '../sessions/dedup.ts'
+import type { EarlierAttempt } from '../sessions/dedup.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
 import { advanceStream, orderRefusal } from '../sessions/streams.ts'
 import {
@@ -70,8 +68,30 @@ import {
   type SentFields,
   timelineRow
 } from '../sessions/timelines.ts'
+import {
+  type Append,
+  appendCodec,
+  appendCodecAfter,
+  backEndFlag,
+  blocksPeerFlag,
+  decoded,
+  headerBytesOf,
+  lifetimeFlag,
+  overQuotaFlag,
+  readAppend,
+  sendersOf,
+  toDeactivatedFlag,
+  uidOf,
+  unrestricted
+} from './append-layout.ts'
 import { applyMessage } from './apply-message.ts'
-import { type AppliedEntry, type CommandError, commandError, type Handler } from './command.ts'
+import {
+  type AppliedEntry,
+  type CommandError,
+  commandError,
+  type Handler,
+  writeChecked
+} from './command.ts'
 import { type Planning, planMessage } from './message-rows.ts'
 
 export interface AppendResult {
@@ -94,7 +114,7 @@ export interface AppendRouting {
  */
 export const append: Handler = {
   number: 1,
-  execute: executeAppend,
+  execute: (state, reader, entry) => executeAppend(state, readAppend(reader, entry.data), entry),
   plan: (planning, reader, data) => planAppend(planning, readAppend(reader, data))
 }
 
@@ -121,7 +141,7 @@ export const appendKeyed: Handler = {
   level: featureLevels.keptKeys,
   execute(state, reader, entry) {
     const { archived, keysMax } = keyedFields.read(reader)
-    return executeAppend(state, reader, entry, archived, keysMax)
+    return executeAppend(state, readAppend(reader, entry.data), entry, archived, keysMax)
   },
   plan(planning, reader, data) {
     const { state, rows, attempt } = planning
@@ -138,35 +158,37 @@ export const appendKeyed: Handler = {
  */
 export const amendArchived: Handler = {
   number: 170,
-  execute: (state, reader, entry) =>
-    executeAppend(state, reader, entry, archivedTarget.read(reader))
+  execute(state, reader, entry) {
+    const archived = archivedTarget.read(reader)
+    return executeAppend(state, readAppend(reader, entry.data), entry, archived)
+  }
 }
 
+/** The most target sets that the fields of `append` can list. */
+const narrowSetsMax = 0xff
+const wideFields = struct({
+  targetSets: list(name),
+  keysMax: optional(uint()),
+  archived: optional(archivedTarget)
+})
+
 /**
- * The permissions of an unrestricted sender. `blocksPeer` says that the sender has blocked the
- * other member.
+ * The command for any message that goes to more than `narrowSetsMax` sets. Its layout is
+ * `wideFields`, followed by the fields of `append` without target sets.
  */
-const unrestricted: SenderPermissions & {
-  readonly blocksPeer: boolean
-  readonly isOverQuota?: boolean
-  readonly isToDeactivated?: boolean
-  /** Whether a message with a timer gets the `lifetimeMs` field. Absent in old log entries. */
-  readonly statesLifetime?: boolean
-  readonly archived?: ArchivedTarget | undefined
-  /** Present if the message's key must be kept: see `appendKeyed`. */
-  readonly keysMax?: number | undefined
-} = {
-  isBackEnd: false,
-  blocksPeer: false,
-  editWindowMs: 0
+export const appendWide: Handler = {
+  number: 156,
+  level: featureLevels.wideAppends,
+  execute(state, reader, entry) {
+    const { targetSets, archived, keysMax } = wideFields.read(reader)
+    const sent = { ...readAppend(reader, entry.data), targetSets }
+    return executeAppend(state, sent, entry, archived, keysMax)
+  },
+  plan(planning, reader, data) {
+    wideFields.read(reader)
+    planAppend(planning, readAppend(reader, data))
+  }
 }
-const backEndFlag = 1
-const blocksPeerFlag = 2
-const overQuotaFlag = 4
-const toDeactivatedFlag = 64
-const lifetimeFlag = 128
-/** The `connSeq` value that marks a message as sent by a back end. Gateways never use it. */
-const backEndConnSeq = 0
 
 export function writeAppend(
   writer: ByteWriter,
@@ -177,123 +199,23 @@ export function writeAppend(
   permissions = unrestricted
 ): void {
   const { archived, keysMax } = permissions
-  if (keysMax !== undefined) {
-    writer.u8(appendKeyed.number)
-    keyedFields.write(writer, { keysMax, archived })
+  const fields = { slot, slotEpoch, localMembers, targetSets, payload, permissions }
+  if (targetSets.length > narrowSetsMax) {
+    const extra = { targetSets: [...targetSets], keysMax, archived }
+    writeChecked(writer, appendWide.number, appendCodecAfter(wideFields, extra), {
+      ...fields,
+      targetSets: []
+    })
+  } else if (keysMax !== undefined) {
+    writeChecked(
+      writer,
+      appendKeyed.number,
+      appendCodecAfter(keyedFields, { keysMax, archived }),
+      fields
+    )
   } else if (archived !== undefined) {
-    writer.u8(amendArchived.number)
-    archivedTarget.write(writer, archived)
-  } else writer.u8(append.number)
-  writer.u16(slot)
-  writer.varint(slotEpoch)
-  writer.varint(localMembers)
-  writer.u8(targetSets.length)
-  for (const targetSet of targetSets) writer.string(targetSet)
-  writer.string(payload.session)
-  writer.string(payload.uid)
-  writer.string(payload.deviceId)
-  writer.varint(payload.clientMsgId)
-  writer.u8(payload.type)
-  messageHeader.write(writer, payload.header)
-  writer.bytes(payload.body)
-  appendOrder.write(writer, payload.order)
-  writer.u8(
-    (permissions.isBackEnd ? backEndFlag : 0) |
-      (permissions.isToDeactivated ? toDeactivatedFlag : 0) |
-      (permissions.statesLifetime ? lifetimeFlag : 0) |
-      (permissions.blocksPeer ? blocksPeerFlag : 0) |
-      (permissions.isOverQuota ? overQuotaFlag : 0)
-  )
-  if (!isContent(payload)) writer.varint(permissions.editWindowMs)
-}
-
-/** An append command. Its message is not decoded. */
-interface Append extends SentFields {
-  readonly slot: number
-  readonly slotEpoch: number
-  readonly localMembers: number
-  readonly targetSets: readonly string[]
-  readonly session: string
-  readonly uidEnd: number
-  readonly deviceEnd: number
-  readonly clientMsgId: number
-  readonly kind: number
-  readonly order: AppendOrder | undefined
-  readonly flags: number
-  readonly editWindowMs: number
-}
-
-function readAppend(reader: ByteReader, data: Buffer): Append {
-  const slot = reader.u16()
-  const slotEpoch = reader.varint()
-  const localMembers = reader.varint()
-  const targetSets = new Array<string>(reader.u8())
-  for (let i = 0; i < targetSets.length; i++) targetSets[i] = reader.string(hardLimits.nameBytes)
-  const session = reader.string(hardLimits.sessionBytes)
-  const fromStart = reader.position
-  reader.skipSized()
-  const uidEnd = reader.position
-  reader.skipSized()
-  const deviceEnd = reader.position
-  const clientMsgId = reader.varint()
-  reader.skip(1)
-  const typeEnd = reader.position
-  const headerBytes = reader.varint()
-  const headerEnd = reader.position + headerBytes
-  // Skip the header's first field, the ordinal, because the home set assigns it.
-  if (headerBytes > 0) reader.varint()
-  const kindStart = reader.position
-  const kind = kindStart === headerEnd ? messageKinds.content : data[kindStart]!
-  reader.skip(headerEnd - kindStart)
-  reader.skipSized()
-  const bodyEnd = reader.position
-  const order = appendOrder.read(reader)
-  const flags = reader.u8()
-  const editWindowMs = kind === messageKinds.content ? 0 : reader.varint()
-  return {
-    slot,
-    slotEpoch,
-    localMembers,
-    targetSets,
-    session,
-    data,
-    fromStart,
-    uidEnd,
-    deviceEnd,
-    clientMsgId,
-    typeEnd,
-    kindStart,
-    kind,
-    headerEnd,
-    bodyEnd,
-    order,
-    flags,
-    editWindowMs
-  }
-}
-
-/** Returns the sender's uid, which follows a one-byte length prefix. */
-function uidOf({ data, fromStart, uidEnd }: Append): string {
-  return data.toString('utf8', fromStart + 1, uidEnd)
-}
-
-/**
- * Returns a message's two keys in `Dedup`. The first scopes its clientMsgId: the device, or the
- * whole user for an idempotency key. The second scopes its order: the device, or a back end's
- * stream.
- */
-function sendersOf({
-  data,
-  fromStart,
-  uidEnd,
-  deviceEnd,
-  clientMsgId,
-  order
-}: Append): [string, string] {
-  const device = data.toString('latin1', fromStart, deviceEnd)
-  const sender = clientMsgId < firstKeyId ? device : `${device.slice(0, uidEnd - fromStart)}\0`
-  // A back end writes for both members in a single ordered stream.
-  return [sender, order?.connSeq === backEndConnSeq ? backEndSender(order.stream) : device]
+    writeChecked(writer, amendArchived.number, appendCodecAfter(archivedTarget, archived), fields)
+  } else writeChecked(writer, append.number, appendCodec, fields)
 }
 
 /**
@@ -304,13 +226,12 @@ function sendersOf({
  */
 function executeAppend(
   state: RouterState,
-  reader: ByteReader,
+  sent: Append,
   entry: AppliedEntry,
   archived?: ArchivedTarget,
   keysMax?: number
 ): AppendResult | CommandError {
-  const { data, rows, wallMs } = entry
-  const sent = readAppend(reader, data)
+  const { rows, wallMs } = entry
   const { slot, localMembers, targetSets, session, clientMsgId, order, kind } = sent
   // The key is needed only to see whether a split has given the session another slot.
   const routingKey = entry.space.splits === undefined ? undefined : routingKeyOf(session)
@@ -376,12 +297,6 @@ function executeAppend(
   announce(state, entry, row, stored, targetSets, kind === messageKinds.content)
   return { msgid, duplicate: false, atMs: wallMs }
 }
-
-/** The size of the header's fields after the ordinal. It is 0 for a plain message. */
-const headerBytesOf = ({ kindStart, headerEnd }: Append): number => headerEnd - kindStart
-
-/** Decodes a message that has no msgid yet. The usual message is stored without this. */
-const decoded = (sent: Append, atMs = 0): Message => messageIn(layTimelineRow(0, atMs, 0, sent))
 
 /** Why the rules of a group forbid this message; undefined if they allow it. */
 function groupRefusal(

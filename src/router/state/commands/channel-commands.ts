@@ -12,7 +12,7 @@
  */
 
 import { ByteReader, type ByteWriter } from '@ringset/base/bytes.ts'
-import { list, struct, u16, uint } from '@ringset/base/fields.ts'
+import { type Field, list, struct, u16, uint } from '@ringset/base/fields.ts'
 import { decodeMessage } from '@ringset/protocol/content/stored-message.ts'
 import { isNext } from '@ringset/protocol/eras.ts'
 import { hardLimits, name, session } from '@ringset/protocol/packets/layouts.ts'
@@ -36,7 +36,14 @@ import {
   introduceMember,
   introduceSession
 } from './apply-message.ts'
-import { type AppliedEntry, command, type Handler, routing, sizedMessage } from './command.ts'
+import {
+  type AppliedEntry,
+  command,
+  type Handler,
+  routing,
+  sizedMessage,
+  writeChecked
+} from './command.ts'
 import { type PlannedMessage, planMessage } from './message-rows.ts'
 
 export interface ImportResult {
@@ -149,17 +156,29 @@ export function writeImport(
   firstPosition: number,
   items: readonly ImportItem[]
 ): void {
-  writer.u8(importBatch.number)
-  writer.string(sourceSet)
-  writer.varint(firstPosition)
-  writer.varint(items.length)
-  for (const item of items) {
-    writer.u16(item.slot)
-    writer.varint(item.localMembers)
-    writer.string(item.session)
-    sizedMessage.write(writer, item.message)
-  }
+  writeChecked(writer, importBatch.number, importLayout, { sourceSet, firstPosition, items })
 }
+
+/** The layout of `importBatch`, with the items' fields written out for speed. */
+export const importLayout: Field<{
+  readonly sourceSet: string
+  readonly firstPosition: number
+  readonly items: readonly ImportItem[]
+}> = struct({
+  sourceSet: name,
+  firstPosition: uint(),
+  items: list(
+    struct({ slot: u16(), localMembers: uint(), session, message: sizedMessage }, undefined, {
+      write(writer, item) {
+        writer.u16(item.slot)
+        writer.varint(item.localMembers)
+        writer.string(item.session)
+        sizedMessage.write(writer, item.message)
+      },
+      read: readItem
+    })
+  )
+})
 
 function readItem(reader: ByteReader): ImportItem {
   const slot = reader.u16()

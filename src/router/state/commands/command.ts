@@ -1,7 +1,7 @@
-import type { ByteReader } from '@ringset/base/bytes.ts'
+import { ByteReader, type ByteWriter } from '@ringset/base/bytes.ts'
 import { getOrInsert } from '@ringset/base/collections/lookup.ts'
 import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { assert } from '@ringset/base/errors.ts'
+import { assert, RingsetError } from '@ringset/base/errors.ts'
 import { blob, type Field, list, u16, uint } from '@ringset/base/fields.ts'
 import { hardLimits, name } from '@ringset/protocol/packets/layouts.ts'
 import { parseSession } from '@ringset/protocol/session.ts'
@@ -56,6 +56,43 @@ export function command<T>({ apply, ...declared }: Declaration<T>): Command<T> {
   }
 }
 
+/**
+ * Takes the place of a command that a replica could not decode, and is followed by that command's
+ * number. `Proposals` refuses it, so it never reaches a log.
+ */
+export const unfitNumber = 0
+
+/**
+ * Writes a command and reads it back, because a committed command that cannot be decoded would stop
+ * every replica. If a field exceeds its limit, it writes `unfitNumber` instead.
+ */
+export function writeChecked<T>(
+  writer: ByteWriter,
+  number: number,
+  codec: CheckedCodec<T>,
+  fields: T
+): void {
+  const start = writer.length
+  try {
+    writer.u8(number)
+    codec.write(writer, fields)
+    const reader = new ByteReader(writer.target, start + 1, writer.length)
+    codec.read(reader, writer.target)
+    reader.end()
+  } catch (error) {
+    if (!(error instanceof RingsetError) || error.code !== 'BAD_PACKET') throw error
+    writer.truncate(start)
+    writer.u8(unfitNumber)
+    writer.u8(number)
+  }
+}
+
+export interface CheckedCodec<T> {
+  write(writer: ByteWriter, fields: T): void
+  /** Throws BAD_PACKET for anything that the command's handler could not decode. */
+  read(reader: ByteReader, data: Buffer): unknown
+}
+
 /** The first fields of a command that only the owner of the slot executes. */
 export const owned = { slot: u16(), slotEpoch: uint() }
 
@@ -102,7 +139,11 @@ export const sizedMessage: Field<Buffer> = {
     writer.u32(message.length)
     writer.raw(message)
   },
-  read: reader => reader.raw(reader.u32())
+  read: reader => {
+    const length = reader.u32()
+    if (length <= hardLimits.frameBytes) return reader.raw(length)
+    throw new RingsetError('BAD_PACKET', 'a message exceeds its size limit', { length })
+  }
 }
 
 /** Why a command of an entry had no effect. */
