@@ -72,3 +72,4 @@ export {
   refoundingIndex,
   relationOf
 } from './lineage/lineage.ts'
+export { hasBranch } from './lineage/local-lineage.ts'

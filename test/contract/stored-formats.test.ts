@@ -813,7 +813,13 @@ routerScript.push([
     const content = { clientMsgId: 1, type: 0, body: Buffer.from('hello') }
     const payload = { session: notes, uid: unseen, deviceId: 'wide', ...content }
     const targetSets = Array<string>(256).fill('s')
-    writeAppend(writer, ofRevoked.slot, ofRevoked.slotEpoch, { localMembers: 0, targetSets }, payload)
+    writeAppend(
+      writer,
+      ofRevoked.slot,
+      ofRevoked.slotEpoch,
+      { localMembers: 0, targetSets },
+      payload
+    )
   }
 ])
 

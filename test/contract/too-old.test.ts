@@ -1,4 +1,4 @@
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
@@ -13,13 +13,12 @@ import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import { readSecrets } from '@ringset/server/config/secrets.ts'
 import { runNode } from '@ringset/server/node/run-node.ts'
 import { arbiterGroup } from '@ringset/server/node/sole-groups.ts'
-import { expect, it, onTestFinished, vi } from 'vitest'
+import { expect, it, onTestFinished } from 'vitest'
 import { encodeCommands } from '../../src/arbiter/arbiter-commands.ts'
 import { ArbiterMachine } from '../../src/arbiter/arbiter-machine.ts'
 import { BackupWriter, backupFormat } from '../../src/operations/backup/backup-folder.ts'
 import { handlerOf } from '../../src/router/state/commands.ts'
 import { oldestLevel } from '../../src/routing-table/feature-level.ts'
-import { LineWriter } from '../../src/server/node/observe/line-writer.ts'
 import { macOf } from '../../src/server/node/table-cache.ts'
 import { releaseConfig, releaseFolder } from '../releases/release-cluster.ts'
 import { replayGroup } from '../releases/stored-kinds.ts'
@@ -84,16 +83,22 @@ it.each(['signCache', 'markRestored'] as const)(
   }
 )
 
-it('a node without a cache stops at the first older table, and does not cache it', async () => {
-  const { cacheFile, run } = await recordedNode('2.2.0')
+it('a node without a cache refuses an older folder, and leaves it unchanged', async () => {
+  const { cacheFile, dataDirectory, run } = await recordedNode('2.2.0')
   rmSync(cacheFile)
-  const log = vi.spyOn(LineWriter.prototype, 'write').mockImplementation(console.log)
-  const node = await run()
-  await expect(node.stopped).rejects.toEqual(tooOld)
-  expect(log).toHaveBeenCalledWith(expect.stringContaining('FORMAT_TOO_OLD'))
-  await node.stop(false)
-  expect(existsSync(cacheFile)).toBe(false)
+  const before = contentOf(dataDirectory)
+  await expect(run()).rejects.toEqual(tooOld)
+  expect(contentOf(dataDirectory)).toEqual(before)
 })
+
+it.each(['3.0.0', upgraded, '4.1.0'])(
+  'a node without a cache opens the data of %s',
+  async version => {
+    const { cacheFile, run } = await recordedNode(version)
+    rmSync(cacheFile)
+    await expect(run()).resolves.toBeDefined()
+  }
+)
 
 it('a node that an older version has restored starts after the upgrade, even without its cache', async () => {
   const { cacheFile, markRestored, signCache, run } = await recordedNode(upgraded)

@@ -34,6 +34,13 @@ export function beginsBranch({ kind, data }: LogEntry): boolean {
   return kind === entryKinds.noop && data.length > 0
 }
 
+/** Whether any entry of a stored log, compacted or not, has begun a branch. */
+export function hasBranch(store: ReplicaStore): boolean {
+  const lineage = new LocalLineage({})
+  lineage.load(store, { applied: store.recovered.applied, commit: 0 })
+  return lineage.branch !== 0
+}
+
 /** The lineage of this replica's log, including the entries that are not applied yet. */
 export class LocalLineage implements LogLineage {
   branches: LogLineage['branches'] = []
@@ -44,9 +51,9 @@ export class LocalLineage implements LogLineage {
   branch = 0
   /** An upper bound on the last change's index. Entries compacted before startup are unknown. */
   lastChangeIndex = 0
-  readonly #machine: StateMachine
+  readonly #machine: Pick<StateMachine, 'isHousekeeping'>
 
-  constructor(machine: StateMachine) {
+  constructor(machine: Pick<StateMachine, 'isHousekeeping'>) {
     this.#machine = machine
   }
 

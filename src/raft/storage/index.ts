@@ -4,6 +4,7 @@
 
 export { type Database, openDatabase } from './database.ts'
 export type { WriteTimes } from './disk-writer.ts'
+export { inspectDatabase } from './inspect.ts'
 export { refuseGoneDirectory } from './recovery/directory-guard.ts'
 export type { MeasuredStore } from './replica-store.ts'
 

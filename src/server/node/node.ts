@@ -16,7 +16,7 @@ import { PeerNetwork } from '@ringset/net/peers/peer-network.ts'
 import { Periodic } from '@ringset/net/periodic.ts'
 import type { EndpointId } from '@ringset/protocol/endpoint.ts'
 import type { Packet } from '@ringset/protocol/packets/packet.ts'
-import { type Database, openDatabase } from '@ringset/raft/storage'
+import type { Database } from '@ringset/raft/storage'
 import { createTableKeeper } from '@ringset/routing-table/create-table-keeper.ts'
 import {
   hasLevel,
@@ -71,6 +71,7 @@ import { createLog } from './observe/log.ts'
 import { LogRotation } from './observe/log-rotation.ts'
 import { createMetrics } from './observe/metrics.ts'
 import { ProcessMeter } from './observe/process-meter.ts'
+import { openCurrentDatabase } from './old-data.ts'
 import { Placement } from './placement.ts'
 import { RoleRunner } from './role-runner.ts'
 import { buildRoles, type NodeRoles } from './roles.ts'
@@ -438,7 +439,7 @@ export class Node implements RunningNode {
       this.#monitor = await this.#openMonitor()
       const memory = shareMemory(config, node)
       this.#metrics.gauge('storage_cache_bytes', memory.cacheBytes)
-      this.#database = await openDatabase({
+      this.#database = await openCurrentDatabase(this.#keeper, {
         ...databasePlace(config, node.id, this.#folder),
         clusterNodeIdentity: `${config.cluster.name}/${node.id}`,
         log,

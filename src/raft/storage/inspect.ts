@@ -1,0 +1,35 @@
+import { cp, link, rm } from 'node:fs/promises'
+import { basename, join } from 'node:path'
+import { noMetrics, silentLog } from '@ringset/base/ports.ts'
+import { type Database, type DatabaseOptions, openDatabase } from './database.ts'
+import { readManifest } from './recovery/level-manifest.ts'
+
+/**
+ * Reads a closed database without changing it. Opening a database rewrites its logs, so `read` gets
+ * a temporary copy. Tables are never modified, so the copy shares them by hard links. Throws the
+ * errors of `openDatabase`, and file system errors.
+ */
+export async function inspectDatabase<T>(
+  { directory, clusterNodeIdentity }: Pick<DatabaseOptions, 'directory' | 'clusterNodeIdentity'>,
+  read: (database: Database) => Promise<T>
+): Promise<T> {
+  const { tables } = await readManifest(join(directory, 'level'))
+  const copy = `${directory}.inspected`
+  const remove = () => rm(copy, { recursive: true, force: true })
+  let database: Database | undefined
+  try {
+    await remove()
+    const filter = (path: string): boolean => !/\.(ldb|damaged)$/.test(path)
+    await cp(directory, copy, { recursive: true, dereference: true, filter })
+    for (const { path } of tables.values()) {
+      const shared = join(copy, 'level', basename(path))
+      await link(path, shared).catch(() => cp(path, shared))
+    }
+    const options = { clusterNodeIdentity, log: silentLog, metrics: noMetrics, onFatal() {} }
+    database = await openDatabase({ ...options, directory: copy })
+    return await read(database)
+  } finally {
+    await database?.close()
+    await remove()
+  }
+}
