@@ -205,7 +205,7 @@ export class Scrub {
 
   /** Whether the damaged row was replaced by another version or deleted. */
   #isObsolete(key: Buffer): boolean {
-    const value = this.#options.level.getSync(key, { fillCache: false })
+    const value = this.#options.level.getSync(key)
     return value === undefined || isSound({ key, value })
   }
 
