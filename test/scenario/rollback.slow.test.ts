@@ -2,6 +2,7 @@ import { planResume } from '@ringset/operations/recovery/resume-plan.ts'
 import { encodeValue, keyIn } from '@ringset/protocol/records/declaration.ts'
 import { scheduleRecords } from '@ringset/protocol/records/schedule-records.ts'
 import type { RouteClient } from '@ringset/route-client'
+import { leftBehind } from '@ringset/server/services/control/abandoned-histories.ts'
 import type { SimVerdict } from '@ringset/verify/sim/simulate.ts'
 import { type Swarm, withRollback } from '@ringset/verify/sim/swarm.ts'
 import { describe, expect, it } from 'vitest'
@@ -149,7 +150,8 @@ it('a set that has started without the arbiters holds scheduled messages until t
   expect(due).toEqual([1, 0, 1])
 })
 
-it('the chosen arbiter keeps a revocation that was acknowledged just before a crash', () => {
+/** One arbiter has revoked the key `a`. The other two were rolled back, and have added `c`. */
+function forkedArbiters() {
   const world = new World(1, new Trace(undefined), undefined, { ...calm, arbiters: 3 })
   for (const device of world.devices) device.sending = false
   const pass = (forMs: number) => world.kernel.runUntil(world.kernel.nowMs() + forMs)
@@ -180,7 +182,30 @@ it('the chosen arbiter keeps a revocation that was acknowledged just before a cr
   addKey('c')
   chosen.start()
   pass(5_000)
-  resumeArbiters(world, planResume(reportsOf(world), table(), [`arbiters=${chosen.nodeId}`])[0]!)
-  pass(2_000)
+  const recover = (): void => {
+    resumeArbiters(world, planResume(reportsOf(world), table(), [`arbiters=${chosen.nodeId}`])[0]!)
+    pass(2_000)
+  }
+  return { world, chosen, table, pass, recover }
+}
+
+it('the chosen arbiter keeps a revocation that was acknowledged just before a crash', () => {
+  const { table, recover } = forkedArbiters()
+  recover()
   expect(table().apiKeys!.map(({ name }) => name)).toEqual(['b'])
+})
+
+it('an arbiter that was down during a recovery keeps its data, and is reported', () => {
+  const { world, chosen, table, pass, recover } = forkedArbiters()
+  const arbiterOf = ({ replicas }: typeof chosen) => replicas.find(it => it.group === arbiterGroup)
+  const absent = world.nodes.find(node => node !== chosen && arbiterOf(node))!
+  const { lastIndex } = arbiterOf(absent)!.api.status()
+  absent.crash('killed', 0)
+  recover()
+  absent.start()
+  pass(10_000)
+  expect(arbiterOf(absent)!.api.status().lastIndex).toBe(lastIndex)
+  const reported = leftBehind(reportsOf(world), table())
+  expect(reported.map(({ set, copy }) => [set, copy.node.nodeId])).toEqual([['', absent.nodeId]])
+  expect(world.leadersOf(arbiterGroup).length).toBe(1)
 })

@@ -155,10 +155,8 @@ function lossLines(plan: ResumePlan): string[] {
       : 'Changes that the chosen history lacks are lost, such as new accounts and attachments.',
     missingText(missingSlots),
     returningSlots.length > 0 && `These slots return to the set: ${slotsText(returningSlots)}.`,
-    removed.length > 0
-      ? `${removalText(silent)} Afterwards, \`ringset doctor\` says how to replace them.`
-      : silent.length > 0 &&
-          `These nodes are not responding, and may have more data: ${silent.join(', ')}. That data is not exported, and is replaced when they start.`
+    removed.length > 0 &&
+      `${removalText(silent)} Afterwards, \`ringset doctor\` says how to replace them.`
   )
 }
 

@@ -154,11 +154,7 @@ export class Recovery {
         kept,
         table: JSON.stringify({ ...table, ...closed })
       })
-      const running = stopped.group.copies.map(({ raft }) => raft.replica)
-      await promoteArbiters(
-        this.#control,
-        kept.filter(id => running.includes(id))
-      )
+      await promoteArbiters(this.#control, kept)
     }
   }
 

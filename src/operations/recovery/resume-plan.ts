@@ -22,7 +22,7 @@ export interface ResumePlan {
   /** The nodes of the unresponsive replicas. */
   readonly silent: readonly string[]
   /**
-   * The unresponsive replicas of a set. They are removed even if the others form a majority,
+   * The unresponsive replicas. They are removed even if the others form a majority,
    * because the leader would overwrite a member that returns before anyone could export its data.
    */
   readonly removed: readonly number[]
@@ -99,7 +99,7 @@ export function planResume(
       group,
       chosen: copy,
       silent: silent.map(({ nodeId }) => nodeId),
-      removed: set === '' ? [] : silent.map(({ replicaId }) => replicaId),
+      removed: silent.map(({ replicaId }) => replicaId),
       lackingMessages,
       missingSlots,
       returningSlots,
@@ -125,11 +125,13 @@ export function resumeCommandOf(plans: readonly ResumePlan[], table: RoutingTabl
   })
 }
 
-/** The command for the chosen arbiter. Arbiters that do not respond stay, as learners. */
-export function arbiterCommandOf({ group, chosen }: ResumePlan, table: RoutingTable) {
+/** The command for the chosen arbiter. The others that respond stay, as learners. */
+export function arbiterCommandOf({ group, chosen, removed }: ResumePlan, table: RoutingTable) {
   return {
     table,
-    kept: table.arbiters.flatMap(({ replicaId: id }) => (id === chosen!.raft.replica ? [] : id)),
+    kept: table.arbiters
+      .map(({ replicaId }) => replicaId)
+      .filter(id => id !== chosen!.raft.replica && !removed.includes(id)),
     term: Math.max(...group.copies.map(({ raft }) => raft.term)),
     lastIndex: Math.max(...group.copies.map(({ raft }) => raft.lastIndex))
   }
