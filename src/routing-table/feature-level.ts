@@ -52,7 +52,9 @@ export const featureLevels = {
   /** The replicas of a group compare hashes of their rows. */
   comparedReplicas: 11,
   /** A message can go to more than 255 other sets. */
-  wideAppends: 11
+  wideAppends: 11,
+  /** Routers log edits as revocations of the earlier text. */
+  loggedEdits: 11
 } as const
 
 /** The highest feature level that this program knows. */

@@ -822,6 +822,7 @@ routerScript.push([
     )
   }
 ])
+routerScript.push(step('logEdits', {}))
 
 const node = { nodeId: 'n7', address: '10.0.0.7:7000' }
 const gateway = {

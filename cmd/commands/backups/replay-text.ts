@@ -26,6 +26,7 @@ const descriptions: Record<RevocationKind, (change: AccessChange) => [string, st
   cutoff: ({ name }) => ['sign-outs', name === '' ? 'all users' : `all users with prefix ${name}`],
   suspension: ({ name }) => ['suspended tenants', name],
   recall: ({ subject }) => ['recalled messages', subject],
+  edit: ({ subject }) => ['edited messages', subject],
   invitation: ({ name }) => ['group invitations', name],
   membership: ({ name, subject, to }) =>
     to < standings.indexOf('member')
@@ -112,6 +113,10 @@ export function replayLines(report: ReplayReport, linksFile: string | undefined)
     ...paragraph(
       'recalled messages' in report.deletions,
       'A recall applies only to the original message, never to another one with the same msgid.'
+    ),
+    ...paragraph(
+      'edited messages' in report.deletions,
+      'An edited message is recalled if only the text from before the edit is left.'
     ),
     ...section('Not replayed, because of the cut-off or an earlier choice:', report.declined),
     ...paragraph(

@@ -51,6 +51,7 @@ export const tableKinds = [
  * | kind | name | subject | levels |
  * |---|---|---|---|
  * | `recall` | the routing key | the session, `#`, and the msgid | |
+ * | `edit` | as for `recall` | as for `recall` | minus the time of its oldest valid text |
  * | `invitation` | the group | the digest of the code | |
  * | `membership` | the group | the user | an index of `standings` |
  * | `roomBan` | the room | the user | |
@@ -66,6 +67,7 @@ export const tableKinds = [
  */
 export const slotKinds = [
   'recall',
+  'edit',
   'invitation',
   'membership',
   'dissolution',
@@ -176,6 +178,8 @@ export const ownKeyOf = (record: RevocationRecord): string =>
 /** The key of a summary whose `newestKeyOf` belongs to another permission. */
 export const summaryKeyOf = (change: AccessChange): string =>
   `${newestKeyOf(change)}/${change.subject.slice(0, 160)} ${change.createdAtMs ?? ''}`
+
+export const isOfMessage = (kind: RevocationKind): boolean => kind === 'recall' || kind === 'edit'
 
 export const isOfTable = ({ kind }: AccessChange): boolean => tableKinds.some(one => one === kind)
 

@@ -325,6 +325,9 @@ const userKinds: Record<string, GrantKind> = {
   'erased-text': textUntil(erase),
   'recalled-text': textUntil(({ api }, from, msgid) =>
     api.recallMessage({ from, to: 'reader', msgid })
+  ),
+  'edited-text': textUntil(({ api }, from, msgid) =>
+    api.editMessage({ from, to: 'reader', msgid, text: 'harmless' })
   )
 }
 

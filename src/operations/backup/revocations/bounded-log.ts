@@ -8,6 +8,7 @@
  */
 
 import {
+  isOfMessage,
   newestKeyOf,
   permissionOf,
   type RevocationRecord,
@@ -26,7 +27,7 @@ import {
 export const exactRecordsMax = exactChangesMax * (revocationKeepMs / exactWindowMs + 1)
 
 /** How far a backup's time may be from the time of its rows, including clock errors. */
-const backupMarginMs = 3_600_000
+export const backupMarginMs = 3_600_000
 
 export class BoundedLog {
   readonly #backupAtMs: number | undefined
@@ -51,7 +52,7 @@ export class BoundedLog {
       this.#run = { name, kind, count: 0 }
     }
     if (++this.#run.count <= exactRecordsMax) this.#records.push(record)
-    else if (kind !== 'recall') this.#summarize(record)
+    else if (!isOfMessage(kind)) this.#summarize(record)
     else if (this.#mayBeInBackup(record)) this.#records.push(record)
   }
 
@@ -60,7 +61,7 @@ export class BoundedLog {
     return this.#records
   }
 
-  /** Whether the backup may have the content of a recalled message. */
+  /** Whether the backup may have the content of a recalled or edited message. */
   #mayBeInBackup({ createdAtMs = 0, atMs }: RevocationRecord): boolean {
     const backupAtMs = this.#backupAtMs
     if (backupAtMs === undefined) return true

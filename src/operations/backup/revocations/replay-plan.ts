@@ -25,6 +25,7 @@ import {
 import { isWildcard } from '@ringset/protocol/revocations/summaries.ts'
 import { ancestorsOf, familyOf, modeOf } from '@ringset/routing-table/lineage.ts'
 import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import { backupMarginMs } from './bounded-log.ts'
 import type { ChosenData, History } from './history.ts'
 import { isDeletion, type MissedRevocations, missedRevocations } from './missed-revocations.ts'
 import { type Held, itemsOf, remainingAccess, ruleOf } from './remaining-access.ts'
@@ -231,7 +232,7 @@ function keysAndInvitations({ chosen: { table, groups }, lists }: ReplayInput): 
 }
 
 /** Returns a filter for the changes that have an effect, judging by the rows that were read. */
-function applicability({ table, groups, logs }: ChosenData, held: readonly Held[]) {
+function applicability({ table, groups, logs, backupAtMs }: ChosenData, held: readonly Held[]) {
   const levels = new Map(held.map(permission => [permissionOf(permission), permission.level]))
   const deleted = new Set(
     logs
@@ -241,6 +242,8 @@ function applicability({ table, groups, logs }: ChosenData, held: readonly Held[
   )
   return (change: AccessChange): boolean => {
     const { kind, name, subject, createdAtMs, to } = change
+    // A message can be edited again, so an earlier record settles nothing.
+    if (kind === 'edit') return createdAtMs! < (backupAtMs ?? Infinity) + backupMarginMs
     if (isDeletion(change) && deleted.has(permissionOf(change))) return false
     if (['membership', 'invitation', 'dissolution'].includes(kind)) {
       return groups.get(name)?.createdAtMs === createdAtMs

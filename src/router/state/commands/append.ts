@@ -55,7 +55,7 @@ import {
   MessageAttachments,
   releaseFiles
 } from '../../messaging/records/state/message-attachments.ts'
-import { logRecall } from '../../messaging/revocations/state/session-revocations.ts'
+import { logEdit, logRecall } from '../../messaging/revocations/state/session-revocations.ts'
 import { contentRefusal } from '../../messaging/threads/state/thread-rules.ts'
 import type { RouterState } from '../router-state.ts'
 import type { EarlierAttempt } from '../sessions/dedup.ts'
@@ -283,6 +283,7 @@ function executeAppend(
   applyMessage(state, entry, row, localMembers, msgid, stored)
   attach?.(msgid)
   if (verdict?.recalled) logRecall(state, entry, row, verdict.recalled)
+  if (verdict?.edited) logEdit(state, entry, row, verdict.edited)
   if (permit !== undefined) state.permits.use(entry, row, permit, msgid)
   if (kind === messageKinds.content) {
     state.history.count(rows, targetSets.length > 0)

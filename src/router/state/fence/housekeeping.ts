@@ -27,7 +27,8 @@ const housekeeping: Record<string, readonly CommandName[]> = {
     'journalLimits',
     'configureJournal',
     'startRevocationLog',
-    'boundRevocationLog'
+    'boundRevocationLog',
+    'logEdits'
   ],
   counters: ['countRealUsers', 'countTenantBytes'],
   retention: [

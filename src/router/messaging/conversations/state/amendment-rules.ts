@@ -41,6 +41,8 @@ export interface Verdict {
   readonly thread?: ThreadLink | undefined
   /** The message that a recall erases. */
   readonly recalled?: Message | undefined
+  /** The message whose text an edit replaces. Adding a link preview does not count. */
+  readonly edited?: Message | undefined
 }
 
 /**
@@ -104,6 +106,7 @@ export function judgeAmendment(
     late,
     thread,
     recalled: isRecall && hasEffect ? target : undefined,
+    edited: kind === messageKinds.edit && hasEffect && !previewOf ? target : undefined,
     withheld: isTargetWithheld || (withheld && !(isRecall && hasEffect))
   }
 }

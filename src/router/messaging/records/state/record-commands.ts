@@ -69,6 +69,17 @@ export const recordCommands = {
       revocations.bound(rows)
       return {}
     }
+  }),
+
+  /** Adds edits to the revocation log. */
+  logEdits: command({
+    number: 127,
+    level: featureLevels.loggedEdits,
+    layout: struct({}),
+    apply({ revocations }, _, { rows }) {
+      revocations.startLoggingEdits(rows)
+      return {}
+    }
   })
 }
 

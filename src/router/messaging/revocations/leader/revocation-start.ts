@@ -4,7 +4,7 @@ import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts
 import type { SharedPorts } from '#leader/shared-ports.ts'
 import { writeCommand } from '#state/commands.ts'
 
-/** Starts and bounds the revocation log when an upgrade is finalized, and adds new secrets. */
+/** Starts and extends the revocation log when an upgrade is finalized, and adds new secrets. */
 export class RevocationStart {
   readonly #ports: SharedPorts
   #isDue = false
@@ -38,11 +38,13 @@ export class RevocationStart {
     const needsBound =
       hasLevel(env.table().table, featureLevels.boundedRevocationLog) &&
       !machine.revocations.isBounded(rows)
-    this.#isDue = added.length > 0 || needsBound
+    const needsEdits =
+      hasLevel(env.table().table, featureLevels.loggedEdits) && !machine.revocations.logsEdits(rows)
+    this.#isDue = added.length > 0 || needsBound || needsEdits
     const writer = this.#isDue ? proposals.open() : undefined
     if (writer === undefined) return 0
     this.#isProposed = true
-    if (added.length === 0) writeCommand(writer, 'boundRevocationLog', {})
+    if (added.length === 0) writeCommand(writer, needsEdits ? 'logEdits' : 'boundRevocationLog', {})
     else writeCommand(writer, 'startRevocationLog', { secrets: [...logged, ...added] })
     proposals.own(() => {
       this.#isProposed = false

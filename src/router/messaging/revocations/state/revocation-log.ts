@@ -12,6 +12,7 @@ import {
 } from '@ringset/protocol/revocations/record-permissions.ts'
 import {
   type AccessChange,
+  isOfMessage,
   newestKeyOf,
   ownKeyOf,
   permissionOf,
@@ -54,6 +55,8 @@ interface Rules extends Row {
   secrets: SecretField[]
   /** True from cluster version 4.1 on: see summaries.ts. */
   isBounded: boolean
+  /** True from cluster version 5.0 on, which implies `isBounded`. */
+  logsEdits: boolean
 }
 
 const { log, count: counts } = revocationRecords
@@ -75,14 +78,16 @@ export class RevocationLog {
       name: revocationLogRow,
       version: 1,
       extraBytes: row => 128 * row.secrets.length,
-      blank: key => ({ key, dirty: false, secrets: [], isBounded: false }),
+      blank: key => ({ key, dirty: false, secrets: [], isBounded: false, logsEdits: false }),
       read: (row, reader) => {
         Object.assign(row, loggedSecrets.read(reader))
         row.isBounded = reader.remaining > 0 && reader.u8() === 1
+        row.logsEdits = reader.remaining > 0 && reader.u8() === 1
       },
       write: (row, writer) => {
         loggedSecrets.write(writer, row)
         if (row.isBounded) writer.u8(1)
+        if (row.logsEdits) writer.u8(1)
       }
     })
   }
@@ -104,6 +109,16 @@ export class RevocationLog {
     this.#rules.touch(Object.assign(this.#rules.ofGroup(rows), { isBounded: true }))
   }
 
+  logsEdits(rows: RowReader): boolean {
+    return this.#rules.ofGroup(rows).logsEdits
+  }
+
+  startLoggingEdits(rows: RowReader): void {
+    this.#rules.touch(
+      Object.assign(this.#rules.ofGroup(rows), { isBounded: true, logsEdits: true })
+    )
+  }
+
   /**
    * Logs a change in the entry that makes it. A grant is logged only if the permission was revoked
    * earlier.
@@ -123,8 +138,11 @@ export class RevocationLog {
       sequence: Math.max(atMs, (previous?.sequence ?? 0) + 1),
       branch: branches.current(rows) ?? 0
     }
-    // Keep only the latest token renewal. Renewals are frequent, and each supersedes the last.
-    const replaces = previous !== undefined && change.kind === 'renewal'
+    // Keep only the latest token renewal or edit. They are frequent, and each supersedes the last.
+    // Two messages may have the same digest, and then both need their record.
+    const isSameEdit = (other: AccessChange): boolean =>
+      change.kind === 'edit' && permissionOf(other) === permissionOf(change)
+    const replaces = previous !== undefined && (change.kind === 'renewal' || isSameEdit(previous))
     if (!replaces && !this.#countExact(entry, at, change)) {
       this.#summarize(entry, at, record)
       return
@@ -138,8 +156,8 @@ export class RevocationLog {
   /** Counts a change that gets its own record. Returns false if the name has had too many. */
   #countExact(entry: Entry, at: RecordOwner, { kind }: AccessChange): boolean {
     const { rows, wallMs } = entry
-    // A message is recalled only once, so these records are bounded by the stored messages.
-    if (kind === 'recall' || !this.isBounded(rows)) return true
+    // A message has one record of each of these kinds, so the stored messages bound them.
+    if (isOfMessage(kind) || !this.isBounded(rows)) return true
     const { records } = this.#tables
     const stored = records.get(rows, at, keyIn(counts, kind))
     const window = stored !== undefined && stored.dueAtMs > wallMs ? stored : undefined

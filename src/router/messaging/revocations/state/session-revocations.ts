@@ -23,15 +23,27 @@ export function logRecall(
   { revocations }: RouterState,
   entry: AppliedEntry,
   { slot, session }: GroupRef,
-  { msgid, atMs: createdAtMs }: Message,
+  message: Message,
   erasureOf?: string
 ): void {
-  const message = {
-    name: parseSession(session).routingKey,
-    subject: `${session}#${msgid}`,
-    createdAtMs
-  }
-  revocations.add(entry, slot, { kind: 'recall', ...message, erasureOf, ...revoked })
+  const recalled = { kind: 'recall', ...textOf(session, message), erasureOf } as const
+  revocations.add(entry, slot, { ...recalled, ...revoked })
+}
+
+/** Logs an edit as the revocation of a message's earlier text. */
+export function logEdit(
+  { revocations }: RouterState,
+  entry: AppliedEntry,
+  { slot, session }: GroupRef,
+  message: Message
+): void {
+  if (!revocations.logsEdits(entry.rows)) return
+  const levels = { from: 0, to: -entry.wallMs }
+  revocations.add(entry, slot, { kind: 'edit', ...textOf(session, message), ...levels })
+}
+
+function textOf(session: string, { msgid, atMs: createdAtMs }: Message) {
+  return { name: parseSession(session).routingKey, subject: `${session}#${msgid}`, createdAtMs }
 }
 
 /**

@@ -90,19 +90,26 @@ async function groupOf({ name, createdAtMs }: AccessChange, { asBackend }: Servi
   return info.createdAtMs === createdAtMs ? { ...info, change } : undefined
 }
 
+/** Recalls a message, unless the change is an edit that this history has too. */
+async function recallMessage(change: AccessChange, { asBackend }: ServiceContext) {
+  const { kind, name, subject, createdAtMs, to } = change
+  const at = subject.lastIndexOf('#')
+  const [session, msgid] = [subject.slice(0, at), Number(subject.slice(at + 1))]
+  // Try both users, because either may have cleared the history or blocked the other.
+  const parts = parseSession(session)
+  for (const uid of parts.type === 'group' ? [''] : parts.members) {
+    const range = { uid, session, from: msgid, limit: 1, copy: false }
+    const [found] = (await asBackend().request(name, 'HISTORY_READ', range)).messages
+    if (found?.msgid !== msgid || found.atMs !== createdAtMs || found.body.length === 0) continue
+    if (kind === 'edit' && (found.header?.status?.editedAtMs ?? 0) >= -to) continue
+    return await asBackend().recall({ uid: uid && found.from, session, msgid })
+  }
+}
+
 const executors: Record<SlotKind, Executor> = {
-  async recall({ name, subject, createdAtMs }, { asBackend }) {
-    const at = subject.lastIndexOf('#')
-    const [session, msgid] = [subject.slice(0, at), Number(subject.slice(at + 1))]
-    // Try both users, because either may have cleared the history or blocked the other.
-    const parts = parseSession(session)
-    for (const uid of parts.type === 'group' ? [''] : parts.members) {
-      const range = { uid, session, from: msgid, limit: 1, copy: false }
-      const [found] = (await asBackend().request(name, 'HISTORY_READ', range)).messages
-      if (found?.msgid !== msgid || found.atMs !== createdAtMs || found.body.length === 0) continue
-      return await asBackend().recall({ uid: uid && found.from, session, msgid })
-    }
-  },
+  recall: recallMessage,
+  // The record does not contain the new text, so the earlier one can only be recalled.
+  edit: recallMessage,
   async invitation(change, context) {
     const group = await groupOf(change, context)
     if (group && digestOf(group.invite) === change.subject) await group.change({ action: 'invite' })
