@@ -427,9 +427,7 @@ export class Node implements RunningNode {
     })
   }
 
-  /**
-   * Starts the parts in dependency order: monitoring, disk, roles, links, clients, time, control.
-   */
+  /** Starts the parts in this order: monitoring, disk, roles, links, clients, time, control. */
   async start(): Promise<void> {
     const { config, node, log } = this.#parts
     try {
