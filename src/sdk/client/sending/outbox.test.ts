@@ -502,6 +502,72 @@ describe('an outbox', () => {
   })
 })
 
+describe('after its last fault', () => {
+  const sessions = ['a', 'b', 'c', 'd', 'e', 'f']
+  const codes = ['OVERLOADED', 'SET_OVERLOADED', 'SET_UNAVAILABLE', 'TIMEOUT', 'FORBIDDEN'] as const
+  const patientMs = 86_400_000
+  const step = fc.oneof(
+    fc.record({
+      op: fc.constant('add' as const),
+      session: fc.constantFrom(...sessions),
+      count: fc.constantFrom(1, 3, 12),
+      sizeBytes: fc.constantFrom(1, 70_000),
+      deadlineMs: fc.constantFrom(500, 9_000, patientMs)
+    }),
+    fc.record({
+      op: fc.constant('answer' as const),
+      count: fc.nat(20),
+      code: fc.constantFrom(...codes, 'OUT_OF_ORDER' as const, 'ack' as const, 'lost' as const),
+      retryAfterMs: fc.constantFrom(0, 250, 3_000)
+    }),
+    fc.record({ op: fc.constant('abort' as const), at: fc.nat(10) }),
+    fc.record({ op: fc.constant('link' as const), up: fc.boolean(), full: fc.boolean() }),
+    fc.record({ op: fc.constant('pass' as const), ms: fc.constantFrom(50, 1_000, 9_000) })
+  )
+
+  it('an outbox drains, and has all its places again', () => {
+    const drains = fc.property(fc.array(step, { maxLength: 50, size: 'max' }), steps => {
+      const harness = new Harness({ total: 8, totalBytes: 200_000, queued: 40 })
+      const { outbox, sent } = harness
+      const link = (up: boolean, full: boolean): void => {
+        if (up && !harness.connected) outbox.reconnected(100_000)
+        Object.assign(harness, { connected: up, full }).pump()
+      }
+      let [added, answered] = [0, 0]
+      for (const step of steps) {
+        if (step.op === 'add') {
+          for (let i = 0; i < step.count; i++, added++)
+            harness.add('x'.repeat(step.sizeBytes), step.session, step.deadlineMs)
+        } else if (step.op === 'answer') {
+          for (
+            const end = Math.min(answered + step.count, sent.length);
+            answered < end;
+            answered++
+          ) {
+            if (step.code === 'ack') harness.ack(answered)
+            else if (step.code !== 'lost') harness.refuse(answered, step.code, step.retryAfterMs)
+          }
+        } else if (step.op === 'abort') {
+          const item = [...outbox.items()][step.at]
+          if (item) outbox.cancel(item, new RingsetError('CANCELLED'))
+        } else if (step.op === 'link') link(step.up, step.full)
+        else harness.pass(step.ms)
+      }
+      link(true, false)
+      for (let passedMs = 0; passedMs < 30_000; passedMs += 50) {
+        while (answered < sent.length) harness.ack(answered++)
+        harness.pass(50)
+      }
+      expect([harness.ends.length, outbox.queued, outbox.unacked]).toEqual([added, 0, 0])
+      // After a reconnect, no slow start limits the window.
+      outbox.reconnected(100_000)
+      for (let i = 0; i < 60; i++) harness.add('x'.repeat(28_000), sessions[i] ?? `new ${i}`)
+      expect([outbox.unacked, outbox.queued]).toEqual([8, 40])
+    })
+    fc.assert(drains, { numRuns: 300, seed: 1 })
+  })
+})
+
 describe('after OVERLOADED', () => {
   it('a backlog skips the messages whose answers would come too late, but not its last one', () => {
     const harness = new Harness()
