@@ -14,17 +14,48 @@ export interface WaitOptions {
   readonly signal?: AbortSignal | undefined
 }
 
+/**
+ * One shared listener per signal. Thousands of calls may use the same signal, and a listener for
+ * each would be slow and trigger a Node warning.
+ */
+const watches = new WeakMap<AbortSignal, ReturnType<typeof newWatch>>()
+
+/**
+ * Calls `listener` on abort, or immediately if the signal is already aborted. Returns a function
+ * that removes the listener.
+ */
+export function whenAborted(signal: AbortSignal | undefined, listener: () => void): () => void {
+  if (signal?.aborted) listener()
+  if (signal === undefined || signal.aborted) return () => {}
+  const watch = watches.get(signal) ?? newWatch()
+  const { listeners, notify } = watch
+  watches.set(signal, watch)
+  if (listeners.add(listener).size === 1) signal.addEventListener('abort', notify)
+  return () => {
+    if (listeners.delete(listener) && listeners.size === 0)
+      signal.removeEventListener('abort', notify)
+  }
+}
+
+function newWatch() {
+  const listeners = new Set<() => void>()
+  const notify = (): void => {
+    for (const listener of listeners) listener()
+  }
+  return { listeners, notify }
+}
+
 /** Resolves after the delay, or as soon as the signal aborts. */
 export function pause(delayMs: number, signal?: AbortSignal): Promise<void> {
   if (signal?.aborted) return Promise.resolve()
   return new Promise(resolve => {
     const end = (): void => {
       clearTimeout(timer)
-      signal?.removeEventListener('abort', end)
+      unwatch()
       resolve()
     }
     const timer = setTimeout(end, Math.max(delayMs, 0))
-    signal?.addEventListener('abort', end)
+    const unwatch = whenAborted(signal, end)
   })
 }
 
@@ -75,12 +106,9 @@ export async function within<T>(timeoutMs: number, work: Promise<T> | T): Promis
 
 /** Waits for `work`, or until the signal aborts. The work is not cancelled. */
 export async function untilAborted(signal: AbortSignal, work: Promise<unknown>): Promise<void> {
-  const done = new AbortController()
-  const aborted = new Promise(resolve => {
-    if (signal.aborted) resolve(undefined)
-    else signal.addEventListener('abort', resolve, { signal: done.signal })
+  await new Promise<unknown>((resolve, reject) => {
+    work.then(resolve, reject).finally(whenAborted(signal, () => resolve(undefined)))
   })
-  await Promise.race([work, aborted]).finally(() => done.abort())
 }
 
 /**

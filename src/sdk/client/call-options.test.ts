@@ -1,7 +1,9 @@
+import { getEventListeners } from 'node:events'
+import { pause } from '@ringset/base/wait.ts'
 import { type CallSamples, groupSamples, sampleCalls } from '@ringset/test/support/call-samples.ts'
 import { GatewayHarness, platforms } from '@ringset/test/support/gateway-harness.ts'
 import { describe, expect, it } from 'vitest'
-import type { BasicClient } from './api.ts'
+import type { BasicClient, CallOptions } from './api.ts'
 import type { Room } from './rooms/room-api.ts'
 
 const to = 'p2p/ann/bob'
@@ -53,6 +55,11 @@ const samples: Omit<CallSamples<BasicClient>, Others> = {
   updatePrivacy: [{}]
 }
 const roomSamples: CallSamples<Room> = { join: [], send: ['hi'] }
+const callsOf = (client: BasicClient) => [
+  ...sampleCalls(samples, () => client),
+  ...sampleCalls(groupSamples, () => client.group('team'), 'group.'),
+  ...sampleCalls(roomSamples, () => client.room('lobby'), 'room.')
+]
 
 describe('the client of a user', () => {
   const harness = new GatewayHarness(platforms[0])
@@ -61,12 +68,24 @@ describe('the client of a user', () => {
   it('cancels each call whose signal is aborted', async () => {
     const client = harness.make()
     await client.connect()
-    for (const [method, call] of [
-      ...sampleCalls(samples, () => client),
-      ...sampleCalls(groupSamples, () => client.group('team'), 'group.'),
-      ...sampleCalls(roomSamples, () => client.room('lobby'), 'room.')
-    ]) {
+    for (const [method, call] of callsOf(client)) {
       expect.soft(await call({ signal }), method).toBe('CANCELLED')
+    }
+  })
+
+  it('adds one listener to a signal, however many calls share it', async () => {
+    const client = harness.make()
+    await client.connect()
+    harness.gateway.mute = true
+    // A call that backs off waits in `pause`.
+    const backOff = ({ signal }: CallOptions) => pause(60_000, signal)
+    for (const [method, call] of [...callsOf(client), ['pause', backOff] as const]) {
+      const stop = new AbortController()
+      const calls = Array.from({ length: 100 }, () => call({ signal: stop.signal }))
+      await new Promise(setImmediate)
+      expect.soft(getEventListeners(stop.signal, 'abort').length, method).toBeLessThanOrEqual(1)
+      stop.abort()
+      await Promise.all(calls)
     }
   })
 

@@ -1,4 +1,5 @@
 import { RingsetError } from '@ringset/base/errors.ts'
+import { whenAborted } from '@ringset/base/wait.ts'
 import { aborted } from './client-ended.ts'
 
 /** Rejects with `late()` when the promise does not settle within `ms`. */
@@ -23,38 +24,12 @@ export function isThenable(value: unknown): value is PromiseLike<unknown> {
   }
 }
 
-type OnAbort = (error: RingsetError) => void
-
-/**
- * One shared listener per signal. Thousands of calls may use the same signal, and a listener for
- * each would be slow and trigger a Node warning.
- */
-const watches = new WeakMap<AbortSignal, ReturnType<typeof newWatch>>()
-
-/**
- * Calls `listener` on abort, or immediately if the signal is already aborted. Returns a function
- * that removes the listener.
- */
-export function onAbort(signal: AbortSignal | undefined, listener: OnAbort): () => void {
-  if (signal?.aborted) listener(aborted(signal))
-  if (signal === undefined || signal.aborted) return () => {}
-  const watch = watches.get(signal) ?? newWatch(signal)
-  const { listeners, notify } = watch
-  watches.set(signal, watch)
-  if (listeners.add(listener).size === 1) signal.addEventListener('abort', notify)
-  return () => {
-    if (listeners.delete(listener) && listeners.size === 0)
-      signal.removeEventListener('abort', notify)
-  }
-}
-
-function newWatch(signal: AbortSignal) {
-  const listeners = new Set<OnAbort>()
-  const notify = (): void => {
-    const error = aborted(signal)
-    for (const listener of listeners) listener(error)
-  }
-  return { listeners, notify }
+/** Like `whenAborted`, but passes the error with which the call must fail. */
+export function onAbort(
+  signal: AbortSignal | undefined,
+  listener: (error: RingsetError) => void
+): () => void {
+  return whenAborted(signal, () => listener(aborted(signal!)))
 }
 
 /** Rejects with CANCELLED when the signal is aborted before the promise settles. */

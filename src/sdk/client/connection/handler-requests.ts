@@ -12,7 +12,8 @@ import {
 import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import { admitJson } from '@ringset/protocol/work/json-shape.ts'
 import type { HandlerRequestOptions, HttpMethod } from '../api.ts'
-import { aborted } from '../client-ended.ts'
+import { aborted, refuseIfAborted } from '../client-ended.ts'
+import { onAbort } from '../promises.ts'
 
 /**
  * The maximum number of in-flight requests per client. Excess requests queue here, so that they do
@@ -187,11 +188,12 @@ export class AttemptWindow {
         retryAfterMs: timeoutMs
       })
     return new Promise((resolve, reject) => {
+      refuseIfAborted(signal)
       if (this.#waiting.size >= waitingMax) throw overload()
       const end = (error?: RingsetError): void => {
         this.#waiting.delete(waiting)
         clearTimeout(timer)
-        signal?.removeEventListener('abort', abort)
+        unwatch()
         if (error) {
           reject(error)
           // The next request may be smaller, so it may fit now.
@@ -199,9 +201,8 @@ export class AttemptWindow {
         } else resolve()
       }
       const waiting = { places, begin: end }
-      const abort = (): void => end(aborted(signal!))
       const timer = setTimeout(() => end(overload()), timeoutMs)
-      signal?.addEventListener('abort', abort)
+      const unwatch = onAbort(signal, end)
       this.#waiting.add(waiting)
     })
   }

@@ -5,7 +5,7 @@ import type { CallAnswer, CallKind } from '../calls.ts'
 import { callOptions } from '../client-arguments.ts'
 import type { ClientCore } from '../client-core.ts'
 import { aborted } from '../client-ended.ts'
-import { unlessAborted, withTimeout } from '../promises.ts'
+import { onAbort, unlessAborted, withTimeout } from '../promises.ts'
 
 const callTimeoutMs = 10_000
 
@@ -19,10 +19,9 @@ export function callOn<K extends CallKind>(
   return new Promise((resolve, reject) => {
     if (signal?.aborted) throw aborted(signal)
     let end: ((error: RingsetError) => void) | undefined
-    const abort = (): void => end?.(aborted(signal!))
-    signal?.addEventListener('abort', abort)
+    const unwatch = onAbort(signal, error => end?.(error))
     end = core.request(kind, payload, timeoutMs, result => {
-      signal?.removeEventListener('abort', abort)
+      unwatch()
       if (result instanceof RingsetError) reject(result)
       else resolve(result as CallAnswer<K>)
     })

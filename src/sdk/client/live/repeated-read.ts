@@ -1,5 +1,6 @@
 import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
 import type { RingsetError } from '@ringset/base/errors.ts'
+import { whenAborted } from '@ringset/base/wait.ts'
 import { asRingsetError } from '../client-ended.ts'
 
 type Read = () => Promise<void>
@@ -21,6 +22,7 @@ export class RepeatedRead {
   /** @param signal aborts all reads. */
   constructor(signal: AbortSignal, onChange: () => void) {
     this.#signal = signal
+    whenAborted(signal, () => clearTimeout(this.#timer))
     this.#onChange = onChange
   }
 
@@ -37,17 +39,8 @@ export class RepeatedRead {
     await (this.running ?? (this.#failed && this.run(this.#failed)))
   }
 
-  /**
-   * Stops the timer and removes its abort listener, because Node warns about more than 10
-   * listeners.
-   */
-  readonly #stopTimer = (): void => {
-    clearTimeout(this.#timer)
-    this.#signal.removeEventListener('abort', this.#stopTimer)
-  }
-
   async #drain(): Promise<void> {
-    this.#stopTimer()
+    clearTimeout(this.#timer)
     for (let read = this.#next; read && !this.#signal.aborted; read = this.#next) {
       this.#next = undefined
       this.error = await read().then(() => undefined, asRingsetError)
@@ -61,7 +54,6 @@ export class RepeatedRead {
       (errorCodes[code].retry || code === 'NOT_CONNECTED' || code === 'ARCHIVE_UNAVAILABLE')
     ) {
       this.#timer = setTimeout(() => this.retry(), retryDelayMs)
-      this.#signal.addEventListener('abort', this.#stopTimer)
     }
     this.#onChange()
   }

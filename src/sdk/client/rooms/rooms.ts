@@ -8,7 +8,7 @@ import type { RoomMessage as ProtocolMessage } from '@ringset/protocol/packets/r
 import type { Call } from '../calls.ts'
 import { aborted, notSent } from '../client-ended.ts'
 import { Emitter } from '../emitter.ts'
-import { unlessAborted } from '../promises.ts'
+import { onAbort, unlessAborted } from '../promises.ts'
 import { Membership, type MembershipEnv } from './membership.ts'
 import type {
   Room,
@@ -138,10 +138,12 @@ class ClientRoom implements Room {
     if (signal?.aborted) throw aborted(signal)
     this.#membership.join()
     await new Promise<void>((resolve, reject) => {
+      // A listener of the room may have aborted the signal.
+      if (signal?.aborted) throw aborted(signal)
       const end = (error?: RingsetError): void => {
         clearTimeout(timer)
         stop()
-        signal?.removeEventListener('abort', abort)
+        unwatch()
         if (error === undefined) resolve()
         else reject(error)
       }
@@ -150,12 +152,11 @@ class ClientRoom implements Room {
         else if (state === 'left')
           end(error ?? new RingsetError('CANCELLED', 'the client has left the room'))
       }
-      const abort = (): void => end(aborted(signal!))
       const timer = setTimeout(() => {
         end(new RingsetError('TIMEOUT', undefined, {}, this.snapshot.error))
       }, timeoutMs)
       const stop = this.#events.on('change', check)
-      signal?.addEventListener('abort', abort)
+      const unwatch = onAbort(signal, end)
       check(this.snapshot)
     })
   }
