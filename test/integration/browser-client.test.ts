@@ -30,14 +30,14 @@ async function openClient(): Promise<Page> {
   return page
 }
 
-async function start(page: Page, options = ''): Promise<void> {
+async function start(page: Page, options = '', first = 'connect'): Promise<void> {
   await page.waitForFunction('globalThis.sdk')
   await page.evaluate(`
     globalThis.got = []
     globalThis.client = sdk.createClient({ uid: 'ann', token: 'good', addresses: ['${gateway.address}'], ${options} })
     client.on('message', ({ text }) => got.push(text))
     client.on('notify', ({ text }) => got.push('notify ' + text))
-    globalThis.started = client.connect()
+    globalThis.started = client.${first}()
   `)
 }
 
@@ -173,6 +173,37 @@ describe('the client in Chromium', () => {
     await first.evaluate(`document.dispatchEvent(new Event('resume'))`)
     await holds(first, `got.includes('hello')`)
     expect(gateway.online.size).toBe(1)
+  })
+
+  it.each(['new', 'used'])('is not blocked by a tab that only reads a %s store', async age => {
+    gateway.say('bob', 'old')
+    if (age === 'used') {
+      const earlier = await openClient()
+      await earlier.evaluate('started')
+      await earlier.close()
+    }
+    const openReader = async (): Promise<Page> => {
+      const page = await pages.open(profile)
+      await start(page, '', 'stored')
+      await page.evaluate('started')
+      return page
+    }
+    const reader = await openReader()
+    const first = await openClient()
+    await first.evaluate('started')
+    expect(await send(first, 'one')).toBe(2)
+    // This reader is the next in line for the connection.
+    await openReader()
+    const second = await openClient()
+    await second.evaluate('started')
+    await first.close()
+    expect(await send(second, 'two')).toBe(3)
+    await reader.evaluate('client.connect()')
+    expect(await send(reader, 'three')).toBe(4)
+    await Promise.all([reader, second].map(page => holds(page, `got.includes('three')`)))
+    expect([...(await got(reader)), ...(await got(second))]).not.toContain('old')
+    expect(gateway.online.size).toBe(1)
+    expect(new Set(gateway.connects.map(({ deviceId }) => deviceId)).size).toBe(1)
   })
 
   it('sends what a closed tab could not send', async () => {

@@ -538,6 +538,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
   }
 
   async #connect(): Promise<void> {
+    this.#network.activate?.()
     this.#restored ??= this.#restore()
     await this.#restored
     if (this.#closeError) throw this.#closeError
@@ -563,9 +564,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
       ...this.#clock,
       random: this.#random,
       dial: (address, events) => this.#dial(address, events),
-      token: (done, newer) => {
-        this.#token(newer).then(done, error => done(asRingsetError(error)))
-      },
+      token: (done, newer) => void this.#token(newer).then(done, why => done(asRingsetError(why))),
       onState: (state, error) => this.#onState(state, error),
       onNotice: received => {
         this.#rooms.received(received)

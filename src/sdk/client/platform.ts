@@ -72,6 +72,8 @@ export interface NetworkEvents {
 export interface Network {
   /** Whether this client is the one among several tabs that notifies the user. */
   readonly primary: boolean
+  /** Called as soon as the application connects. Until then, it only reads the store. */
+  activate?(): void
   /** Connects to the first of several routes that responds. */
   dial(routes: readonly Route[], events: DialEvents): void
   start(events: NetworkEvents): void

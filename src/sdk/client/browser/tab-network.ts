@@ -23,6 +23,8 @@ interface Request {
   readonly from: string
   readonly packet?: Packet
   readonly left?: boolean
+  /** The tab is opening the store, and asks for the lock in case its holder is idle. */
+  readonly isOpening?: boolean
 }
 
 /** A message from the primary tab to one or all of the others. */
@@ -54,6 +56,9 @@ const checkTabsMs = 5_000
  * them, and all pushes. Each tab therefore works as if it were alone, including its recovery from
  * lost packets.
  *
+ * An *idle* tab has opened the store, but has not connected. It holds the lock, so that it can keep
+ * the store up to date, only until it hears from another tab.
+ *
  * Without a shared store or without Web Locks, each tab is a device with a connection of its own.
  * Browsers have no locks on plain HTTP pages, and refuse them while cookies are blocked.
  */
@@ -61,6 +66,7 @@ export class TabNetwork implements Network, Tabs {
   /** Reads the unsent messages of closed tabs. */
   orphans: () => Promise<StoredValues> = async () => new Map()
   onClose = (): void => {}
+  isNewDevice = false
   readonly #id = crypto.getRandomValues(new Uint32Array(2)).join('-')
   readonly #name: string
   readonly #dialGateway: Dial
@@ -71,6 +77,9 @@ export class TabNetwork implements Network, Tabs {
   #stopWatching = (): void => {}
   #wake = (): void => {}
   #closed = false
+  #isIdle = true
+  /** Whether this tab gave up the lock while it was idle, and has not asked for it again. */
+  #hasYielded = false
   #isReleased = false
   /** This tab's current connection: to a gateway, or through another tab. */
   #ownEvents: DialEvents | undefined
@@ -126,6 +135,7 @@ export class TabNetwork implements Network, Tabs {
       // Hold this lock to show the other tabs that this tab is open.
       await this.#tabLock.start()
       if (!this.#closed) await this.#lock.start()
+      if (!this.primary) this.#post({ from: this.id, isOpening: true })
     } catch {
       this.#channel?.close()
       this.#channel = undefined
@@ -141,12 +151,17 @@ export class TabNetwork implements Network, Tabs {
     return new Set(names.map(name => name.slice(prefix.length)))
   }
 
+  activate(): void {
+    this.#isIdle = false
+  }
+
   start(events: NetworkEvents): void {
     // Must run before `wake` for the same event, because this tab needs to know which tab is
     // connected.
     const stopFreezing = watchFreeze(
       () => this.#freeze(),
       () => {
+        this.#hasYielded = false
         if (this.areOneDevice) this.#lock.start().catch(() => {})
       }
     )
@@ -162,6 +177,16 @@ export class TabNetwork implements Network, Tabs {
 
   dial(routes: readonly Route[], events: DialEvents): void {
     this.#ownEvents = events
+    if (this.#hasYielded) {
+      this.#hasYielded = false
+      // Only a tab with a connection of its own can find its start positions. Getting the lock ends
+      // this attempt, and the client then dials again.
+      if (this.isNewDevice) {
+        this.#lock.steal()
+        return
+      }
+      this.#lock.start().catch(() => {})
+    }
     if (!this.primary) {
       this.#joinPrimaryTab()
       return
@@ -305,8 +330,14 @@ export class TabNetwork implements Network, Tabs {
   }
 
   /** Handles a packet or a connection request from another tab. */
-  #onTabRequest({ from, packet, left }: Request): void {
+  #onTabRequest({ from, packet, left, isOpening }: Request): void {
     if (!this.primary) return
+    if (this.#isIdle) {
+      this.#hasYielded = true
+      this.#lock.release()
+      return
+    }
+    if (isOpening) return
     if (left) {
       this.#tabs.delete(from)
       this.#watchedByTab.delete(from)

@@ -16,6 +16,8 @@ export interface Tabs {
   readonly areOneDevice: boolean
   /** Whether this tab saves the device's state. */
   readonly primary: boolean
+  /** Set by the store: whether this tab has loaded a device that has no start positions yet. */
+  isNewDevice: boolean
   ready(): Promise<void>
   /** Ids of the open tabs. */
   open(): Promise<ReadonlySet<string>>
@@ -28,6 +30,7 @@ const probeLength = 2_048
 /** Whether a value belongs to the user, and not to one device. */
 const isUserKey = (key: string): boolean =>
   key === signInKey || key === serverKey || key.startsWith(readPrefix)
+const isStarted = (values: StoredValues): boolean => Number(values.get('connSeq') ?? 0) > 0
 /** Matches the key of an unsent message, capturing the tab id and the message key. */
 const ownedKey = /^tab\/([^/]+)\/(.+)$/
 
@@ -53,6 +56,7 @@ export class TabStore implements ClientStore {
     let values = await this.#store.load()
     if (this.#tabs.areOneDevice && !this.#tabs.primary)
       values = await this.#waitForDeviceStart(values)
+    this.#tabs.isNewDevice = !isStarted(values)
     const adopted = await this.#adoptMessages(values)
     const shared = [...values].filter(([key]) => this.#isSharedKey(key) && !ownedKey.test(key))
     return new Map([...shared, ...adopted])
@@ -127,10 +131,9 @@ export class TabStore implements ClientStore {
   async #waitForDeviceStart(first: StoredValues): Promise<StoredValues> {
     let values = first
     const untilMs = performance.now() + startTimeoutMs
-    const isStarted = (): boolean => Number(values.get('connSeq') ?? 0) > 0
-    if (isStarted() || !(await this.#isWritable())) return values
+    if (isStarted(values) || !(await this.#isWritable())) return values
     // If the primary tab closes in the meantime, this tab takes over.
-    while (!isStarted() && !this.#tabs.primary && performance.now() < untilMs) {
+    while (!isStarted(values) && !this.#tabs.primary && performance.now() < untilMs) {
       await pause(startPollMs)
       values = await this.#store.load()
     }
