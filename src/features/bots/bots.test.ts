@@ -1,4 +1,3 @@
-import { RingsetError } from '@ringset/base/errors.ts'
 import { featureLevels } from '@ringset/routing-table/feature-level.ts'
 import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
 import { MemoryRecords } from '@ringset/test/support/memory-records.ts'
@@ -8,7 +7,7 @@ import { botRecords } from './records.ts'
 
 const uid = 'deploy:bot'
 
-/** A bot whose key was renewed after a sign-out, both before cluster version 4.1. */
+/** A bot whose key is from before cluster version 4.1. Its uid was signed out before it existed. */
 async function start() {
   const memory = new MemoryRecords()
   const table = { level: featureLevels.botSignOuts as number }
@@ -19,11 +18,9 @@ async function start() {
     asBackend: () => ({ request: async () => ({ users: [{ ...access }] }) })
   } as unknown as ServiceContext
   const bots = memory.records.collection(botRecords.bot)
-  await bots.put(uid, uid, { keyHash: 'hash', createdAtMs: 1 })
+  await bots.put(uid, uid, { keyHash: 'hash', createdAtMs: 7 })
   return {
-    memory,
     table,
-    bots,
     works: async () => (await botKeys(context).hashOf(uid)) === 'hash',
     // A logic client changes only the routers' state, and knows nothing of the key.
     ban: () => Object.assign(access, { bannedSinceMs: 9, notBeforeMs: 9 }),
@@ -40,23 +37,19 @@ describe('a bot key from before cluster version 4.1', () => {
     expect(await works()).toBe(false)
   })
 
-  it('is revoked if it is first seen during a ban', async () => {
+  it('is revoked by a ban although nobody uses it until after the unban', async () => {
     const { works, ban, unban } = await start()
     ban()
-    expect(await works()).toBe(false)
     unban()
     expect(await works()).toBe(false)
   })
 
-  it('works while its set refuses writes, and is unchanged while a rollback is possible', async () => {
-    const { memory, table, bots, works } = await start()
+  it('outlasts a ban while a renewed key would not record its age either', async () => {
+    const { table, works, ban, unban } = await start()
     table.level--
+    ban()
+    expect(await works()).toBe(false)
+    unban()
     expect(await works()).toBe(true)
-    table.level++
-    memory.onCall = kind => {
-      if (kind !== 'RECORDS_READ') throw new RingsetError('DISK_NEARLY_FULL')
-    }
-    expect(await works()).toBe(true)
-    expect((await bots.get(uid, uid))!.value).toEqual({ keyHash: 'hash', createdAtMs: 1 })
   })
 })

@@ -61,10 +61,11 @@ export class Bots {
     const bot = await this.#bots.get(uid, uid)
     if (bot === undefined) return undefined
     const { bannedSinceMs, notBeforeMs } = await this.#accessOf(uid)
-    await this.#bindKey(uid, bot, bannedSinceMs > 0 ? 0 : notBeforeMs)
     if (bannedSinceMs > 0) return undefined
     const { table } = this.#context.table()
-    const { keyHash, keyStamp, keyNotBeforeMs = Infinity, webhook } = bot.value
+    // A key from before cluster version 4.1 does not record its age, so it counts as old as its bot.
+    const assumedMs = hasLevel(table, featureLevels.botSignOuts) ? bot.value.createdAtMs : Infinity
+    const { keyHash, keyStamp, keyNotBeforeMs = assumedMs, webhook } = bot.value
     return {
       ...bot.value,
       keyHash: isLeaked(table, keyStamp) || keyNotBeforeMs < notBeforeMs ? '' : keyHash,
@@ -185,17 +186,6 @@ export class Bots {
     // Refuse if the hook rewrote the text, because it cannot be split back into commands.
     if ((allowed ?? text) !== text) throw new RingsetError('MESSAGE_REFUSED')
     await this.#commands.put(uid, '', cleaned)
-  }
-
-  /**
-   * Gives a key from before cluster version 4.1 its `keyNotBeforeMs`, so that later bans revoke it.
-   * Nothing records the key's age, so earlier bans cannot count against it.
-   */
-  async #bindKey(uid: string, { value, version }: Item<StoredBot>, keyNotBeforeMs: number) {
-    const canBind = hasLevel(this.#context.table().table, featureLevels.botSignOuts)
-    if (value.keyNotBeforeMs !== undefined || !canBind) return
-    // A set that refuses writes must not lock the bot out. The next check tries again.
-    await this.#bots.put(uid, uid, { ...value, keyNotBeforeMs }, { version }).catch(() => {})
   }
 
   async #accessOf(uid: string) {
