@@ -154,4 +154,5 @@ class Bursts(unittest.TestCase):
         self.assertEqual(burst([1] * 20, timeout_s=3.5), (3, 3.5))
 
 
-unittest.main()
+if __name__ == "__main__":
+    unittest.main()

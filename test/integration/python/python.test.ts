@@ -45,6 +45,11 @@ describe('the logic client for Python', () => {
     expect(stderr).toMatch(/Ran 6 tests.*OK/s)
   })
 
+  it('drains its queues after any sequence of faults, and fails fast like Node', async () => {
+    const { stderr } = await python(join(root, 'test/integration/python/flow_test.py'))
+    expect(stderr).toMatch(/Ran 2 tests.*OK/s)
+  })
+
   it('has correct types', async () => {
     const cache = join(root, 'node_modules/.cache/mypy')
     const files = [join(pythonPackage, 'ringset'), join(root, 'docs/examples/drill-backend.py')]

@@ -92,11 +92,12 @@ class Calls:
 
     def __init__(self, settings: Settings) -> None:
         self.dialer = Dialer(settings.credential)
-        self._routing = Routing(settings.addresses, self.dialer, settings.name, settings.wait_for_set)
+        self._routing = Routing(settings.addresses, self.dialer, settings.name)
         self.counters = self._routing.counters
         self.instance: Instance | None = None
         self._name = settings.name
         self._timeout_s = settings.timeout_s
+        self._waits_for_set = settings.wait_for_set
         self._identity: _Identity | None = None
         self._turns: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
 
@@ -138,9 +139,15 @@ class Calls:
         return self._routing.route(table, checked_uid(uid))
 
     async def append(
-        self, uid: str, session: str, body: str | bytes, key: str | None, timeout_s: float | None
+        self,
+        uid: str,
+        session: str,
+        body: str | bytes,
+        key: str | None,
+        timeout_s: float | None,
+        wait_for_set: bool | None = None,
     ) -> Sent:
-        deadline = self._deadline(timeout_s)
+        deadline = self._deadline(timeout_s, wait_for_set)
         route_key = routing_key(session)
         if not isinstance(body, (str, bytes)):
             raise RingsetError("INVALID_ARGUMENT", "the body must be str or bytes")
@@ -174,18 +181,27 @@ class Calls:
             return Sent(answer.msgid, False, answer.at_ms)
         return Sent(answer.msgid, True, answer.at_ms, request.in_doubt and answer.same_device is None)
 
-    async def latest(self, sessions: list[str], timeout_s: float | None) -> Batch[int]:
+    async def latest(
+        self, sessions: list[str], timeout_s: float | None, wait_for_set: bool | None = None
+    ) -> Batch[int]:
+        deadline = self._deadline(timeout_s, wait_for_set)
         read = packets.read_latest_ok
-        return await self._read(Kind.LATEST, sessions, routing_key, read, timeout_s)
+        return await self._read(Kind.LATEST, sessions, routing_key, read, deadline)
 
-    async def lookup(self, uids: list[str], timeout_s: float | None) -> Batch[list[Device]]:
-        return await self._read(Kind.LOOKUP, uids, checked_uid, packets.read_lookup_ok, timeout_s)
+    async def lookup(
+        self, uids: list[str], timeout_s: float | None, wait_for_set: bool | None = None
+    ) -> Batch[list[Device]]:
+        deadline = self._deadline(timeout_s, wait_for_set)
+        return await self._read(Kind.LOOKUP, uids, checked_uid, packets.read_lookup_ok, deadline)
 
-    async def sequence(self, name: str, count: int, timeout_s: float | None) -> range:
+    async def sequence(
+        self, name: str, count: int, timeout_s: float | None, wait_for_set: bool | None = None
+    ) -> range:
+        deadline = self._deadline(timeout_s, wait_for_set)
         if not isinstance(count, int) or not 1 <= count <= 1_000_000:
             raise RingsetError("INVALID_ARGUMENT", "count must be 1 to 1,000,000")
         payload = packets.sequence(checked(name, 128), count)
-        answer = await self._routing.call(name, Kind.SEQUENCE, payload, self._deadline(timeout_s))
+        answer = await self._routing.call(name, Kind.SEQUENCE, payload, deadline)
         return packets.read_sequence_ok(answer)
 
     async def _read(
@@ -194,12 +210,12 @@ class Calls:
         names: list[str],
         key_of: Callable[[str], str],
         read: Callable[[Reader], dict[str, T]],
-        timeout_s: float | None,
+        deadline: Deadline,
     ) -> Batch[T]:
         keys = {name: key_of(name) for name in names}
         if len(keys) > _LIST_ITEMS:
             raise RingsetError("INVALID_ARGUMENT", f"a list can have at most {_LIST_ITEMS} items")
-        return await read_batch(self._routing, kind, keys, read, self._deadline(timeout_s))
+        return await read_batch(self._routing, kind, keys, read, deadline)
 
     @asynccontextmanager
     async def _turn(self, session: str, deadline: Deadline) -> AsyncIterator[Deadline]:
@@ -209,13 +225,19 @@ class Calls:
             async with self._routing.turn(queue, routing_key(session), deadline) as renewed:
                 yield renewed
         except TimeoutError:
-            raise RingsetError("OVERLOADED", "earlier messages are still pending") from None
+            overload = RingsetError("OVERLOADED", "earlier messages are still pending")
+            raise self._routing.outage(routing_key(session)) or overload from None
 
-    def _deadline(self, timeout_s: float | None) -> Deadline:
+    def _deadline(self, timeout_s: float | None, wait_for_set: bool | None = None) -> Deadline:
+        if wait_for_set is not None and not isinstance(wait_for_set, bool):
+            raise RingsetError("INVALID_ARGUMENT", "wait_for_set must be True or False")
         now = asyncio.get_running_loop().time()
-        if timeout_s is None:
-            return Deadline(now + self._timeout_s, renewal_s=self._timeout_s)
-        return Deadline(now + checked_timeout(timeout_s))
+        waits = self._waits_for_set if wait_for_set is None else wait_for_set
+        if timeout_s is not None:
+            return Deadline(now + checked_timeout(timeout_s), waits_for_set=waits)
+        if wait_for_set:
+            return Deadline(now + _TIMEOUT_MAX_S)
+        return Deadline(now + self._timeout_s, self._timeout_s, waits)
 
 
 def checked_timeout(timeout_s: float) -> float:

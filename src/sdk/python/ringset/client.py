@@ -99,6 +99,7 @@ class LogicClient(_Client):
     `ringset deploy pki issue backend NAME`. `timeout_s` limits each call, with all its retries. Each method
     also takes a `timeout_s` of its own. Cancelling a call's task stops its retries. While a
     set is down, its calls wait until their timeout, or fail fast if `wait_for_set` is false.
+    A call's own `wait_for_set` overrides that. If it is true, the call's default timeout is a day.
 
     A client that only serves handlers needs no credential: give it an API `key`, and the public
     file pki/ca.pem as `ca_file`. Its other calls raise FORBIDDEN.
@@ -159,29 +160,47 @@ class LogicClient(_Client):
         *,
         key: str | None = None,
         timeout_s: float | None = None,
+        wait_for_set: bool | None = None,
     ) -> Sent:
         """Adds a message to a session on behalf of the user `uid`.
 
         Calls with the same `key`, from any process, store one message. The messages of a session
         are sent one at a time, in the order of the calls in this process.
         """
-        return await self._thread().run(Calls.append, uid, session, body, key, timeout_s)
+        return await self._thread().run(
+            Calls.append, uid, session, body, key, timeout_s, wait_for_set
+        )
 
     async def latest(
-        self, sessions: Iterable[str], *, timeout_s: float | None = None
+        self,
+        sessions: Iterable[str],
+        *,
+        timeout_s: float | None = None,
+        wait_for_set: bool | None = None,
     ) -> Batch[int]:
         """The newest msgid of each session; 0 for a session without messages."""
-        return await self._thread().run(Calls.latest, _listed(sessions), timeout_s)
+        return await self._thread().run(Calls.latest, _listed(sessions), timeout_s, wait_for_set)
 
     async def lookup(
-        self, uids: Iterable[str], *, timeout_s: float | None = None
+        self,
+        uids: Iterable[str],
+        *,
+        timeout_s: float | None = None,
+        wait_for_set: bool | None = None,
     ) -> Batch[list[Device]]:
         """The connected devices of each user. A user without any is offline."""
-        return await self._thread().run(Calls.lookup, _listed(uids), timeout_s)
+        return await self._thread().run(Calls.lookup, _listed(uids), timeout_s, wait_for_set)
 
-    async def sequence(self, name: str, count: int = 1, *, timeout_s: float | None = None) -> range:
+    async def sequence(
+        self,
+        name: str,
+        count: int = 1,
+        *,
+        timeout_s: float | None = None,
+        wait_for_set: bool | None = None,
+    ) -> range:
         """Reserves up to 1,000,000 numbers of a sequence. They are never reused, but have gaps."""
-        return await self._thread().run(Calls.sequence, name, count, timeout_s)
+        return await self._thread().run(Calls.sequence, name, count, timeout_s, wait_for_set)
 
 
 class BlockingLogicClient(_Client):
@@ -243,25 +262,47 @@ class BlockingLogicClient(_Client):
         *,
         key: str | None = None,
         timeout_s: float | None = None,
+        wait_for_set: bool | None = None,
     ) -> Sent:
         """Adds a message to a session on behalf of the user `uid`.
 
         Calls with the same `key`, from any process, store one message. The messages of a session
         are sent one at a time, in the order of the calls in this process.
         """
-        return self._thread().run_blocking(Calls.append, uid, session, body, key, timeout_s)
+        return self._thread().run_blocking(
+            Calls.append, uid, session, body, key, timeout_s, wait_for_set
+        )
 
-    def latest(self, sessions: Iterable[str], *, timeout_s: float | None = None) -> Batch[int]:
+    def latest(
+        self,
+        sessions: Iterable[str],
+        *,
+        timeout_s: float | None = None,
+        wait_for_set: bool | None = None,
+    ) -> Batch[int]:
         """The newest msgid of each session; 0 for a session without messages."""
-        return self._thread().run_blocking(Calls.latest, _listed(sessions), timeout_s)
+        return self._thread().run_blocking(Calls.latest, _listed(sessions), timeout_s, wait_for_set)
 
-    def lookup(self, uids: Iterable[str], *, timeout_s: float | None = None) -> Batch[list[Device]]:
+    def lookup(
+        self,
+        uids: Iterable[str],
+        *,
+        timeout_s: float | None = None,
+        wait_for_set: bool | None = None,
+    ) -> Batch[list[Device]]:
         """The connected devices of each user. A user without any is offline."""
-        return self._thread().run_blocking(Calls.lookup, _listed(uids), timeout_s)
+        return self._thread().run_blocking(Calls.lookup, _listed(uids), timeout_s, wait_for_set)
 
-    def sequence(self, name: str, count: int = 1, *, timeout_s: float | None = None) -> range:
+    def sequence(
+        self,
+        name: str,
+        count: int = 1,
+        *,
+        timeout_s: float | None = None,
+        wait_for_set: bool | None = None,
+    ) -> range:
         """Reserves up to 1,000,000 numbers of a sequence. They are never reused, but have gaps."""
-        return self._thread().run_blocking(Calls.sequence, name, count, timeout_s)
+        return self._thread().run_blocking(Calls.sequence, name, count, timeout_s, wait_for_set)
 
 
 def _listed(names: Iterable[str]) -> list[str]:

@@ -2,6 +2,7 @@
 
 import asyncio
 import itertools
+import math
 import random
 import secrets
 from collections import defaultdict
@@ -17,7 +18,7 @@ from .errors import RingsetError
 from .link import Link
 from .packets import Hint, Kind, Refusal
 from .table import Router, Table, apply_delta, decode_table, epoch_of, is_delta
-from .wire import Frame, Reader
+from .wire import Frame, Reader, texts
 
 _WINDOW = 256
 _FIRST_ATTEMPT_S = 0.5
@@ -27,6 +28,7 @@ _LAST_BACKOFF_S = 0.25
 _SEARCH_S = 0.25
 _SEED_TURNS = 4
 _OUTAGE_S = 1.0
+_PROBE_S = 10.0
 _DEADLINE_MAX_MS = 0xFFFF
 SLOT_REFUSALS = {"MOVED", "STALE_SLOT", "SLOT_SEALED"}
 _ASK_ANOTHER = {"NOT_LEADER", "NO_LEADER", "ROUTER_BEHIND", "TIMEOUT", "UNREACHABLE", "WRONG_NODE"}
@@ -61,6 +63,8 @@ class Deadline:
     """By the clock of the event loop."""
     renewal_s: float = 0
     """While the call waits its turn, each answer of its set leaves it this much time."""
+    waits_for_set: bool = True
+    """Otherwise the call ends as soon as its set is known to be down."""
 
 
 @dataclass
@@ -102,17 +106,17 @@ class Listener(Protocol):
 
 
 class Routing:
-    def __init__(
-        self, seeds: Sequence[str], dialer: Dialer, name: str, wait_for_set: bool = True
-    ) -> None:
+    def __init__(self, seeds: Sequence[str], dialer: Dialer, name: str) -> None:
         self.table: Table | None = None
         self.counters = Counters()
         self.listener: Listener | None = None
         """Also gets the events of the links."""
         self._seeds = list(seeds)
-        self._waits_for_set = wait_for_set
         self._failing_since: dict[str, float] = {}
         """For each set, the time of its first failed attempt since its last answer."""
+        self._fenced: set[str] = set()
+        """The sets that have reported their own outage since their last answer."""
+        self._probes: dict[str, asyncio.Task[None]] = {}
         self._dialer = dialer
         self._boot_id = secrets.randbelow(2**48 - 1) + 1
         self._hello = packets.hello(name, self._boot_id)
@@ -166,8 +170,19 @@ class Routing:
         """Holds a place in a queue, and yields the renewed deadline. Raises TimeoutError.
 
         A burst thus completes as long as its set makes progress, and fails together if it is down.
+        Calls that wait for their set may fill the queue, so the others must fail fast here.
         """
         loop = asyncio.get_running_loop()
+        check_s = math.inf if deadline.waits_for_set else _OUTAGE_S
+
+        def fails_fast() -> bool:
+            # A closed or refused client has a more specific error.
+            is_down = not deadline.waits_for_set and self._is_down(self._set_of(key))
+            return is_down and not self._is_closed and not self.final_refusal()
+
+        if fails_fast():
+            self._probe(key)
+            raise TimeoutError
 
         def due_at() -> float:
             return max(deadline.at, self._served_at[self._set_of(key)] + deadline.renewal_s)
@@ -176,13 +191,13 @@ class Routing:
 
         def check() -> None:
             nonlocal timer
-            if due_at() > _now():
-                timer = loop.call_at(due_at(), check)
+            if due_at() > _now() and not fails_fast():
+                timer = loop.call_at(min(due_at(), _now() + check_s), check)
             else:
                 timeout.reschedule(_now())
 
         async with asyncio.timeout(None) as timeout:
-            timer = loop.call_at(deadline.at, check)
+            timer = loop.call_at(min(deadline.at, _now() + check_s), check)
             try:
                 await queue.acquire()
             finally:
@@ -206,6 +221,9 @@ class Routing:
                         # A final refusal is progress too.
                         self._served_at[set_id] = _now()
                         raise
+                    if request.is_open and not deadline.waits_for_set and self._is_down(set_id):
+                        self._probe(request.key)
+                        raise _outage(set_id, request)
             if request.answer is not None:
                 self._served_at[set_id] = _now()
 
@@ -235,12 +253,40 @@ class Routing:
             return request
         if request.in_doubt or request.link:
             raise RingsetError("TIMEOUT", f"no answer; attempts: {request.sends}")
-        if self._is_down(self._set_of(key)):
-            raise _outage(self._set_of(key), request)
-        raise request.error
+        raise self.outage(key) or request.error
+
+    def outage(self, key: str) -> RingsetError | None:
+        """The error of a call that has had no effect, if the set of its key is down."""
+        set_id = self._set_of(key)
+        return _outage(set_id, None) if self._is_down(set_id) else None
+
+    def _probe(self, key: str) -> None:
+        """Calls that fail fast send nothing, so lookups find out when their set is back."""
+        set_id = self._set_of(key)
+
+        async def look() -> None:
+            try:
+                while self._is_down(set_id) and self._set_of(key) == set_id and not self._is_closed:
+                    try:
+                        await self.call(key, Kind.LOOKUP, texts([key]), Deadline(_now() + _PROBE_S))
+                    except RingsetError as error:
+                        if error.retry:
+                            continue
+                    self._on_served(set_id)
+            finally:
+                del self._probes[set_id]
+
+        if set_id not in self._probes and not self._is_closed:
+            self._probes[set_id] = asyncio.create_task(look())
+
+    def _on_served(self, set_id: str) -> None:
+        self._failing_since.pop(set_id, None)
+        self._fenced.discard(set_id)
 
     def _is_down(self, set_id: str) -> bool:
         """Both signs are needed: the table may be outdated, and attempts also fail in an election."""
+        if set_id in self._fenced:
+            return True
         since = self._failing_since.get(set_id)
         if since is None or self.table is None or _now() - since < _OUTAGE_S:
             return False
@@ -252,6 +298,7 @@ class Routing:
         self._decided.set()
         tasks = [link.task for link in self._links.values()]
         tasks += self._detours.tasks.values()
+        tasks += self._probes.values()
         tasks += [self._search] if self._search else []
         for task in tasks:
             task.cancel()
@@ -274,7 +321,7 @@ class Routing:
             return
         if frame.kind == request.kind + 1:
             request.answer = frame.payload
-            self._failing_since.pop(self._set_of(request.key), None)
+            self._on_served(self._set_of(request.key))
             for name, index in link.endpoints.items():
                 if index == frame.sender and name.startswith("router/"):
                     set_id, _, replica_id = name.removeprefix("router/").rpartition("/")
@@ -332,9 +379,6 @@ class Routing:
         if not untried:
             self._may_be_stale = True
             self._failing_since.setdefault(set_id, _now())
-            # Each call tries all routers first, and so finds a set that is back.
-            if not self._waits_for_set and self._is_down(set_id):
-                raise _outage(set_id, request)
             if not routers:
                 request.error = RingsetError("SET_UNAVAILABLE", f"{set_id} has no router")
             return await self._pause(request, 0)
@@ -352,6 +396,10 @@ class Routing:
             if self._leader(set_id).term > leader.term:
                 request.failed.clear()
             request.failed.add(router)
+        elif error.code == "SET_UNAVAILABLE" and refusal.retry_after_ms > 0:
+            self._fenced.add(set_id)
+            self._probe(request.key)
+            await self._pause(request, refusal.retry_after_ms / 1000)
         else:
             await self._pause(request, refusal.retry_after_ms / 1000)
 
@@ -470,9 +518,9 @@ class Routing:
             await asyncio.sleep(_SEARCH_S)
 
 
-def _outage(set_id: str, request: Request) -> RingsetError:
+def _outage(set_id: str, request: Request | None) -> RingsetError:
     """The codes are those of the Node client, which never reports a lookup as interrupted."""
-    is_interrupted = request.in_doubt and request.kind != Kind.LOOKUP
+    is_interrupted = request is not None and request.in_doubt and request.kind != Kind.LOOKUP
     code = "SET_INTERRUPTED" if is_interrupted else "SET_UNAVAILABLE"
     return RingsetError(code, f"set {set_id} is down")
 
