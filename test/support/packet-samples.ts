@@ -431,7 +431,7 @@ export const packetSamples: { readonly [K in KindName]: PayloadOf<K> } = {
     items: [{ session, message: encodeMessage(hello) }]
   },
   CHANNEL_OK: { position: 500, mark: setMark },
-  TENANT_STORAGE: { prefix: 'acme-' },
+  TENANT_STORAGE: { prefix: 'acme-', usedBytes: 2_048 },
   TENANT_STORAGE_OK: { usedBytes: 4_096 },
   WITNESS: { mark: setMark },
   WITNESS_OK: { marks: [setMark] },

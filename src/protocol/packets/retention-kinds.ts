@@ -1,5 +1,6 @@
 import { ByteReader } from '@ringset/base/bytes.ts'
 import {
+  added,
   oneOf,
   optional,
   record,
@@ -102,8 +103,11 @@ export const retentionKinds = {
     effect: 'none',
     routing: 'user'
   }),
-  /** Asks another router how much data its set stores for the tenant with this prefix. */
-  TENANT_STORAGE: kind(242, struct({ prefix: uid })),
+  /**
+   * Asks another router how much data its set stores for the tenant with this prefix. `usedBytes`
+   * is the same figure for the sender's set.
+   */
+  TENANT_STORAGE: kind(242, struct({ prefix: uid, usedBytes: added(optional(uint()), undefined) })),
   TENANT_STORAGE_OK: kind(243, struct({ usedBytes: uint() }))
 } as const
 

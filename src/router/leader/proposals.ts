@@ -80,6 +80,8 @@ export class Proposals {
   hasWork = false
   /** The number of commands that callers have requested so far, as opposed to the router's own. */
   requestCount = 0
+  /** The number of commands that are no longer `pending`. */
+  settledCount = 0
   readonly #options: ProposalsOptions
   readonly #writer = new ByteWriter(64 * 1024)
   #open: OpenEntry | undefined
@@ -314,6 +316,7 @@ export class Proposals {
     const { work } = this.#options
     const { commands, data } = entry
     this.#pendingCommands -= commands.length
+    this.settledCount += commands.length
     this.#pendingBytes -= data!.length
     assert(results.length === commands.length, 'each command has one result')
     assert(this.#pendingCommands >= 0 && this.#pendingBytes >= 0, 'an entry is settled once')

@@ -260,16 +260,15 @@ export class Requests {
     const isRecall = payload.header?.kind === messageKinds.recall
     const isFree = isExempt || isRecall
     const { length } = payload.body
-    const isOverQuota =
-      (!isFree &&
-        this.#with.storage.isExceeded(payload.header?.onBehalfOf ?? payload.uid, length)) ||
-      (!isRecall && this.#with.tenantQuota.isExceeded(route.slot, length))
+    const { storage, tenantQuota } = this.#with
+    const isFull = !isFree && storage.isExceeded(payload.header?.onBehalfOf ?? payload.uid, length)
+    const ofTenant = isFull || isRecall ? undefined : tenantQuota.refusal(route.slot, length)
     const { editWindowMs, idempotencyKeys } = this.#with.limits
     const isToDeactivated = !isFree && hasDeactivated(this.#with.parts, route.members)
     const permissions = {
       isBackEnd: isExempt,
       blocksPeer,
-      isOverQuota,
+      isOverQuota: isFull || ofTenant !== undefined,
       isToDeactivated,
       statesLifetime: true,
       editWindowMs,
@@ -279,9 +278,13 @@ export class Requests {
     const header = withheld ? { ...(payload.header ?? plainHeader), withheld } : payload.header
     const message = withheld ? { ...payload, header } : withIndexedMentions(payload)
     if (archived !== undefined) this.#fetched.add(request)
-    const writer = this.#with.proposals.open()
+    const writer = ofTenant === 'ROUTER_BEHIND' ? undefined : this.#with.proposals.open()
     if (writer === undefined) {
-      this.#with.proposer.refuse(from, request, 'OVERLOADED')
+      this.#with.proposer.refuse(
+        from,
+        request,
+        ofTenant === 'ROUTER_BEHIND' ? ofTenant : 'OVERLOADED'
+      )
       return
     }
     writeAppend(writer, route.slot, request.slotEpoch, routing, message, permissions)

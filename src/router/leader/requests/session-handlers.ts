@@ -199,11 +199,8 @@ function importMessages(ports: Ports, { slot, slotEpoch, payload }: Packet<'IMPO
   const route = routes.route(session)
   const refusal = blocksAtHome(parts, route, { session, uid: '' }).includes(true)
     ? 'USER_BLOCKED'
-    : admission.room()
+    : (admission.room() ?? tenantQuota.refusal(route.slot, workOfValue(payload, 0)))
   if (refusal !== undefined) throw new RingsetError(refusal)
-  if (tenantQuota.isExceeded(route.slot, workOfValue(payload, 0))) {
-    throw new RingsetError('STORAGE_QUOTA_EXCEEDED')
-  }
   const routing = groups.routing(routes, { slot, slotEpoch, session })
   const command = { slot, slotEpoch, ...routing, ...payload }
   return writer => writeCommand(writer, 'appendImported', command)

@@ -53,8 +53,7 @@ export class ChangeBudget {
     // At the quota, ration these actions instead of refusing them. Moderation must keep working,
     // and deactivating an owner must be able to transfer the group.
     const atQuota = ['role', 'mute', 'update'].includes(change.action) ? 'rationed' : 'refused'
-    const isExceeded = this.#tenantQuota.isExceeded(slot, workOfValue(change, 0), atQuota)
-    return isExceeded ? 'STORAGE_QUOTA_EXCEEDED' : undefined
+    return this.#tenantQuota.refusal(slot, workOfValue(change, 0), atQuota)
   }
 
   #isRetry(payload: PayloadOf<'GROUP_CHANGE'>): boolean {

@@ -22,7 +22,7 @@ import type { Fence } from '#leader/fence/fence.ts'
 import type { SharedPorts } from '#leader/shared-ports.ts'
 import { writeCommand } from '#state/commands.ts'
 import { groupPrefix, numberOf, slotRowKey, slotRowName, sortable } from '#state/rows/row-keys.ts'
-import type { TenantQuota } from '../../retention/leader/tenant-quota.ts'
+import type { QuotaRefusal, TenantQuota } from '../../retention/leader/tenant-quota.ts'
 import { decodeRecord, duePrefix, recordOwner, recordRows } from '../state/records.ts'
 import { checkRecordNames } from './record-reads.ts'
 
@@ -121,7 +121,8 @@ export class RecordRequests {
       (adds ? admission.room() : undefined)
     if (refusal !== undefined) return refusal
     const write = { slot, slotEpoch, ...payload }
-    if (this.#exceedsTenantQuota(write)) return 'STORAGE_QUOTA_EXCEEDED'
+    const ofTenant = this.#tenantRefusal(write)
+    if (ofTenant !== undefined) return ofTenant
     const quotas = changes.map(({ key, content }) => (content ? quotaOf(key) : 0))
     proposer.propose<PayloadOf<'RECORDS_WRITE_OK'>>(
       from,
@@ -139,20 +140,20 @@ export class RecordRequests {
   }
 
   /** Only new records count, so a retry passes. A new file is charged at its declared size. */
-  #exceedsTenantQuota(write: Write['payload'] & { readonly slot: number }): boolean {
+  #tenantRefusal(write: Write['payload'] & { readonly slot: number }): QuotaRefusal | undefined {
     const { parts, limits } = this.#ports
-    if (!limits.retention.quotas?.length) return false
+    if (!limits.retention.quotas?.length) return undefined
     const stored = (key: string) => parts.machine.records.get(parts.rows, write, key)
     const added = write.changes.filter(
       ({ key, content }) => content && atQuotaOf(key) && !stored(key)
     )
-    if (added.length === 0) return false
+    if (added.length === 0) return undefined
     const usageKey = keyIn(fileRecords.usage)
     const usage = write.changes.find(({ key }) => key === usageKey)?.content
     const fileBytes = usage ? Number(usage.value) - Number(stored(usageKey)?.value ?? 0) : 0
     const sizeBytes = workOfValue(write.changes) + Math.max(fileBytes, 0)
     const isRefused = added.some(({ key }) => atQuotaOf(key) === 'refused')
-    return this.#tenantQuota.isExceeded(write.slot, sizeBytes, isRefused ? 'refused' : 'rationed')
+    return this.#tenantQuota.refusal(write.slot, sizeBytes, isRefused ? 'refused' : 'rationed')
   }
 
   /**

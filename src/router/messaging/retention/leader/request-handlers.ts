@@ -67,12 +67,10 @@ function setPolicy(
     settle({})
     return
   }
-  if (
-    isUser &&
-    needsQuota(parts, payload, policy) &&
-    (storage.isExceeded(uid, 0) || tenantQuota.isExceeded(slot, 0, 'rationed'))
-  ) {
-    throw new RingsetError('STORAGE_QUOTA_EXCEEDED')
+  if (isUser && needsQuota(parts, payload, policy)) {
+    if (storage.isExceeded(uid, 0)) throw new RingsetError('STORAGE_QUOTA_EXCEEDED')
+    const refusal = tenantQuota.refusal(slot, 0, 'rationed')
+    if (refusal !== undefined) throw new RingsetError(refusal)
   }
   const { targetSets } = groups.routing(routes, { slot, slotEpoch, session })
   const command = { slot, slotEpoch, targetSets, session, uid, version, ...policy }

@@ -27,7 +27,12 @@ function setUp(closure?: { epoch: number }) {
   const world = new UserWorld({ retention }, {}, view)
   const uids = Array.from({ length: 50 }, (_, n) => `acme-${n}`)
   const userOf = (setId: string) => uids.find(uid => view.owner(view.slotOf(uid))?.setId === setId)!
-  const note = (uid: string, text = 'a') => world.sendAsBackEnd(uid, p2pSession(uid, uid), text)
+  /** Retries once while the sets exchange their usage, as a route client would. */
+  const note = (uid: string, text = 'a') => {
+    const send = () => world.sendAsBackEnd(uid, p2pSession(uid, uid), text)
+    const code = send()
+    return code === 'ROUTER_BEHIND' ? send() : code
+  }
   const usedBytes = (setId: string) => {
     const asked = world.ask(
       world.leader(setId).endpoint,
@@ -63,6 +68,39 @@ it('adds up all sets, and refuses users and back ends, but no retry, recall or o
   expect(world.call('APPEND', first).duplicate).toBe(true)
   expect(world.send(ann, first.session, '', 'recall', 1)).toBeTypeOf('number')
   expect([settledNote(ann), settledNote(bob)]).toEqual(['OK', 'OK'])
+})
+
+it.each(['at once', 'in turn'])('holds when both sets are flooded %s', order => {
+  const { world, retention, note, usedBytes, ann, bob } = setUp()
+  retention.quotas[0]!.storedBytes = 100_000
+  const text = 'x'.repeat(936)
+  const flood = (uids: readonly string[]): void => {
+    for (let round = 0; round < 60; round++) {
+      // These messages arrive before any of them is applied, or reported to the other set.
+      for (const uid of uids.flatMap(uid => Array<string>(20).fill(uid))) {
+        const message = { ...world.message(uid, p2pSession(uid, uid), text), order: undefined }
+        world.post(world.leaderOf(uid), 'APPEND', message, world.routedBy(uid), 'client/b')
+      }
+      world.pass(10)
+    }
+  }
+  for (const uids of order === 'at once' ? [[ann, bob]] : [[ann], [bob]]) flood(uids)
+  const total = usedBytes('s1') + usedBytes('s2')
+  expect(total).toBeGreaterThanOrEqual(99_000)
+  expect(total).toBeLessThanOrEqual(101_000)
+  expect([note(ann, text), note(bob, text)]).toEqual([full, full])
+})
+
+it('lets a set use the whole quota while the other set is down', () => {
+  const { world, note, ann } = setUp()
+  for (const { setId, endpoint } of world.nodes.values())
+    if (setId === 's2') world.cut.add(endpoint)
+  const text = 'x'.repeat(936)
+  const codes = Array.from({ length: 20 }, () => {
+    world.pass(300)
+    return note(ann, text)
+  })
+  expect([codes.filter(code => code === 'OK').length, codes.at(-1)]).toEqual([10, full])
 })
 
 it('counts a message once, also in a copy and after a slot move, until it expires', () => {

@@ -134,9 +134,8 @@ export class RoomHome {
     const isUser = !isBackEnd(from)
     const refusal = (isUser ? senderRefusal(settings, uid) : undefined) ?? admission.room()
     if (refusal !== undefined) return refusal
-    if (settings.keep > 0 && this.#tenantQuota.isExceeded(request.slot, body.length)) {
-      return 'STORAGE_QUOTA_EXCEEDED'
-    }
+    const ofTenant = settings.keep > 0 && this.#tenantQuota.refusal(request.slot, body.length)
+    if (ofTenant) return ofTenant
     const rate = this.#rates.of(`${isUser ? 'users' : 'back ends'} in ${room}`)
     // A large message may overdraw the bucket, or small messages would always starve it.
     if (rate.waitMsAfter(leastCostBytes) > 0) {
@@ -151,9 +150,8 @@ export class RoomHome {
     const { slot, slotEpoch, payload } = request
     for (const uid of payload.ban) checkUid(uid)
     const mayGrow = payload.ban.length > 0 || payload.keep || payload.readOnly
-    if (mayGrow && this.#tenantQuota.isExceeded(slot, workOfValue(payload, 0), 'rationed')) {
-      throw new RingsetError('STORAGE_QUOTA_EXCEEDED')
-    }
+    const refusal = mayGrow && this.#tenantQuota.refusal(slot, workOfValue(payload, 0), 'rationed')
+    if (refusal) throw new RingsetError(refusal)
     const command = { slot, slotEpoch, ...payload }
     const write = (writer: ByteWriter): void => writeCommand(writer, 'roomChange', command)
     this.#ports.proposer.propose<RoomSettings>(from, request, write, settings => {
