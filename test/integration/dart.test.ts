@@ -58,7 +58,7 @@ it('the package and the programs of its README are formatted, and have no findin
 })
 
 it('passes its tests that need no cluster', async () => {
-  expect(await dart(['test/store_test.dart'])).toMatch(/^(ok .*\n){22}$/)
+  expect(await dart(['test/store_test.dart'])).toMatch(/^(ok .*\n){23}$/)
 })
 
 it('passes its tests against a cluster', async () => {

@@ -131,20 +131,61 @@ final class ContendedSqlite implements SqliteBinding {
 
   final SqliteBinding inner;
   final DurableStore other;
-  Future<void>? _released;
+  bool _isHeld = false;
 
   @override
   Future<List<List<Object?>>> query(String sql, List<String> arguments) =>
-      inner.query(sql, arguments).whenComplete(() => _released ??= other.release());
+      inner.query(sql, arguments).whenComplete(() async {
+        if (_isHeld) await other.release();
+        _isHeld = false;
+      });
 
   @override
   Future<void> transaction(List<SqlStatement> statements) => inner.transaction(statements);
 
   @override
-  Future<void> recreate() => inner.recreate().then((_) => other.acquire());
+  Future<void> recreate() async {
+    await inner.recreate();
+    await other.acquire();
+    _isHeld = true;
+  }
 
   @override
   Future<void> close() => inner.close().whenComplete(other.close);
+}
+
+/// Stops for good, as a crashed application does, at a call around [recreate].
+final class CrashingSqlite implements SqliteBinding {
+  /// With 0 [callsLeft], it crashes instead of [recreate], and otherwise that many calls later.
+  CrashingSqlite(this.inner, this.callsLeft);
+
+  final SqliteBinding inner;
+  int callsLeft;
+  bool _isRepairing = false;
+  final crashed = Completer<void>();
+
+  Future<T> _unlessCrashed<T>(Future<T> Function() call) async {
+    if (!_isRepairing || callsLeft-- > 0) return call();
+    crashed.complete(inner.close());
+    return Completer<T>().future;
+  }
+
+  @override
+  Future<List<List<Object?>>> query(String sql, List<String> arguments) =>
+      _unlessCrashed(() => inner.query(sql, arguments));
+
+  @override
+  Future<void> transaction(List<SqlStatement> statements) =>
+      _unlessCrashed(() => inner.transaction(statements));
+
+  @override
+  Future<void> recreate() {
+    _isRepairing = true;
+    return _unlessCrashed(inner.recreate);
+  }
+
+  @override
+  Future<void> close() => inner.close();
 }
 
 /// Changes the store by a connection of its own, as another isolate does.
@@ -244,6 +285,29 @@ void main() => runTests({
     await store.reset({'outbox/1': 'unsent'});
     same((await store.read('outbox/')).length, 1);
     await store.close();
+  },
+  'the outbox survives a crash at any step of a repair': (folder) async {
+    final file = File('${folder.path}/a.db');
+    var client = await offlineClient(await sqliteIn(folder));
+    await client.chat(const ConversationId.user('bob')).send('unsent');
+    await client.close();
+    final damaged = file.readAsBytesSync()..fillRange(1536, 2048, 0);
+    for (var (calls, isRepaired) = (0, false); !isRepaired; calls++) {
+      file.writeAsBytesSync(damaged);
+      final sqlite = CrashingSqlite(await FfiSqlite.open(file.path), calls);
+      final opening = Replica.open(SqliteStore(sqlite), const StoreLimits());
+      isRepaired = await Future.any([
+        opening.then((replica) => replica.close()).then((_) => true),
+        sqlite.crashed.future.then((_) => false),
+      ]);
+      for (final copy in folder.listSync().where((one) => one.path.endsWith('-repair'))) {
+        same(copy.statSync().modeString(), 'rw-------');
+      }
+      client = await offlineClient(await sqliteIn(folder));
+      same(client.outbox.value.map((one) => one.text), ['unsent'], 'after $calls calls');
+      await client.close();
+      same(File('${file.path}-repair').existsSync(), false);
+    }
   },
   'the outbox survives the loss of its index': (folder) async {
     var client = await offlineClient(await sqliteIn(folder));

@@ -4,6 +4,7 @@ import '../net/http.dart';
 import '../net/transport.dart';
 
 export '../store/ffi_sqlite.dart' show FfiSqlite;
+export '../store/repair_file.dart' show RepairFile;
 
 /// The default class of this device.
 String get platformClass => Platform.isAndroid || Platform.isIOS ? 'mobile' : 'desktop';

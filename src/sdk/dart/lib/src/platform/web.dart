@@ -21,6 +21,21 @@ abstract final class FfiSqlite implements SqliteBinding {
       throw const RingsetException(ErrorCode.unsupported, 'in a browser, use a `MemoryStore`');
 }
 
+/// A browser has no files, so a repair keeps its entries only in memory.
+final class RepairFile {
+  /// Ignores the path.
+  RepairFile(String _);
+
+  /// Does nothing.
+  Future<void> write(Map<String, String> entries) async {}
+
+  /// Always null.
+  Future<Map<String, String>?> read() async => null;
+
+  /// Does nothing.
+  Future<void> delete() async {}
+}
+
 /// Sends requests with `fetch`.
 final class PlatformHttp implements Http {
   /// A browser has no [HttpClient].

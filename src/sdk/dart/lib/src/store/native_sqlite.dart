@@ -67,8 +67,15 @@ final class _Library {
 /// 0600.
 const _ownerOnlyMode = 0x180;
 
-final _chmod = DynamicLibrary.process()
-    .lookupFunction<Int Function(_Text, UnsignedInt), int Function(_Text, int)>('chmod');
+@Native<Int Function(_Text, UnsignedInt)>(symbol: 'chmod', isLeaf: true)
+external int _chmod(_Text path, int mode);
+
+/// Lets only its owner read and write a file.
+void restrictToOwner(String path) {
+  if (Platform.isWindows) return;
+  final text = utf8.encode('$path\u0000');
+  _chmod(text.address, _ownerOnlyMode);
+}
 
 /// A blocking connection to SQLite, whose values are all texts.
 final class NativeSqlite implements Finalizable {
@@ -78,7 +85,7 @@ final class NativeSqlite implements Finalizable {
     final isNew = !File(path).existsSync();
     final (code, handle) = _receive((output) => _c.open(text, output, _readWriteCreate, nullptr));
     // The file will have a secret. SQLite gives its journals the same mode.
-    if (isNew && code == _ok && !Platform.isWindows) _chmod(text, _ownerOnlyMode);
+    if (isNew && code == _ok) restrictToOwner(path);
     _c.free(text.cast());
     _database = handle;
     // A hot restart of Flutter ends the isolate without `close`. The lock must not outlive it.

@@ -1,5 +1,6 @@
 import '../exception.dart';
 import '../generated/error_code.dart';
+import '../platform/platform.dart' show RepairFile;
 import 'store.dart';
 
 /// A statement of SQL, and the texts for its `?`.
@@ -34,7 +35,7 @@ const _autoVacuumFull = '1';
 /// Keeps the data of a client in the table `ringset` of an SQLite database.
 ///
 /// It locks the database until its client pauses, and makes SQLite overwrite deleted content. So
-/// give it a file of its own.
+/// give it a file of its own. A repair briefly keeps a second file beside it, ending in `-repair`.
 final class SqliteStore implements DurableStore {
   /// Uses the connection, and closes it at the end.
   SqliteStore(this._sqlite);
@@ -45,9 +46,42 @@ final class SqliteStore implements DurableStore {
   /// Changes when another connection writes; null before the first lock.
   String? _dataVersion;
 
+  /// Null until the path of the database is known.
+  RepairFile? _repairFile;
+
+  /// Also completes a repair, whether a crash has interrupted it or [reset] has just begun it.
   @override
   Future<bool> acquire() async {
     if (_isLocked) return false;
+    var hasChanged = true;
+    try {
+      hasChanged = await _lock();
+    } catch (error) {
+      if (!isDamage(error) || await (await _findRepairFile())?.read() == null) rethrow;
+    }
+    final file = await _findRepairFile();
+    if (await file?.read() case final entries?) {
+      final rows = await _unlessDamaged(_select('LIMIT 1', const []));
+      if (rows == null || rows.isNotEmpty) await _recreate();
+      await _lock();
+      await _write(entries);
+      await file!.delete();
+      hasChanged = true;
+    }
+    _isLocked = true;
+    return hasChanged;
+  }
+
+  Future<RepairFile?> _findRepairFile() async {
+    if (_repairFile != null) return _repairFile;
+    final path = (await _unlessDamaged(
+      _query('PRAGMA database_list', const []),
+    ))?.firstOrNull?.last;
+    return _repairFile = path is String && path != '' ? RepairFile(path) : null;
+  }
+
+  /// Returns whether others may have written since the last lock.
+  Future<bool> _lock() async {
     if (_dataVersion == null) await _configure();
     await _pragma('locking_mode = EXCLUSIVE');
     try {
@@ -60,7 +94,6 @@ final class SqliteStore implements DurableStore {
     }
     final before = _dataVersion;
     _dataVersion = await _pragma('data_version');
-    _isLocked = true;
     if (before == null) await _truncate();
     return _dataVersion != before;
   }
@@ -86,8 +119,11 @@ final class SqliteStore implements DurableStore {
   @override
   Future<void> write(Map<String, String?> changes) async {
     await acquire();
-    await _transaction([for (final one in changes.entries) _statementFor(one.key, one.value)]);
+    await _write(changes);
   }
+
+  Future<void> _write(Map<String, String?> changes) =>
+      _transaction([for (final one in changes.entries) _statementFor(one.key, one.value)]);
 
   /// Reads row by row, so that a damaged page costs only the rows in it.
   @override
@@ -104,11 +140,16 @@ final class SqliteStore implements DurableStore {
 
   @override
   Future<void> reset(Map<String, String> entries) async {
-    await _sqlite.recreate();
+    await (await _findRepairFile())?.write(entries);
+    await _recreate();
+    // Another isolate can take the lock now. The write is for a store without a repair file.
+    await whenUnlocked(() => write(entries), _resetTimeout);
+  }
+
+  Future<void> _recreate() {
     _isLocked = false;
     _dataVersion = null;
-    // Another isolate can take the lock now, while the entries exist only in memory.
-    await whenUnlocked(() => write(entries), _resetTimeout);
+    return _sqlite.recreate();
   }
 
   @override
