@@ -12,6 +12,7 @@ import {
 } from './gateway-defects.ts'
 import {
   closedWhileNodeDead,
+  dropsLookups,
   electionNeedsArbiter,
   endlessLease,
   exitsLate,
@@ -69,6 +70,7 @@ export const brokenBuilds: readonly BrokenBuild[] = [
   build('leader-kill', 'slow-elections', ['first-ack'], slowElections),
   build('arbiter-down', 'election-needs-arbiter', ['liveness'], electionNeedsArbiter),
   build('leader-kill', 'offline-while-node-dead', ['presence'], offlineWhileNodeDead),
+  build('leader-kill', 'lookups-dropped', ['resumed'], dropsLookups),
   {
     ...build('gateway-loss.yaml', 'slow-while-node-dead', ['isolation'], slowWhileNodeDead),
     alsoFails: ['untouched', 'during', 'first-ack-median']

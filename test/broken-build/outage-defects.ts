@@ -38,6 +38,19 @@ export function electionNeedsArbiter(): Tampering {
   }
 }
 
+/** Once a node has died, routers ignore every other lookup of several users, for good. */
+export function dropsLookups(): Tampering {
+  const isNodeDead = whileNodeDead()
+  let isBroken = false
+  const { onPacket } = Router.prototype
+  Router.prototype.onPacket = function (from: string, received: Packet) {
+    isBroken ||= isNodeDead()
+    const isBatch = received.kind === 'LOOKUP' && received.payload.uids.length > 3
+    if (!isBroken || !isBatch || received.sequence % 2 === 0) onPacket.call(this, from, received)
+  }
+  return {}
+}
+
 /** Routers wait 900 ms after the loss of a peer before they start an election. */
 export function slowElections(): Tampering {
   let lostAtMs = Number.NEGATIVE_INFINITY

@@ -70,7 +70,7 @@ const commonClaims: readonly Claim[] = [
 const presenceClaim: Claim = {
   text: 'A lookup that is answered returns each connected device.',
   checks: ['presence'],
-  related: ['service', 'settled'],
+  related: ['service', 'settled', 'resumed'],
   operations: ['look up users']
 }
 

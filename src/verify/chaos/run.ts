@@ -56,6 +56,7 @@ const failedSettleMs = 5_000
 const lastReadsMs = 10_000
 /** How long the load runs after the last repair, to check that the cluster serves all users. */
 const finalLoadMs = 2_000
+const resumeMs = 20_000
 /** Before any fault, this many messages must be acknowledged within `baselineMs`. */
 const baselineMessages = 3
 const baselineMs = 20_000
@@ -478,6 +479,9 @@ class ChaosRun {
       this.#healedMs = performance.now()
       workload.sendToGroups()
       await this.#wait(finalLoadMs)
+      // Give operations that still fail the time to show whether they recover.
+      const endMs = performance.now() + resumeMs
+      while (this.#lastingErrors?.length && performance.now() < endMs) await this.#wait(500)
     } finally {
       loaded.abort()
     }
@@ -494,6 +498,10 @@ class ChaosRun {
       this.#throwIfStopped()
       if (!this.#recovery.hasFailed) this.#recovery.fail(failureText(error))
     }
+  }
+
+  get #lastingErrors(): RunFacts['lastingErrors'] {
+    return this.#healedMs > 0 ? this.#history.ledger.lasting.since(this.#healedMs) : undefined
   }
 
   get #patienceMs(): number {
@@ -605,6 +613,7 @@ class ChaosRun {
       layout: layoutOf(cluster.config),
       errors: new Map(workload?.errors),
       ledger: this.#history.ledger.rows(),
+      lastingErrors: this.#lastingErrors,
       burst: workload?.burstSamples ?? [],
       attempts: [...(workload?.groupMessages ?? []), ...(features?.samples ?? [])].filter(
         operation => operation.atMs >= startMs

@@ -7,6 +7,7 @@ import type { Outage } from '../../traffic/connection-log.ts'
 import type { EventReceiver } from '../../traffic/features/event-receiver.ts'
 import type { Features } from '../../traffic/features/features.ts'
 import type { KeptData } from '../../traffic/kept-data/kept-data.ts'
+import type { LastingError } from '../../traffic/ledger/lasting-errors.ts'
 import type { LedgerRow } from '../../traffic/ledger/ledger.ts'
 import type { MessageSample, OperationSample, ReadSample } from '../../traffic/message-sample.ts'
 import type { FailStop } from '../faults/fault-injector.ts'
@@ -47,6 +48,8 @@ export interface RunFacts extends DrillUsage {
   readonly burst?: readonly MessageSample[]
   /** The outcomes of all operations, except the faults and commands in `faults` and `outcomes`. */
   readonly ledger: readonly LedgerRow[]
+  /** Undefined if the drill ended before its faults were repaired. */
+  readonly lastingErrors?: readonly LastingError[] | undefined
   readonly reads?: readonly ReadSample[]
   readonly lookups?: readonly ReadSample[] | undefined
   readonly layout: Layout
@@ -185,6 +188,7 @@ export function ownChecks(
   const { expect } = facts.scenario
   const inTime = [settled(facts), serving(facts), delivered(facts, live, slowUsers)]
   inTime.push(happened(facts), carriedOut(facts))
+  if (facts.lastingErrors !== undefined) inTime.push(resumed(facts.lastingErrors))
   if (facts.failStops.length > 0) inTime.push(stopped(facts))
   if (expectsOperations(facts)) inTime.push(operated(facts))
   if (expect.slotsMoved !== undefined) inTime.push(moved(facts, expect.slotsMoved))
@@ -197,6 +201,15 @@ export function ownChecks(
   if (facts.powerLossUnable !== undefined) checks.push(untestedPowerLoss(facts.powerLossUnable))
   if (expect.errors !== undefined) checks.push(erred(facts, expect.errors))
   return checks
+}
+
+function resumed(lasting: readonly LastingError[]): ReportCheck {
+  const ok = lasting.length === 0
+  const kinds = ok ? 'no kind of operation' : lasting.map(({ kind }) => `"${kind}"`).join(', ')
+  const examples = lasting.map(
+    ({ kind, count, lastCode }) => `${kind}: ${count} failures, the last with ${lastCode}`
+  )
+  return { name: 'resumed', ok, detail: `${kinds} kept failing after the faults`, examples }
 }
 
 /** Checks the final reads. A failed read is inconclusive: its messages may be stored or lost. */

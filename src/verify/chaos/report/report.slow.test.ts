@@ -39,6 +39,7 @@ describe('a report', () => {
   it.each([
     ['settled', { missing: ['b/d holds 0 of 1'] }],
     ['faults', { faults: [] }],
+    ['resumed', { lastingErrors: [{ kind: 'look up users', count: 91, lastCode: 'TIMEOUT' }] }],
     ['serving', { healedMs: 6_100, samples: mute('s2', 11_900) }],
     ['first-ack', { healedMs: 11_985, samples: mute('s1', 6_000) }],
     ['errors', { errors: new Map([['TIMEOUT', 3]]) }],

@@ -1,5 +1,6 @@
+import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
-import { expect, it } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
 import { Ledger, ledgerText, requestKinds } from './ledger.ts'
 
 it('counts an error as a failure only if the operation certainly had no effect', async () => {
@@ -15,6 +16,25 @@ it('counts an error as a failure only if the operation certainly had no effect',
   ])
   const errors = Object.fromEntries(ledger.errorsOf(requestKinds))
   expect(errors).toEqual({ BAD_UID: 1, TIMEOUT: 1, INTERNAL: 1 })
+})
+
+it.each<[string, (i: number) => ErrorCode | false, string[]]>([
+  ['in one of three sets', i => i % 3 === 0 && 'TIMEOUT', ['look up users']],
+  ['only during the faults', i => i < 20 && 'TIMEOUT', []],
+  ['for a moment after the faults', i => i < 28 && 'TIMEOUT', []],
+  ['once at the end', i => i === 59 && 'TIMEOUT', []],
+  ['as it should', () => 'HANDLER_REFUSED', []]
+])('judges a kind that fails %s', async (_, codeAt, kinds) => {
+  vi.useFakeTimers()
+  onTestFinished(() => void vi.useRealTimers())
+  const ledger = new Ledger()
+  const healedMs = performance.now() + 20 * 250
+  for (let i = 0; i < 60; i++, vi.advanceTimersByTime(250)) {
+    const code = codeAt(i)
+    const work = code ? Promise.reject(new RingsetError(code)) : Promise.resolve()
+    await ledger.track('look up users', work).catch(() => {})
+  }
+  expect(ledger.lasting.since(healedMs).map(({ kind }) => kind)).toEqual(kinds)
 })
 
 it('counts an operation as unknown until it has ended', () => {

@@ -1,6 +1,7 @@
 import { getOrInsert } from '@ringset/base/collections/lookup.ts'
 import { grouped } from '@ringset/base/counted.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
+import { LastingErrors } from './lasting-errors.ts'
 
 /** The requests of the workload. They are retried, so they should outlast a failover. */
 export const requestKinds = [
@@ -39,8 +40,12 @@ export interface LedgerRow extends Readonly<Record<Outcome, number>> {
   readonly kind: OperationKind
 }
 
+const codeOf = (error: unknown): string => (error instanceof RingsetError ? error.code : 'INTERNAL')
+
 /** Counts the outcomes of operations. A drill's claims quote these counts as their evidence. */
 export class Ledger {
+  /** Follows the operations that pass through `track`. */
+  readonly lasting = new LastingErrors()
   readonly #counts = new Map<OperationKind, Record<Outcome, number>>()
   readonly #errors = new Map<OperationKind, Map<string, number>>()
 
@@ -52,7 +57,7 @@ export class Ledger {
   addError(kind: OperationKind, error: unknown): void {
     const known = error instanceof RingsetError ? error : undefined
     this.add(kind, known?.outcome === 'not-done' ? 'failed' : 'unknown')
-    const code = known?.code ?? 'INTERNAL'
+    const code = codeOf(error)
     const errors = getOrInsert(this.#errors, kind, () => new Map<string, number>())
     errors.set(code, (errors.get(code) ?? 0) + 1)
   }
@@ -66,13 +71,20 @@ export class Ledger {
     work: Promise<T>,
     kindOf = (_: unknown): OperationKind => kind
   ): Promise<T> {
+    const beganMs = performance.now()
     this.add(kind, 'unknown')
     try {
       const result = await work
       this.add(kind, 'ok')
+      this.lasting.ended(kind, beganMs)
       return result
     } catch (error) {
-      this.addError(kindOf(error), error)
+      const actual = kindOf(error)
+      const code = codeOf(error)
+      // A former member must be refused, and a handler's refusal is its answer.
+      const isExpected = actual === 'send as a former member' || code === 'HANDLER_REFUSED'
+      this.addError(actual, error)
+      this.lasting.ended(kind, beganMs, isExpected ? undefined : code)
       throw error
     } finally {
       this.add(kind, 'unknown', -1)

@@ -36,6 +36,7 @@ const afterLoad = [
   'recovery',
   'settled',
   'serving',
+  'resumed',
   'service',
   'features',
   'errors',
@@ -130,7 +131,7 @@ const final = [
   'loss'
 ]
 /** The checks of the final state, which cannot pass earlier. */
-const ofTheEnd = ['loss', 'settled', 'serving', 'features', 'homes', 'durability']
+const ofTheEnd = ['loss', 'settled', 'serving', 'resumed', 'features', 'homes', 'durability']
 
 /**
  * Adjusts the checks for a drill that ended early. Those that need a complete drill become
