@@ -69,8 +69,9 @@ export interface Metrics {
    * Records how a user's request has ended, for the health checks.
    * @param operation one of a fixed number of names, such as a route or a packet kind.
    * @param fault undefined if the request has succeeded.
+   * @param caller the user or key that made the request, if it is known.
    */
-  finished?(operation: string, fault: Fault | undefined): void
+  finished?(operation: string, fault: Fault | undefined, caller?: string): void
 }
 
 /** A server's instrumentation dependencies. */

@@ -88,8 +88,8 @@ const dependencies: Record<Exclude<CheckedFault, 'cluster'>, Dependency> = {
       hook: { url: `http://${address}`, secretFile: fileWith('hook', `whsec_${'A'.repeat(44)}`) }
     }),
     async prepare(node) {
-      const ann = await connected(node, 'ann')
-      return n => codeOf(ann.send({ to: `user-${n}` }, 'hello'))
+      const users = await Promise.all([1, 2, 3, 4, 5].map(n => connected(node, `user-${n}`)))
+      return n => codeOf(users[n - 1]!.send({ to: 'ann' }, 'hello'))
     }
   },
   'sign-in-service': {

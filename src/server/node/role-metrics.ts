@@ -42,7 +42,7 @@ export class RoleMetrics implements Metrics {
     this.#metrics.limited(limit, caller, action)
   }
 
-  finished(operation: string, fault: Fault | undefined): void {
-    this.#metrics.finished?.(operation, fault)
+  finished(operation: string, fault: Fault | undefined, caller?: string): void {
+    this.#metrics.finished?.(operation, fault, caller)
   }
 }

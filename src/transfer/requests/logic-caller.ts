@@ -498,7 +498,8 @@ export class LogicCaller {
     const fault = result instanceof RingsetError ? errorCodes[result.code].fault : undefined
     // The cluster's own faults are metered per set, so that a finding can name the set.
     if (call.lateAtMs !== undefined) this.#meter.count(fault !== 'cluster')
-    if (fault !== 'cluster') this.#env.metrics.finished?.(call.kind, fault)
+    const uid = fault && 'uid' in call.payload ? call.payload.uid : undefined
+    if (fault !== 'cluster') this.#env.metrics.finished?.(call.kind, fault, uid)
     this.#leaveQueue(call)
     this.#settle(call)
     const { quota, deferred } = call.set

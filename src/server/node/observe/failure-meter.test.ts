@@ -5,8 +5,9 @@ import { FailureMeter } from './failure-meter.ts'
 function meterWithClock() {
   const clock = { nowMs: 0 }
   const meter = new FailureMeter(() => clock.nowMs)
+  let users = 0
   const count = (times: number, operation: string, fault?: Fault): void => {
-    for (let i = 0; i < times; i++) meter.count(operation, fault)
+    for (let i = 0; i < times; i++) meter.count(operation, fault, `user ${users++}`)
   }
   const recent = () =>
     Object.fromEntries([...meter.recent()].map(([fault, { failed }]) => [fault, failed]))
@@ -21,6 +22,17 @@ it('judges each operation separately, and ignores the faults of callers', () => 
   expect(recent()).toEqual({ hook: 3 })
   count(1_000, 'APPEND')
   expect(recent()).toEqual({})
+})
+
+it('does not blame the hook for the messages of one user', () => {
+  const { meter, count, recent } = meterWithClock()
+  for (const operation of ['APPEND', 'POST /files'])
+    for (let i = 0; i < 100; i++) meter.count(operation, 'hook', 'mallory')
+  expect(recent()).toEqual({})
+  count(1, 'APPEND', 'hook')
+  expect(recent()).toEqual({})
+  count(9, 'APPEND', 'hook')
+  expect(recent()).toEqual({ hook: 210 })
 })
 
 it('does not mistake a pause between requests for a repair', () => {

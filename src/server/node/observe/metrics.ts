@@ -56,7 +56,7 @@ export function createMetrics(): MetricsRegistry {
     limitedCallers,
     limited: (limit, caller, action) => limitedCallers.add(limit, caller, action),
     failures,
-    finished: (operation, fault) => failures.count(operation, fault),
+    finished: (operation, fault, caller) => failures.count(operation, fault, caller),
     snapshot() {
       const all: Record<string, number> = {}
       for (const [name, value] of counters) all[name] = value

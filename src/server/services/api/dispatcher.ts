@@ -273,7 +273,7 @@ export class Dispatcher {
       const key = caller?.name
       this.#record(method, caller, startMs, problem)
       // A closed cluster has its own finding, which must end as soon as the cluster opens.
-      if (!this.#ports.table().table?.closure) this.#metrics.finished?.(method, faultOf(error))
+      if (!this.#ports.table().table?.closure) this.#metrics.finished?.(method, faultOf(error), key)
       this.#metrics.count(status < 500 ? 'api_refused_total' : 'api_failed_total')
       if (status < 500) this.#log.debug('api_refused', { method, key, code })
       else if (code === 'INTERNAL') this.#bugs.warn(method, { method, key, error })

@@ -12,7 +12,7 @@ import { Callers } from '../foundation/callers/callers.ts'
 import { codedError, failureOf } from '../foundation/routes/http-errors.ts'
 import { readJsonBodies } from '../foundation/routes/json-bodies.ts'
 import type { EntryContext, EntryService } from '../foundation/routes/service.ts'
-import { ServiceRoutes } from '../foundation/routes/service-routes.ts'
+import { ServiceRoutes, uidOfRequest } from '../foundation/routes/service-routes.ts'
 import { Devices } from '../foundation/sign-in/devices.ts'
 import { SignIn } from '../foundation/sign-in/sign-in.ts'
 import { SignInHooks } from '../foundation/sign-in/sign-in-hooks.ts'
@@ -191,7 +191,7 @@ function handleErrors(app: FastifyInstance, options: EntryServerOptions): void {
     // A closed cluster has its own finding, which must end as soon as the cluster opens.
     if (options.table().table?.closure === undefined) {
       const fault = faultOf(thrown instanceof RingsetError && status >= 500 ? thrown : error)
-      metrics.finished?.(`${request.method} ${path}`, fault)
+      metrics.finished?.(`${request.method} ${path}`, fault, uidOfRequest(request))
     }
     if (code === 'INTERNAL') bugs.warn(path, { path, error })
     else if (status >= 500) failures.warn(code, { path, code, reason: reasonOf(error) })

@@ -61,6 +61,12 @@ interface Admitted {
   readonly work?: CallWork
 }
 
+const admitted = new WeakMap<FastifyRequest, Admitted>()
+
+/** The user who has made a request, once it is admitted. */
+export const uidOfRequest = (request: FastifyRequest): string | undefined =>
+  admitted.get(request)?.caller?.uid
+
 /** The HTTP routes of one service. */
 export class ServiceRoutes {
   /** This service's own Fastify scope, for content type parsers and `onClose`. */
@@ -89,7 +95,6 @@ export class ServiceRoutes {
     ) => Promise<Answer extends z.ZodType ? z.input<Answer> : unknown>
   ): void {
     const { method, path, summary, access, body, query, params, answer } = route
-    const admitted = new WeakMap<FastifyRequest, Admitted>()
     const isOpen = access === 'public' || access === 'custom'
     this.app.route({
       ...route.options,
