@@ -63,7 +63,7 @@ export class Bots {
     const { bannedSinceMs, notBeforeMs } = await this.#accessOf(uid)
     if (bannedSinceMs > 0) return undefined
     const { table } = this.#context.table()
-    // A key from before cluster version 4.1 does not record its age, so it counts as old as its bot.
+    // A key from before cluster version 4.1 records no age, so it counts as old as its bot.
     const assumedMs = hasLevel(table, featureLevels.botSignOuts) ? bot.value.createdAtMs : Infinity
     const { keyHash, keyStamp, keyNotBeforeMs = assumedMs, webhook } = bot.value
     return {

@@ -54,12 +54,13 @@ function setUp(closure?: { epoch: number }) {
 }
 
 it('adds up all sets, and refuses users and back ends, but no retry, recall or other tenant', () => {
-  const { world, ann, bob, note, settledNote } = setUp()
+  const { world, ann, bob, note, settledNote, usedBytes } = setUp()
   const group = groupSession('acme-team')
   expect(world.changeGroup(ann, group, { action: 'create', uids: [bob] })).toBe('OK')
   const first = world.message(ann, p2pSession(ann, ann), half)
   world.call('APPEND', first)
-  expect(note(bob, half)).toBe('OK')
+  expect(note(bob, half)).toBe(full)
+  expect(note(bob, 'x'.repeat(10_000 - usedBytes('s1') - usedBytes('s2') - 64))).toBe('OK')
   expect([settledNote(ann), settledNote(bob), note('other')]).toEqual([full, full, 'OK'])
   expect(world.send(ann, group, 'a')).toBe(full)
   expect(world.changeGroup(ann, group, { action: 'add', uids: ['acme-x'] })).toBe(full)

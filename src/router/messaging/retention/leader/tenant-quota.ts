@@ -99,7 +99,7 @@ export class TenantQuota {
     return refreshMs
   }
 
-  /** Checks a write of this size against the tenant's quota, and charges it unless it is refused. */
+  /** Checks a write against the tenant's quota, and charges it unless it is refused. */
   refusal(slot: number, bodyBytes: number, atQuota: AtQuota = 'refused'): QuotaRefusal | undefined {
     const { quotas } = this.#ports.limits.retention
     if (quotas === undefined || quotas.length === 0) return undefined
