@@ -18,7 +18,7 @@ export interface WaitOptions {
  * One shared listener per signal. Thousands of calls may use the same signal, and a listener for
  * each would be slow and trigger a Node warning.
  */
-const watches = new WeakMap<AbortSignal, ReturnType<typeof newWatch>>()
+const watches = new WeakMap<AbortSignal, Set<() => void>>()
 
 /**
  * Calls `listener` on abort, or immediately if the signal is already aborted. Returns a function
@@ -27,22 +27,18 @@ const watches = new WeakMap<AbortSignal, ReturnType<typeof newWatch>>()
 export function whenAborted(signal: AbortSignal | undefined, listener: () => void): () => void {
   if (signal?.aborted) listener()
   if (signal === undefined || signal.aborted) return () => {}
-  const watch = watches.get(signal) ?? newWatch()
-  const { listeners, notify } = watch
-  watches.set(signal, watch)
-  if (listeners.add(listener).size === 1) signal.addEventListener('abort', notify)
+  const listeners = watches.get(signal) ?? new Set()
+  watches.set(signal, listeners.add(listener))
+  // A signal ignores a listener that it already has.
+  signal.addEventListener('abort', notify)
   return () => {
-    if (listeners.delete(listener) && listeners.size === 0)
-      signal.removeEventListener('abort', notify)
+    listeners.delete(listener)
+    if (listeners.size === 0) signal.removeEventListener('abort', notify)
   }
 }
 
-function newWatch() {
-  const listeners = new Set<() => void>()
-  const notify = (): void => {
-    for (const listener of listeners) listener()
-  }
-  return { listeners, notify }
+function notify(this: AbortSignal): void {
+  for (const listener of watches.get(this)!) listener()
 }
 
 /** Resolves after the delay, or as soon as the signal aborts. */

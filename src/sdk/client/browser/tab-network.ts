@@ -23,8 +23,6 @@ interface Request {
   readonly from: string
   readonly packet?: Packet
   readonly left?: boolean
-  /** The tab is opening the store, and asks for the lock in case its holder is idle. */
-  readonly isOpening?: boolean
 }
 
 /** A message from the primary tab to one or all of the others. */
@@ -135,7 +133,8 @@ export class TabNetwork implements Network, Tabs {
       // Hold this lock to show the other tabs that this tab is open.
       await this.#tabLock.start()
       if (!this.#closed) await this.#lock.start()
-      if (!this.primary) this.#post({ from: this.id, isOpening: true })
+      // An idle holder gives up the lock after any message, and the others ignore this one.
+      this.#post({ from: this.id, left: true })
     } catch {
       this.#channel?.close()
       this.#channel = undefined
@@ -330,15 +329,12 @@ export class TabNetwork implements Network, Tabs {
   }
 
   /** Handles a packet or a connection request from another tab. */
-  #onTabRequest({ from, packet, left, isOpening }: Request): void {
+  #onTabRequest({ from, packet, left }: Request): void {
     if (!this.primary) return
     if (this.#isIdle) {
       this.#hasYielded = true
       this.#lock.release()
-      return
-    }
-    if (isOpening) return
-    if (left) {
+    } else if (left) {
       this.#tabs.delete(from)
       this.#watchedByTab.delete(from)
       this.#shownByTab.delete(from)

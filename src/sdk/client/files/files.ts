@@ -1,6 +1,6 @@
 import { RingsetError } from '@ringset/base/errors.ts'
 import { platformBytes } from '@ringset/base/platform-bytes.ts'
-import { pause, signalWithTimeout } from '@ringset/base/wait.ts'
+import { pause, signalWithTimeout, whenAborted } from '@ringset/base/wait.ts'
 import { retryAfterMsOf } from '@ringset/net/retry-after.ts'
 import * as rules from '@ringset/protocol/arguments.ts'
 import {
@@ -210,12 +210,12 @@ export class Files {
       start = resolve
     })
     // An aborted upload skips the queue, since its first request fails anyway.
-    if (this.#uploads.push(start) <= concurrentUploads || signal.aborted) start()
-    signal.addEventListener('abort', start)
+    if (this.#uploads.push(start) <= concurrentUploads) start()
+    const unwatch = whenAborted(signal, start)
     try {
       return await turn.then(upload)
     } finally {
-      signal.removeEventListener('abort', start)
+      unwatch()
       this.#uploads.splice(this.#uploads.indexOf(start), 1)
       this.#uploads[concurrentUploads - 1]?.()
     }

@@ -1,4 +1,5 @@
 import { RingsetError } from '@ringset/base/errors.ts'
+import { whenAborted } from '@ringset/base/wait.ts'
 import { summaryIn } from '@ringset/protocol/content/summary.ts'
 import { isBreak, isGap } from '@ringset/protocol/eras.ts'
 import type { Message } from '@ringset/protocol/packets/layouts.ts'
@@ -149,8 +150,8 @@ export class OpenConversation {
     this.#pinsRead = new RepeatedRead(signal, onChange)
     this.#othersRead = new RepeatedRead(signal, onChange)
     this.#timerRead = new RepeatedRead(signal, onChange)
-    signal.addEventListener('abort', env.consume())
-    if (group) signal.addEventListener('abort', env.show(session))
+    whenAborted(signal, env.consume())
+    if (group) whenAborted(signal, env.show(session))
     if (env.store) this.#fallBackOn(env.store)
     if (root) {
       const stop = env.client.on('threads', all => {
@@ -158,14 +159,14 @@ export class OpenConversation {
         this.thread = followed ?? { readTo: 0, ...this.thread, unread: 0, mentions: 0 }
         onChange()
       })
-      signal.addEventListener('abort', stop)
+      whenAborted(signal, stop)
       return
     }
     const unfollow = env.conversations.follow(session, isOutdated => {
       if (isOutdated) void this.#readState()
       onChange()
     })
-    signal.addEventListener('abort', unfollow)
+    whenAborted(signal, unfollow)
   }
 
   /** Whether the user is reading the group without having joined, and so has no read cursor. */
@@ -217,7 +218,7 @@ export class OpenConversation {
       if (uid() !== '' && conversations.of(this.#session).unread <= pageItems) onLate()
       else timer = setTimeout(showIfSilent, silent - copyAfterMs)
     }, copyAfterMs)
-    signal.addEventListener('abort', () => clearTimeout(timer))
+    whenAborted(signal, () => clearTimeout(timer))
     client.on('state', consider, { signal })
     void store.ready.then(consider)
   }

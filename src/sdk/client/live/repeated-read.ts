@@ -14,6 +14,7 @@ export class RepeatedRead {
   /** Resolves when no read is running or queued. */
   running: Promise<void> | undefined
   readonly #signal: AbortSignal
+  #unwatch: (() => void) | undefined
   readonly #onChange: () => void
   #next: Read | undefined
   #failed: Read | undefined
@@ -22,7 +23,6 @@ export class RepeatedRead {
   /** @param signal aborts all reads. */
   constructor(signal: AbortSignal, onChange: () => void) {
     this.#signal = signal
-    whenAborted(signal, () => clearTimeout(this.#timer))
     this.#onChange = onChange
   }
 
@@ -39,8 +39,13 @@ export class RepeatedRead {
     await (this.running ?? (this.#failed && this.run(this.#failed)))
   }
 
-  async #drain(): Promise<void> {
+  readonly #stopTimer = (): void => {
     clearTimeout(this.#timer)
+    this.#unwatch?.()
+  }
+
+  async #drain(): Promise<void> {
+    this.#stopTimer()
     for (let read = this.#next; read && !this.#signal.aborted; read = this.#next) {
       this.#next = undefined
       this.error = await read().then(() => undefined, asRingsetError)
@@ -54,6 +59,7 @@ export class RepeatedRead {
       (errorCodes[code].retry || code === 'NOT_CONNECTED' || code === 'ARCHIVE_UNAVAILABLE')
     ) {
       this.#timer = setTimeout(() => this.retry(), retryDelayMs)
+      this.#unwatch = whenAborted(this.#signal, this.#stopTimer)
     }
     this.#onChange()
   }
