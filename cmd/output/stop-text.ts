@@ -9,3 +9,6 @@ export function stopText({ id, pid, how, ms }: StopReport): string {
   if (how === 'killed') return `${paint('killed', 'yellow')} ${id} (pid ${pid}, after ${after})`
   return `${paint('stuck', 'red')} ${id}: pid ${pid} is still running after SIGKILL`
 }
+
+/** One of the texts of `interruptionsOf`, as a line. */
+export const interruptionLine = (text: string): string => `  interruption: ${text}`

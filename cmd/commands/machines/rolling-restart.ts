@@ -29,6 +29,7 @@ import { Probe } from '@ringset/verify/traffic/probe.ts'
 import type { Command } from 'commander'
 import { RollView, rollLines, rollReport } from '../../output/roll-view.ts'
 import { upgradeLines } from '../../output/status-lines.ts'
+import { interruptionLine } from '../../output/stop-text.ts'
 import { hostList } from './site-options.ts'
 
 export interface RestartOptions extends ClusterOptions {
@@ -131,9 +132,11 @@ export class RollingRestart {
    */
   async run(changes: readonly string[], install?: () => Promise<void>): Promise<void> {
     const { json, dryRun } = this.#options
-    const { left, pauseMs } = this.roll
-    const plan = [...changes, pauseText(this.roll, this.#options)].map(clean)
-    if (dryRun) return json ? printJson({ changes, left, pauseMs }) : plan.forEach(print)
+    const { left, pauseMs, interruptions } = this.roll
+    const summary = pauseText(this.roll, this.#options)
+    const plan = [...changes, summary, ...interruptions.map(interruptionLine)].map(clean)
+    if (dryRun && json) return printJson({ changes, left, pauseMs, interruptions })
+    if (dryRun) return plan.forEach(print)
     if (!json) plan.forEach(note)
     // Prompt only interactively, because scripts on a single server have no alternative.
     if (pauseMs > 0 && left.length > 0 && isInteractive(this.#options)) {
@@ -182,10 +185,13 @@ export class RollingRestart {
   }
 }
 
-function pauseText({ left, pauseMs }: Roll, { force }: RestartOptions): string {
+function pauseText({ left, pauseMs, interruptions }: Roll, { force }: RestartOptions): string {
   if (left.length === 0) return 'no node needs a restart'
   if (force) return `${counted(left.length, 'node')} will be restarted even if users have to wait`
-  if (pauseMs === 0) return `${counted(left.length, 'node')} can be restarted without downtime`
+  if (pauseMs === 0) {
+    const how = interruptions.length > 0 ? 'with a brief interruption' : 'without downtime'
+    return `${counted(left.length, 'node')} can be restarted ${how}`
+  }
   const each = left.length > 1 ? ` for each of ${left.length} nodes` : ''
   return `no other replica can take over: users will wait about ${Math.ceil(pauseMs / 1_000)} s${each}`
 }

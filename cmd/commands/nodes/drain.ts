@@ -1,9 +1,10 @@
 import { RingsetError } from '@ringset/base/errors.ts'
+import { exitCodes } from '@ringset/operations/cli/failure.ts'
 import { type ClusterOptions, withCluster } from '@ringset/operations/cli/options.ts'
 import { withControl } from '@ringset/operations/cli/target.ts'
 import { clean, note, print, printJson } from '@ringset/operations/cli/terminal.ts'
 import { Stops } from '@ringset/operations/roll/stops.ts'
-import { ZoneOperator } from '@ringset/operations/zones/zone-operator.ts'
+import { neededError, ZoneOperator } from '@ringset/operations/zones/zone-operator.ts'
 import { isDrained, zoneOfNode } from '@ringset/routing-table/zones.ts'
 import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import { stopFault } from '@ringset/server/services/health/stop-safety.ts'
@@ -24,33 +25,37 @@ export function configureDrain(command: Command): void {
 }
 
 async function drain(control: ClusterControl, id: string, options: DrainOptions): Promise<void> {
-  const { state, changed, seconds } = await showDrain(control, zoneOfNode(id), options)
-  const risk = await new Stops(control).permit([id]).then(
-    () => riskBesideOtherDrains(control, id),
-    error => {
-      if (error instanceof RingsetError) return error
-      throw error
-    }
-  )
+  const { plan, done } = await showDrain(control, zoneOfNode(id), options)
+  const { state, changed, seconds } = done
+  const risk = plan.obstacles.length > 0 ? neededError(plan) : await riskNow(control, id)
   if (risk !== undefined && !options.force) {
     if (changed) await new ZoneOperator(control).undrain(zoneOfNode(id))
     const outcome = changed ? 'its drain was undone' : 'it stays drained'
-    const text = `node ${id} is not safe to stop, and ${outcome}: ${risk.message}`
+    const text = `node ${id} must not stop, and ${outcome}: ${risk.message}`
     throw new RingsetError(risk.code, text, risk.facts, risk)
   }
   const isSafeToStop = risk === undefined
+  if (!isSafeToStop) process.exitCode = exitCodes.degraded
   if (options.json) return printJson({ node: id, state, changed, seconds, isSafeToStop })
-  const done = changed ? 'is drained' : 'was already drained'
-  print(`node ${id} ${done}: no leader, connection or export is left, ${seconds.toFixed(1)} s`)
-  print(isSafeToStop ? 'it is safe to stop now' : clean(`it is not safe to stop: ${risk.message}`))
+  const outcome = changed ? 'is drained' : 'was already drained'
+  print(`node ${id} ${outcome}: no leader, connection or export is left, ${seconds.toFixed(1)} s`)
+  print(isSafeToStop ? 'it is safe to stop now' : clean(`do not stop it: ${risk.message}`))
   note(`afterwards: ringset node undrain ${id}`)
 }
 
-/** The cluster counts the other drained nodes as available, but they may be about to stop too. */
-async function riskBesideOtherDrains(control: ClusterControl, id: string) {
+/**
+ * Asks the cluster, and then applies the rule here too. The cluster counts the other drained nodes
+ * as available, although they may be about to stop, and its version may know fewer roles.
+ */
+async function riskNow(control: ClusterControl, id: string): Promise<RingsetError | undefined> {
+  try {
+    await new Stops(control).permit([id])
+  } catch (error) {
+    if (error instanceof RingsetError) return error
+    throw error
+  }
   const sample = await control.sample({ isFresh: true, isBrief: true })
-  const hasOthers = sample.nodes.some(node => node.id !== id && isDrained(sample.table, node.id))
-  return hasOthers ? stopFault(sample, [id], { withoutDrained: true }) : undefined
+  return stopFault(sample, [id], { withoutDrained: true })
 }
 
 export function configureUndrain(command: Command): void {

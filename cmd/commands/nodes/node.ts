@@ -14,7 +14,7 @@ import {
   withSecrets
 } from '@ringset/operations/cli/options.ts'
 import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
-import { print, printJson } from '@ringset/operations/cli/terminal.ts'
+import { clean, note, print, printJson } from '@ringset/operations/cli/terminal.ts'
 import { refuseOtherOwner } from '@ringset/operations/launch/node-process.ts'
 import { checkRepository } from '@ringset/operations/launch/repository-check.ts'
 import type { RunningCluster, StopReport } from '@ringset/operations/launch/running-cluster.ts'
@@ -25,7 +25,7 @@ import {
 } from '@ringset/operations/launch/supervised.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import type { Command } from 'commander'
-import { stopText } from '../../output/stop-text.ts'
+import { interruptionLine, stopText } from '../../output/stop-text.ts'
 
 /**
  * The delay before the code cache is saved. The node has joined its cluster by then, so the cache
@@ -59,16 +59,27 @@ export function configureNode(command: Command): void {
       return { text: `started ${id}`, report: { state: 'running' } }
     }
   )
-  add(command, 'stop', 'stop a node gracefully (SIGTERM)', async (cluster, id) =>
-    ended(await cluster.stopNode(id))
+  add(
+    command,
+    'stop',
+    'stop a node gracefully (SIGTERM)',
+    interrupting(async (cluster, id) => ended(await cluster.stopNode(id)))
   )
-  add(command, 'kill', 'kill a node (SIGKILL)', async (cluster, id) =>
-    ended(await cluster.killNode(id))
+  add(
+    command,
+    'kill',
+    'kill a node (SIGKILL)',
+    interrupting(async (cluster, id) => ended(await cluster.killNode(id)))
   )
-  add(command, 'pause', 'suspend a node (SIGSTOP)', async (cluster, id) => {
-    cluster.pauseNode(id)
-    return { text: `paused ${id}`, report: { state: 'paused' } }
-  })
+  add(
+    command,
+    'pause',
+    'suspend a node (SIGSTOP)',
+    interrupting(async (cluster, id) => {
+      cluster.pauseNode(id)
+      return { text: `paused ${id}`, report: { state: 'paused' } }
+    })
+  )
   add(command, 'resume', 'resume a suspended node (SIGCONT)', async (cluster, id) => {
     cluster.resumeNode(id)
     return { text: `resumed ${id}`, report: { state: 'running' } }
@@ -78,24 +89,36 @@ export function configureNode(command: Command): void {
 interface Outcome {
   readonly text: string
   readonly report: object
+  /** Lines for stderr. */
+  readonly notes?: readonly string[]
 }
 
-function add(
-  parent: Command,
-  verb: string,
-  summary: string,
-  work: (cluster: RunningCluster, id: string) => Promise<Outcome>
-): void {
+type Work = (cluster: RunningCluster, id: string) => Promise<Outcome>
+
+/** Adds what stops working to the outcome. These commands are never refused, like signals. */
+function interrupting(work: Work): Work {
+  return async (cluster, id) => {
+    const { interruptionsOf } = await import('@ringset/server/services/health/stop-safety.ts')
+    const sample = await cluster.control.sample({ isBrief: true })
+    const interruptions = interruptionsOf(sample, [id]).map(({ text }) => text)
+    const { text, report } = await work(cluster, id)
+    const notes = interruptions.map(interruptionLine)
+    return { text, report: { ...report, interruptions }, notes }
+  }
+}
+
+function add(parent: Command, verb: string, summary: string, work: Work): void {
   const command = parent.command(`${verb} <id>`).description(summary)
   withExample(withJson(withFoundData(command)), `ringset node ${verb} s1-a`)
   command.action(async (id: string, { data, json }: NodeOptions) => {
     const { openCluster } = await import('@ringset/operations/launch/launch.ts')
     const cluster = openCluster(data)
     try {
-      const { text, report } = await work(cluster, id)
+      const { text, report, notes = [] } = await work(cluster, id)
       const pid = cluster.processes().find(node => node.id === id)?.pid ?? 0
-      if (json) printJson({ id, pid, ...report })
-      else print(text)
+      if (json) return printJson({ id, pid, ...report })
+      print(text)
+      for (const line of notes) note(clean(line))
     } finally {
       cluster.close()
     }

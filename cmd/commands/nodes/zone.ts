@@ -44,34 +44,40 @@ export function configureZone(command: Command): void {
 export async function runPlan(name: string, options: DrainOptions): Promise<void> {
   const plan = await withControl(options, control => new ZoneOperator(control).plan(name))
   const node = nodeOfZone(name)
-  const { work, obstacles } = plan
-  if (options.json) printJson(node === undefined ? plan : { node, work, obstacles })
+  const { zone, nodes, work, obstacles } = plan
+  if (options.json)
+    printJson({ ...(node === undefined ? { zone, nodes } : { node }), work, obstacles })
   else if (node !== undefined && work.length + obstacles.length === 0) print('nothing to move')
   else printPlan(plan)
   if (plan.obstacles.length > 0 && !options.force) throw neededError(plan)
 }
 
 /** Drains a zone, and shows the plan and the progress. */
-export function showDrain(
+export async function showDrain(
   control: ClusterControl,
   zone: string,
   { json, force }: DrainOptions
-): Promise<ZoneReport> {
+): Promise<{ plan: DrainPlan; done: ZoneReport }> {
   const view = new ProgressLine('Ctrl-C stops waiting, not the drain')
-  return new ZoneOperator(control)
+  let plan!: DrainPlan
+  const done = await new ZoneOperator(control)
     .drain(zone, {
       force,
-      onPlan: json ? undefined : printPlan,
+      onPlan: made => {
+        plan = made
+        if (!json) printPlan(made)
+      },
       onProgress: left => {
         const more = left.length > 1 ? `, and ${left.length - 1} more` : ''
         if (left.length > 0) view.show(`waiting: ${left[0]}${more}`)
       }
     })
     .finally(() => view.end())
+  return { plan, done }
 }
 
 async function runDrain(name: string, options: DrainOptions): Promise<void> {
-  const done = await withControl(options, control => showDrain(control, name, options))
+  const { done } = await withControl(options, control => showDrain(control, name, options))
   if (options.json) return printJson(done)
   const state = done.changed ? 'is drained' : 'was already drained'
   print(

@@ -14,7 +14,7 @@ export const exitCodes = {
   /** Also used for interrupted commands. */
   unreachable: 3,
   inconclusive: 4,
-  /** For `status`: the cluster responds, but has problems. */
+  /** The command has done its work, but reports problems, as `status` of a degraded cluster. */
   degraded: 5
 } as const
 

@@ -17,7 +17,8 @@ function sampleOf(clientAddresses: (node: number) => string[]): ClusterSample {
       arbiters: [{ raft: { replica: n } }],
       transfers: [{ id: `t${n}`, set: 's1', clientAddresses: clientAddresses(n) }],
       logics: [{ id: `l${n}`, set: 's1' }],
-      entries: []
+      entries: [],
+      apiServers: []
     }
   }))
   return { nodes, table: { sets: [{ id: 's1' }] } } as unknown as ClusterSample

@@ -45,7 +45,8 @@ function nodeOf({ id, controlAddress, status }: NodeSample): NodeInput {
     ...status.logics.map(({ id: logic, set }): RoleInput => ({ role: 'logic', id: logic, set })),
     ...status.entries.map(
       (entry): RoleInput => ({ role: 'entry', id: entry.id, httpPort: anyPort })
-    )
+    ),
+    ...status.apiServers.map((api): RoleInput => ({ role: 'api', id: api, httpPort: anyPort }))
   ]
   return { id, host, peerPort: port, controlPort: parts(controlAddress).port, roles }
 }

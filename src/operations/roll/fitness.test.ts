@@ -81,8 +81,8 @@ function sampleOf(scene: Scene): ClusterSample {
       epoch: epochs[id] ?? 5,
       routers: kinds.includes('router') ? routers : [],
       arbiters: kinds.includes('arbiter') ? arbiters : [],
-      transfers: kinds.includes('transfer') ? [{ set: 's1' }] : [],
-      logics: kinds.includes('logic') ? [{ set: 's1' }] : []
+      transfers: roles.flatMap(it => (it.role === 'transfer' ? { ...it, state: 'up' } : [])),
+      logics: roles.filter(it => it.role === 'logic')
     })
     const answered = silent.includes(id) ? undefined : status
     return { id, controlAddress: '', status: answered, error: undefined }

@@ -7,7 +7,6 @@ import {
 import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import type { ReplicaView } from '@ringset/server/services/control/cluster-status.ts'
 import {
-  isFit,
   type NamedGroup,
   namedGroups,
   type StopScope
@@ -95,6 +94,8 @@ export function nextNode(nodes: readonly NodeConfig[], sample: ClusterSample): N
   return nodes.reduce((best, node) => (rank(node) < rank(best) ? node : best))
 }
 
+const replicatingRoles = ['leader', 'follower', 'learner']
+
 function faultOf({ id, name, view }: NamedGroup): RingsetError | undefined {
   const refusal = (
     code: 'REPLICA_DOWN' | 'REPLICA_QUARANTINED' | 'REPLICA_BEHIND',
@@ -118,7 +119,8 @@ function faultOf({ id, name, view }: NamedGroup): RingsetError | undefined {
     return new RingsetError('CHANGE_PENDING', text, { group: id })
   }
   for (const member of members) {
-    if (!isFit(member)) return refusal('REPLICA_DOWN', member, `is ${member.role}`)
+    if (!replicatingRoles.includes(member.role))
+      return refusal('REPLICA_DOWN', member, `is ${member.role}`)
     if (member.isolated) return refusal('REPLICA_DOWN', member, 'has no contact with its leader')
     if (member.isBehind) {
       return refusal('REPLICA_BEHIND', member, `is ${view.commit - member.match} entries behind`)

@@ -10,7 +10,11 @@ import type {
   ClusterSample
 } from '@ringset/server/services/control/cluster-control.ts'
 import type { NodeStatus } from '@ringset/server/services/control/control-source.ts'
-import { lacksRedundancy, stopFault } from '@ringset/server/services/health/stop-safety.ts'
+import {
+  interruptionsOf,
+  lacksRedundancy,
+  stopFault
+} from '@ringset/server/services/health/stop-safety.ts'
 import { reportedConfig } from '../launch/reported-config.ts'
 import type { DrainProgress } from '../operators/transfer-operator.ts'
 import { expectedPauseMs, nextNode, raftGroupFault, wholenessFault } from './fitness.ts'
@@ -101,6 +105,8 @@ export class Roll {
   /** Nodes that were not restarted yet. */
   #left: NodeConfig[]
   #pauseMs = 0
+  /** The sample of the last `check`. */
+  #checked: ClusterSample | undefined
 
   /** Throws SET_UNKNOWN, and USAGE for an unknown host. */
   constructor(cluster: RolledCluster, options: RollOptions) {
@@ -127,9 +133,19 @@ export class Roll {
     this.#total = this.#left.length
   }
 
-  /** The expected outage per restarted node, or 0 if there is none. Valid only after `check`. */
+  /**
+   * How long messaging pauses for each restarted node, or 0 if it continues. Valid only after
+   * `check`.
+   */
   get pauseMs(): number {
     return this.#pauseMs
+  }
+
+  /** The roles that are interrupted while the nodes in `left` restart. Valid only after `check`. */
+  get interruptions(): string[] {
+    const sample = this.#checked
+    if (sample === undefined) return []
+    return this.left.flatMap(id => interruptionsOf(sample, [id], this.#options)).map(it => it.text)
   }
 
   /**
@@ -145,6 +161,7 @@ export class Roll {
         this.#options.mayPause && lacksRedundancy(sample) ? expectedPauseMs(sample, getsSignal) : 0
       return this.#firstFault(sample)
     })
+    this.#checked = sample
     const fault = force && this.#firstFault(sample)
     if (fault) throw fault
   }

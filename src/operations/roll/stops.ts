@@ -23,6 +23,7 @@ const permissionMaxAgeMs = 10_000
 const passingRefusals: readonly ErrorCode[] = [
   'QUORUM_AT_RISK',
   'LAST_TRANSFER',
+  'ZONE_NEEDED',
   'NO_LEADER',
   'CHANGE_PENDING',
   'OVERLOADED'

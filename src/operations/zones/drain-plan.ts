@@ -1,19 +1,17 @@
 import { counted } from '@ringset/base/counted.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
-import { schemeOf } from '@ringset/base/host-port.ts'
 import { isDrained, nodeOfZone } from '@ringset/routing-table/zones.ts'
 import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import {
-  behindEntriesMax,
   clusterStatus,
-  type RaftGroupView,
   type SetView,
   zonesOf
 } from '@ringset/server/services/control/cluster-status.ts'
+import { interruptionsOf } from '@ringset/server/services/health/stop-safety.ts'
 import {
   connectionsOf,
-  groupsOf,
   livingSets,
+  undrainCommand,
   workIn
 } from '@ringset/server/services/health/zone-work.ts'
 
@@ -25,6 +23,8 @@ export interface DrainPlan {
   readonly work: readonly string[]
   /** Why the other zones cannot do that work. Empty if they can. */
   readonly obstacles: readonly string[]
+  /** How to remove the obstacles, if other nodes are their cause. */
+  readonly remedy?: string | undefined
 }
 
 /** The maximum allowed utilization of the remaining gateways and CPUs. */
@@ -45,13 +45,27 @@ export function planDrain(
   const nodes = nodesOf(sample, zone)
   const status = clusterStatus(sample)
   const remains: Remains = id => !nodes.includes(id) && !isDrained(sample.table, id)
+  const interruptions = interruptionsOf(sample, nodes, { withoutDrained: true, isSuspect: true })
   const obstacles = [
-    ...groupsOf(status).flatMap(group => majorityBlocker(group, remains)),
-    ...livingSets(status).flatMap(set => setBlockers(sample, set, remains)),
-    ...entryBlocker(status.entries, remains),
+    ...interruptions.map(({ text }) => text),
+    ...livingSets(status).flatMap(set => connectionBlocker(sample, set, remains)),
     ...cpuBlocker(sample, cpuShares, remains)
   ]
-  return { zone, nodes, work: workIn(sample, nodes), obstacles }
+  const unavailable = [...new Set(interruptions.flatMap(one => one.unavailable))]
+  const remedy = remedyFor(sample, unavailable)
+  return { zone, nodes, work: workIn(sample, nodes), obstacles, remedy }
+}
+
+function remedyFor({ table }: ClusterSample, unavailable: readonly string[]): string | undefined {
+  const drains = (table?.drainedZones ?? []).filter(({ nodes }) =>
+    nodes.some(id => unavailable.includes(id))
+  )
+  const broken = unavailable.filter(id => !isDrained(table, id))
+  const steps = [
+    ...drains.map(({ zone }) => `run \`${undrainCommand(zone)}\``),
+    ...(broken.length > 0 ? [`start or repair ${broken.join(', ')}`] : [])
+  ]
+  return steps.length > 0 ? `First ${steps.join(', and ')}.` : undefined
 }
 
 /** The sorted ids of a zone's nodes. Throws ZONE_UNKNOWN, and NODE_UNKNOWN for a `zoneOfNode`. */
@@ -72,37 +86,8 @@ export function nodesOf(sample: ClusterSample, zone: string): string[] {
   })
 }
 
-function majorityBlocker(
-  { name, set, view }: { name: string; set?: string; view: RaftGroupView },
-  remains: Remains
-): string[] {
-  const voters = view.replicas.filter(({ voter }) => voter)
-  const newest = Math.max(...voters.map(({ applied }) => applied))
-  // A leader in the zone may be the cause of `isolated`, so its report is ignored.
-  const trustsLeader = view.leader !== null && remains(view.leader)
-  const fit = voters.filter(
-    ({ node, role, applied, isolated }) =>
-      remains(node) &&
-      !['unreachable', 'quarantined'].includes(role) &&
-      !(isolated && trustsLeader) &&
-      newest - applied <= behindEntriesMax[set ? 'router' : 'arbiter']
-  )
-  const needed = (voters.length >> 1) + 1
-  if (fit.length >= needed) return []
-  return [
-    `${name}: ${fit.length} of ${voters.length} voters would remain, but ${needed} are needed`
-  ]
-}
-
-function setBlockers(sample: ClusterSample, set: SetView, remains: Remains): string[] {
-  const isLeft = ({ node, state }: { node: string; state: string }) =>
-    remains(node) && state === 'up'
-  const gateways = set.transfers.filter(isLeft)
-  const schemesOf = (some: SetView['transfers']) =>
-    new Set(some.flatMap(({ addresses }) => addresses.map(schemeOf)))
-  const offered = schemesOf(gateways)
-  const lost = [...schemesOf(set.transfers.filter(({ node }) => !remains(node)))]
-  const missing = lost.filter(scheme => !offered.has(scheme))
+function connectionBlocker(sample: ClusterSample, set: SetView, remains: Remains): string[] {
+  const gateways = set.transfers.filter(({ node, state }) => remains(node) && state === 'up')
   const connections = set.transfers.reduce(
     (sum, gateway) => sum + (connectionsOf(sample, set, gateway) ?? 0),
     0
@@ -111,20 +96,11 @@ function setBlockers(sample: ClusterSample, set: SetView, remains: Remains): str
     sample.nodes.find(({ id }) => id === node)?.status?.metrics.transfer_connections_limit ??
     Number.POSITIVE_INFINITY
   const capacity = Math.floor(usableShare * gateways.reduce((sum, g) => sum + limitOf(g.node), 0))
-  const found: string[] = []
-  if (!set.logics.some(isLeft)) found.push('no logic would be left')
-  if (gateways.length === 0) found.push('no gateway would be left')
-  else if (missing.length > 0) found.push(`no gateway for ${missing.join(', ')} would be left`)
-  else if (connections > capacity) {
-    const has = counted(connections, 'connection')
-    found.push(`it has ${has}, but the remaining gateways should have at most ${capacity}`)
-  }
-  return found.map(text => `set ${set.id}: ${text}`)
-}
-
-function entryBlocker(entries: readonly { node: string }[], remains: Remains): string[] {
-  const isLost = entries.length > 0 && !entries.some(({ node }) => remains(node))
-  return isLost ? ['no entry point would be left'] : []
+  if (gateways.length === 0 || connections <= capacity) return []
+  const has = counted(connections, 'connection')
+  return [
+    `set ${set.id}: it has ${has}, but the remaining gateways should have at most ${capacity}`
+  ]
 }
 
 /**

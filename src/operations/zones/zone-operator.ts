@@ -196,9 +196,9 @@ export class ZoneOperator {
 }
 
 /** The error for a plan that has blockers. */
-export function neededError({ zone, obstacles }: DrainPlan): RingsetError {
+export function neededError({ zone, obstacles, remedy }: DrainPlan): RingsetError {
   const text = `the cluster needs ${drainSubject(zone)}: ${obstacles.join('; ')}`
-  return new RingsetError('ZONE_NEEDED', text, { zone })
+  return new RingsetError('ZONE_NEEDED', text, { zone, ...(remedy && { remedy }) })
 }
 
 function drainOf(table: RoutingTable | undefined, zone: string) {

@@ -102,7 +102,8 @@ it('a drained node is safe to stop, and makes the other voters indispensable', a
   expect(healthOf(sample).warnings).toContain(`node ${leader} is drained`)
   const other = leader === 'm1' ? 'm2' : 'm1'
   expect(await refusal(other)).toContain('set s1: 1 of 3 voters')
-  expect(await node('drain', other, '--force')).toMatchObject({ isSafeToStop: false })
+  const forced = await ringset.run('node', 'drain', other, '--force', '--json', ...connect)
+  expect([forced.code, JSON.parse(forced.stdout).isSafeToStop]).toEqual([5, false])
   await node('undrain', other)
   expect(await refusal('m9')).toContain('NODE_UNKNOWN')
   expect(await node('undrain', leader)).toMatchObject({ state: 'active', changed: true })

@@ -1,4 +1,6 @@
 import { RingsetError } from '@ringset/base/errors.ts'
+import { sentence } from '@ringset/server/services/health/check.ts'
+import { interruptionsOf } from '@ringset/server/services/health/stop-safety.ts'
 import type { LabCommand } from '../api/actions.ts'
 import type { Plan } from '../api/console-api.ts'
 import type { ConsoleHost } from '../console-host.ts'
@@ -39,23 +41,16 @@ export async function prepareLabCommand(
   if (command.do === 'cut' && !config.cluster.faultControl) {
     throw new RingsetError('FAULT_CONTROL_OFF')
   }
-  const { status } = await observer.look()
+  const { sample, status } = await observer.look()
   const disturbed = files.state().faults
   const isLast = status.entries.every(entry => entry.node === node || entry.node in disturbed)
   const hasEntry = status.entries.some(entry => entry.node === node)
   if (command.do !== 'restore' && hasEntry && isLast) throw new RingsetError('LAST_ENTRY_POINT')
   const [title, effect] = faults[command.do]
-  const stopped = [status.arbiter, ...status.sets.map(set => set.router)].some(({ replicas }) => {
-    const voters = replicas.filter(({ voter }) => voter)
-    const rest = voters.filter(
-      voter => voter.node !== node && voter.role !== 'unreachable' && !voter.isolated
-    )
-    return voters.some(voter => voter.node === node) && 2 * rest.length <= voters.length
-  })
-  const warning = 'A Raft group loses its majority, and stops until you restore a node.'
+  const interruptions = command.do === 'restore' ? [] : interruptionsOf(sample, [node])
   return {
     title: title.replace('%', node),
-    effects: [effect, ...(stopped && command.do !== 'restore' ? [warning] : [])],
+    effects: [effect, ...interruptions.map(({ text }) => sentence(text))],
     send: () => files.submit(command, node === own.id ? ownFaultDelayMs : 0)
   }
 }

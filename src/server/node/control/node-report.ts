@@ -90,6 +90,7 @@ export class NodeReport {
       transfers: this.#transfers(),
       logics: this.#logics(),
       entries: entriesOf(config, node),
+      apiServers: node.roles.flatMap(role => (role.role === 'api' ? role.id : [])),
       publicUrl: config.entry.publicUrl ?? '',
       process: this.#process(),
       metrics: {

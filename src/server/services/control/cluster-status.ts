@@ -648,6 +648,7 @@ function roleNames(status: NodeStatus): string[] {
     ...status.routers.map(({ set, raft }) => `router/${set}/${raft?.replica ?? 0}`),
     ...status.transfers.map(({ id }) => `transfer/${id}`),
     ...status.logics.map(({ id }) => `logic/${id}`),
-    ...status.entries.map(({ id }) => `entry/${id}`)
+    ...status.entries.map(({ id }) => `entry/${id}`),
+    ...status.apiServers.map(id => `api/${id}`)
   ]
 }

@@ -4,7 +4,8 @@ import type { ClusterSample, NodeSample } from '../control/cluster-control.ts'
 import type { RaftGroupView, ReplicaView } from '../control/cluster-status.ts'
 import { type Case, type Check, type Facts, ofCluster, perNode, topic } from './check.ts'
 import { adviceFor } from './guarantee-checks.ts'
-import { groupsOf, livingSets, workIn } from './zone-work.ts'
+import { hostsOf } from './role-needs.ts'
+import { groupsOf, livingSets, undrainCommand, workIn } from './zone-work.ts'
 
 /** A set is impaired once its recent unserved requests reach both this count and this fraction. */
 const unservedMin = { count: 5, share: 0.05 } as const
@@ -200,10 +201,9 @@ const withoutRole = (role: 'transfers' | 'logics', name: string) => (facts: Fact
     .filter(set => set[role].every(view => view.state === 'unreachable' || 'isCutOff' in view))
     .map(({ id }) => ({ subject: id, text: `set ${id}: no ${name} is up`, sets: [id] }))
 
-/** The routing table does not list HTTP servers, so this uses the nodes' configurations. */
 const withoutServer = (role: 'entry' | 'api', name: string) => (facts: Facts) => {
-  const hosts = facts.reports.flatMap(({ nodes }) => nodes.filter(it => it.roles.includes(role)))
-  const isDown = hosts.length > 0 && hosts.every(({ id }) => !reportOf(facts, id))
+  const hosts = hostsOf(facts, role)
+  const isDown = hosts.length > 0 && hosts.every(id => !reportOf(facts, id))
   return ofCluster(isDown && `no ${name} is up`)
 }
 
@@ -305,8 +305,7 @@ function drainsOf(facts: ClusterSample, kind: 'node' | 'zone') {
     if ((nodeId === undefined) !== (kind === 'zone')) return []
     const left = workIn(facts, nodes).join('; ')
     const text = `${drainSubject(zone)} is drained${left && `, but ${left}`}`
-    const command = nodeId === undefined ? `zone undrain ${zone}` : `undrain ${nodeId}`
-    const remedy = `when it is repaired: ringset node ${command}`
+    const remedy = `when it is repaired: ${undrainCommand(zone)}`
     return { topic: 'zones', subject: nodeId ?? zone, text, remedy }
   })
 }

@@ -1,28 +1,38 @@
 /*
- * The one rule that decides whether nodes may stop, like `ceph osd ok-to-stop`.
+ * The one rule that decides whether nodes may stop, like `ceph osd ok-to-stop`. It compares what
+ * the roles need (role-needs.ts) with what would be left without the nodes.
  *
  * A node applies it to a fresh sample right before it stops (maintenance-guard.ts). The command
- * line applies it only to show a plan, and for nodes that are too old to decide for themselves.
+ * line and the console apply it to plan a drain or a restart, to say what a stop interrupts, and
+ * for nodes that are too old to decide for themselves.
  */
 
 import { RingsetError } from '@ringset/base/errors.ts'
 import { onOtherMachines } from '@ringset/protocol/paths/machines.ts'
 import { isDrained } from '@ringset/routing-table/zones.ts'
 import type { ClusterSample } from '../control/cluster-control.ts'
-import {
-  clusterStatus,
-  listedSets,
-  type RaftGroupView,
-  type ReplicaView
-} from '../control/cluster-status.ts'
+import { clusterStatus, listedSets, type RaftGroupView } from '../control/cluster-status.ts'
+import { type Need, needsOf } from './role-needs.ts'
 
 export interface StopScope {
   /** Ignores the arbiter group, and the routing table, which cannot change without it. */
   readonly withoutArbiters?: boolean | undefined
-  /** Allows the stop in a cluster without redundancy, at the cost of a brief outage. */
+  /** Allows the interruption of a role that has no redundancy by design, as on one server. */
   readonly mayPause?: boolean | undefined
   /** Counts drained nodes as stopped, because their operators may stop them at any moment. */
   readonly withoutDrained?: boolean | undefined
+  /** Ignores what these nodes report about other replicas, because they may be the faulty ones. */
+  readonly isSuspect?: boolean | undefined
+}
+
+/** A service that stops working without the nodes. */
+export interface Interruption {
+  /** Names the role, the nodes, and the effect. */
+  readonly text: string
+  /** The other nodes with that role that cannot take over. */
+  readonly unavailable: readonly string[]
+  /** The reason to refuse the stop. Undefined if the scope allows this interruption. */
+  readonly fault: RingsetError | undefined
 }
 
 export interface NamedGroup {
@@ -36,16 +46,43 @@ export interface NamedGroup {
 /** The nodes that are to stop. */
 interface Departure {
   readonly ids: readonly string[]
-  /** Their name in messages. */
-  readonly name: string
   /** Whether a node keeps running afterwards. */
   stays(nodeId: string): boolean
+  /** A node's id in messages, which says if it counts as stopped because of a drain. */
+  nameOf(nodeId: string): string
 }
 
-/**
- * Returns the reason why these nodes must not stop now, if any. Stopping them might cost a group
- * its majority, a set its last gateway or logic service, or a broken link its last detour.
- */
+/** Everything that stops working if these nodes stop now. */
+export function interruptionsOf(
+  sample: ClusterSample,
+  ids: readonly string[],
+  scope: StopScope = {}
+): Interruption[] {
+  const running = new Set(
+    sample.nodes.flatMap(({ id, status }) => (status?.state === 'running' ? id : []))
+  )
+  const isOut = (id: string) => scope.withoutDrained && isDrained(sample.table, id)
+  const departure: Departure = {
+    ids,
+    stays: id => running.has(id) && !ids.includes(id) && !isOut(id),
+    nameOf: id => (isOut(id) ? `${id} (drained)` : id)
+  }
+  const allowsAll = scope.mayPause && lacksRedundancy(sample)
+  const unmet = needsServedBy(sample, ids, scope).flatMap(need => {
+    const found = shortfallOf(need, departure)
+    if (found === undefined) return []
+    const isAllowed = scope.mayPause && need.mayBeSingle && found.unavailable.length === 0
+    const facts = { ...(need.group && { group: need.group }), node: ids[0] }
+    return {
+      ...found,
+      fault: isAllowed ? undefined : new RingsetError(need.code, found.text, facts)
+    }
+  })
+  const all = [...unmet, ...lostDetours(sample, departure)]
+  return allowsAll ? all.map(one => ({ ...one, fault: undefined })) : all
+}
+
+/** Returns the first reason why these nodes must not stop now, if any. */
 export function stopFault(
   sample: ClusterSample,
   ids: readonly string[],
@@ -53,84 +90,70 @@ export function stopFault(
 ): RingsetError | undefined {
   if (sample.table === undefined) return new RingsetError('NO_TABLE')
   if (scope.mayPause && lacksRedundancy(sample)) return undefined
-  const running = new Set(
-    sample.nodes.flatMap(({ id, status }) => (status?.state === 'running' ? id : []))
-  )
-  const departure: Departure = {
-    ids,
-    name: `${ids.length === 1 ? 'node' : 'nodes'} ${ids.join(', ')}`,
-    stays: id =>
-      running.has(id) && !ids.includes(id) && !(scope.withoutDrained && isDrained(sample.table, id))
-  }
-  for (const group of namedGroups(sample, scope)) {
-    const fault = majorityFault(group, departure)
-    if (fault !== undefined) return fault
-  }
-  return serviceFault(sample, departure) ?? detourFault(sample, departure)
+  return [
+    ...interruptionsOf(sample, ids, scope).map(({ fault }) => fault),
+    ...needsServedBy(sample, ids, scope).map(unsettledFault)
+  ].find(fault => fault !== undefined)
 }
 
-function majorityFault(
-  { id: group, name, view }: NamedGroup,
-  { ids, name: leaving, stays }: Departure
-): RingsetError | undefined {
-  const voters = view.replicas.filter(({ voter }) => voter)
-  if (!voters.some(({ node }) => ids.includes(node))) return undefined
-  const others = voters.filter(({ node }) => !ids.includes(node))
-  const unfit = others.filter(
-    replica => !stays(replica.node) || !isFit(replica) || replica.isolated || replica.isBehind
+function needsServedBy(sample: ClusterSample, ids: readonly string[], scope: StopScope): Need[] {
+  const suspects = scope.isSuspect ? ids : []
+  return needsOf({ sample, status: clusterStatus(sample), suspects }).filter(
+    ({ group, providers }) =>
+      !(scope.withoutArbiters && group === 'arbiter') &&
+      providers.some(({ node }) => ids.includes(node))
   )
-  const needed = (voters.length >> 1) + 1
-  const left = others.length - unfit.length
-  if (left < needed) {
-    const why = unfit.length > 0 ? `; unavailable: ${unfit.map(({ node }) => node).join(', ')}` : ''
-    const text = `${name}: without ${leaving}, ${left} of ${voters.length} voters would be left, but ${needed} are needed${why}`
-    return new RingsetError('QUORUM_AT_RISK', text, { group, node: ids[0] })
+}
+
+function prefixOf({ group }: Need): string {
+  if (group === undefined) return ''
+  return group === 'arbiter' ? 'the arbiters: ' : `set ${group}: `
+}
+
+function shortfallOf(need: Need, { ids, stays, nameOf }: Departure) {
+  const { name, providers, raft, effect } = need
+  const left = providers.filter(({ node, isFit }) => isFit && stays(node)).length
+  const needed = raft ? (providers.length >> 1) + 1 : 1
+  if (left >= needed) return undefined
+  const gone = new Set(providers.flatMap(({ node, isFit }) => (isFit && stays(node) ? [] : node)))
+  const leaving = [...gone].filter(node => ids.includes(node)).join(', ')
+  const unavailable = [...gone].filter(node => !ids.includes(node))
+  const lack = raft
+    ? `${left} of ${providers.length} ${name} would be left without ${leaving}, but it takes ${needed}`
+    : `no ${name} would be left without ${leaving}`
+  const why = unavailable.length > 0 ? `; unavailable: ${unavailable.map(nameOf).join(', ')}` : ''
+  return { text: `${prefixOf(need)}${lack}${why} (${effect})`, unavailable }
+}
+
+/** Without a leader, the lag of the replicas is unknown. A joint configuration has two majorities. */
+function unsettledFault(need: Need): RingsetError | undefined {
+  const { raft, group } = need
+  if (raft?.leader === null) {
+    return new RingsetError('NO_LEADER', `${prefixOf(need)}no leader`, { group })
   }
-  // Without a leader, the lag of the replicas is unknown. A joint configuration has two majorities.
-  if (view.leader === null) return new RingsetError('NO_LEADER', `${name}: no leader`, { group })
-  if (!view.joint) return undefined
-  const text = `${name}: a membership change is in progress`
+  if (!raft?.joint) return undefined
+  const text = `${prefixOf(need)}a membership change is in progress`
   return new RingsetError('CHANGE_PENDING', text, { group })
 }
 
-/** The table lists a crashed process as `up` for a few seconds, so its node must respond too. */
-function serviceFault(
-  { table, nodes }: ClusterSample,
-  { ids, name, stays }: Departure
-): RingsetError | undefined {
-  const leaving = nodes.flatMap(({ id, status }) => (ids.includes(id) && status) || [])
-  for (const set of table!.sets) {
-    for (const role of ['transfers', 'logics'] as const) {
-      if (!leaving.some(status => status[role].some(own => own.set === set.id))) continue
-      if (set[role].some(({ nodeId, state }) => state === 'up' && stays(nodeId))) continue
-      const what = role === 'transfers' ? 'gateway' : 'logic'
-      const text = `every running ${what} of set ${set.id} is on ${name}`
-      return new RingsetError('LAST_TRANSFER', text, { group: set.id, node: ids[0] })
-    }
-  }
-  return undefined
-}
-
 /** Stopping the only detour of a broken link would disconnect the link's two ends. */
-function detourFault(
-  { nodes }: ClusterSample,
-  { ids, stays }: Departure
-): RingsetError | undefined {
+function lostDetours({ nodes }: ClusterSample, { ids, stays }: Departure): Interruption[] {
   const places = nodes.flatMap(({ status }) =>
     status
       ? { nodeId: status.nodeId, address: status.peerAddress, shortages: status.shortages }
       : []
   )
-  for (const end of places) {
-    for (const { peer, via } of end.shortages.filter(({ via }) => ids.includes(via))) {
+  return places.flatMap(end =>
+    end.shortages.flatMap(({ peer, via }) => {
+      if (!ids.includes(via)) return []
       const otherEnd = places.find(place => place.nodeId === peer) ?? end
       const forwarders = onOtherMachines(otherEnd, onOtherMachines(end, places))
-      if (forwarders.some(place => stays(place.nodeId))) continue
-      const text = `node ${via} is the only path between ${end.nodeId} and ${peer}, so it cannot stop until their link is repaired`
-      return new RingsetError('QUORUM_AT_RISK', text, { node: via })
-    }
-  }
-  return undefined
+      if (forwarders.some(place => stays(place.nodeId))) return []
+      const text = `node ${via} is the only path between ${end.nodeId} and ${peer} until their link is repaired`
+      const fault = new RingsetError('QUORUM_AT_RISK', text, { node: via })
+      return { text, unavailable: [], fault }
+    })
+  )
 }
 
 /** Whether no group could ever tolerate losing a voter, as on a single server. */
@@ -147,9 +170,4 @@ export function namedGroups(sample: ClusterSample, scope?: StopScope): NamedGrou
     ...(scope?.withoutArbiters ? [] : [{ id: 'arbiter', name: 'the arbiters', view: arbiter }]),
     ...listedSets({ sets }).map(({ id, router }) => ({ id, name: `set ${id}`, view: router }))
   ]
-}
-
-/** Whether a replica takes part in replication. */
-export function isFit({ role }: ReplicaView): boolean {
-  return role === 'leader' || role === 'follower' || role === 'learner'
 }

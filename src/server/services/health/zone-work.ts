@@ -1,4 +1,5 @@
 import { counted } from '@ringset/base/counted.ts'
+import { nodeOfZone } from '@ringset/routing-table/zones.ts'
 import type { ClusterSample } from '../control/cluster-control.ts'
 import {
   type ClusterStatus,
@@ -63,4 +64,10 @@ export function workIn(sample: ClusterSample, nodes: readonly string[]): string[
     exporters.filter(node => nodes.includes(node)).map(node => `${node} exports to sink ${id}`)
   )
   return [...leaders, ...connections, ...exports]
+}
+
+/** The command that ends the drain of a zone, or of a node under the name `zoneOfNode`. */
+export function undrainCommand(zone: string): string {
+  const nodeId = nodeOfZone(zone)
+  return `ringset node ${nodeId === undefined ? `zone undrain ${zone}` : `undrain ${nodeId}`}`
 }

@@ -71,13 +71,13 @@ export async function clusterPlan(
   const hasSites = roundTripMs !== undefined
   const drainsZones = faults.some(fault => fault.do === 'drainZone')
   const entryNodes = hasSites || drainsZones ? arbiterIds : ['a1']
-  const apiNode = arbiters > 1 ? 'a2' : 'a1'
+  const apiNodes = drainsZones ? arbiterIds : [arbiters > 1 ? 'a2' : 'a1']
   const nodes = together.flatMap((node): NodeInput[] => {
     const rest = node.roles.filter(role => !alone(role))
     if (entryNodes.includes(node.id))
       rest.push({ role: 'entry', id: node.id.replace('a', 'e'), httpPort: ports.pop()! })
-    if (node.id === apiNode && hasApi)
-      rest.push({ role: 'api', id: 'api1', httpPort: ports.pop()! })
+    if (apiNodes.includes(node.id) && hasApi)
+      rest.push({ role: 'api', id: `api${apiNodes.indexOf(node.id) + 1}`, httpPort: ports.pop()! })
     const own = node.roles.filter(alone).map(role => ({
       id: 'id' in role ? role.id : node.id,
       zone: node.zone,

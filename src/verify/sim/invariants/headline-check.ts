@@ -57,7 +57,16 @@ function sampleOf(world: World) {
       }
     })
     const logics = plans.filter(({ role }) => role === 'logic')
-    const status = { ...report, routers, transfers, logics, nodes: [], entries: [], metrics: {} }
+    const status = {
+      ...report,
+      routers,
+      transfers,
+      logics,
+      nodes: [],
+      entries: [],
+      apiServers: [],
+      metrics: {}
+    }
     return { id, controlAddress: '', error: undefined, status: status as unknown as NodeStatus }
   })
   return { atMs: 0, nodes, table: nodes.length > 0 ? newestView(world).table : undefined }
