@@ -21,6 +21,23 @@ tests:
         exp_samples:
           - { value: 1, labels: '{job="ringset",instance="a",severity="warning"}' }
 
+  - name: ClusterUnreachable
+    interval: 1m
+    input_series:
+      - series: up{job="ringset",cluster="c",instance="a"}
+        values: 0x20
+      - series: up{job="ringset",cluster="d",instance="b"}
+        values: 0x20
+      - series: up{job="ringset",cluster="d",instance="c"}
+        values: 1x20
+    promql_expr_test:
+      - expr: ALERTS{alertname="RingsetClusterUnreachable",alertstate="firing"}
+        eval_time: 0m
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="RingsetClusterUnreachable",alertstate="firing"})
+        eval_time: 1m
+        exp_samples:
+          - { value: 1, labels: '{cluster="c",severity="critical"}' }
+
   - name: NoLeader
     interval: 1m
     input_series:

@@ -12,6 +12,15 @@ groups:
           summary: "{{ $labels.instance }} does not respond."
           description: Read the log of the node, and start it. If its machine is lost, replace it.
 
+      # No node is left to report the cause. In a deployment, each scrape passes the machine's proxy.
+      - alert: RingsetClusterUnreachable
+        expr: max by (cluster) (up{job="ringset"}) == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: No node responds, so the nodes, their machines or their proxies are down.
+          description: Run `ringset doctor`, and `systemctl status ringset-proxy` on the machines.
+
       - alert: RingsetNoLeader
         expr: |
           (

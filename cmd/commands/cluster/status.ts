@@ -1,3 +1,4 @@
+import { RingsetError } from '@ringset/base/errors.ts'
 import { pause } from '@ringset/base/wait.ts'
 import { nodeFeatures } from '@ringset/features/node-features.ts'
 import { toolFeatures } from '@ringset/features/tool-features.ts'
@@ -6,12 +7,14 @@ import { type ClusterOptions, withCluster } from '@ringset/operations/cli/option
 import { sampleOf, withControl } from '@ringset/operations/cli/target.ts'
 import { print, printJson } from '@ringset/operations/cli/terminal.ts'
 import { deploymentChecks } from '@ringset/operations/doctor/deployment-checks.ts'
+import { machineFaults } from '@ringset/operations/doctor/machine-checks.ts'
 import { publicReach } from '@ringset/operations/doctor/public-checks.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import type {
   ClusterControl,
   ClusterSample
 } from '@ringset/server/services/control/cluster-control.ts'
+import { sentence } from '@ringset/server/services/health/check.ts'
 import { checksOf, clusterChecks, healthOf } from '@ringset/server/services/health/health.ts'
 import type { Command } from 'commander'
 import { pictureOf } from '../../output/rates.ts'
@@ -35,10 +38,18 @@ export async function loadStatus(): Promise<(command: Command) => void> {
 }
 
 async function status(options: ClusterOptions): Promise<void> {
-  const sample = await withControl(options, settledSample)
+  const folder = dataFolder(options.data)
+  const faultsHere = (ids?: string[]) => (options.connect ? [] : machineFaults(folder, ids))
+  const sample = await withControl(options, settledSample).catch(error => {
+    const [fault] = faultsHere()
+    if (fault === undefined || !(error instanceof RingsetError)) throw error
+    const facts = { ...error.facts, remedy: sentence(fault.remedy) }
+    throw new RingsetError(error.code, `${error.message}: ${fault.text}`, facts, error)
+  })
   const probed = [
+    ...faultsHere(sample.nodes.flatMap(({ id, status, fault }) => (status || fault ? [] : id))),
     ...(await publicReach(sample)),
-    ...deploymentChecks(dataFolder(options.data), sample)
+    ...deploymentChecks(folder, sample)
   ]
   const health = healthOf(sample, checksOf(nodeFeatures), probed)
   const picture = { ...pictureOf(sample), health }

@@ -3,7 +3,7 @@ import { resolve } from 'node:path'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { nodeFeatures } from '@ringset/features/node-features.ts'
 import { toolFeatures } from '@ringset/features/tool-features.ts'
-import { exitCodes, reportFailure } from '@ringset/operations/cli/failure.ts'
+import { exitCodes, reportFailure, withDiskFault } from '@ringset/operations/cli/failure.ts'
 import {
   type DataOptions,
   type JsonOptions,
@@ -21,9 +21,11 @@ import type { RunningCluster, StopReport } from '@ringset/operations/launch/runn
 import {
   isSupervised,
   recordStart,
-  restartExitCode
+  restartExitCode,
+  restartsAfterFailure
 } from '@ringset/operations/launch/supervised.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
+import type { ClusterConfig, NodeConfig } from '@ringset/server/config/schema/schema.ts'
 import type { Command } from 'commander'
 import { interruptionLine, stopText } from '../../output/stop-text.ts'
 
@@ -184,7 +186,7 @@ async function runHere(id: string, options: RunOptions): Promise<void> {
         isLocal: !isSupervised()
       })
     }
-  })
+  }).catch(error => failToStart(error, config, own, options))
   setTimeout(() => {
     channel('ringset:started').publish(id)
     // Change the flags only now, because V8 accepts cached code only under the flags it was
@@ -195,6 +197,28 @@ async function runHere(id: string, options: RunOptions): Promise<void> {
   const { stop } = new StopSignals()
   stop.addEventListener('abort', () => void node.stop().catch(() => {}))
   // Exits even if something keeps the event loop busy after the node has stopped or failed.
-  await node.stopped.catch(error => process.exit(reportFailure(error, false)))
+  const folder = dataFolder(options.data).nodeFolder(id)
+  await node.stopped.catch(error =>
+    process.exit(reportFailure(withDiskFault(error, folder), false))
+  )
   process.exit(exitCode)
+}
+
+/** Throws the error, unless it is better to wait for the disk: see await-disk.ts. */
+async function failToStart(
+  error: unknown,
+  config: ClusterConfig,
+  node: NodeConfig,
+  { data, secrets = data }: RunOptions
+): Promise<never> {
+  const folder = dataFolder(data).nodeFolder(node.id)
+  const failure = withDiskFault(error, folder)
+  if (failure.facts.fault === undefined || !restartsAfterFailure()) throw failure
+  const exitCode = reportFailure(failure, false)
+  const { awaitDisk } = await import('@ringset/server/node/guards/await-disk.ts')
+  const { stop: signal } = new StopSignals()
+  await awaitDisk({ config, node, folder, secretsDirectory: secrets, signal }).catch(() =>
+    process.exit(exitCode)
+  )
+  process.exit(signal.aborted ? 0 : restartExitCode)
 }

@@ -1,8 +1,8 @@
-import { randomUUID } from 'node:crypto'
-import { existsSync, rmdirSync } from 'node:fs'
-import { dirname, join } from 'node:path'
 import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
 import { lacksDescriptors, RingsetError } from '@ringset/base/errors.ts'
+import { diskFaultAt } from '@ringset/server/node/guards/disk-faults.ts'
+import { sentence as fullSentence } from '@ringset/server/services/health/check.ts'
+import { diskFaults, diskFaultText } from '@ringset/server/services/health/machine-checks.ts'
 import { CommanderError } from 'commander'
 import { clean, coloured, note, noteJson, paint } from './terminal.ts'
 
@@ -79,7 +79,27 @@ function toRingsetError(error: unknown): RingsetError {
       error
     )
   }
-  return new RingsetError(code, text.split('\n', 1)[0], {}, error)
+  const failure = new RingsetError(code, text.split('\n', 1)[0], {}, error)
+  const { path } = (error ?? {}) as Partial<NodeJS.ErrnoException>
+  return code === 'DISK_FAILED' && path !== undefined ? withDiskFault(failure, path) : failure
+}
+
+/** The errors that an unusable disk can cause. */
+const diskErrors: readonly ErrorCode[] = [
+  'DISK_FAILED',
+  'DATA_INACCESSIBLE',
+  'FOLDER_READ_ONLY',
+  'INTERNAL'
+]
+
+/** Replaces an error's text and remedy by the fault of the disk at `path`, if that explains it. */
+export function withDiskFault(error: unknown, path: string): RingsetError {
+  const failure = toRingsetError(error)
+  const fault = diskErrors.includes(failure.code) ? diskFaultAt(path) : undefined
+  if (fault === undefined) return failure
+  const facts = { ...failure.facts, fault, remedy: fullSentence(diskFaults[fault].remedy) }
+  const code = failure.code === 'INTERNAL' ? 'DISK_FAILED' : failure.code
+  return new RingsetError(code, diskFaultText(fault, path), facts, error)
 }
 
 /**
@@ -88,23 +108,15 @@ function toRingsetError(error: unknown): RingsetError {
  */
 function codeOfFileError(error: unknown): ErrorCode {
   const { code = '', path, syscall } = (error ?? {}) as Partial<NodeJS.ErrnoException>
+  // The error of a write has no path.
+  if (['ENOSPC', 'EDQUOT'].includes(code)) return 'DISK_FAILED'
   if (path === undefined) return 'INTERNAL'
   // Node's recursive `mkdir` reports ENOENT on a read-only file system.
-  if (code === 'EROFS' || (syscall === 'mkdir' && isReadOnly(path))) return 'FOLDER_READ_ONLY'
+  if (code === 'EROFS' || (syscall === 'mkdir' && diskFaultAt(path) === 'DiskReadOnly'))
+    return 'FOLDER_READ_ONLY'
   if (['EACCES', 'EPERM'].includes(code)) return 'DATA_INACCESSIBLE'
-  if (['ENOSPC', 'EDQUOT', 'EIO'].includes(code)) return 'DISK_FAILED'
+  if (code === 'EIO') return 'DISK_FAILED'
   return ['EEXIST', 'ENOTDIR', 'EISDIR', 'ENOENT'].includes(code) ? 'USAGE' : 'INTERNAL'
-}
-
-/** Checks the nearest existing ancestor. `access` would report a permission error first. */
-function isReadOnly(path: string): boolean {
-  if (!existsSync(path) && dirname(path) !== path) return isReadOnly(dirname(path))
-  try {
-    rmdirSync(join(path, randomUUID()))
-    return false
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code === 'EROFS'
-  }
 }
 
 function sentence(text: string): string {

@@ -3,6 +3,7 @@ import { RingsetError } from '@ringset/base/errors.ts'
 import { hostPort } from '@ringset/base/host-port.ts'
 import { nodeServerName } from '@ringset/net/tls/credential.ts'
 import { installed } from '@ringset/server/config/data-folder.ts'
+import { innerProxyPort } from '@ringset/server/config/node-ports.ts'
 import { hasSites } from '@ringset/server/config/rules/zone-rules.ts'
 import type { ClusterConfig, NodeConfig } from '@ringset/server/config/schema/schema.ts'
 import { hostsOf, type Setup } from './deploy-folder.ts'
@@ -39,13 +40,15 @@ const monitorsMax = 2
 /** A placeholder, because an nginx upstream must have at least one server. */
 const noServer = '    server 127.0.0.1:7090 down;'
 
-/** The loopback port to which the operator's web server forwards requests. */
-const innerPort = 7070
-
 /** The configuration block that the operator adds to their own web server. */
 export function webServerBlock(behind: NonNullable<Setup['behind']>, publicUrl: string): string {
   const { host, hostname, port } = new URL(publicUrl)
-  return render(`behind/${behind}.conf`, { host, hostname, port: port || 443, innerPort }).trimEnd()
+  return render(`behind/${behind}.conf`, {
+    host,
+    hostname,
+    port: port || 443,
+    innerPort: innerProxyPort
+  }).trimEnd()
 }
 
 export function listenPorts(nginx: string): number[] {
@@ -186,7 +189,7 @@ function nginxFile(
     gateways: gateways.join('\n'),
     gatewayUpstreams: gatewayUpstreams.join(''),
     listen: options.behind
-      ? render('behind/listen.conf', { innerPort }).trimEnd()
+      ? render('behind/listen.conf', { innerPort: innerProxyPort }).trimEnd()
       : listenLines(url.port || 443, ' ssl http2'),
     serverName: url.hostname,
     idleSeconds: Math.ceil((2 * presence.heartbeatMaxMs) / 1_000) + 60

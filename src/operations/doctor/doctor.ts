@@ -17,6 +17,7 @@ import { nodeChecks } from '@ringset/server/services/health/availability-checks.
 import type { Finding } from '@ringset/server/services/health/finding.ts'
 import { adviceFor, refreshGuarantees } from '@ringset/server/services/health/guarantee-checks.ts'
 import { healthOf } from '@ringset/server/services/health/health.ts'
+import { machineChecks } from '@ringset/server/services/health/machine-checks.ts'
 import { blamesDependency } from '@ringset/server/services/health/outcome-checks.ts'
 import { readDeployment } from '../deploy/deploy.ts'
 import { readRecord } from '../launch/cluster-record.ts'
@@ -36,6 +37,7 @@ import {
   fileLimit,
   forgottenNodes,
   locks,
+  machineFaults,
   nodeVersion
 } from './machine-checks.ts'
 import { isHere, ports } from './port-checks.ts'
@@ -131,6 +133,12 @@ async function runChecks(options: DoctorOptions): Promise<Finding[]> {
   findings.push(...secretFiles(secrets), ...locks(folder), ...drills(folder))
   if (config === undefined) return findings
   const { living, findings: started } = processes(dataDirectory)
+  findings.push(
+    ...machineFaults(
+      folder,
+      config.nodes.map(({ id }) => id)
+    )
+  )
   findings.push(...forgottenNodes(folder, config), ...clientFiles(config), ...started)
   findings.push(...copiedFolders(folder, config), ...missingSigningKeys(secrets, config.backup))
   const control = controlOf(config, credential)
@@ -205,7 +213,9 @@ const answering = ({ nodes }: ClusterSample): Set<string> =>
 
 /** Nodes that accepted the connection, even if the request failed. */
 const heard = ({ nodes }: ClusterSample): string[] =>
-  nodes.filter(({ error }) => error !== 'UNREACHABLE' && error !== 'WRONG_NODE').map(({ id }) => id)
+  nodes
+    .filter(({ error, fault }) => fault || (error !== 'UNREACHABLE' && error !== 'WRONG_NODE'))
+    .map(({ id }) => id)
 
 const noNodes = (remedy: string): Finding => fail('cluster', 'no node is responding', remedy)
 const startAdvice = (): string => adviceFor({ nodes: [] }).startNode
@@ -255,7 +265,9 @@ async function clusterFindings(
 ): Promise<Finding[]> {
   if (answering(first).size === 0) {
     const allStopped = around.living.size + heard(first).length === 0
-    return allStopped ? around.stopped() : [...healthOf(first, nodeChecks).findings]
+    return allStopped
+      ? around.stopped()
+      : [...healthOf(first, [...nodeChecks, ...machineChecks]).findings]
   }
   const look = async (sample: ClusterSample): Promise<Finding[]> => {
     const issued = await issuedTable(control, sample)

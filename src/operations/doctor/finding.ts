@@ -27,14 +27,14 @@ export function orOk(findings: readonly Finding[], check: string, text: string):
 }
 
 /**
- * Drops the `ok` findings of each topic that has a problem, and a problem that another topic has
- * already reported in the same words.
+ * Drops the `ok` findings of each topic that has a problem, and a problem that was already reported
+ * in the same words.
  */
 export function withoutContradictions(findings: readonly Finding[]): Finding[] {
   const problems = findings.filter(({ level }) => level !== 'ok')
-  return findings.filter(({ check, level, text }) =>
-    level === 'ok'
-      ? problems.every(problem => problem.check !== check)
-      : problems.find(first => first.text === text)!.check === check
+  return findings.filter(finding =>
+    finding.level === 'ok'
+      ? problems.every(problem => problem.check !== finding.check)
+      : problems.find(first => first.text === finding.text) === finding
   )
 }

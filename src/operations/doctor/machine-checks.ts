@@ -1,5 +1,4 @@
 import { existsSync, readdirSync, statfsSync } from 'node:fs'
-import { dirname } from 'node:path'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { describeProblem, readYaml } from '@ringset/server/config/checked-yaml.ts'
 import { checkConfigText } from '@ringset/server/config/config.ts'
@@ -8,7 +7,10 @@ import { descriptorLimit, shareDescriptors } from '@ringset/server/config/descri
 import { isLocalOnly } from '@ringset/server/config/node-ports.ts'
 import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import { textOf } from '@ringset/server/config/text-of.ts'
+import { diskFaultAt, nearestExisting } from '@ringset/server/node/guards/disk-faults.ts'
 import type { Finding } from '@ringset/server/services/health/finding.ts'
+import { healthOf } from '@ringset/server/services/health/health.ts'
+import { machineChecks } from '@ringset/server/services/health/machine-checks.ts'
 import { mebibytes } from '@ringset/server/services/health/resource-checks.ts'
 import { holderLives } from '../launch/launch-lock.ts'
 import { logTail } from '../launch/node-process.ts'
@@ -157,8 +159,21 @@ export function forgottenNodes(folder: DataFolder, config: ClusterConfig): Findi
 }
 
 function freeBytesAt(path: string): number {
-  const there = existsSync(path) ? path : dirname(path)
-  if (!existsSync(there)) return freeBytesAt(there)
-  const { bavail, bsize } = statfsSync(there)
+  const { bavail, bsize } = statfsSync(nearestExisting(path))
   return bavail * bsize
+}
+
+/**
+ * What this machine knows about nodes that cannot report for themselves. Each node's folder may be
+ * on a disk of its own.
+ */
+export function machineFaults(folder: DataFolder, ids?: readonly string[]): Finding[] {
+  const here = existsSync(folder.nodesFolder) ? readdirSync(folder.nodesFolder) : []
+  const nodes = here.filter(id => ids?.includes(id) ?? true)
+  const faults = nodes.flatMap(id => {
+    const lacksDescriptors = logTail(id, folder).at(-1)?.startsWith('error NO_DESCRIPTORS')
+    const fault = diskFaultAt(folder.nodeFolder(id)) ?? (lacksDescriptors && 'DescriptorsExhausted')
+    return fault ? { id, controlAddress: '', status: undefined, error: undefined, fault } : []
+  })
+  return [...healthOf({ atMs: 0, nodes: faults, table: undefined }, machineChecks).findings]
 }

@@ -68,7 +68,8 @@ function unitFinding({ id, host }: NodeConfig, unit: string, output: string, sta
   const error = lastError(log)
   const text = `${unit} of node ${id} on ${host} is ${state || 'unknown'}${error ? `; its last error: ${error}` : ''}`
   const read = `\`journalctl -u ${unit}\` on ${host}`
-  if (state === 'active') {
+  // A node that waits for its disk is active too.
+  if (state === 'active' && !output.trimEnd().split('\n').at(-1)!.includes('waiting_for_disk')) {
     return fail(
       'units',
       text,

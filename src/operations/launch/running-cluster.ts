@@ -11,6 +11,7 @@ import {
   withoutRolesOf
 } from '@ringset/server/config/schema/schema.ts'
 import { readCredential, readSecrets } from '@ringset/server/config/secrets.ts'
+import { diskFaultAt } from '@ringset/server/node/guards/disk-faults.ts'
 import {
   ClusterControl,
   type ClusterSample,
@@ -22,6 +23,8 @@ import {
 } from '@ringset/server/services/control/cluster-status.ts'
 import type { ControlClient } from '@ringset/server/services/control/control-client.ts'
 import { foreignTables, issuedTable } from '@ringset/server/services/control/issued-tables.ts'
+import { sentence } from '@ringset/server/services/health/check.ts'
+import { diskFaults, diskFaultText } from '@ringset/server/services/health/machine-checks.ts'
 import { type ClusterRecord, readRecord, removeRecord, writeRecord } from './cluster-record.ts'
 import { programArguments } from './entry.ts'
 import { withLaunchLock } from './launch-lock.ts'
@@ -437,6 +440,15 @@ export class RunningCluster {
     if (known !== undefined && isRunning(known, this.#folder)) return
     const exit = known && (await this.exitStatusOf(known))
     const how = exit === undefined ? '' : ` (${exit})`
+    // On such a disk, the log cannot have the reason either.
+    const fault = diskFaultAt(this.#folder.nodeFolder(id))
+    if (fault !== undefined) {
+      const text = `node ${id} exited${how}: ${diskFaultText(fault, this.#folder.nodeFolder(id))}`
+      throw new RingsetError('NODE_FAILED', text, {
+        id,
+        remedy: sentence(diskFaults[fault].remedy)
+      })
+    }
     const line = logTail(id, this.#folder).at(-1) ?? 'its log is empty'
     // An error is never shortened, because its remedy may name a path to delete.
     const last = line.startsWith('error ') ? line : line.slice(0, 300)

@@ -1,7 +1,8 @@
-import { existsSync, readdirSync, rmSync } from 'node:fs'
+import { existsSync, fstatSync, readdirSync, rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { hostPort } from '@ringset/base/host-port.ts'
 import { type DataFolder, dataFolder } from '@ringset/server/config/data-folder.ts'
+import { ownSupervisor } from '@ringset/server/config/guarantees/supervisors.ts'
 import type { NodeConfig } from '@ringset/server/config/schema/schema.ts'
 import { textOf } from '@ringset/server/config/text-of.ts'
 import { replaceFile } from '@ringset/server/config/whole-file.ts'
@@ -25,6 +26,16 @@ export interface SupervisedNode {
 
 export function isSupervised(): boolean {
   return process.env[launchedVariable] === undefined
+}
+
+/**
+ * Whether Compose, Kubernetes or systemd runs this process, and so starts it again after a failure.
+ * A terminal may inherit the variable of systemd, but then its output is not the journal.
+ */
+export function restartsAfterFailure(): boolean {
+  const { dev, ino } = fstatSync(2)
+  const isService = ownSupervisor() !== '' || process.env.JOURNAL_STREAM === `${dev}:${ino}`
+  return isService && isSupervised()
 }
 
 /** Records how the node in this process was started, for later commands on its data directory. */

@@ -137,3 +137,6 @@ export function entriesOf(
       : []
   )
 }
+
+/** The loopback port of a deployment's nginx, if it is behind the operator's web server. */
+export const innerProxyPort = 7070

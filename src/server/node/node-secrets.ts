@@ -1,5 +1,6 @@
 import { RingsetError } from '@ringset/base/errors.ts'
 import type { Log, Metrics } from '@ringset/base/ports.ts'
+import { Certificate } from '@ringset/net/certificate.ts'
 import { Reloaded } from '@ringset/net/reloaded.ts'
 import {
   authorityId,
@@ -8,6 +9,7 @@ import {
   refuseExpired
 } from '@ringset/net/tls/credential.ts'
 import { dataFolder } from '#config/data-folder.ts'
+import type { ClusterConfig } from '#config/schema/schema.ts'
 import { acceptedKeys, parseSecret, secretFingerprint } from '#config/secrets.ts'
 
 /** The node's credential and the cluster secret, reloaded when their files change. */
@@ -72,4 +74,18 @@ function credentialOfNode(text: string, path: string, nodeId: string): Credentia
   }
   refuseExpired(credential, Date.now())
   return credential
+}
+
+/** The certificate of the client ports, if they are encrypted. */
+export function certificateOf(
+  { tls }: ClusterConfig,
+  { credentialFile }: NodeSecrets,
+  log: Log,
+  metrics: Metrics
+): Certificate | undefined {
+  const own = { certificate: credentialFile, key: credentialFile }
+  const { certificate, key } = tls.useNodeCertificate ? own : tls
+  if (certificate === undefined || key === undefined) return undefined
+  // Skip the metric for the node certificate: users never see it, and it has its own metric.
+  return new Certificate({ certificate, key }, log, tls.useNodeCertificate ? undefined : metrics)
 }

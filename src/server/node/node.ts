@@ -4,12 +4,11 @@ import { join } from 'node:path'
 import { performance } from 'node:perf_hooks'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { hostPort } from '@ringset/base/host-port.ts'
-import type { Clock, Log, Metrics } from '@ringset/base/ports.ts'
+import type { Clock, Log } from '@ringset/base/ports.ts'
 import { Prng } from '@ringset/base/prng.ts'
 import { RecurringLag } from '@ringset/base/retry/recurring-lag.ts'
 import { version } from '@ringset/base/version.ts'
 import { limiterEnv, noTenant, TenantWork } from '@ringset/limits'
-import { Certificate } from '@ringset/net/certificate.ts'
 import type { DialFailure } from '@ringset/net/dial-failure.ts'
 import { defaultPeerLimits, type PeerLimits } from '@ringset/net/peers/peer-limits.ts'
 import { PeerNetwork } from '@ringset/net/peers/peer-network.ts'
@@ -47,6 +46,7 @@ import { createNodeFaults } from './faults/node-faults.ts'
 import { crash } from './faults/process-faults.ts'
 import { GuaranteeWatch } from './guarantees/guarantee-watch.ts'
 import type { CheckRepository } from './guarantees/repository-watch.ts'
+import { DescriptorGuard } from './guards/descriptor-guard.ts'
 import { DiskForecast } from './guards/disk-forecast.ts'
 import { DiskGuard } from './guards/disk-guard.ts'
 import { IsolationGuard } from './guards/isolation-guard.ts'
@@ -65,7 +65,7 @@ import { type MonitorPort, openMonitorPort } from './monitor/monitor-port.ts'
 import { nodeMetrics } from './monitor/node-metrics.ts'
 import { Readiness } from './monitor/readiness.ts'
 import type { NodeParts } from './node-parts.ts'
-import { NodeSecrets } from './node-secrets.ts'
+import { certificateOf, NodeSecrets } from './node-secrets.ts'
 import { CpuMeter } from './observe/cpu-meter.ts'
 import { createLog } from './observe/log.ts'
 import { LogRotation } from './observe/log-rotation.ts'
@@ -479,7 +479,9 @@ export class Node implements RunningNode {
   #startGuards(roles: NodeRoles, history: History): Periodic {
     const repairGuard = this.#guardRepairs()
     const rotation = this.#rotateLog()
-    const { node, knownLevel, clock, log } = this.#parts
+    const { config, node, knownLevel, clock, log } = this.#parts
+    const { clients } = shareDescriptors(config.nodes.length)
+    const descriptors = new DescriptorGuard(this.#parts, clients)
     const upgradeTimer = new UpgradeTimer({
       path: dataFolder(this.#options.dataDirectory).upgradeFile(node.id),
       knownLevel,
@@ -499,6 +501,7 @@ export class Node implements RunningNode {
       void this.#parts.disk.check()
       void rotation.check()
       void this.#parts.keptRows.prune()
+      descriptors.check()
     })
   }
 
@@ -671,19 +674,6 @@ function nodeOf({ nodes }: ClusterConfig, nodeId: string): NodeConfig {
   const node = nodes.find(({ id }) => id === nodeId)
   if (node !== undefined) return node
   throw new RingsetError('NODE_UNKNOWN', `the configuration has no node ${nodeId}`, { nodeId })
-}
-
-function certificateOf(
-  { tls }: ClusterConfig,
-  { credentialFile }: NodeSecrets,
-  log: Log,
-  metrics: Metrics
-): Certificate | undefined {
-  const own = { certificate: credentialFile, key: credentialFile }
-  const { certificate, key } = tls.useNodeCertificate ? own : tls
-  if (certificate === undefined || key === undefined) return undefined
-  // Skip the metric for the node certificate: users never see it, and it has its own metric.
-  return new Certificate({ certificate, key }, log, tls.useNodeCertificate ? undefined : metrics)
 }
 
 function linkLimits({ nodes }: ClusterConfig): Partial<PeerLimits> {

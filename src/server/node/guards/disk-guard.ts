@@ -1,5 +1,7 @@
-import { statfs } from 'node:fs/promises'
+import { access, constants, statfs } from 'node:fs/promises'
 import type { Log, Metrics } from '@ringset/base/ports.ts'
+import { type DiskFault, diskFaults } from '#services/health/machine-checks.ts'
+import { faultOf } from './disk-faults.ts'
 
 export interface DiskGuardOptions {
   readonly directory: string
@@ -16,6 +18,7 @@ export interface DiskGuardOptions {
 interface DiskSpace {
   readonly freeBytes: number
   readonly sizeBytes: number
+  readonly fault?: DiskFault | undefined
 }
 
 /** The delay between leadership transfers, because each failed attempt briefly blocks its group. */
@@ -74,10 +77,13 @@ export class DiskGuard {
     }
   }
 
-  #judge({ freeBytes, sizeBytes }: DiskSpace): void {
+  #judge({ freeBytes, sizeBytes, fault }: DiskSpace): void {
     const { reserveBytes, log, metrics, nowMs, handOver } = this.#options
     metrics.gauge('disk_free_bytes', freeBytes)
     metrics.gauge('disk_size_bytes', sizeBytes)
+    for (const [code, { gauge }] of Object.entries(diskFaults)) {
+      metrics.gauge(gauge, Number(code === fault))
+    }
     this.#spareBytes = Math.max(0, freeBytes - reserveBytes)
     this.#usedBytes = sizeBytes - freeBytes
     const low = freeBytes < reserveBytes + (this.#low ? reserveBytes * marginShare : 0)
@@ -97,6 +103,9 @@ export class DiskGuard {
 
 /** As in `df`, the blocks that are reserved for root count neither as free nor as used. */
 async function spaceOf(directory: string): Promise<DiskSpace> {
-  const { bavail, bfree, blocks, bsize } = await statfs(directory)
-  return { freeBytes: bavail * bsize, sizeBytes: (blocks - bfree + bavail) * bsize }
+  const stats = await statfs(directory)
+  const { bavail, bfree, blocks, bsize } = stats
+  const refusal = await access(directory, constants.W_OK).catch(error => error.code)
+  const fault = faultOf(stats, refusal === 'EROFS')
+  return { freeBytes: bavail * bsize, sizeBytes: (blocks - bfree + bavail) * bsize, fault }
 }

@@ -29,6 +29,11 @@ const coreHelp: Readonly<Record<string, string>> = {
   host_watermark_ratio: 'Share of a resource (cpu, memory, disk) above which an alert fires.',
   disk_size_bytes: 'Size of the file system that holds the data directory.',
   disk_free_bytes: 'Free space on the file system that holds the data directory.',
+  disk_full: '1 if the disk of the data directory has less than 16 MiB free.',
+  disk_out_of_inodes: '1 if the disk of the data directory has almost no free inodes.',
+  disk_read_only: '1 if the disk of the data directory is mounted read-only.',
+  descriptors_exhausted: '1 if no file descriptor was left for a client in the last 30 s.',
+  proxy_down: '1 if the proxy in front of this entry point has stopped responding.',
   disk_growth_bytes_per_day:
     'Typical daily growth in disk usage. `disk` names the first of the nodes that share the disk.',
   disk_full_in_ms:

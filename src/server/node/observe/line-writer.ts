@@ -1,24 +1,66 @@
-import { writeFileSync } from 'node:fs'
+import { writeSync } from 'node:fs'
+
+/** The most that is kept for a reader that has fallen behind. A single line may exceed it. */
+const backlogBytesMax = 1024 * 1024
+const retryMs = 50
 
 /**
- * Writes log lines synchronously. Lines that a full disk or a full pipe does not accept are dropped
- * and counted: logging must neither block nor stop the node.
+ * Writes log lines at once, so that a crash loses none, but never waits: logging must neither block
+ * nor stop the node. While a terminal or a pipe accepts nothing, for example after Ctrl-S, the lines
+ * wait in a backlog. Lines that exceed it, or that a full disk refuses, are dropped and counted.
  */
 export class LineWriter {
   readonly #file: number
+  /** Each entry stands for a number of lines, which are lost if it cannot be written. */
+  #backlog: { bytes: Buffer; readonly lines: number }[] = []
+  #backlogBytes = 0
   #lost = 0
+  #retry: NodeJS.Timeout | undefined
 
   constructor(file: number) {
     this.#file = file
   }
 
   write(line: string): void {
+    if (this.#backlogBytes < backlogBytesMax) this.#add(line, 1)
+    else this.#lost++
+    this.#flush()
+  }
+
+  #add(text: string, lines: number): void {
+    const bytes = Buffer.from(this.#lost === 0 ? text : `${this.#gap()}${text}`)
+    this.#backlog.push({ bytes, lines: lines + this.#lost })
+    this.#backlogBytes += bytes.length
+    this.#lost = 0
+  }
+
+  #flush(): void {
+    if (this.#file === 1) unblockOutput()
     try {
-      writeFileSync(this.#file, this.#lost === 0 ? line : `${this.#gap()}${line}`)
-      this.#lost = 0
-    } catch {
-      this.#lost++
+      for (let first = this.#backlog[0]; first !== undefined; first = this.#backlog[0]) {
+        const written = writeSync(this.#file, first.bytes)
+        this.#backlogBytes -= written
+        first.bytes = first.bytes.subarray(written)
+        if (first.bytes.length === 0) this.#backlog.shift()
+        if (this.#backlog.length === 0 && this.#lost > 0) this.#add('', 0)
+      }
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === 'EAGAIN') this.#retryLater()
+      else this.#dropBacklog()
     }
+  }
+
+  #retryLater(): void {
+    this.#retry ??= setTimeout(() => {
+      this.#retry = undefined
+      this.#flush()
+    }, retryMs).unref()
+  }
+
+  #dropBacklog(): void {
+    for (const { lines } of this.#backlog) this.#lost += lines
+    this.#backlog = []
+    this.#backlogBytes = 0
   }
 
   /**
@@ -29,5 +71,17 @@ export class LineWriter {
     const time = new Date().toISOString()
     const gap = { level: 'warn', time, event: 'log_lines_lost', lines: this.#lost }
     return `\n${JSON.stringify(gap)}\n`
+  }
+}
+
+/**
+ * Node.js makes writes to a terminal block, and has no public switch for that. The mode is set
+ * before each write, because another process that shares a pipe can change it at any time. It also
+ * covers stderr, which gets warnings and the error that ends the process.
+ */
+function unblockOutput(): void {
+  for (const stream of [process.stdout, process.stderr]) {
+    const { _handle: handle } = stream as { _handle?: { setBlocking?(isOn: boolean): void } }
+    handle?.setBlocking?.(false)
   }
 }

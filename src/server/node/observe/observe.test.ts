@@ -12,6 +12,7 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { RingsetError } from '@ringset/base/errors.ts'
+import { eventually } from '@ringset/test/support/eventually.ts'
 import { afterAll, describe, expect, it } from 'vitest'
 import { createLog } from './log.ts'
 import { createMetrics } from './metrics.ts'
@@ -56,23 +57,27 @@ describe('log', () => {
     closeSync(file)
   })
 
-  it('reports the number of dropped lines when writing works again', () => {
+  it('keeps lines for a blocked reader, and reports those that exceed the backlog', async () => {
     const path = join(folder, 'pipe')
     execFileSync('mkfifo', [path])
     const file = openSync(path, constants.O_RDWR | constants.O_NONBLOCK)
     const log = createLog({ level: 'info', file })
-    const bytes = Buffer.alloc(4 * 1024 * 1024)
-    const text = 'x'.repeat(bytes.length)
-    log.info('kept')
-    log.info('torn', { text })
-    log.info('lost', { text })
-    readSync(file, bytes)
+    const bytes = Buffer.alloc(1024 * 1024)
+    const text = 'x'.repeat(0.6 * bytes.length)
+    for (const event of ['first', 'second', 'lost', 'lost']) log.info(event, { text })
+    let output = ''
+    await eventually('the gap is reported', 20_000, () => {
+      output += bytes.toString('utf8', 0, readSync(file, bytes))
+      return output.includes('log_lines_lost')
+    })
     log.info('heard')
-    const lines = bytes.toString('utf8', 0, readSync(file, bytes)).trimEnd().split('\n')
+    output += bytes.toString('utf8', 0, readSync(file, bytes))
     closeSync(file)
-    expect(lines.slice(-2).map(line => JSON.parse(line))).toMatchObject([
+    expect(output.match(/.+/g)!.map(line => JSON.parse(line))).toMatchObject([
+      { event: 'first' },
+      { event: 'second' },
       { level: 'warn', event: 'log_lines_lost', lines: 2 },
-      { level: 'info', event: 'heard' }
+      { event: 'heard' }
     ])
   })
 })

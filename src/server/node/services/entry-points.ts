@@ -14,7 +14,7 @@ import type { GatewayLoads } from '#services/entry/gateway-loads.ts'
 import type { Directory } from '#services/foundation/directory/directory.ts'
 import type { ChangeSettings } from '#services/team/new-team.ts'
 import type { RouteHandler } from '../control/route-handler.ts'
-import { watchPublicCertificate } from '../monitor/public-certificate.ts'
+import { hasOwnProxy, watchProxy } from '../monitor/proxy-watch.ts'
 import type { NodeParts } from '../node-parts.ts'
 import type { Administration } from './administration.ts'
 import { ensureDemoGroup } from './demo-group.ts'
@@ -58,7 +58,8 @@ export class EntryPoints {
     await this.#startApis(parts, routes, administration)
     const { publicUrl } = parts.config.entry
     if (publicUrl?.startsWith('https:') && parts.node.roles.some(({ role }) => role === 'entry')) {
-      this.#servers.push(watchPublicCertificate(publicUrl, parts.metrics))
+      const { config, metrics } = parts
+      this.#servers.push(watchProxy({ publicUrl, hasOwnProxy: hasOwnProxy(config), metrics }))
     }
   }
 

@@ -18,6 +18,8 @@ export interface NodePlace {
 export interface NodeSample extends NodePlace {
   readonly status: NodeStatus | undefined
   readonly error: ErrorCode | undefined
+  /** If the node waits for its disk instead of starting: the code of the check that says why. */
+  readonly fault?: string
   /** The local wall-clock times at which `status` was requested and received. */
   readonly sentAtMs?: number
   readonly receivedAtMs?: number
@@ -166,7 +168,9 @@ export class ClusterControl {
     try {
       const asked = firsts.map(first => first.status())
       await Promise.any(asked).catch(({ errors }: AggregateError) => {
-        const refusal = errors.find(({ code }) => code !== 'UNREACHABLE' && code !== 'TIMEOUT')
+        const refusal =
+          errors.find(({ code }) => code !== 'UNREACHABLE' && code !== 'TIMEOUT') ??
+          errors.find(({ facts }) => facts?.fault)
         if (refusal !== undefined || errors.length === 1) throw refusal ?? errors[0]
         const text = `no node is responding at ${firsts.map(({ address }) => address).join(', ')}`
         throw new RingsetError('UNREACHABLE', text, { peer: addresses })
@@ -309,7 +313,9 @@ export class ClusterControl {
     } catch (all) {
       const [error] = (all as AggregateError).errors
       const code = error instanceof RingsetError ? error.code : 'INTERNAL'
-      return { id, controlAddress: clients[0]!.address, status: undefined, error: code }
+      const place = { id, controlAddress: clients[0]!.address }
+      const fault = error?.facts?.fault
+      return { ...place, status: undefined, error: code, ...(fault && { fault }) }
     }
   }
 

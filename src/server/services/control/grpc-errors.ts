@@ -16,6 +16,9 @@ const codeKey = 'ringset-code'
 /** The metadata key for a handler's rejection code. */
 const reasonKey = 'ringset-reason'
 
+/** The metadata key for `NodeSample.fault`. */
+const faultKey = 'ringset-fault'
+
 const toStatus: Partial<Record<ErrorCode, status>> = {
   TIMEOUT: status.DEADLINE_EXCEEDED,
   CANCELLED: status.CANCELLED,
@@ -49,6 +52,8 @@ export function toGrpcError(error: unknown): StatusObject {
   const metadata = new Metadata()
   metadata.set(codeKey, known.code)
   if (known.code === 'HANDLER_REFUSED') metadata.set(reasonKey, String(known.facts.reason))
+  if (known.code === 'UNREACHABLE' && known.facts.fault)
+    metadata.set(faultKey, `${known.facts.fault}`)
   return {
     code: toStatus[known.code] ?? status.FAILED_PRECONDITION,
     details: known.message.slice(0, 1000).toWellFormed(),
@@ -63,7 +68,13 @@ export function toGrpcError(error: unknown): StatusObject {
 export function fromGrpcError(error: ServiceError, peer: string): RingsetError {
   const sent = error.metadata?.get(codeKey)[0]
   const reason = error.metadata?.get(reasonKey)[0]?.toString()
-  const facts = { peer, grpcStatus: status[error.code], ...(reason && { reason }) }
+  const fault = error.metadata?.get(faultKey)[0]?.toString()
+  const facts = {
+    peer,
+    grpcStatus: status[error.code],
+    ...(reason && { reason }),
+    ...(fault && { fault })
+  }
   if (typeof sent === 'string' && Object.hasOwn(errorCodes, sent)) {
     return new RingsetError(sent as ErrorCode, error.details || undefined, facts, error)
   }

@@ -37,7 +37,8 @@ export const nodeChecks = topic('nodes', {
   }
 })
 
-function absenceOf({ id, controlAddress, status, error }: NodeSample, facts: Facts) {
+function absenceOf({ id, controlAddress, status, error, fault }: NodeSample, facts: Facts) {
+  if (fault) return { text: `node ${id} cannot start`, remedy: 'it starts when its disk is usable' }
   if (status) return { text: `node ${id} is ${status.state}`, remedy: 'wait and rerun the check' }
   if (error === 'UNAUTHENTICATED') {
     const remedy =

@@ -19,6 +19,7 @@ import { dataChecks } from './data-checks.ts'
 import type { Finding, Impact } from './finding.ts'
 import { guaranteeChecks } from './guarantee-checks.ts'
 import { handlerChecks } from './handler-checks.ts'
+import { machineChecks } from './machine-checks.ts'
 import { hookBypassed, outcomeChecks } from './outcome-checks.ts'
 import { resourceChecks } from './resource-checks.ts'
 import { securityChecks } from './security-checks.ts'
@@ -30,6 +31,7 @@ export const clusterChecks: readonly Check[] = [
   ...dataChecks,
   ...comparisonChecks,
   ...availabilityChecks,
+  ...machineChecks,
   ...resourceChecks,
   ...cacheChecks,
   ...clientChecks,
