@@ -46,12 +46,17 @@ export class LimitedCallers {
     this.#nowMs = nowMs
   }
 
-  /** Records that a caller hit a limit. A `hiddenCaller` counts only in the totals. */
+  /** Records an expected hit, which is in the totals but in no report. */
+  count({ name }: LimitLabel, action: LimitAction): void {
+    getOrInsert(this.totals, name, () => ({ delayed: 0, refused: 0 }))[action]++
+  }
+
+  /** Records that a caller hit a limit. A report counts a `hiddenCaller`, but does not name it. */
   add(label: LimitLabel, caller: string, action: LimitAction): void {
     const limit = label.name
     this.#labels.set(limit, label)
     this.#advance()
-    getOrInsert(this.totals, limit, () => ({ delayed: 0, refused: 0 }))[action]++
+    this.count(label, action)
     const use = getOrInsert(this.#present, limit, () => ({
       delayed: 0,
       refused: 0,

@@ -129,7 +129,7 @@ async function up(options: UpOptions): Promise<void> {
         `set ${id} is not part of the cluster yet: run \`ringset set add ${id}\` or \`ringset set remove ${id}\``
       )
     }
-    if (options.detach) return
+    if (options.detach) return mustServe(status, fenced)
     await watch(cluster, signals.stop, options.json === true)
     const stopped = await cluster.stopAll({
       onlyOwn: true,
@@ -145,6 +145,21 @@ async function up(options: UpOptions): Promise<void> {
     signals.release()
     cluster.close()
   }
+}
+
+/** Throws if a group needs an operator. The nodes keep running, because a recovery needs them. */
+function mustServe({ arbiter, sets }: ClusterStatus, fenced: readonly { id: string }[]): void {
+  const groups = [{ id: '', state: '', router: arbiter }, ...sets]
+  const stopped = groups.filter(
+    ({ id, state, router }) =>
+      (state === 'lost' || fenced.some(group => group.id === id)) &&
+      (router.leader === null || state === 'fenced')
+  )
+  if (stopped.length === 0) return
+  const names = stopped.map(({ id }) => (id === '' ? 'the arbiter group' : `set ${id}`))
+  const text = `the nodes are running, but no leader serves ${names.join(', ')}`
+  const remedy = 'Run `ringset doctor` for the cause, and `ringset recover` to repair it.'
+  throw new RingsetError('NO_LEADER', text, { remedy })
 }
 
 function usualConfig(data: string): string {

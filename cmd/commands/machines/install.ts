@@ -5,6 +5,7 @@ import { renewCertificate } from '@ringset/operations/deploy/acme.ts'
 import { readDeployment } from '@ringset/operations/deploy/deploy.ts'
 import { hostsOf } from '@ringset/operations/deploy/deploy-folder.ts'
 import { publicReach } from '@ringset/operations/doctor/public-checks.ts'
+import { inviteAdministrator } from '@ringset/operations/machines/first-administrator.ts'
 import {
   awaitNodes,
   installAll,
@@ -31,7 +32,10 @@ export function addInstallCommands(command: Command): void {
     .command('install')
     .description("update the machines' folders, install them with ssh, and start the services")
     .argument('[dir]', 'the folder created by `deploy init`', defaultDeployDirectory)
-    .option('--admin <name>', 'create an administrator account, and print its link')
+    .option(
+      '--admin <name>',
+      'create an administrator account unless it exists, and print its link'
+    )
     .option('--without <hosts>', 'machines that are down, separated by commas', hostList)
     .option('--dry-run', 'only check the machines, and show what would change')
   withExample(withSite(install), 'ringset deploy install --admin ann').action(
@@ -77,17 +81,17 @@ async function run(
   )
   for (const { level, text, remedy } of findings)
     if (level !== 'ok') site.onWarning(`${text}; ${remedy}`)
-  const invitation =
+  const code =
     admin &&
-    (await withNodes(site, without, ({ api }) =>
-      api.inviteAccount({ uid: admin, role: 'administrator' })
+    (await withNodes(site, without, (control, config) =>
+      inviteAdministrator(control, config, admin)
     ))
-  const link =
-    invitation && `${new URL(deployment.publicUrl).origin}/#invitation=${invitation.code}`
+  const link = code && `${new URL(deployment.publicUrl).origin}/#invitation=${code}`
   if (json) return printJson({ ...deployment, link })
   deployment.warnings.forEach(site.onWarning)
   guaranteeLines(deployment.promises).forEach(printText)
   print(`The cluster is running at ${deployment.publicUrl}.`)
+  if (admin && !link) print(`${admin} is an administrator already.`)
   if (link) print(`Open this link to choose the password of ${admin}:\n${link}`)
   else
     print(

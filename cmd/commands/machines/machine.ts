@@ -103,7 +103,14 @@ export function change(words: string, hosts: Request, options: ChangeOptions): P
     )
     const steps = open.steps.map(({ text }) => text)
     const { weakened = [] } = open
-    if (steps.length === 0 && !json) return print('There is nothing to move.')
+    if (steps.length === 0) {
+      const { hosts, notes } = open
+      if (json) return printJson({ hosts, steps, done: 0, notes, weakened })
+      if (request.add.length === 0) return print('There is nothing to move.')
+      return [`This is done already. The machines are ${hosts.join(', ')}.`, ...notes].forEach(
+        print
+      )
+    }
     if (!json) planLines(open).forEach(print)
     const yes = await isConfirmed(options)
     if (yes) {

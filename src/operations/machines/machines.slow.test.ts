@@ -38,12 +38,14 @@ it('one server grows with its layout, and its files move first', async () => {
   const { directory } = await testDeployment(1, { processes: 'set' })
   await expect(follow(directory, { add: at(2, 3) })).rejects.toThrow('must share the files')
   await expect(follow(directory, { add: at(2), store })).rejects.toThrow('three machines')
-  await expect(follow(directory, { add: at(1) })).rejects.toThrow('already')
+  await expect(follow(directory, { add: at(1, 2) })).rejects.toThrow('already')
+  await expect(follow(directory, { add: at(1), store })).rejects.toThrow('already')
   await expect(follow(directory, { remove: at(1) })).rejects.toThrow('last machine')
   expect(await follow(directory, { add: at(2, 3), store })).toMatchObject({
     steps: 'configure copy roll finish configure join configure roll verify',
     routers: ['m1-s1', 'm2-s1', 'm3-s1']
   })
+  expect((await follow(directory, { add: at(2, 3), store })).steps).toBe('')
 })
 
 it('a new set gets its own processes without a restart, and each set keeps its layout', async () => {
@@ -68,6 +70,9 @@ it('groups and the store keep three machines, and no number is used twice', asyn
     setup: { seaweedfs: at(2, 3, 4) },
     proxies: ['127.0.0.1', ...at(2, 3, 4)]
   })
+  expect((await follow(directory, { remove: at(1), add: at(4) })).steps).toBe('')
+  await expect(follow(directory, { remove: at(2), add: at(4) })).rejects.toThrow('already')
+  await expect(follow(directory, { remove: at(9) })).rejects.toThrow('no machine')
   await follow(directory, { add: at(5) })
   await follow(directory, { remove: at(5) })
   await follow(directory, { add: at(5) })

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs'
 import { RingsetError } from '@ringset/base/errors.ts'
 import type { CertificateFiles } from '@ringset/net/certificate.ts'
 import { checkConfigText } from '@ringset/server/config/config.ts'
@@ -7,7 +8,7 @@ import { type Machine, machinesOf } from '@ringset/server/config/guarantees/loss
 import { missingFileStore } from '@ringset/server/config/rules/file-rules.ts'
 import type { ClusterConfig, NodeConfig } from '@ringset/server/config/schema/schema.ts'
 import { addressesOf, readDeployment } from '../deploy/deploy.ts'
-import { hostOfUrl, hostsOf, type Setup } from '../deploy/deploy-folder.ts'
+import { hostOfUrl, hostsOf, pathsOf, type Setup } from '../deploy/deploy-folder.ts'
 import { type ConfigEdit, edited } from '../deploy/edits.ts'
 import { furtherPortsNote } from '../deploy/processes.ts'
 import { type StoreChoice, storeFields } from '../deploy/store-choice.ts'
@@ -87,6 +88,11 @@ export async function planChange(
 ): Promise<Plan> {
   const { config, text, setup } = readDeployment(directory)
   const { add, remove, store } = request
+  if (isDone(config, setup, request) && !existsSync(pathsOf(directory).change)) {
+    const notes = [`If ${add.join(' or ')} has lost its disk, run \`ringset deploy install\`.`]
+    const storeHosts = setup.seaweedfs ?? []
+    return { request, hosts: hostsOf(config), storeHosts, steps: [], notes, weakened: [] }
+  }
   const hosts = hostsAfter(config, setup, request)
   const addresses = async (list: readonly string[]) =>
     (await Promise.all(list.map(addressesOf))).flat()
@@ -153,6 +159,20 @@ export async function planChange(
     plannedVerdicts(after, storeHosts)
   )
   return { request, hosts, storeHosts: storeHosts ?? [], steps, notes, weakened }
+}
+
+/**
+ * Whether the deployment already is as an addition or a replacement would leave it. A removal alone
+ * does not count, because a misspelled host would look the same.
+ */
+function isDone(config: ClusterConfig, setup: Setup, { add, remove, zone, store }: Request) {
+  const isAdded = (host: string) =>
+    config.nodes.some(node => node.host === host && node.zone === (zone ?? node.zone))
+  const hasStore =
+    store === undefined ||
+    (hostsOf(config).length > 1 && (store.kind === 'seaweedfs') === (setup.seaweedfs !== undefined))
+  const isRemoved = (host: string) => !hostsOf(config, setup).includes(host)
+  return add.length > 0 && add.every(isAdded) && remove.every(isRemoved) && hasStore
 }
 
 /**

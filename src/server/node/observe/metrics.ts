@@ -1,6 +1,7 @@
 import { Buckets, type Distribution } from '@ringset/base/collections/buckets.ts'
 import type { Metrics } from '@ringset/base/ports.ts'
 import { LimitedCallers } from '@ringset/limits'
+import { probePrefix } from '@ringset/protocol/records/directory-records.ts'
 import { FailureMeter } from './failure-meter.ts'
 
 export interface MetricValues {
@@ -54,7 +55,11 @@ export function createMetrics(): MetricsRegistry {
       buckets.observe(value)
     },
     limitedCallers,
-    limited: (limit, caller, action) => limitedCallers.add(limit, caller, action),
+    limited(limit, caller, action) {
+      // A drill exceeds limits on purpose, to check that they hold.
+      if (caller.startsWith(probePrefix)) limitedCallers.count(limit, action)
+      else limitedCallers.add(limit, caller, action)
+    },
     failures,
     finished: (operation, fault, caller) => failures.count(operation, fault, caller),
     snapshot() {

@@ -83,6 +83,16 @@ describe('log', () => {
 })
 
 describe('metrics', () => {
+  it('count the refusals of the users of a drill, but report only those of real callers', () => {
+    const metrics = createMetrics()
+    const limit = { name: 'signals', counts: 'signals per user' }
+    metrics.limited(limit, 'ringset-probe-7b24-check-ann', 'refused')
+    expect(metrics.limitedCallers.report()).toEqual([])
+    metrics.limited(limit, 'ann', 'refused')
+    expect(metrics.limitedCallers.report()).toMatchObject([{ refused: 1, callers: ['ann'] }])
+    expect(metrics.limitedCallers.totals.get('signals')?.refused).toBe(2)
+  })
+
   it('have counters, gauges and distributions', () => {
     const metrics = createMetrics()
     metrics.count('appends_total')

@@ -51,6 +51,11 @@ export function handlerProblems(sample: ClusterSample): HandlerProblem[] {
   const all = handlerStatsViews(sample).filter(({ name }) => name !== '')
   const serviceOf = ({ name, tenant }: HandlerStatsView) => `${tenant} ${serviceOfHandler(name)}`
   const running = new Set(all.filter(({ instances }) => instances > 0).map(serviceOf))
+  const lacking = new Set(
+    serviceReports(sample).flatMap(one =>
+      one.healthy < one.desired ? `${one.tenant} ${one.name}` : []
+    )
+  )
   const bySubject = new Map<string, HandlerStatsView[]>()
   for (const row of all) getOrInsert(bySubject, subjectOf(row), () => []).push(row)
   const withDownEndpoints = new Set(
@@ -61,9 +66,11 @@ export function handlerProblems(sample: ClusterSample): HandlerProblem[] {
   const problemsOf = (subject: string, rows: HandlerStatsView[]): HandlerProblem[] => {
     const unserved = sum(rows, ['unavailable'])
     if (rows.every(({ instances }) => instances === 0)) {
-      // If the service is running, it has simply removed this handler, which matters only if users
-      // still call it.
-      const isMissed = rows.some(({ isStable }) => isStable) && !running.has(serviceOf(rows[0]!))
+      // If the service is running, it has simply removed this handler. If it lacks no instance, it
+      // was closed on purpose. Either matters only if users still call the handler.
+      const service = serviceOf(rows[0]!)
+      const isMissed =
+        rows.some(({ isStable }) => isStable) && !running.has(service) && lacking.has(service)
       const code = unserved > 0 ? 'HandlerGone' : 'HandlerStopped'
       const refused =
         unserved > 0 ? `, and ${counted(unserved, 'request')} could not be served` : ''
@@ -107,14 +114,17 @@ export function handlerProblems(sample: ClusterSample): HandlerProblem[] {
   return ranked.flatMap(one => (shown.has(one) ? one.problem : []))
 }
 
+const serviceReports = ({ nodes }: ClusterSample) =>
+  nodes
+    .flatMap(({ status }) => status?.transfers ?? [])
+    .flatMap(({ handlerServices }) => handlerServices)
+
 /**
  * The services that lack instances or are in a crash loop, using the worst state that any gateway
  * reports.
  */
-function serviceProblems({ nodes }: ClusterSample): (HandlerProblem & { tenant: string })[] {
-  const reports = nodes
-    .flatMap(({ status }) => status?.transfers ?? [])
-    .flatMap(({ handlerServices }) => handlerServices)
+function serviceProblems(sample: ClusterSample): (HandlerProblem & { tenant: string })[] {
+  const reports = serviceReports(sample)
   const byService = new Map<string, typeof reports>()
   for (const report of reports) getOrInsert(byService, subjectOf(report), () => []).push(report)
   return [...byService].flatMap(([subject, own]) => {
@@ -184,7 +194,7 @@ export const handlerChecks = topic('handlers', {
     remedy: startRemedy('NAME'),
     ...problems('HandlerGone')
   },
-  // The handler has no callers. If its instances have crashed or are declared, it is also degraded.
+  // The handler has no callers, but its instances have crashed, are declared, or fail their checks.
   HandlerStopped: {
     severity: 'notice',
     alertMinutes: 5,
