@@ -301,6 +301,41 @@ groups:
         annotations:
           summary: "Relay unlinked: {{ $labels.subject }}"
           description: "Check that it is running, and that it can reach the `relayPort` of each gateway; `relay_link_failed` in its log gives the reason."
+      - alert: RingsetDiskFull
+        expr: max by (cluster, subject) (ringset_health_finding{code="DiskFull"})
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Disk full: {{ $labels.subject }}"
+          description: "Free some space on it, or enlarge it."
+      - alert: RingsetDiskOutOfInodes
+        expr: max by (cluster, subject) (ringset_health_finding{code="DiskOutOfInodes"})
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Disk out of inodes: {{ $labels.subject }}"
+          description: "Delete files on it; `du --inodes` shows where they are."
+      - alert: RingsetDiskReadOnly
+        expr: max by (cluster, subject) (ringset_health_finding{code="DiskReadOnly"})
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Disk read only: {{ $labels.subject }}"
+          description: "Read the kernel log, because a failing disk is often remounted read-only; then mount it read-write, or replace it."
+      - alert: RingsetDescriptorsExhausted
+        expr: max by (cluster, subject) (ringset_health_finding{code="DescriptorsExhausted"})
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Descriptors exhausted: {{ $labels.subject }}"
+          description: "Raise the limit (`ulimit -n`, LimitNOFILE, fs.file-max), and restart the node."
+      - alert: RingsetProxyDown
+        expr: max by (cluster, subject) (ringset_health_finding{code="ProxyDown"})
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Proxy down: {{ $labels.subject }}"
+          description: "Read the log of the proxy, and start it."
       - alert: RingsetDiskHangs
         expr: max by (cluster, subject) (ringset_health_finding{code="DiskHangs"})
         for: 30s

@@ -57,7 +57,9 @@ export function configureNode(command: Command): void {
     'start',
     'start a stopped node of a cluster that `up` started',
     async (cluster, id) => {
-      await cluster.startNode(id)
+      await cluster.startNode(id).catch(error => {
+        throw withDiskFault(error, dataFolder(cluster.dataDirectory).nodeFolder(id))
+      })
       return { text: `started ${id}`, report: { state: 'running' } }
     }
   )
