@@ -165,7 +165,7 @@ const layers = {
   'server/services/adapters/hooks': ['base', 'protocol', 'net', 'server/config'],
   'server/services/adapters/handlers': ['base', 'protocol', 'net', 'server/config', 'sdk/backend'],
   'server/services/relay': ['base', 'protocol', 'net', 'server/config'],
-  'server/node/observe': ['base'],
+  'server/node/observe': ['base', 'protocol'],
   'server/host': [
     'server/services/health',
     'base',

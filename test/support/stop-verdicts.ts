@@ -1,7 +1,8 @@
-/* Compares the verdict of `ringset node drain` with what users can do after the node has stopped. */
+/* Compares the verdict of `ringset node drain` with what users can do after the stop. */
 
 import { join } from 'node:path'
 import { onFreePorts } from '@ringset/operations/launch/whole-cluster.ts'
+import { ArbiterCalls } from '@ringset/server/services/control/arbiter-calls.ts'
 import { expect, onTestFinished } from 'vitest'
 import { root } from '../tidy/files.ts'
 import { CommandLine } from './command-line.ts'
@@ -101,13 +102,14 @@ export class ShippedCluster {
           )
         )
       )
+    const arbiters = new ArbiterCalls(control, attemptMs)
     const message = { from: 'shop', to: 'ann', text: 'hello' }
     this.#abilities.push(
       { loss: 'no entry point', use: post('entry', '/v1/login', { user: 'ann' }) },
       { loss: 'no API server', use: post('api', '/v1/send-message', message) },
       {
         loss: 'the arbiters: ',
-        use: () => control.any(({ calls }) => calls.undrainZone({ zone: 'none' })).then(() => true)
+        use: () => arbiters.ask(({ calls }) => calls.undrainZone({ zone: 'none' })).then(() => true)
       }
     )
     for (const { id } of config.sets) {

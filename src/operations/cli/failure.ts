@@ -1,8 +1,10 @@
 import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
 import { lacksDescriptors, RingsetError } from '@ringset/base/errors.ts'
-import { diskFaultAt } from '@ringset/server/node/guards/disk-faults.ts'
-import { sentence as fullSentence } from '@ringset/server/services/health/check.ts'
-import { diskFaults, diskFaultText } from '@ringset/server/services/health/machine-checks.ts'
+import {
+  diskFaultAt,
+  diskFaultText,
+  diskRemedy
+} from '@ringset/server/config/guarantees/disk-faults.ts'
 import { CommanderError } from 'commander'
 import { clean, coloured, note, noteJson, paint } from './terminal.ts'
 
@@ -97,7 +99,7 @@ export function withDiskFault(error: unknown, path: string): RingsetError {
   const failure = toRingsetError(error)
   const fault = diskErrors.includes(failure.code) ? diskFaultAt(path) : undefined
   if (fault === undefined) return failure
-  const facts = { ...failure.facts, fault, remedy: fullSentence(diskFaults[fault].remedy) }
+  const facts = { ...failure.facts, fault, remedy: diskRemedy(fault) }
   const code = failure.code === 'INTERNAL' ? 'DISK_FAILED' : failure.code
   return new RingsetError(code, diskFaultText(fault, path), facts, error)
 }

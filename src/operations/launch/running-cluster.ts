@@ -6,12 +6,16 @@ import { readYaml } from '@ringset/server/config/checked-yaml.ts'
 import { checkConfigText, loadConfig } from '@ringset/server/config/config.ts'
 import { type DataFolder, dataFolder } from '@ringset/server/config/data-folder.ts'
 import {
+  diskFaultAt,
+  diskFaultText,
+  diskRemedy
+} from '@ringset/server/config/guarantees/disk-faults.ts'
+import {
   type ClusterConfig,
   type NodeConfig,
   withoutRolesOf
 } from '@ringset/server/config/schema/schema.ts'
 import { readCredential, readSecrets } from '@ringset/server/config/secrets.ts'
-import { diskFaultAt } from '@ringset/server/node/guards/disk-faults.ts'
 import {
   ClusterControl,
   type ClusterSample,
@@ -23,8 +27,6 @@ import {
 } from '@ringset/server/services/control/cluster-status.ts'
 import type { ControlClient } from '@ringset/server/services/control/control-client.ts'
 import { foreignTables, issuedTable } from '@ringset/server/services/control/issued-tables.ts'
-import { sentence } from '@ringset/server/services/health/check.ts'
-import { diskFaults, diskFaultText } from '@ringset/server/services/health/machine-checks.ts'
 import { type ClusterRecord, readRecord, removeRecord, writeRecord } from './cluster-record.ts'
 import { programArguments } from './entry.ts'
 import { withLaunchLock } from './launch-lock.ts'
@@ -446,7 +448,7 @@ export class RunningCluster {
       const text = `node ${id} exited${how}: ${diskFaultText(fault, this.#folder.nodeFolder(id))}`
       throw new RingsetError('NODE_FAILED', text, {
         id,
-        remedy: sentence(diskFaults[fault].remedy)
+        remedy: diskRemedy(fault)
       })
     }
     const line = logTail(id, this.#folder).at(-1) ?? 'its log is empty'

@@ -45,7 +45,6 @@ it('one server grows with its layout, and its files move first', async () => {
     steps: 'configure copy roll finish configure join configure roll verify',
     routers: ['m1-s1', 'm2-s1', 'm3-s1']
   })
-  expect((await follow(directory, { add: at(2, 3), store })).steps).toBe('')
 })
 
 it('a new set gets its own processes without a restart, and each set keeps its layout', async () => {
@@ -71,6 +70,7 @@ it('groups and the store keep three machines, and no number is used twice', asyn
     proxies: ['127.0.0.1', ...at(2, 3, 4)]
   })
   expect((await follow(directory, { remove: at(1), add: at(4) })).steps).toBe('')
+  expect((await follow(directory, { add: at(4), store })).steps).toBe('')
   await expect(follow(directory, { remove: at(2), add: at(4) })).rejects.toThrow('already')
   await expect(follow(directory, { remove: at(9) })).rejects.toThrow('no machine')
   await follow(directory, { add: at(5) })

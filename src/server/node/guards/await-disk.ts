@@ -7,17 +7,16 @@
 import { RingsetError } from '@ringset/base/errors.ts'
 import { noMetrics } from '@ringset/base/ports.ts'
 import { pause } from '@ringset/base/wait.ts'
+import { diskFaultAt, diskFaultText } from '#config/guarantees/disk-faults.ts'
 import { listenHostOf } from '#config/node-ports.ts'
 import type { ClusterConfig, NodeConfig } from '#config/schema/schema.ts'
 import { startControlServer } from '#services/control/control-server.ts'
 import { forEachCall } from '#services/control/control-source.ts'
-import { diskFaultText } from '#services/health/machine-checks.ts'
 import { metricHelp } from '../monitor/metric-help.ts'
 import { openMonitorPort } from '../monitor/monitor-port.ts'
 import { NodeSecrets } from '../node-secrets.ts'
 import { Exposition } from '../observe/exposition.ts'
 import { createLog } from '../observe/log.ts'
-import { diskFaultAt } from './disk-faults.ts'
 
 export interface AwaitDiskOptions {
   readonly config: ClusterConfig

@@ -1,7 +1,6 @@
 import { access, constants, statfs } from 'node:fs/promises'
 import type { Log, Metrics } from '@ringset/base/ports.ts'
-import { type DiskFault, diskFaults } from '#services/health/machine-checks.ts'
-import { faultOf } from './disk-faults.ts'
+import { type DiskFault, diskFaults, faultOf } from '#config/guarantees/disk-faults.ts'
 
 export interface DiskGuardOptions {
   readonly directory: string

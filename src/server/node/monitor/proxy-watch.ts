@@ -86,8 +86,8 @@ async function probe({ publicUrl, hasOwnProxy }: ProxyWatchOptions) {
 const isServing = ({ status = 502 }: Answer): boolean => status !== 502 && status !== 504
 
 /**
- * Never rejects. It does not verify the certificate, so that an expired one can be read. The request
- * contains no secret.
+ * Never rejects. It does not verify the certificate, so that an expired one can be read. The
+ * request contains no secret.
  * @param tlsName the server's name, or undefined for plain HTTP.
  */
 function ask(target: RequestOptions, tlsName?: string): Promise<Answer> {

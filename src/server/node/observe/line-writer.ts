@@ -6,7 +6,7 @@ const retryMs = 50
 
 /**
  * Writes log lines at once, so that a crash loses none, but never waits: logging must neither block
- * nor stop the node. While a terminal or a pipe accepts nothing, for example after Ctrl-S, the lines
+ * nor stop the node. While a terminal or a pipe accepts nothing, for example after Ctrl-S, lines
  * wait in a backlog. Lines that exceed it, or that a full disk refuses, are dropped and counted.
  */
 export class LineWriter {

@@ -3,33 +3,9 @@
  * keeps from starting reports it as `NodeSample.fault`.
  */
 
+import { type DiskFault, diskFaults, diskFaultText } from '#config/guarantees/disk-faults.ts'
 import { advice } from '#config/guarantees/supervisors.ts'
 import { type Check, type CheckBody, topic } from './check.ts'
-
-/** What makes a disk unusable, by the code of its check. `words` follow "the disk". */
-export const diskFaults = {
-  DiskReadOnly: {
-    gauge: 'disk_read_only',
-    words: 'is mounted read-only',
-    remedy:
-      'read the kernel log, because a failing disk is often remounted read-only; then mount it read-write, or replace it'
-  },
-  DiskOutOfInodes: {
-    gauge: 'disk_out_of_inodes',
-    words: 'has no free inodes',
-    remedy: 'delete files on it; `du --inodes` shows where they are'
-  },
-  DiskFull: {
-    gauge: 'disk_full',
-    words: 'is full',
-    remedy: 'free some space on it, or enlarge it'
-  }
-} as const
-
-export type DiskFault = keyof typeof diskFaults
-
-export const diskFaultText = (fault: DiskFault, owner: string): string =>
-  `the disk of ${owner} ${diskFaults[fault].words}`
 
 function perFault(fault: string, gauge: string, textOf: (node: string) => string) {
   const find: Check['find'] = ({ nodes }) =>

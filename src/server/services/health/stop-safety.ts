@@ -125,7 +125,7 @@ function shortfallOf(need: Need, { ids, stays, nameOf }: Departure) {
   return { text: `${prefixOf(need)}${lack}${why} (${effect})`, unavailable }
 }
 
-/** Without a leader, the lag of the replicas is unknown. A joint configuration has two majorities. */
+/** Without a leader, the replicas' lag is unknown. A joint configuration has two majorities. */
 function unsettledFault(need: Need): RingsetError | undefined {
   const { raft, group } = need
   if (raft?.leader === null) {

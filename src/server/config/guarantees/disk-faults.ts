@@ -6,7 +6,35 @@
 import { randomUUID } from 'node:crypto'
 import { existsSync, rmdirSync, type StatsFs, statfsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import type { DiskFault } from '#services/health/machine-checks.ts'
+
+/** What makes a disk unusable, by the code of its check. `words` follow "the disk". */
+export const diskFaults = {
+  DiskReadOnly: {
+    gauge: 'disk_read_only',
+    words: 'is mounted read-only',
+    remedy:
+      'read the kernel log, because a failing disk is often remounted read-only; then mount it read-write, or replace it'
+  },
+  DiskOutOfInodes: {
+    gauge: 'disk_out_of_inodes',
+    words: 'has no free inodes',
+    remedy: 'delete files on it; `du --inodes` shows where they are'
+  },
+  DiskFull: {
+    gauge: 'disk_full',
+    words: 'is full',
+    remedy: 'free some space on it, or enlarge it'
+  }
+} as const
+
+export type DiskFault = keyof typeof diskFaults
+
+export const diskFaultText = (fault: DiskFault, owner: string): string =>
+  `the disk of ${owner} ${diskFaults[fault].words}`
+
+/** The remedy as a sentence, for an error. */
+export const diskRemedy = (fault: DiskFault): string =>
+  `${diskFaults[fault].remedy.replace(/^./, first => first.toUpperCase())}.`
 
 /** With less than this, the database can neither recover its log nor write a table. */
 const neededBytes = 16 * 1024 * 1024
