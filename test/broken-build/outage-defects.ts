@@ -38,7 +38,7 @@ export function electionNeedsArbiter(): Tampering {
   }
 }
 
-/** Once a node has died, routers ignore every other lookup of several users, for good. */
+/** Once a node has crashed, routers ignore every other lookup of several users, for good. */
 export function dropsLookups(): Tampering {
   const isNodeDead = whileNodeDead()
   let isBroken = false
