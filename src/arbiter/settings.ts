@@ -6,7 +6,10 @@ import { settingsField } from '@ringset/routing-table/table-codec.ts'
 import { validSettings } from '@ringset/routing-table/table-rules.ts'
 
 export const commentBytes = 256
-/** The number of settings versions kept in the history. */
+/**
+ * The number of settings versions kept in the history.
+ * @limit Cluster: versions in the history of the settings → the oldest version is evicted
+ */
 export const versionsKept = 100
 
 /**

@@ -23,7 +23,11 @@ import type { LimitAction } from '@ringset/base/ports.ts'
 import { TokenBucket } from '@ringset/base/token-bucket.ts'
 import type { LimitRule } from './limit-table.ts'
 
-/** Work that would wait longer than this for its budget is refused before it begins. */
+/**
+ * Work that would wait longer than this for its budget is refused before it begins.
+ * @limit Connections: longest delay imposed by the work limit (ms) → `RATE_LIMITED`, with the retry
+ * time; a PING is always delayed instead
+ */
 export const waitMaxMs = 2_000
 /** A caller is considered bursting once it has used this fraction of its token bucket. */
 const burstShare = 1 / 4

@@ -2,6 +2,10 @@ import { AdaptiveWindow, Baseline, type WindowRule } from './adaptive-window.ts'
 
 /** Bounds of the window. The upper bound is above the limit of each transfer. */
 export const windowBytesMin = 8 * 1024
+/**
+ * Maximum in-flight window per transfer, on a fast link. At the limit: the transfer waits for a
+ * response.
+ */
 export const windowBytesMax = 16 * 1024 * 1024
 /** `decrease` is a placeholder: `#adapt` computes each factor from the measured delay. */
 const linkRule: WindowRule = {

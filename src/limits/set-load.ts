@@ -5,11 +5,16 @@ import { type ObservedQueue, OverloadDetector } from './overload-detector.ts'
 
 /** The queueing delays above which signals are dropped and reads are deferred, respectively. */
 const signalDelayMs = 25
+/** Queueing delay at which reads are deferred. At the limit: reads wait in the gateway. */
 const deferDelayMs = 75
 /** The share of a standing queue that reads may fill at any delay, so that they do not starve. */
 const deferrableShare = 1 / 8
 /** Delays above which an overloaded set refuses messages, for the lowest and highest `rankOf`. */
 const lowestRankDelayMs = 150
+/**
+ * Queueing delay at which an overloaded set's highest-ranked user is refused. At the limit:
+ * `OVERLOADED`; the client pauses.
+ */
 const highestRankDelayMs = 300
 /** The period in which each user's rank cycles through its whole range. */
 const rankPeriodMs = 10_000
@@ -41,6 +46,7 @@ const stallMaxMs = 2_000
 /** A refused connection waits this long, and twice as long if it is then refused again. */
 const firstPauseMs = 125
 const repeatedPauseMaxMs = 1_000
+/** Client pause after an overload refusal. At the limit: the client tries one message. */
 const pauseMaxMs = 10_000
 
 /** A period during which a connection's messages to one set are refused. */

@@ -4,6 +4,7 @@ import { AdaptiveWindow, Baseline, type WindowRule } from './adaptive-window.ts'
 export const signInRule = {
   first: 16,
   min: 2,
+  /** Concurrent sign-ins per gateway. At the limit: further sign-ins wait. */
   max: 1_024,
   increase: 0.05,
   decrease: 0.7,
@@ -11,6 +12,10 @@ export const signInRule = {
 } as const satisfies WindowRule
 /** A response is late if it takes longer than this multiple of the baseline, plus the margin. */
 const lateFactor = 1.5
+/**
+ * Tolerated sign-in latency above 1.5 times the baseline. At the limit: the concurrency limit is
+ * reduced.
+ */
 export const lateMarginMs = 15
 const baselinePeriodMs = 60_000
 /** After a message is acknowledged late, sign-ins proceed one at a time for at most this long. */

@@ -27,8 +27,13 @@ export const defaultLogicLimits = {
   bodyLimitBytes: 64 * 1024,
   refusesUnknownUsers: false,
   historyMessages: 1_000,
+  /** Requests to routers in flight or waiting. At the limit: `OVERLOADED`. */
   maxPending: 100_000,
   defaultDeadlineMs: 5_000,
   announceMs: 1_000,
+  /**
+   * Shutdown grace period for requests in progress. At the limit: the logic stops anyway; gateways
+   * retry on another logic.
+   */
   stopMs: 3_000
 } as const

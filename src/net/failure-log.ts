@@ -1,5 +1,6 @@
 import type { Log, LogFacts } from '@ringset/base/ports.ts'
 
+/** Interval between log lines about failed handshakes. At the limit: failures are counted. */
 const intervalMs = 60_000
 
 interface Held {

@@ -25,6 +25,10 @@ export interface ReloadedOptions<T> {
   readonly metrics?: Metrics
 }
 
+/**
+ * Reload interval for certificates, credentials and the secret. At the limit: the previous version
+ * is used until then.
+ */
 const reloadMs = 2_000
 
 /**

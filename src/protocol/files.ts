@@ -3,8 +3,10 @@ export const fileIdPattern = /^[0-9a-f]{32}$/
 
 /** Format limits. Each attachment may have a thumbnail with its own id. */
 export const fileLimits = {
+  /** @limit Messages: attachments per message → `INVALID_ARGUMENT` */
   filesPerMessage: 10,
   idBytes: 32,
+  /** @limit Messages: length of a file name (bytes) → the SDK shortens it */
   nameBytes: 255,
   typeBytes: 127
 } as const

@@ -1,9 +1,17 @@
 import type { ByteWriter } from '@ringset/base/bytes.ts'
 import { id48, optional, record, uint, uintTo, type ValueOf } from '@ringset/base/fields.ts'
 
-/** Deduplication window per device and session, for messages without a `MessageOrder`. */
+/**
+ * Deduplication window per device and session, for messages without a `MessageOrder`.
+ * @limit Messages: message ids remembered per device and session, for messages without `order` → a
+ * lower id is refused with `DUPLICATE_EXPIRED`
+ */
 export const defaultWindow = 64
-/** Maximum of `MessageOrder.window`. */
+/**
+ * Maximum of `MessageOrder.window`.
+ * @limit Messages: largest deduplication window that a sender can request with `order` →
+ * `BAD_PACKET`; in the SDK further messages wait
+ */
 export const windowMax = 512
 
 const fields = { stream: id48(), position: uint(), after: uint(), window: uintTo(windowMax) }

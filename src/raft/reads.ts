@@ -1,5 +1,6 @@
 import type { ReplicaId } from './types.ts'
 
+/** Reads waiting for confirmation. At the limit: `NO_LEADER` or `OVERLOADED`; retried. */
 const maxPendingReads = 65_536
 
 /** The `from` of a read that this replica's own host has requested. No replica has this id. */

@@ -96,7 +96,11 @@ export const defaultRouteOptions: RouteOptions = {
   firstWindow: 256,
   minWindow: 16,
   maxWindow: 4_096,
+  /**
+   * Retries per first attempt, except those to a newly elected leader. At the limit: retries wait.
+   */
   retryShare: 0.1,
+  /** Additional retries per second. At the limit: retries wait. */
   retryFloorPerSecond: 50,
   retryBurst: 1_000
 }

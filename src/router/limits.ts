@@ -104,22 +104,73 @@ export const defaultRouterLimits: RouterLimits = {
     graceMs: 3_600_000,
     deduplicationMs: 604_800_000
   },
+  /** Commands in one log entry. At the limit: a new entry begins. */
   entryCommands: 1_024,
+  /**
+   * Size of one log entry. At the limit: a new entry begins; the last command may exceed the limit.
+   */
   entryBytes: 512 * 1024,
+  /**
+   * Batching delay between log entries under CPU contention; single-replica groups have no delay.
+   * At the limit: the entry is sent.
+   */
   gatherMs: 8,
+  /** Commands in progress. At the limit: `OVERLOADED`. */
   pendingCommands: 16_384,
+  /**
+   * Total size of pending commands, plus 2,048 bytes per message waiting for an entry. At the
+   * limit: `OVERLOADED`; one user may not use more space than remains free.
+   */
   pendingBytes: 32 * 1024 * 1024,
+  /** Reads waiting for the leader's confirmation. At the limit: `OVERLOADED`. */
   pendingReads: 8_192,
+  /**
+   * Total size of messages in a response to SYNC, HISTORY_READ or CONVERSATIONS. At the limit: the
+   * rest follows with the next request; at least one message is returned.
+   */
   pageBytes: 256 * 1024,
+  /** Messages per page. At the limit: the rest follows with the next request. */
   pageMessages: 1_000,
+  /**
+   * Session changes indexed for heartbeats. At the limit: a device that has missed an older change
+   * compares all of its sessions.
+   */
   indexedChanges: 512 * 1024,
+  /**
+   * Conversations per user that are scanned for each list request and new device. At the limit: the
+   * leader caches their ordering, and new devices start from a timestamp.
+   */
   scannedSessions: 32,
+  /**
+   * Conversations per user without a stored ordering. At the limit: each direct message also
+   * updates the user's time index.
+   */
   unorderedSessions: 512,
   largeGroupAbove: groupLimits.listedMembers,
+  /**
+   * Online members cached on a leader. At the limit: the least recently used idle group is evicted,
+   * and its members are reloaded for its next message. Above twice the limit, busy groups are also
+   * evicted once their digests are sent.
+   */
   cachedListeners: 200_000,
+  /** Items per channel batch. At the limit: the rest follows in the next batch. */
   channelItems: 512,
+  /** Size of a channel batch. At the limit: the rest follows in the next batch. */
   channelBytes: 512 * 1024,
+  /**
+   * Channel batches in flight per target set. At the limit: the rest stays in the outbox on disk,
+   * which is limited only by the disk. Between sites, up to 8 times as many small batches are in
+   * flight.
+   */
   channelWindow: 4,
+  /**
+   * Changes in the write log of a moving slot. At the limit: the slot is copied again, while it
+   * stays in service.
+   */
   movedChanges: 256 * 1024,
+  /**
+   * Time that a starting set waits for its witnesses. At the limit: the set starts serving, and is
+   * fenced on first contact if its data is stale.
+   */
   witnessWaitMs: 3_000
 }

@@ -48,6 +48,7 @@ import { SlotLoads } from './slot-loads.ts'
 import { RouterMachine } from './state/router-machine.ts'
 import type { MachineListener } from './state/router-state.ts'
 
+/** Hops per request. At the limit: `BAD_PACKET`. */
 const hopsMax = 3
 /** The number of queued messages at which a leader starts dropping signals. */
 const busyRequests = 256

@@ -71,7 +71,11 @@ export const usualScopes = Object.keys(apiScopes).filter(
   scope => ![rolesScope, dialScope, smsScope, handlersScope].some(named => named === scope)
 )
 
-export const apiKeyLimits = { keys: 256, scopes: 64 } as const
+export const apiKeyLimits = {
+  /** @limit Server API: keys → `TOO_MANY_API_KEYS` */
+  keys: 256,
+  scopes: 64
+} as const
 
 const word = text(64)
 export const apiKeyField = struct({

@@ -30,41 +30,70 @@ import type {
 
 /** Limits on a table (I-7). Strings are limited by their UTF-8 bytes. */
 export const tableLimits = {
-  /** The maximum slot count. Slot numbers have 16 bits, and the highest value means "no slot". */
+  /**
+   * The maximum slot count. Slot numbers have 16 bits, and the highest value means "no slot".
+   * @limit Cluster: slots → the configuration is rejected
+   */
   slotCount: 32_768,
-  /** Maximum total slots, including those created by splits. */
+  /**
+   * Maximum total slots, including those created by splits.
+   * @limit Cluster: slots, with `cluster.slotCount` for each added prefix → `TOO_MANY_TENANTS`
+   */
   slotTotal: 0xffff,
   /** The maximum epoch, which must fit in 32 bits. */
   epoch: 0xffff_ffff,
   level: 0xffff,
+  /** @limit Cluster: sets → no table is created */
   sets: 1_000,
   setWeight: 100,
   processWeight: 1_000,
-  /** Maximum gateways, logics and routers, summed over all sets. */
+  /**
+   * Maximum gateways, logics and routers, summed over all sets.
+   * @limit Cluster: gateways, logics and routers together → `OVERLOADED` for a new process
+   */
   processes: 4_096,
   /**
    * The total size of one process's strings. With the other limits, this keeps every table within
    * `encodedBytes`.
    */
   processBytes: 1_024,
+  /** Client addresses per gateway. At the limit: `BAD_PACKET`. */
   clientAddresses: 16,
+  /** @limit Cluster: pins → `OVERLOADED` for a new pin */
   pins: 10_000,
+  /** @limit Cluster: tenants → the configuration is rejected, or `TOO_MANY_TENANTS` */
   tenants: 64,
+  /** @limit Cluster: prefixes that are ever added as tenants → `TOO_MANY_TENANTS` */
   splits: 64,
-  /** Maximum slots per declared tenant, because a pin moves all of them at once. */
+  /**
+   * Maximum slots per declared tenant, because a pin moves all of them at once.
+   * @limit Cluster: slots per declared tenant → the configuration is rejected
+   */
   tenantSlots: 1_024,
+  /** @limit Cluster: size of a tenant's prefix (bytes) → the configuration is rejected */
   tenantPrefixBytes: 32,
   /** Maximum moves in the first section of an encoded table. See also `movesMax`. */
   moves: 1_024,
-  /** Maximum number of canary rules. */
+  /**
+   * Maximum number of canary rules.
+   * @limit Cluster: canary rules → `OVERLOADED` for a new rule
+   */
   canaryRules: 16,
-  /** Maximum uids and prefixes, combined, per canary rule. */
+  /**
+   * Maximum uids and prefixes, combined, per canary rule.
+   * @limit Cluster: users and prefixes that one rule names → `USAGE`
+   */
   canaryNames: 256,
   /** Maximum handlers with a stored stable version. */
   stableVersions: 4_096,
+  /** Rejected versions. At the limit: the oldest version is dropped. */
   rejectedVersions: 256,
-  /** Maximum total size of the names and values of all cluster-wide settings. */
+  /**
+   * Maximum total size of the names and values of all cluster-wide settings.
+   * @limit Cluster: total size of all cluster-wide settings (bytes) → `SETTING_INVALID`
+   */
   settingsBytes: 32 * 1024,
+  /** @limit Cluster: replicas per group → the configuration is rejected */
   arbiters: 255,
   idBytes: 64,
   nodeIdBytes: 128,
@@ -75,6 +104,10 @@ export const tableLimits = {
   /** Maximum total number of nodes in drained zones. */
   drainedNodes: 4_096,
   pinBytes: 128,
+  /**
+   * Size of an encoded table. At the limit: the table is refused; the other limits keep every table
+   * below this size.
+   */
   encodedBytes: 8 * 1024 * 1024
 } as const
 

@@ -123,14 +123,32 @@ export const defaultTransferLimits: TransferLimits = {
   connections: 50_000,
   handshakeTimeoutMs: 5_000,
   signInsPerSecond: 2 * signInsPerCore,
+  /** @limit Connections: unanswered requests per connection → `OVERLOADED` */
   unackedPerConnection: 1_000,
   readBytesPerSecond: 2 * 1024 * 1024,
   bodyBytes: 64 * 1024,
   editWindowMs: 0,
+  /**
+   * Pending requests to logics, across all connections. At the limit: `OVERLOADED`; requests for
+   * one set can use at most a quarter.
+   */
   pending: 100_000,
+  /**
+   * Total size of unacknowledged messages across all connections. At the limit: `OVERLOADED`,
+   * retried by the client; messages for one set can use at most a quarter.
+   */
   heldBytes: 256 * 1024 * 1024,
+  /**
+   * @limit Connections: total size of a user's unacknowledged messages, plus 512 bytes per message
+   * → `OVERLOADED`, retried by the client
+   */
   heldBytesPerUser: 8 * 1024 * 1024,
+  /** Payload bytes per PUSH. At the limit: a new PUSH begins; a single message may be larger. */
   pushBytes: 256 * 1024,
+  /**
+   * Sessions per connection whose pushes are tracked for retransmission. At the limit: the next
+   * heartbeat recovers lost pushes in other sessions.
+   */
   watchedSessions: 32,
   isolatesTenants: false
 }
@@ -138,10 +156,19 @@ export const defaultTransferLimits: TransferLimits = {
 export const defaultTransferTimes: TransferTimes = {
   heartbeatMinMs: 10_000,
   heartbeatMaxMs: 300_000,
+  /** @limit Connections: retry deadline for a SEND (ms) → `TIMEOUT`, outcome unknown */
   submitDeadlineMs: 20_000,
+  /**
+   * @limit Connections: retry deadline for CONNECT, PING and HISTORY (ms) → `TIMEOUT` or the last
+   * error
+   */
   requestDeadlineMs: 5_000,
   attemptMs: 2_000,
   renewMs: 1_000,
   announceMs: 1_000,
+  /**
+   * Time allowed for clients to leave a gateway that is stopping. At the limit: their connections
+   * are closed.
+   */
   drainMs: 2_000
 }

@@ -22,6 +22,7 @@ import { type BotCommand, type BotDelivery, botRecords, type StoredBot } from '.
 
 /** See docs/reference/limits.md. */
 export const botLimits = {
+  /** @limit Bots and link previews: commands per bot → `BAD_REQUEST` */
   commands: 25,
   descriptionBytes: 100,
   urlBytes: 1_000

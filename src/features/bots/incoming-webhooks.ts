@@ -17,9 +17,20 @@ import { botRecords, type StoredWebhook, webhooksPerGroup } from './records.ts'
 /** See docs/reference/limits.md. The rates apply at each entry point. */
 export const webhookLimits = {
   creationsPerMinute: 10,
+  /**
+   * @limit Bots and link previews: posts per webhook per minute, at each entry point →
+   * `RATE_LIMITED`
+   */
   postsPerMinute: 60,
-  /** The combined rate limit for all webhooks created by one user. */
+  /**
+   * The combined rate limit for all webhooks created by one user.
+   * @limit Bots and link previews: posts per minute across all webhooks of one creator →
+   * `RATE_LIMITED`
+   */
   postsPerMinutePerUser: 300,
+  /**
+   * @limit Bots and link previews: size of a request to an incoming webhook (bytes) → status 413
+   */
   requestBytes: 256 * 1024
 } as const
 

@@ -84,6 +84,7 @@ const streamEnd = z.object({
 })
 export type StreamEnd = z.output<typeof streamEnd>
 
+/** @limit Bots and link previews: webhooks per group → `FORBIDDEN` */
 export const webhooksPerGroup = 20
 
 /** The record collections for bots, incoming webhooks and streamed messages. */

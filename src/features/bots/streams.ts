@@ -16,12 +16,17 @@ import { botRecords, type PieceHashes, type StoredStream, type StreamEnd } from 
 
 /** See docs/reference/limits.md. */
 export const streamLimits = {
+  /** @limit Bots and link previews: characters per piece of a streamed message → `BAD_REQUEST` */
   pieceLength: 16_384,
-  /** The maximum open streams per bot and conversation. */
+  /**
+   * The maximum open streams per bot and conversation.
+   * @limit Bots and link previews: open streams per bot in a conversation → `RATE_LIMITED`
+   */
   open: 4,
   /** The maximum streams per conversation shown to a reader. */
   shown: 16,
   idleMs: 30_000,
+  /** @limit Bots and link previews: stream duration (ms) → the stream is interrupted */
   lifeMs: 1_800_000,
   /** How long a stream's id is remembered after the stream ends. */
   endedMs: 3_600_000

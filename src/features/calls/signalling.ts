@@ -15,7 +15,18 @@ import type { StoredCall } from './records.ts'
 import { SignallingChannel } from './signalling-channel.ts'
 
 /** Limits per user and entry point. */
-export const signallingLimits = { startsPerMinute: 12, chunksPerMinute: 600 } as const
+export const signallingLimits = {
+  /**
+   * @limit Calls: calls started per user per minute, at each entry point and API server →
+   * `RATE_LIMITED`
+   */
+  startsPerMinute: 12,
+  /**
+   * Signalling chunks per user per minute, at each entry point. At the limit: the sender retries
+   * them.
+   */
+  chunksPerMinute: 600
+} as const
 
 /** Handles call requests from devices. All of them are safe to retry. */
 export class Signalling {

@@ -32,6 +32,7 @@ type Loss = ApiResponse<'importMessages'>['losses'][number]
 
 /** See docs/reference/limits.md. */
 export const importLimits = {
+  /** @limit Import: messages per call → `BAD_REQUEST` */
   messages: 2_000,
   /** The maximum reactions and departing members per message. */
   additions: 2_000,

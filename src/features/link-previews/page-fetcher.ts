@@ -6,12 +6,19 @@ import type { PageParser } from './parsers.ts'
 
 /** See docs/reference/limits.md. These limits apply at each entry point. */
 export const previewLimits = {
+  /** @limit Bots and link previews: previews that a user requests per minute → `RATE_LIMITED` */
   requestsPerMinute: 60,
-  /** The maximum message age, because a preview changes a message without marking it as edited. */
+  /**
+   * The maximum message age, because a preview changes a message without marking it as edited.
+   * @limit Bots and link previews: time after a message or its last edit within which a preview can
+   * be requested (ms) → no preview
+   */
   messageAgeMs: 600_000,
   pageBytes: 1024 * 1024,
   timeoutMs: 5_000,
+  /** Pages that are fetched at once. At the limit: `RATE_LIMITED`. */
   fetches: 32,
+  /** Pages fetched concurrently per user. At the limit: `RATE_LIMITED`. */
   fetchesOfUser: 2
 } as const
 

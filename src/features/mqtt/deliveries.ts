@@ -16,6 +16,7 @@ import { jsonPrefix } from './topics.ts'
 /**
  * The maximum number of messages awaiting a PUBACK, even if the Receive Maximum of the client is
  * higher.
+ * @limit MQTT: messages without a PUBACK → further messages wait
  */
 const inFlightMax = 64
 /** Writing pauses while the client has this much unread data. */

@@ -24,7 +24,10 @@ import { Subscriptions } from './subscriptions.ts'
  * last save are redelivered.
  */
 const saveMs = 1_000
-/** The maximum number of topic filters in one packet. */
+/**
+ * The maximum number of topic filters in one packet.
+ * @limit MQTT: filters in one packet → the connection is closed
+ */
 const filtersMax = 64
 const lastAcksMax = 1_000
 /** The value of Retain Handling for "send no retained messages". */

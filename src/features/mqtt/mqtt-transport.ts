@@ -14,7 +14,10 @@ import type { Forwarder } from '@ringset/server/services/foundation/devices/forw
 import { MqttCodec } from './mqtt-codec.ts'
 import { MqttConnection, type MqttEnv, type MqttLink } from './mqtt-connection.ts'
 
-/** The maximum packet size before CONNACK. */
+/**
+ * The maximum packet size before CONNACK.
+ * @limit MQTT: size of a CONNECT (bytes) → the connection is closed
+ */
 const connectBytesMax = 4 * 1024
 /** How long a client has to read the final packets. */
 const closingMs = 1_000

@@ -13,8 +13,12 @@ import { bodyOf, encodedOf } from './payloads.ts'
 import { reasonOf, reasons, violation } from './reasons.ts'
 import { targetOf } from './topics.ts'
 
-/** Limits on pending publishes. Above them, reading from the connection pauses. */
+/**
+ * Limits on pending publishes. Above them, reading from the connection pauses.
+ * @limit MQTT: pending publishes → one more is accepted, then reads from the connection are paused
+ */
 export const receiveMaximum = 64
+/** Total size of pending publishes. At the limit: reads from the connection are paused. */
 const openBytesMax = 1024 * 1024
 /** Temporary errors are retried for this long. */
 const publishDeadlineMs = 30_000

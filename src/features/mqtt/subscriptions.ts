@@ -6,8 +6,12 @@ import { Membership, type MembershipEnv } from '@ringset/sdk/client/rooms/member
 import { violation } from './reasons.ts'
 import { TopicFilter } from './topics.ts'
 
-/** Limits on a session's subscriptions. All subscriptions are stored in one record. */
+/**
+ * Limits on a session's subscriptions. All subscriptions are stored in one record.
+ * @limit MQTT: subscriptions per session → `TOO_MANY_SUBSCRIPTIONS`
+ */
 const subscriptionsMax = 32
+/** @limit MQTT: total size of a session's subscriptions (bytes) → `TOO_MANY_SUBSCRIPTIONS` */
 const subscriptionsBytes = 3 * 1024
 
 /** The delivery options of the subscriptions that match a topic. */

@@ -4,7 +4,9 @@ import { groupSession, isUid, p2pSession, parseSession, peerOf } from '@ringset/
 /** The first level of the topics whose payloads are JSON objects. */
 export const jsonPrefix = 'json/'
 
+/** @limit MQTT: size of a topic filter (bytes) → `BAD_TOPIC` */
 const filterBytesMax = 256
+/** @limit MQTT: size of a key (bytes) → `BAD_TOPIC` */
 const keyBytesMax = 128
 
 /**

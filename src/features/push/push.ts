@@ -23,6 +23,7 @@ const subscriptionMs = 30 * 86_400_000
 
 /** The maximum length of a Web Push endpoint, or of an APNs or FCM token. */
 export const addressLength = 2_048
+/** Test notifications per user per minute, on each node. At the limit: `RATE_LIMITED`. */
 export const testsPerMinute = 6
 
 const base64url = (sizeBytes: number) =>

@@ -9,6 +9,7 @@ export const queueLimits = {
   waiting: 16_384,
   /** The maximum concurrent requests, in total and per host. */
   requests: 384,
+  /** Concurrent requests to one host. At the limit: notifications for that host wait. */
   requestsPerHost: 128,
   /**
    * The corresponding limits for new hosts, and for hosts whose last request failed or was slow.

@@ -12,7 +12,10 @@ import { ignoreUnavailable } from '@ringset/server/services/foundation/records/s
 import { SharedIndex } from '@ringset/server/services/foundation/records/shared-index.ts'
 import { senderRecords } from './records.ts'
 
-/** Beyond this limit, a new subscription replaces the subscription that expires first. */
+/**
+ * Beyond this limit, a new subscription replaces the subscription that expires first.
+ * @limit Events and push: subscriptions per user → the subscription that expires first is replaced
+ */
 export const subscriptionsPerUser = 10
 
 /** If a request does not complete its claim, a task takes over after this long. */

@@ -1,6 +1,9 @@
 import { timeUnits } from '@ringset/base/units/units.ts'
 
-/** The statistics cover two years, even if one of them is a leap year. */
+/**
+ * The statistics cover two years, even if one of them is a leap year.
+ * @limit Cluster: days of the statistics → older days expire; a request for more gets `BAD_REQUEST`
+ */
 export const statisticsDays = 731
 export const weekDays = 7
 export const monthDays = 30

@@ -27,6 +27,8 @@ const goneMs = 300_000
 /**
  * The maximum request size; larger batches are split. Many frameworks refuse a body of more than
  * 100 KiB by default.
+ * @limit Events and push: size of a request to a webhook (bytes) → the batch is split; a larger
+ * event is sent alone
  */
 const requestBytes = 96 * 1024
 /** The size of a request without its events. */

@@ -26,6 +26,7 @@ export interface ClientConnectionOptions {
 
 const defaultLimits: ClientConnectionLimits = {
   frameBytes: hardLimits.frameBytes,
+  /** Unsent bytes per connection. At the limit: further data is sent later. */
   queueBytes: 4 * 1024 * 1024
 }
 

@@ -56,7 +56,12 @@ export interface ClientLimits {
 
 export const defaultClientLimits: ClientLimits = {
   frameBytes: hardLimits.bodyBytes + 64 * 1024,
+  /**
+   * @limit Connections: size of a frame before CONNECT (bytes) → `FRAME_TOO_LARGE`; the connection
+   * is closed
+   */
   greetingFrameBytes: 4 * 1024,
+  /** Total bytes before CONNECT. At the limit: `UNEXPECTED_PACKET`; the connection is closed. */
   greetingBytes: 16 * 1024,
   connections: 100_000,
   greetings: 10_000,
@@ -68,8 +73,20 @@ export const defaultClientLimits: ClientLimits = {
   greetingTimeoutMs: 5_000,
   softBacklogBytes: 256 * 1024,
   hardBacklogBytes: 2 * 1024 * 1024,
+  /**
+   * Time for which the backlog may exceed the soft limit. At the limit: `SLOW_CONSUMER`; the
+   * connection is closed.
+   */
   slowMs: 10_000,
+  /**
+   * Total send backlog of all connections. At the limit: the connections with the largest backlogs
+   * are closed; their clients fetch the messages later.
+   */
   totalBacklogBytes: 512 * 1024 * 1024,
+  /**
+   * Time allowed for flushing a connection before it closes. At the limit: the connection is closed
+   * at once.
+   */
   closingMs: 1_000,
   userBytesPerSecond: 512 * 1024,
   userRequestBytesPerSecond: 2 * 1024 * 1024

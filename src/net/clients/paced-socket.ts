@@ -11,6 +11,10 @@ export const parsingLimits = {
   sliceBytes: 2 * 1024,
   /** Once this much time is spent in an event loop turn, no further slice is started. */
   turnMs: 0.25,
+  /**
+   * HTTP or gRPC parsing time per address per second, except for proxies and connections with a
+   * key. At the limit: reads from that address are delayed.
+   */
   msPerSecond: 200,
   /**
    * Caps the charge, so that a process-wide pause does not block an address for five times as long.

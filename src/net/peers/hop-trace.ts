@@ -28,6 +28,7 @@ export interface Hop {
   readonly table?: TableArrival | undefined
 }
 
+/** Hops of one `send --trace` trace at a node. At the limit: later hops are not recorded. */
 const hopsMax = 500
 
 /**

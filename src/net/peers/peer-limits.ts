@@ -37,16 +37,40 @@ export interface PeerLimits {
 
 export const defaultPeerLimits: PeerLimits = {
   frameBytes: hardLimits.frameBytes,
+  /**
+   * Unsent bytes per link. At the limit: packets are dropped; senders that need a response retry.
+   */
   queueBytes: 32 * 1024 * 1024,
+  /**
+   * Additional unsent bytes of urgent packets. At the limit: further packets are dropped; Raft
+   * sends them again.
+   */
   urgentQueueBytes: 4 * 1024 * 1024,
+  /** Packets waiting for a new link. At the limit: further packets are dropped. */
   waitingPackets: 1_024,
+  /** Total size of packets waiting for a new link. At the limit: further packets are dropped. */
   waitingBytes: 4 * 1024 * 1024,
+  /** Packets between the roles of one process. At the limit: further packets are dropped. */
   localPackets: 200_000,
+  /** Accepted connections. At the limit: new connections are closed at once. */
   acceptedLinks: 4_096,
+  /**
+   * Unauthenticated connections. At the limit: the oldest connection is closed to make room, or the
+   * new connection is closed at once.
+   */
   handshakes: 256,
+  /**
+   * Detours that a node forwards; half are reserved for nodes, and one certificate may use a
+   * quarter. At the limit: `OVERLOADED`; the client tries another node.
+   */
   forwardedDetours: 1_024,
+  /**
+   * Timeout for each handshake step. At the limit: `HANDSHAKE_TIMEOUT`; the connection is closed.
+   */
   handshakeTimeoutMs: 2_000,
+  /** Time without sending data. At the limit: LINK_PONG is sent. */
   pingMs: 500,
+  /** Time without receiving data. At the limit: the link is closed. */
   linkTimeoutMs: 1_500,
   instanceTimeoutMs: 5_000,
   suspectMs: 500,

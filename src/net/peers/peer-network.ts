@@ -80,7 +80,9 @@ export interface PeerNetworkOptions extends Instruments {
 }
 
 const sweepMs = 100
+/** Endpoints per process. At the limit: refused at start. */
 const maxLocalEndpoints = 255
+/** Leader hints in WELCOME. At the limit: the remaining hints are omitted. */
 const maxHints = 1_000
 const untrustedKey = 'untrusted '
 

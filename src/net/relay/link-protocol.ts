@@ -30,6 +30,7 @@ const streamWindowBytes = 256 * 1024
  * The limit on in-flight bytes across all clients. Node frees this window as soon as data arrives.
  */
 export const linkWindowBytes = 16 * 1024 * 1024
+/** Clients per link. At the limit: further clients wait. */
 const streamsPerLink = 100_000
 
 export const sessionOptions = {

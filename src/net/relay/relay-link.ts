@@ -33,6 +33,7 @@ export interface RelayLinkOptions {
 const heartbeatMs = 1_000
 /** The timeout for the handshake and for each heartbeat. The link is closed when it expires. */
 const answerMs = 5_000
+/** Size of the gateway directory. At the limit: the link is closed. */
 const directoryBytesMax = 8 * 1024 * 1024
 
 /** A relay's upstream link towards the gateways, which multiplexes many clients. */

@@ -48,7 +48,12 @@ export interface RelayUse {
   readonly connections: number
 }
 
+/** Links per relay on one port. At the limit: `TOO_MANY_CONNECTIONS`; the connection is closed. */
 const linksPerRelay = 8
+/**
+ * Incomplete handshakes on a relay port. At the limit: the oldest connection is closed if it is
+ * older than 200 ms; otherwise the new connection is closed.
+ */
 const handshakesMax = 64
 const handshakeMs = 5_000
 /** A link without a heartbeat for this long is closed with all its clients. */

@@ -4,6 +4,7 @@ import { assert } from '@ringset/base/errors.ts'
 import { ignoreError } from '../transports/socket-transport.ts'
 
 const pingIntervalMs = 10_000
+/** GRPC ping timeout. At the limit: the connection is closed. */
 const pingTimeoutMs = 20_000
 /** A client that answers the pings is never silent for longer than this. */
 const silenceMs = pingIntervalMs + pingTimeoutMs

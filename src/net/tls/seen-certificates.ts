@@ -2,6 +2,10 @@ import type { EventEmitter } from 'node:events'
 
 /** How long a certificate is remembered: long enough for a back end that connects once a day. */
 const keptMs = 26 * 3_600_000
+/**
+ * Back-end certificates whose expiry a node reports. At the limit: the certificates that expire
+ * first are kept.
+ */
 const certificatesMax = 256
 
 export interface SeenCertificate {

@@ -5,6 +5,7 @@ import { constants, deflate } from 'node:zlib'
  * 4 KiB.
  */
 const compressedMinBytes = 8 * 1024
+/** Compression timeout. At the limit: the message is sent uncompressed. */
 const waitMs = 50
 
 /**

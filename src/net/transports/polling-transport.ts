@@ -29,6 +29,7 @@ const requestCostBytes = 1_024
  * the same interval.
  */
 const pushIntervalMs = 500
+/** Burst size for responses to a client that only listens. At the limit: messages are batched. */
 const pushBurst = 4
 /** Once this much data is pending, it is sent without delay. */
 const promptBytes = 16 * 1024

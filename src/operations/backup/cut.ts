@@ -24,6 +24,7 @@ export interface Cut {
   readonly heldMs: number
 }
 
+/** Attempts to open the snapshots, or to read a chunk. At the limit: the command fails. */
 const attemptsMax = 8
 const pauseMs = 1_000
 export const unanswered: readonly ErrorCode[] = ['TIMEOUT', 'UNREACHABLE', 'CANCELLED']

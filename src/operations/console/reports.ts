@@ -8,6 +8,7 @@ import type { ConsoleHost } from './console-host.ts'
 const pageName = 'report.html'
 /** The search depth. A suite has a folder per scenario, which contains a folder per run. */
 const depthMax = 3
+/** Folders searched for drill reports. At the limit: the remaining folders are not shown. */
 const foldersMax = 500
 const pageBytesMax = 16 * 1024 * 1024
 const linkMs = 10 * 60_000

@@ -37,6 +37,7 @@ const silenceMs = 10_000
 const storeWaitMs = 500
 const recentCount = 8
 const pageCount = 50
+/** Running actions per node. At the limit: `OVERLOADED`. */
 const runningMax = 16
 
 /**

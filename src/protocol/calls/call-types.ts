@@ -1,22 +1,37 @@
 /* The data that entry points and clients exchange about calls: see docs/reference/rules.md. */
 
 export const callLimits = {
-  /** A call that is not answered ends after this time. */
+  /**
+   * A call that is not answered ends after this time.
+   * @limit Calls: ring timeout (ms) → the call is missed
+   */
   ringMs: 45_000,
   /** A device that makes no request for this long is considered to have left. */
   silenceMs: 45_000,
-  /** Maximum conference size without and with a media server. */
+  /**
+   * Maximum conference size without and with a media server.
+   * @limit Calls: members per conference without a media server → the call is refused
+   */
   directMembers: 4,
+  /** @limit Calls: members per conference → the call is refused */
   members: 16,
-  /** Maximum concurrent calls per user. Encoders in `calls.streamers` are exempt. */
+  /**
+   * Maximum concurrent calls per user. Encoders in `calls.streamers` are exempt.
+   * @limit Calls: calls per user at once → the call is refused
+   */
   perUser: 4,
-  /** Maximum phone numbers per dial-out, and dial-outs per user in 24 hours. */
+  /**
+   * Maximum phone numbers per dial-out, and dial-outs per user in 24 hours.
+   * @limit Calls: numbers per phone conference → `BAD_REQUEST`
+   */
   telephones: 8,
+  /** @limit Calls: phone conferences per user in 24 hours → the call is refused */
   dialOutsPerDay: 1_000,
   /** The cluster hangs up a dial-out this long before its maximum duration. */
   hangUpMs: 7_000,
   /** Maximum characters per signalling chunk, and chunks queued from one device to another. */
   pieceLength: 3_000,
+  /** Chunks waiting for a device. At the limit: the sender retries them. */
   waitingChunks: 16
 } as const
 

@@ -10,7 +10,23 @@ import { checkContent, messageTypes } from './message-check.ts'
 import { type sentTypes, textOf, typeName, typeOf } from './message-types.ts'
 
 /** Limits on structured content: see docs/reference/limits.md. */
-export const contentLimits = { fieldValues: 1_000, fieldDepth: 8, customTypeBytes: 64 } as const
+export const contentLimits = {
+  /**
+   * @limit Messages: values in the custom fields of a message → `INVALID_ARGUMENT`; a received
+   * message has the type `other`
+   */
+  fieldValues: 1_000,
+  /**
+   * @limit Messages: nesting depth of custom fields → `INVALID_ARGUMENT`; a received message has
+   * the type `other`
+   */
+  fieldDepth: 8,
+  /**
+   * @limit Messages: size of a custom type (bytes) → `INVALID_ARGUMENT`; a received message has the
+   * type `other`
+   */
+  customTypeBytes: 64
+} as const
 
 /**
  * The decoder's limits. They leave headroom for the other content fields, including those added by

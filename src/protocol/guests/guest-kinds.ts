@@ -6,7 +6,10 @@ import { hardLimits, session, uid } from '../packets/layouts.ts'
 export const guestLimits = {
   /** Maximum conversations, and maximum users, in one GUEST_SCOPE. */
   names: hardLimits.watchedUsers,
-  /** Maximum groups assigned to a guest in one call. */
+  /**
+   * Maximum groups assigned to a guest in one call.
+   * @limit Sign-in and profiles: groups to which one call can add a guest → `BAD_REQUEST`
+   */
   addedGroups: 50,
   /** Maximum groups that one request examines for guests. */
   examinedGroups: 100,

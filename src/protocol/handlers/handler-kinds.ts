@@ -17,20 +17,35 @@ import { deviceId, name, uid } from '../packets/layouts.ts'
 
 export const handlerLimits = {
   nameBytes: 64,
-  /** Maximum number of handlers per instance. */
+  /**
+   * Maximum number of handlers per instance.
+   * @limit Handlers: handlers per instance → `INVALID_ARGUMENT`
+   */
   names: 256,
   idBytes: 255,
   versionBytes: 32,
-  /** Maximum JSON size of a request and of its result. */
+  /**
+   * Maximum JSON size of a request and of its result.
+   * @limit Handlers: size of a request's data (bytes) → `BODY_TOO_LARGE`
+   */
   dataBytes: 64 * 1024,
+  /** @limit Handlers: size of a result (bytes) → `HANDLER_FAILED` */
   resultBytes: 256 * 1024,
-  /** Maximum JSON nesting depth of a request or result. An HTTP call's body adds one level. */
+  /**
+   * Maximum JSON nesting depth of a request or result. An HTTP call's body adds one level.
+   * @limit Handlers: nesting depth of request data and results → `REQUEST_TOO_LARGE`; for a result
+   * `HANDLER_FAILED`
+   */
   depth: 31,
-  /** Maximum number of values in request data. An empty list or object counts twice. */
+  /**
+   * Maximum number of values in request data. An empty list or object counts twice.
+   * @limit Handlers: values in the data of a request → `REQUEST_TOO_LARGE`
+   */
   values: 6_000,
   /** Maximum sizes of the code and text with which a handler rejects a request. */
   reasonBytes: 64,
   textBytes: 1_000,
+  /** @limit Handlers: deadline of a request → `INVALID_ARGUMENT` */
   timeoutMs: 60_000,
   /** How long an instance caches a user's results after their last request. */
   keepMs: 600_000,

@@ -29,7 +29,14 @@ const repliesMax = 32
  * free capacity, so that a few users cannot exhaust it (dynamic thresholds; Choudhury and Hahne,
  * 1998).
  */
-const userRunsMax = { count: 32, shareOfFree: 1 / 4 } as const
+const userRunsMax = {
+  /**
+   * @limit Handlers: concurrent handler calls per user on an instance, up to a quarter of its free
+   * capacity → `OVERLOADED`
+   */
+  count: 32,
+  shareOfFree: 1 / 4
+} as const
 /** From this utilization on, a request that the instance rejects may go to another instance. */
 const fullShare = 3 / 4
 /** A handler is considered hung if it has not returned this long after its deadline. */

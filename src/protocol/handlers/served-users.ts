@@ -3,7 +3,11 @@ import { handlerLimits } from './handler-kinds.ts'
 
 /** Results cached per user. Requests with and without a key are counted separately. */
 const resultsOfUser = { count: 100, sizeBytes: 1024 * 1024 } as const
-/** Limit on estimated total memory. Above it, the least recently served users are evicted. */
+/**
+ * Limit on estimated total memory. Above it, the least recently served users are evicted.
+ * @limit Handlers: size of the results that an instance keeps (bytes) → the results of the least
+ * recently active users are evicted
+ */
 const memoryBytes = 128 * 1024 * 1024
 /** The estimated memory overhead per user, and per result excluding its id and data. */
 const entryBytes = 400

@@ -13,27 +13,58 @@ import { type NotifyLevel, notifyLevels } from '../push/notify-level.ts'
 
 /** Limits on amendments and settings: see docs/reference/limits.md. */
 export const conversationLimits = {
-  /** Maximum edits per message. */
+  /**
+   * Maximum edits per message.
+   * @limit Messages: edits per message → `TOO_MANY_EDITS`
+   */
   edits: 50,
-  /** Maximum size of an emoji or emoji name. */
+  /**
+   * Maximum size of an emoji or emoji name.
+   * @limit Messages: size of an emoji (bytes) → `BAD_PACKET`
+   */
   emojiBytes: 64,
-  /** Maximum distinct emoji per message. */
+  /**
+   * Maximum distinct emoji per message.
+   * @limit Messages: different emoji on one message → `TOO_MANY_REACTIONS`
+   */
   emojis: 20,
-  /** Maximum reactions per message, across all users. */
+  /**
+   * Maximum reactions per message, across all users.
+   * @limit Messages: reactions to one message → `TOO_MANY_REACTIONS`
+   */
   reactions: 5_000,
-  /** Maximum users listed per emoji on a message. */
+  /**
+   * Maximum users listed per emoji on a message.
+   * @limit Messages: users that a message names for one emoji → REACTIONS returns the full list
+   */
   namedUsers: 3,
-  /** Maximum pinned messages per conversation. */
+  /**
+   * Maximum pinned messages per conversation.
+   * @limit Messages: pinned messages per conversation → `TOO_MANY_PINS`
+   */
   pins: 20,
-  /** Maximum replies per thread stored on the routers. */
+  /**
+   * Maximum replies per thread stored on the routers.
+   * @limit Messages: replies per thread on the routers → `TOO_MANY_REPLIES`
+   */
   replies: 5_000,
   /** Maximum conversations per page of the conversation list. */
   listedAtOnce: 200,
-  /** Maximum threads in a user's thread list. */
+  /**
+   * Maximum threads in a user's thread list.
+   * @limit Messages: threads in the list of a user → the oldest threads without unread replies are
+   * omitted
+   */
   listedThreads: 1_000,
-  /** Maximum blocked users per user. */
+  /**
+   * Maximum blocked users per user.
+   * @limit Messages: users whom one user has blocked → `TOO_MANY_SETTINGS`
+   */
   blockedUsers: 1_000,
-  /** Maximum conversations with settings per user. */
+  /**
+   * Maximum conversations with settings per user.
+   * @limit Messages: conversations for which one user has settings → `TOO_MANY_SETTINGS`
+   */
   settings: 100_000
 } as const
 

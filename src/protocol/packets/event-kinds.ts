@@ -22,15 +22,23 @@ import { device, deviceId, hardLimits, name, session, storedMessage, uid } from 
 
 /** Limits on the journal and its readers: see docs/reference/limits.md. */
 export const eventLimits = {
-  /** A page ends when it reaches either limit, but always contains at least one event. */
+  /**
+   * A page ends when it reaches either limit, but always contains at least one event.
+   * @limit Events and push: events per batch → the rest follows in the next batch
+   */
   pageEvents: 5_000,
+  /** @limit Events and push: size of a batch (bytes) → the rest follows in the next batch */
   pageBytes: 1024 * 1024,
   /** Maximum concurrent batches per sink and set. */
   lanes: 16,
   slots: 0xffff,
   errorBytes: 512,
   reasonBytes: 64,
-  /** Maximum dead-lettered events per sink and slot. At the limit, the slot's delivery pauses. */
+  /**
+   * Maximum dead-lettered events per sink and slot. At the limit, the slot's delivery pauses.
+   * @limit Events and push: events that are dead-lettered, for one sink and slot → the later events
+   * of the slot wait
+   */
   deadLetters: 100
 } as const
 

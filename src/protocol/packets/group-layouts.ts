@@ -18,29 +18,52 @@ import { defaultGroupSettings, groupChoices } from '../group-settings.ts'
 
 /** Limits on groups: see docs/reference/limits.md. */
 export const groupLimits = {
+  /** @limit Groups and rooms: members per group → `GROUP_FULL` */
   members: 100_000,
-  /** Maximum users per change. */
+  /**
+   * Maximum users per change.
+   * @limit Groups and rooms: users in one change → `BAD_PACKET`; the SDK splits longer lists
+   */
   changeUsers: 200,
-  /** Maximum pending join requests. */
+  /**
+   * Maximum pending join requests.
+   * @limit Groups and rooms: pending join requests → `GROUP_FULL`
+   */
   requests: 200,
+  /** @limit Groups and rooms: size of a title (bytes) → `BAD_PACKET` */
   titleBytes: 128,
+  /** @limit Groups and rooms: size of a description (bytes) → `BAD_PACKET` */
   descriptionBytes: 1_024,
   inviteBytes: 64,
   /** The minimum invitation code length. Shorter codes could be guessed. */
   inviteMinBytes: 16,
   /** No more roster rows are read once a page has this many members. */
   pageMembers: 500,
-  /** A group that has ever exceeded this size is *large*: clients do not fetch all its members. */
+  /**
+   * A group that has ever exceeded this size is *large*: clients do not fetch all its members.
+   * @limit Groups and rooms: members of an imported group, and of a group that is not large → the
+   * import is refused; the group becomes large
+   */
   listedMembers: 5_000,
   /** Maximum membership periods kept per user and group. */
   intervals: 8,
   /** Maximum unread mentions counted per member. */
   mentions: 256,
-  /** Maximum group size for listing who has read a message. */
+  /**
+   * Maximum group size for listing who has read a message.
+   * @limit Groups and rooms: largest group that reports who has read a message → `GROUP_TOO_LARGE`
+   */
   readByMembers: 100,
-  /** Largest group that forwards signals, such as `typing`. */
+  /**
+   * Largest group that forwards signals, such as `typing`.
+   * @limit Groups and rooms: largest group that forwards signals → signals are dropped
+   */
   signalMembers: 50,
-  /** Maximum groups that a passive device displays at once. */
+  /**
+   * Maximum groups that a passive device displays at once.
+   * @limit Groups and rooms: groups that a passive device can display → `BAD_PACKET`; the SDK
+   * reports the most recently opened groups
+   */
   shownGroups: 32,
   /** A passive device further behind than this in a displayed large group gets a summary. */
   missedMessages: 1_000,

@@ -23,18 +23,37 @@ import { headerField } from './message-header.ts'
 
 /** Hard limits of packet fields; configured limits may only be smaller. */
 export const hardLimits = {
+  /**
+   * Size of a frame. At the limit: the frame is not sent; a receiver closes the connection with
+   * `FRAME_TOO_LARGE`.
+   */
   frameBytes: 16 * 1024 * 1024,
+  /** @limit Messages: highest allowed value of `limits.bodyBytes` → `BAD_PACKET` */
   bodyBytes: 1024 * 1024,
+  /** @limit Messages: size of a uid (bytes) → `BAD_UID` */
   uidBytes: 64,
+  /** @limit Messages: size of a deviceId (bytes) → `BAD_PACKET` */
   deviceIdBytes: 64,
-  /** `p2p/` + two escaped uids. */
+  /**
+   * `p2p/` + two escaped uids.
+   * @limit Messages: size of a session id (bytes) → `BAD_PACKET`; two escaped uids always fit
+   */
   sessionBytes: 400,
+  /** Length of a set, process or sequence name in packets. At the limit: `BAD_PACKET`. */
   nameBytes: 128,
+  /** @limit Messages: length of a signal name (bytes) → `BAD_PACKET` */
   signalNameBytes: 32,
   sendersBytes: 1_024,
   rowKeyBytes: 2_048,
+  /**
+   * Items per list in a packet. At the limit: `BAD_PACKET`; some lists have a lower limit, see
+   * protocol.md.
+   */
   listItems: 10_000,
-  /** Maximum users whose presence one connection may watch. */
+  /**
+   * Maximum users whose presence one connection may watch.
+   * @limit Connections: users whose presence a connection watches → `BAD_PACKET`
+   */
   watchedUsers: 200,
   /** Maximum users per ONLINE request. */
   onlineUsers: 500,

@@ -52,7 +52,12 @@ export const messageKinds = {
 } as const
 
 /** Limits on the format: the bytes of a header, and the lengths of its lists. */
-export const headerLimits = { headerBytes: 16_384, mentions: 100, edits: 255 } as const
+export const headerLimits = {
+  headerBytes: 16_384,
+  /** @limit Messages: users that one message mentions → `BAD_PACKET` */
+  mentions: 100,
+  edits: 255
+} as const
 
 /** The part of a message that servers read. The body stays opaque. */
 export interface MessageHeader {

@@ -17,9 +17,11 @@ import { hardLimits, message, session } from './layouts.ts'
 
 /** Limits on records: see docs/reference/limits.md. */
 export const recordLimits = {
+  /** Size of a record owner. At the limit: `INVALID_ARGUMENT`. */
   ownerBytes: 256,
   /** Maximum key size, including the collection name, after escaping by `recordKey`. */
   keyBytes: 1_024,
+  /** Size of a record value. At the limit: `INVALID_ARGUMENT`. */
   valueBytes: 4_096,
   /** The default quota of records per user and collection. */
   ofUser: 10_000,

@@ -14,7 +14,11 @@ import { type Message, session, uid } from './layouts.ts'
 import { messageKinds } from './message-header.ts'
 
 /** Limits on a retention policy: see docs/reference/limits.md. */
-export const retentionLimits = { minAgeMs: 1_000, maxAgeMs: 3_153_600_000_000 } as const
+export const retentionLimits = {
+  /** @limit Messages: minimum `maxAgeMs` of a conversation (ms) → `BAD_PACKET` */
+  minAgeMs: 1_000,
+  maxAgeMs: 3_153_600_000_000
+} as const
 
 /** Messages expire at this age, or when this many newer content messages exist. 0 = no limit. */
 export const retentionPolicy = record(

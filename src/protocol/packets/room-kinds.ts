@@ -18,11 +18,20 @@ import { body, hardLimits, hookMs, uid } from './layouts.ts'
 
 /** Limits on rooms that several roles apply. */
 export const roomLimits = {
+  /** @limit Groups and rooms: size of a body (bytes) → `BODY_TOO_LARGE` */
   bodyBytes: 4 * 1024,
-  /** Maximum messages that a room can keep. */
+  /**
+   * Maximum messages that a room can keep.
+   * @limit Groups and rooms: backlog messages per room → the oldest message is deleted
+   */
   keptMessages: 100,
-  /** A joining client receives the newest kept messages up to this size. */
+  /**
+   * A joining client receives the newest kept messages up to this size.
+   * @limit Groups and rooms: size of the backlog delivered on joining (bytes) → the oldest messages
+   * are omitted
+   */
   keptBytes: 128 * 1024,
+  /** @limit Groups and rooms: users banned from a room → `TOO_MANY_ROOM_BANS` */
   bannedUsers: 1_000
 } as const
 

@@ -18,12 +18,19 @@ import { roomMessage } from './room-kinds.ts'
 
 /** Limits on a search: see docs/reference/limits.md. */
 export const searchLimits = {
+  /** @limit Messages: size of a search query (bytes) → `INVALID_ARGUMENT` */
   queryBytes: 256,
-  /** Maximum messages per response. */
+  /**
+   * Maximum messages per response.
+   * @limit Messages: results in one response → the response includes `next`
+   */
   results: 100,
   /** Maximum open groups per request. */
   openGroups: 100,
-  /** Only this many leading UTF-16 code units of a text are searched. */
+  /**
+   * Only this many leading UTF-16 code units of a text are searched.
+   * @limit Messages: characters of a text that are searched → later words are not found
+   */
   textLength: 16_384
 } as const
 

@@ -16,7 +16,11 @@ import { deviceId, session, uid } from '../packets/layouts.ts'
 
 /** Limits on push notifications: see docs/reference/limits.md. */
 export const notificationLimits = {
-  /** Maximum size of a push service request, including encryption overhead. */
+  /**
+   * Maximum size of a push service request, including encryption overhead.
+   * @limit Events and push: size of a request to a push service (bytes) → text is truncated; other
+   * bodies are omitted
+   */
   payloadBytes: 4_096,
   /** Maximum notifications per WEB_PUSH, and sessions per UNACKNOWLEDGED. */
   items: 1_000

@@ -61,6 +61,7 @@ export interface ComparisonPorts
   send(message: RaftMessage): void
 }
 
+/** Rows that the replicas compare at once. At the limit: the rest follows in the next range. */
 const defaultRangeBytes = 128 * 1024
 /** A replica that catches up meets many old questions. It skips those beyond this many at once. */
 const viewsMax = 2

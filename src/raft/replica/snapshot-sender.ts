@@ -21,6 +21,10 @@ interface SenderPorts {
   onEnd(peer: ReplicaId, ok: boolean, index: number): void
 }
 
+/**
+ * Size of a snapshot chunk. At the limit: the rest follows in the next chunk; on a slow link it is
+ * smaller.
+ */
 export const defaultChunkBytes = 128 * 1024
 /** The number of stream ids per term. The counter wraps around at this value. */
 export const streamsPerTerm = 0x10_0000

@@ -29,6 +29,10 @@ const reviewMs = 250
 /** The backlog must fall to this fraction between two reviews. */
 const shrinkFactor = 0.9
 const firstIntervalMs = 0.5
+/**
+ * Interval between the writes to a slot whose move does not catch up. At the limit: the other
+ * writes get `SLOT_SEALED`, and are retried.
+ */
 const intervalMaxMs = 250
 const burstMs = 50
 /** A large batch is admitted whole, and delays later writes by at most this time. */

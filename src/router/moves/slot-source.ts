@@ -80,6 +80,7 @@ const pageBytesMax = 64 * 1024
 /** Each session in a page costs both sets a point read, which delays their other users. */
 const sessionPageBytes = 8 * 1024
 const pageMessages = 500
+/** Requests for rows of moving slots. At the limit: `OVERLOADED`. */
 const readsMax = 128
 /** A slot up to this size is read in a single scan, instead of one scan per row kind. */
 const smallSlotBytes = 16 * 1024

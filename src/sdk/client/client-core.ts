@@ -15,6 +15,7 @@ import type { Inbox } from './receiving/inbox.ts'
 import type { Outbox, Outgoing } from './sending/outbox.ts'
 
 const sdkVersion = '1'
+/** Time from CONNECT to CONNECTED. At the limit: the next address is tried. */
 const connectTimeoutMs = 8_000
 const queuedMaxMs = 120_000
 /** How long an attempt counts as fresh. Older attempts may be stuck on a network that is gone. */
@@ -31,6 +32,7 @@ const ackDelayMs = 200
  * cost of a large group.
  */
 export const groupAckDelayMs = 500
+/** @limit SDK and chat page: concurrent calls, such as `history` → `OVERLOADED` */
 const maxCalls = 1_000
 /** After this much silence, a foreground device pings its gateway. */
 export const visibleSilenceMs = 9_000

@@ -37,6 +37,10 @@ export interface DescriptorShares {
   readonly unauthenticated: number
 }
 
+/**
+ * File descriptors reserved for other purposes (plus 2 per node, up to half of `ulimit -n`). At the
+ * limit: `TOO_MANY_CONNECTIONS`; the connection is closed.
+ */
 const reservedMax = 1_024
 
 /** @param nodes the number of nodes in the cluster. There can briefly be two links to each node. */

@@ -13,8 +13,13 @@ const recampaignMinMs = 50
 const transferMs = 500
 /** Limits on a leader; see docs/reference/limits.md. */
 const maxInflightMessages = 256
+/**
+ * Total size of unanswered appends to one follower. At the limit: the leader waits for a response.
+ */
 const maxInflightBytes = 8 * 1024 * 1024
+/** Size of one append. At the limit: the rest follows in the next append. */
 const maxMessageBytes = 512 * 1024
+/** Uncommitted bytes. At the limit: `OVERLOADED`. */
 const maxUncommittedBytes = 64 * 1024 * 1024
 
 /**

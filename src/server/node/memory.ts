@@ -21,6 +21,7 @@ export interface MemoryShares {
 
 /** The share of the memory that the caches of all nodes on a machine get by default. */
 const memoryShare = 0.125
+/** Minimum default cache size. At the limit: the node uses more than its share. */
 const defaultCacheBytesMin = 32 * 1024 * 1024
 /**
  * The upper limit for the default cache size. A larger heap lengthens garbage collection pauses.

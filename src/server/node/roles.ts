@@ -96,6 +96,10 @@ import { arbiterGroup, routerGroup } from './sole-groups.ts'
 
 /** Limits on the applied log that is kept for slow followers. The tighter limit applies. */
 const trailingBytes = 64 * 1024 * 1024
+/**
+ * Applied entries kept in the log. At the limit: a follower that is further behind receives a
+ * snapshot.
+ */
 const trailingEntries = 10_000
 /** The maximum number of unauthenticated client connections. */
 const greetingsMax = 1_000

@@ -1,6 +1,7 @@
 import type { Connection } from './connection.ts'
 
 const leastWindowMs = 2_000
+/** Default drain duration per connection. At the limit: the drain takes longer. */
 const perConnectionMs = 2
 
 /**

@@ -38,8 +38,11 @@ interface OpenTrace extends Trace {
   readonly requests: Map<string, number>
 }
 
+/** Traced users at a gateway. At the limit: `OVERLOADED`. */
 const tracesMax = 8
+/** Events per trace at a gateway. At the limit: the oldest event is dropped. */
 const eventsMax = 500
+/** Duration of a trace. At the limit: the trace ends. */
 export const traceMaxMs = 15 * 60_000
 /** How long a trace's events stay readable after the trace ends. */
 const keepMs = 15 * 60_000

@@ -10,6 +10,10 @@ import { type Pushes, pushSizeBytes } from './pushes.ts'
  * after this time.
  */
 const keptMs = 5_000
+/**
+ * Total size of the messages kept for retransmission. At the limit: the oldest messages are
+ * evicted.
+ */
 const keptBytesMax = 16 * 1024 * 1024
 const entryBytes = 512
 

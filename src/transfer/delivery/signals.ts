@@ -6,7 +6,11 @@ import { peerOf, readSession } from '@ringset/protocol/session.ts'
 import type { Connection } from '../connections/connection.ts'
 import type { LogicCaller } from '../requests/logic-caller.ts'
 
-/** The per-user signal rate limit and burst size, across all connections on this gateway. */
+/**
+ * The per-user signal rate limit and burst size, across all connections on this gateway.
+ * @limit Connections: signals per user per second, on average → further signals are dropped without
+ * an error; the burst allowance is 5 s
+ */
 export const signalsPerSecond = 2
 
 /**

@@ -31,10 +31,15 @@ import type { Pool } from './pool.ts'
 
 /** Maximum pending requests per user, per instance and per gateway. */
 const pendingMax = {
+  /** @limit Handlers: unanswered requests per user, at each gateway → `OVERLOADED` */
   ofUser: 32,
+  /** Unanswered requests per instance. At the limit: `OVERLOADED`. */
   ofInstance: 2_000,
+  /** Total size of an instance's unanswered requests. At the limit: `OVERLOADED`. */
   bytesOfInstance: 16 * 1024 * 1024,
+  /** Unanswered requests per gateway. At the limit: `OVERLOADED`. */
   ofGateway: 50_000,
+  /** Total size of a gateway's unanswered requests. At the limit: `OVERLOADED`. */
   bytesOfGateway: 128 * 1024 * 1024
 } as const
 /** A request waits this long for an instance, for example after the start of the gateway. */

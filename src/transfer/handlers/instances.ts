@@ -15,13 +15,17 @@ import { Pool, type Routed } from './pool.ts'
 import { Roster, type ServiceState } from './roster.ts'
 import { StableWatch } from './stable-watch.ts'
 
-/** Maximum instances per API key at one gateway. */
+/**
+ * Maximum instances per API key at one gateway.
+ * @limit Handlers: instances with one key, at each gateway → `OVERLOADED`
+ */
 const instancesPerKey = 256
 /** The maximum handlers across all of a key's instances. The node's status lists them all. */
 const handlersPerKey = 4_096
 /**
  * Maximum distinct handler/version pairs per tenant. Each pair has about 30 metric series, which a
  * node formats in one turn.
+ * @limit Handlers: different handlers per tenant, counted once for each version → `OVERLOADED`
  */
 const versionsPerTenant = 512
 /**

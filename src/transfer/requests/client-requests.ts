@@ -55,6 +55,7 @@ import { WorkQueue } from './work-queue.ts'
 const watchedCostBytes = 64
 /** The number of the sender's own devices whose copies are included in a message's price. */
 const freeDevices = 4
+/** @limit Connections: messages per HISTORY request → fewer are returned */
 const historyMessages = 1_000
 /**
  * Limit on one user's concurrent reads. A request of a few bytes can return about 256 KiB, so

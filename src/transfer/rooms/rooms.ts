@@ -16,10 +16,20 @@ import type { LogicCaller } from '../requests/logic-caller.ts'
 import { LocalRoom, type LocalRoomPorts } from './local-room.ts'
 import { RoomLeases } from './room-leases.ts'
 
+/** @limit Groups and rooms: rooms per connection → `TOO_MANY_ROOMS` */
 const roomsPerConnection = 16
+/** Rooms per gateway. At the limit: `OVERLOADED`. */
 const roomsMax = 50_000
-/** Per-user rate limits and burst sizes, across all rooms and connections on this gateway. */
+/**
+ * Per-user rate limits and burst sizes, across all rooms and connections on this gateway.
+ * @limit Groups and rooms: joins per second per user on a gateway → `RATE_LIMITED`; the burst
+ * allowance is 4 s
+ */
 const joinsPerSecond = 8
+/**
+ * @limit Groups and rooms: messages per second per user on a gateway → `RATE_LIMITED`; the burst
+ * allowance is 4 s
+ */
 const messagesPerSecond = 5
 const sendDeadlineMs = 5_000
 /** Listener count changes are reported to the home and to the listeners at this interval. */

@@ -10,11 +10,17 @@ import { type Entry, open, type ZipFile } from 'yauzl'
 
 /** See docs/reference/limits.md. */
 export const zipLimits = {
+  /** @limit Import: files in an archive → `EXPORT_INVALID` */
   entries: 500_000,
   nameBytes: 1_024,
+  /** @limit Import: size of one JSON file (bytes) → `EXPORT_INVALID` */
   jsonBytes: 64 * 1024 * 1024,
+  /** @limit Import: objects and lists in one JSON file → `EXPORT_INVALID` */
   jsonObjects: 2_000_000,
-  /** The maximum expansion ratio. Real exports expand to about 20 times their size. */
+  /**
+   * The maximum expansion ratio. Real exports expand to about 20 times their size.
+   * @limit Import: factor by which an archive expands → `EXPORT_INVALID`
+   */
   expansion: 200
 } as const
 

@@ -29,6 +29,7 @@ export const idleLab: LabState = {
   faults: {}
 }
 
+/** Commands queued for the lab. At the limit: `OVERLOADED`. */
 const commandsMax = 32
 /** A command that no process has picked up within this time is dropped. */
 const commandLifetimeMs = 30_000

@@ -6,6 +6,10 @@ import type { SessionRef } from '../../state/sessions/timelines.ts'
 import type { RouterParts } from '../admission.ts'
 
 const firstPieceBytes = 32 * 1024
+/**
+ * Size of one piece of a large group's base. At the limit: no more roster rows are added to the
+ * piece; pieces are smaller on a slow link.
+ */
 export const pieceBytesMax = 256 * 1024
 
 /**

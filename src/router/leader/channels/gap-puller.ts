@@ -51,6 +51,7 @@ interface Pull {
   state: 'requested' | 'filling' | 'resting'
 }
 
+/** Session copies being repaired. At the limit: the rest follows in the next tick. */
 const pullsMax = 32
 /** The maximum concurrent pulls per home set, so that one unresponsive set cannot starve others. */
 const pullsPerHomeMax = 16

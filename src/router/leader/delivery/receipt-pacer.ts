@@ -6,6 +6,9 @@ const backlogPerSecond = 150
 const allowanceMax = 500
 /** The maximum receipts stored per tick. It is small, because storing receipts delays messages. */
 const storesPerTick = 12
+/**
+ * Overdue receipts stored per tick. At the limit: the remaining receipts follow in the next tick.
+ */
 const urgentStoresPerTick = 64
 /** The number of pending commands at which the log counts as busy, so that receipts wait. */
 const busyCommands = 64

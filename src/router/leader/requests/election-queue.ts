@@ -9,6 +9,7 @@ import type { Admission } from '../admission.ts'
 const waitMs = 200
 /** After this time without a leader, the replica is probably partitioned, not in an election. */
 const electionMs = 500
+/** Requests queued during an election. At the limit: `NO_LEADER`; the caller retries. */
 const requestsMax = 1_024
 /** Maximum total size of the messages in waiting requests. */
 const bytesMax = 8 * 1024 * 1024

@@ -30,13 +30,20 @@ interface Allocation {
   waitingNumbers: number
 }
 
-/** Maximum sequence numbers per request. */
+/**
+ * Maximum sequence numbers per request.
+ * @limit Messages: numbers in one SEQUENCE → `BAD_PACKET`
+ */
 export const sequenceCountMax = 1_000_000
 const firstStep = 10_000
 const stepMax = 10_000_000
 /** If a range is exhausted within this time, the next range is twice as large. */
 const growWithinMs = 1_000
+/**
+ * Named sequences with numbers reserved in memory. At the limit: `OVERLOADED` for a new sequence.
+ */
 const allocationsMax = 10_000
+/** SEQUENCE requests that wait. At the limit: `OVERLOADED`. */
 const waitingMax = 10_000
 
 /**

@@ -25,6 +25,7 @@ export type RoutingKey = string | number
  */
 type Start = (done: (isServed: boolean) => void) => void
 
+/** @limit SDK and chat page: LogicClient calls queued for one set → `OVERLOADED` */
 const waitingMax = 50_000
 const concurrency = { first: 128, min: 16, max: 4_096, increase: 1 / 8, decrease: 1 / 2 }
 /**

@@ -82,7 +82,10 @@ type Payer = Pick<RequestOptions<RequestKind>, 'meter' | 'isCrowded'>
 export type Answer<K extends RequestKind> = PayloadOf<AnswerKind<K>>
 type Send<K extends RequestKind> = (options: RequestOptions<K>) => void
 
-/** The maximum number of pending calls. Above it, calls are rejected with OVERLOADED. */
+/**
+ * The maximum number of pending calls. Above it, calls are rejected with OVERLOADED.
+ * @limit SDK and chat page: open calls per LogicClient → `OVERLOADED`
+ */
 const maxCalls = 100_000
 /**
  * Extra time for the route client to report a timeout first, since its error includes the cause.

@@ -27,6 +27,7 @@ const requestsAtOnce = 16
 const placeBytes = 16 * 1024
 /** How long a refused request keeps occupying the window, so that refusals are never charged. */
 const refusedMs = 200
+/** @limit Handlers: requests waiting in a client → `OVERLOADED` */
 const waitingMax = 1_000
 const retryMs = 100
 

@@ -30,6 +30,7 @@ const rangeFields = rules.fields({
  * those groups' home sets do not answer.
  */
 const openTimeoutMs = 5_000
+/** @limit Messages: open groups per search → `INVALID_ARGUMENT` */
 const openGroupsMax = 1_000
 const groupNames = rules.optional(rules.list(rules.text(256), 0, openGroupsMax), [])
 

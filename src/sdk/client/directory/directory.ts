@@ -7,6 +7,7 @@ import type { CallOptions } from '../message-api.ts'
 const keptMs = 300_000
 /** The cache TTL for a missing profile. It is short because the user may sign in soon. */
 const missingKeptMs = 30_000
+/** Profiles cached per client. At the limit: the oldest profile is evicted. */
 const keptProfiles = 10_000
 const batchUsers = 100
 

@@ -51,6 +51,7 @@ const temporaryStatuses = [502, 503, 504]
  * need some of them.
  */
 const concurrentUploads = 3
+/** Download URLs cached by the SDK. At the limit: the oldest URL is evicted. */
 const addressesMax = 500
 const anyType = 'application/octet-stream'
 

@@ -41,7 +41,14 @@ export interface InboxOptions {
 }
 
 export const defaultInboxOptions: InboxOptions = {
+  /**
+   * Buffered out-of-order messages per session. At the limit: the excess messages are fetched
+   * again.
+   */
   aheadPerSession: 512,
+  /**
+   * Buffered out-of-order messages in total. At the limit: the excess messages are fetched again.
+   */
   ahead: 10_000,
   reportsMissed: true
 }

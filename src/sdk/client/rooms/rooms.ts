@@ -22,6 +22,7 @@ import type {
 import { roomContent, roomMessageType, roomName } from './room-arguments.ts'
 
 const shownMessages = 200
+/** Unsent messages per room in the SDK. At the limit: `OVERLOADED`. */
 const unsentMax = 100
 
 const callFields = {

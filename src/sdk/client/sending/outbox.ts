@@ -50,8 +50,17 @@ export interface OutboxOptions {
 }
 
 export const defaultOutboxOptions: OutboxOptions = {
+  /**
+   * @limit SDK and chat page: unacknowledged messages of all sessions whose sets answer; one
+   * session may have as many as remain free → further messages wait
+   */
   total: 1_000,
+  /** Total size of unacknowledged message bodies. At the limit: further messages wait. */
   totalBytes: 1024 * 1024,
+  /**
+   * @limit SDK and chat page: waiting messages; half as many for a session whose set does not
+   * answer → `OVERLOADED`
+   */
   queued: 100_000,
   repeatMs: 8_000
 }

@@ -4,7 +4,10 @@ import type { Message } from '@ringset/protocol/packets/layouts.ts'
 import type { Sent } from '../api.ts'
 import { Outgoing, type SendResult } from './outbox.ts'
 
-/** The maximum number of failed messages that a client keeps. The oldest ones are dropped first. */
+/**
+ * The maximum number of failed messages that a client keeps. The oldest ones are dropped first.
+ * @limit SDK and chat page: failed messages that are kept → the oldest message is dropped
+ */
 export const failedMax = 1_000
 /** Empty lists are kept for reuse for up to this many sessions. */
 const keptSessions = 1_000

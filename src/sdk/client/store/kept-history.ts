@@ -13,7 +13,18 @@ import { fromWireText, wireText } from './wire-text.ts'
  * One conversation's limits: the `messages` in its complete range, and the `threads` that have a
  * range of their own.
  */
-export const historyLimits = { messages: 500, threads: 50 } as const
+export const historyLimits = {
+  /**
+   * @limit SDK and chat page: messages of one conversation that a device keeps for reading offline
+   * → the oldest are deleted
+   */
+  messages: 500,
+  /**
+   * Older threads that a device keeps per conversation. At the limit: the least recently read
+   * thread is deleted.
+   */
+  threads: 50
+} as const
 
 /** The msgids from `from` to `to` of a thread, or of the whole conversation if `root` is 0. */
 export interface Span {

@@ -26,6 +26,7 @@ import {
 
 /**
  * The maximum cluster size. Every node links to the arbiter leader, which accepts this many links.
+ * @limit Cluster: nodes → the configuration is rejected
  */
 const nodesMax = 4_096
 

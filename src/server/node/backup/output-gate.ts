@@ -5,6 +5,7 @@ type Send = (to: EndpointId, packet: Packet) => boolean
 
 /** A hold is aborted after this long or this many packets, and the backup must then restart. */
 const holdMaxMs = 2_000
+/** Held packets. At the limit: the held packets are sent, and the backup starts again. */
 const heldPacketsMax = 10_000
 /** The responses that may cause a service to write a record in another set. */
 const serviceAnswers = [

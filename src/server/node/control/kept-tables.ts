@@ -5,6 +5,7 @@ import type { TableView } from '@ringset/routing-table/table-view.ts'
 import type { RequestOf, ResponseOf } from '#services/control/control-source.ts'
 import type { NodeParts } from '../node-parts.ts'
 
+/** Calls waiting for a newer routing table. At the limit: `OVERLOADED`. */
 const waitsMax = 64
 
 interface Wait {

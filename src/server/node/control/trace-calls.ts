@@ -5,6 +5,7 @@ import { checkUid, parseSession } from '@ringset/protocol/session.ts'
 import type { ControlCalls } from '#services/control/control-source.ts'
 import type { NodeRoles } from '../roles.ts'
 
+/** Sessions that `send --trace` traces at a node. At the limit: `OVERLOADED`. */
 const hopTracesMax = 8
 const hopTraceMaxMs = 60_000
 

@@ -12,7 +12,10 @@ export interface KeptRowsPorts {
   readonly disk: { readonly spareBytes: number }
 }
 
-/** The rows can contain messages and accounts, which retention and erasure do not reach here. */
+/**
+ * The rows can contain messages and accounts, which retention and erasure do not reach here.
+ * @limit Cluster: time for which differing rows are kept (ms) → their file is deleted
+ */
 const keptMs = 30 * 86_400_000
 
 /**

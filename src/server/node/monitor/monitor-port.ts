@@ -25,6 +25,7 @@ export interface MonitorPort extends HostPort {
   close(): Promise<void>
 }
 
+/** Connections to the monitoring port. At the limit: one of the oldest is closed. */
 const connectionsMax = 64
 /** Requests within this time get the same metrics, which limits the cost of a flood. */
 const cacheMs = 100

@@ -22,6 +22,7 @@ export interface MetricsRegistry extends Metrics {
   distributions(): ReadonlyMap<string, Buckets>
 }
 
+/** Metric names. At the limit: further metrics are not counted. */
 const maxNames = 1000
 
 /**

@@ -15,7 +15,15 @@ export const userShape: ShapeLimits = { values: 6_000, depth: 32 }
  * Shape limits for requests made with an API key. At three bytes each, that many values fill the
  * largest allowed request.
  */
-export const keyShape: ShapeLimits = { values: 262_144, depth: 32 }
+export const keyShape: ShapeLimits = {
+  /**
+   * @limit Server API: values per request with an API key → `REQUEST_TOO_LARGE`
+   * @limit Server API: values per request from a user or bot → `REQUEST_TOO_LARGE`
+   */
+  values: 262_144,
+  /** @limit Server API: nesting depth of a request with an API key → `REQUEST_TOO_LARGE` */
+  depth: 32
+}
 
 /** The options of a field in api.proto. */
 export interface FieldRules {

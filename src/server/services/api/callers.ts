@@ -21,13 +21,22 @@ import type { UserKeys } from '../foundation/callers/user-keys.ts'
 import type { ServiceContext } from '../foundation/context/context.ts'
 import { keyShape, userShape } from './admission.ts'
 
+/** @limit Server API: size of a request (bytes) → `REQUEST_TOO_LARGE`; in gRPC, status 8 */
 export const requestBytes = 1024 * 1024
-/** The maximum number of concurrent calls per key and server. */
+/**
+ * The maximum number of concurrent calls per key and server.
+ * @limit Server API: concurrent calls per key at one server → `RATE_LIMITED`, with `Retry-After`
+ */
 export const callsPerKey = 256
-/** The rate limit of a user or a bot at one server. */
+/**
+ * The rate limit of a user or a bot at one server.
+ * @limit Server API: calls per second per user or bot on one server; their work is also charged →
+ * `RATE_LIMITED`, with `Retry-After`
+ */
 export const userCallsPerSecond = 50
 /**
  * This many calls per key may wait for handlers. The rest of its quota is reserved for messages.
+ * @limit Handlers: pending HTTP handler requests per user or key, on each server → `RATE_LIMITED`
  */
 const handlerCallsMax = 128
 /** This many requests to sets count as one call against a key's limit. */

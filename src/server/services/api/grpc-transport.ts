@@ -32,6 +32,7 @@ import { binaryRequests } from './wire.ts'
 
 type Stream = ServerReadableStream<Buffer, Buffer>
 
+/** @limit Server API: concurrent gRPC calls per connection → the client waits */
 const callsPerConnection = 100
 /** Timeout for a connection's first authenticated call, and for receiving a call's message. */
 const requestMs = 10_000
@@ -41,6 +42,10 @@ const idleMs = 600_000
 const unreadBytesPerAddress = 16 * 1024 * 1024
 /** Limits on the decoded headers: per call, and across all calls before a valid key or token. */
 const headerBytesPerCall = 16 * 1024
+/**
+ * Total size of decoded headers on a connection before it authenticates. At the limit: the
+ * connection is closed.
+ */
 const anonymousHeaderBytes = 128 * 1024
 /** The size of the flag and length prefix that precedes each gRPC message. */
 const prefixBytes = 5

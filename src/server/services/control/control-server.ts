@@ -55,12 +55,19 @@ export interface ControlServer {
 
 /** The request size limit. The largest request contains one journal position per slot. */
 const maxRequestBytes = 2 * 1024 * 1024
+/** Concurrent control calls per connection. At the limit: further calls wait. */
 const maxConcurrentCalls = 100
+/** Maximum duration of a drain in ms. At the limit: `USAGE`. */
 const maxDrainMs = 86_400_000
+/** Longest wait for a newer routing table. At the limit: `USAGE`. */
 const maxWaitMs = 10_000
 /** The maximum number of slots per call. */
 const maxSlots = tableLimits.slotTotal
 const closeGraceMs = 1000
+/**
+ * Unauthenticated connections to a control port. At the limit: the oldest connection is closed to
+ * make room, or the new connection is closed at once.
+ */
 const unauthenticatedMax = 256
 /** The timeout is generous, because a CPU-starved command handshakes with all nodes at once. */
 const handshakeMs = 10_000

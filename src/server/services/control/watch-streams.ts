@@ -4,6 +4,7 @@ import type { ControlSource, NodeObservation } from './control-source.ts'
 
 const leastEveryMs = 10
 const mostEveryMs = 60_000
+/** Calls that watch a node. At the limit: `OVERLOADED`. */
 const watchersMax = 32
 
 /**

@@ -51,6 +51,7 @@ export interface EntryServer {
 
 /** The routes with large responses that need no sign-in. */
 const documentRoutes = new Set(['/*', '/console/*', '/v1/openapi.json'])
+/** @limit Sign-in and profiles: size of a request body (bytes) → `BAD_REQUEST`, status 413 */
 const maxBodyBytes = 16 * 1024
 /** The grace period for in-flight requests on shutdown. */
 const closeGraceMs = 1_000

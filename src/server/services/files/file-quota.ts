@@ -5,7 +5,10 @@ import type { Collection } from '../foundation/records/collection.ts'
 import { compareAndSet, conflict } from '../foundation/records/compare-and-set.ts'
 import type { Records } from '../foundation/records/records.ts'
 
-/** Each file is charged at least this size, so that the quota also limits the number of files. */
+/**
+ * Each file is charged at least this size, so that the quota also limits the number of files.
+ * @limit Files: minimum size charged per file (bytes) → `FILE_QUOTA_EXCEEDED`
+ */
 const chargedBytesMin = 16 * 1024
 
 /** Tracks each user's files and their total size. Both are updated in a single write. */

@@ -203,6 +203,7 @@ function addContents(
 
 /**
  * The limit on concurrent downloads. It is high, because a page may load many thumbnails at once.
+ * @limit Files: concurrent downloads per user → `RATE_LIMITED`
  */
 const downloadsPerReader = 128
 

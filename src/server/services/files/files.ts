@@ -56,8 +56,15 @@ export interface Upload {
 }
 
 /** Limits on concurrent uploads and copies per node. */
-const uploadLimits = { uploads: 256, uploadsPerUser: 8 } as const
-/** A file's upload must begin within this time. */
+const uploadLimits = {
+  uploads: 256,
+  /** @limit Files: concurrent uploads per user → `RATE_LIMITED` */
+  uploadsPerUser: 8
+} as const
+/**
+ * A file's upload must begin within this time.
+ * @limit Files: time within which an upload must begin (ms) → `FILE_NOT_FOUND`
+ */
 const reservationMs = 120_000
 /** An upload is guaranteed to have finished this long after its timeout. */
 const uploadMarginMs = 120_000

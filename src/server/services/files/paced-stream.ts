@@ -11,7 +11,11 @@ export interface Pace {
 
 /** The window over which transfer speed is measured. */
 const paceWindowMs = 30_000
-/** The minimum transfer rate. Slower clients could hold connections open at almost no cost. */
+/**
+ * The minimum transfer rate. Slower clients could hold connections open at almost no cost.
+ * @limit Files: minimum upload or download rate in bytes per second, averaged over 30 s →
+ * `TRANSFER_TOO_SLOW`; a download is closed
+ */
 const minBytesPerSecond = 4_096
 
 /**

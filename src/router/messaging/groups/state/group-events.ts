@@ -33,6 +33,10 @@ export interface GroupRows {
 
 /** The maximum former members per shard. Beyond it, the member who left first is evicted. */
 export const formerMembersPerShard = 256
+/**
+ * Former members in one of the 1,024 rows of a large roster. At the limit: the member who left
+ * first is evicted.
+ */
 export const formerMembersPerBucket = 32
 
 /**

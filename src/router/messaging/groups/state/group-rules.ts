@@ -32,9 +32,14 @@ type Draft = Partial<GroupEvent> | ErrorCode | undefined
  * fit in a message.
  */
 export const membersPerShard = 1_024
+/** Size of one row of a large roster. At the limit: `GROUP_FULL`. */
 export const bucketBytesMax = 64 * 1024
 
-/** The minimum interval between a user's join requests, since each is an event for all members. */
+/**
+ * The minimum interval between a user's join requests, since each is an event for all members.
+ * @limit Groups and rooms: minimum interval between a user's requests to join a group (ms) →
+ * `REQUEST_TOO_SOON`
+ */
 export const requestPauseMs = 60_000
 
 /** An error code that makes callers retry without throttling this set, unlike OVERLOADED. */

@@ -22,6 +22,7 @@ import { GroupRounds, Subscribers, subscriptionsOf } from './subscribers.ts'
 
 /** The maximum number of watches. Beyond it, the watch that has been idle longest is evicted. */
 export const watchesMax = 65_536
+/** Conversations that a leader checks per tick. At the limit: the remaining conversations wait. */
 export const examinationsPerTick = 64
 /** Rounds pause while this many checks are queued, so that other notifications stay prompt. */
 const roundBacklog = 1_024

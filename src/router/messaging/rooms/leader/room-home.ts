@@ -19,6 +19,8 @@ import { type Audience, Subscriptions } from './subscriptions.ts'
 /**
  * A room's input rate limit, equivalent to 200 small messages. All users share one such limit, and
  * all back ends share another.
+ * @limit Groups and rooms: bytes per second per room from all users, and separately from all back
+ * ends → `ROOM_BUSY`; the burst allowance is 1 s
  */
 const roomBytesPerSecond = 100 * 1024
 /** Listener count changes are sent at this interval. */

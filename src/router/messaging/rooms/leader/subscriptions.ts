@@ -4,6 +4,7 @@ import type { RoleEnv } from '@ringset/protocol/role.ts'
 
 /** A gateway loses all its subscriptions after this time without a request. */
 const leaseMs = 5_000
+/** Gateway subscriptions per leader. At the limit: the join fails with `SET_UNAVAILABLE`. */
 const subscriptionsMax = 500_000
 
 interface Lease {

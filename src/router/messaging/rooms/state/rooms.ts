@@ -19,6 +19,10 @@ import type { TenantBytes } from '../../retention/state/tenant-bytes.ts'
 const eraIds = 2 ** 40
 /** The requests of a slot are spread over this many rows, so that each row is small. */
 const requestRows = 64
+/**
+ * Remembered requests in each of the 64 rows of a slot. At the limit: the oldest request is
+ * evicted; if it is retried, it counts as new.
+ */
 const requestsPerRow = 64
 
 const defaultSettings: RoomSettings = { id: 0, keep: 0, readOnly: false, banned: [] }

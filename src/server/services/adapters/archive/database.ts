@@ -18,6 +18,10 @@ export type Sql = <Row extends pg.QueryResultRow>(
   values?: readonly unknown[]
 ) => Promise<Row[]>
 
+/**
+ * Archive connections for a node's exporters, and separately for each router. At the limit:
+ * statements wait, and fail at their timeout.
+ */
 const connectionsMax = 8
 /**
  * The client's extra wait after the statement timeout. The server normally cancels a slow

@@ -7,6 +7,7 @@ import { Reloaded } from '@ringset/net/reloaded.ts'
 import { parseWebhookSecrets, webhookHeaders } from '#config/secrets.ts'
 import type { HookRequest } from './hook-format.ts'
 
+/** Size of an HTTP hook response. At the limit: `hook.onFailure` applies. */
 const answerBytes = 2 * 1024 * 1024
 /** A backstop that exceeds any `hook.timeoutMs`. That setting aborts a call through its signal. */
 const timeoutMs = 5_000

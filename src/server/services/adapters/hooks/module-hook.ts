@@ -25,6 +25,10 @@ import('node:worker_threads').then(async ({ parentPort, workerData }) => {
 const loadMs = 20_000
 /** A thread that does not respond for this long is replaced, at most once per such interval. */
 const probeMs = 1_000
+/**
+ * Hook module heap size (MiB). At the limit: `hook.onFailure` applies, and the module's thread is
+ * replaced.
+ */
 const heapMb = 256
 
 interface Reply {

@@ -22,6 +22,7 @@ import { listPage } from '../page-token.ts'
 
 const linkSecondsMax = 90 * 86_400
 export const nameLength = 256
+/** @limit Sign-in and profiles: accounts created per team link → `BAD_REQUEST` */
 const teamLinkUsesMax = 5_000
 
 const names = ({ uid }: { readonly uid: string }): string[] => [uid]

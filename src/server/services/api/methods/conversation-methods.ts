@@ -12,7 +12,12 @@ import { pageCursorOf, pageTokenOf } from '../page-token.ts'
 /** Stop fetching router pages once the previews or the work reach these sizes. */
 const listLimits = {
   initial: 50,
+  /** @limit Server API: conversations per list response → `BAD_REQUEST` */
   max: 1_000,
+  /**
+   * Total size of the previews in a conversation list response, excluding the last page from a
+   * router. At the limit: the response includes `nextPageToken`.
+   */
   previewBytes: 512 * 1024,
   workBytes: 4 * 1024 * 1024
 } as const

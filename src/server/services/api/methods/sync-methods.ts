@@ -9,8 +9,10 @@ import { type Call, inRange, type Methods, requireIsolation } from '../method.ts
 import { subscriptionOf } from '../sync/subscription.ts'
 
 const waitSecondsDefault = 50
+/** @limit Server API: seconds for which a call waits → `BAD_REQUEST` */
 const waitSecondsMax = 300
 const requestTimeoutMs = 10_000
+/** @limit Server API: events per response → the remaining events follow in the next response */
 const eventsMax = 100
 /** The lifetime of the connect tokens issued for a key's device. */
 const tokenMs = 3_600_000

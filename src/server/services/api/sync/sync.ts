@@ -17,7 +17,11 @@ import { checkPosition, claimedTimeMs, decodePosition } from './position.ts'
 import type { Subscription } from './subscription.ts'
 import { SyncDevice, takenOver } from './sync-device.ts'
 
-/** A device stays connected for this long after a call. */
+/**
+ * A device stays connected for this long after a call.
+ * @limit Server API: time for which a device stays connected after a call (ms) → the device goes
+ * offline
+ */
 const lingerMs = 15_000
 /** A call fails if its device has no connection or no response from its set for this long. */
 const connectMs = 10_000
@@ -27,6 +31,7 @@ const answerBytes = 256 * 1024
 const keepAliveMs = 45_000
 /**
  * A stream ends after this long, because only the client's next request acknowledges its events.
+ * @limit Server API: stream duration (ms) → the stream ends
  */
 const streamMs = 600_000
 /**

@@ -13,6 +13,7 @@ type AuditFacts = Pick<AuditEntry, 'actor' | 'via' | 'node' | 'title' | 'action'
 
 /** The record owner for the audit log and alerts. */
 export const operatorsOwner = 'ringset-operators'
+/** @limit Cluster: age of audit entries and past alerts (ms) → they are deleted */
 export const auditKeepMs = 90 * 86_400_000
 /** The maximum number of entries waiting to be stored. */
 const unstoredMax = 10_000

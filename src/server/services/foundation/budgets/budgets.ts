@@ -33,14 +33,29 @@ const refusalPauseMaxMs = 5_000
  * because the work of a step is known only afterwards.
  */
 export const userPacing = {
+  /**
+   * Work for a user in one turn of the event loop. At the limit: the call continues in the next
+   * turn.
+   */
   turnCost: 32 * 1024,
+  /**
+   * Concurrent calls per user that are waiting for reads. At the limit: the remaining calls wait.
+   */
   seats: 4,
+  /**
+   * Total size of a user's responses in progress. At the limit: only the largest call continues,
+   * after the client has read the earlier responses.
+   */
   heldBytes: 4 * 1024 * 1024,
   burstPauseMs: 5,
   startsPerTurn: 1
 } as const
 
-/** One key may use this share of its tenant's rate. The rest remains for the tenant's users. */
+/**
+ * One key may use this share of its tenant's rate. The rest remains for the tenant's users.
+ * @limit Server API: share of its tenant's rate that one key can use → the key's calls wait, or
+ * fail with `RATE_LIMITED` if that would take over 2 s
+ */
 const keyShare = 0.75
 /**
  * The pacing of a key that has the process to itself. Otherwise its tenant gets shorter time
@@ -49,6 +64,10 @@ const keyShare = 0.75
 const keyPacing = {
   turnCost: 1024 * 1024,
   seats: 256,
+  /**
+   * Total size of a key's responses in progress on one node. At the limit: only the largest call
+   * continues; a call that cannot begin gets `RATE_LIMITED`.
+   */
   heldBytes: 64 * 1024 * 1024,
   startsPerTurn: 1
 } as const

@@ -1,7 +1,11 @@
 import { LRUCache } from 'lru-cache'
 import { uncharged } from '../budgets/call-work.ts'
 
-/** How long a cached response stays fresh. A ban takes effect within a second. */
+/**
+ * How long a cached response stays fresh. A ban takes effect within a second.
+ * @limit Sign-in and profiles: time for which a token may still be accepted after a ban or sign-out
+ * (ms) → the entry point rechecks with the user's set
+ */
 const freshMs = 800
 /** The maximum age of a stale response that is served while requests fail. */
 const staleMs = 3_600_000

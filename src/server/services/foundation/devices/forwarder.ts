@@ -15,6 +15,7 @@ import type { TableView } from '@ringset/routing-table/table-view.ts'
  * same ports.
  */
 const dialsMax = 8
+/** Forwarded clients waiting for a handshake. At the limit: `OVERLOADED`. */
 const waitingDialsMax = 1_000
 const dialTimeoutMs = 2_000
 const attemptsMax = 3

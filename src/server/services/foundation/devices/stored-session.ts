@@ -18,9 +18,16 @@ import type { Records } from '../records/records.ts'
 
 /** The id prefix of `Sync` devices. All others are MQTT clients. */
 export const httpPrefix = 'http:'
-/** A stored session expires after this long without a connection. */
+/**
+ * A stored session expires after this long without a connection.
+ * @limit MQTT: seconds for which a session lasts without a connection → the session is deleted
+ */
 export const sessionSecondsMax = 30 * 86_400
-/** The maximum number of stored sessions of one user, for each protocol. */
+/**
+ * The maximum number of stored sessions of one user, for each protocol.
+ * @limit Server API: stored devices per user → the least recently used device gets `reset`
+ * @limit MQTT: persistent sessions per user → `TOO_MANY_MQTT_SESSIONS`
+ */
 const sessionsMax = 100
 /**
  * Cursors are packed into records of about this size. Changing a cursor rewrites its whole record.

@@ -28,7 +28,11 @@ import { checkedHandle, checkedName, checkedStatus, nameFrom } from './names.ts'
 import { checkedPicture, type Picture, pictureLimits } from './pictures.ts'
 
 export const serviceLimits = {
-  /** The rate limit for a user's profile changes. Each takes several writes across sets. */
+  /**
+   * The rate limit for a user's profile changes. Each takes several writes across sets.
+   * @limit Sign-in and profiles: changes of the user's own profile per minute, at each entry point
+   * → `RATE_LIMITED`
+   */
   changesPerMinute: 20,
   /**
    * How long a sign-in waits for the profile update. After that, the update continues in the

@@ -28,11 +28,20 @@ import { checkedPicture, type Picture } from './pictures.ts'
 import { isFindable, ProfileStore, storedPicture } from './profile-store.ts'
 
 export const directoryLimits = {
-  /** The maximum number of users per profile request. */
+  /**
+   * The maximum number of users per profile request.
+   * @limit Sign-in and profiles: users in one request for profiles → `BAD_REQUEST`; the SDK splits
+   * its requests
+   */
   batchUsers: 100,
   /** The default and maximum number of search results. */
   searchResults: 20,
+  /**
+   * @limit Sign-in and profiles: results per search for people → the response includes `hasMore`.
+   * The default is 20
+   */
   searchResultsMax: 100,
+  /** People in a page of the list. At the limit: `next` names the following page. */
   listedPerPage: 50,
   /** The size and TTL of a server's profile cache. */
   cachedProfiles: 10_000,

@@ -4,7 +4,14 @@ import { normalized } from '@ringset/protocol/search/normal-form.ts'
 import unhomoglyph from 'unhomoglyph'
 
 /** The length limits, in characters. */
-export const nameLimits = { name: 64, handle: 32, status: 140 } as const
+export const nameLimits = {
+  /** @limit Sign-in and profiles: characters of the name in a profile → `BAD_PROFILE` */
+  name: 64,
+  /** @limit Sign-in and profiles: characters per handle → `BAD_PROFILE` */
+  handle: 32,
+  /** @limit Sign-in and profiles: characters per status → `BAD_PROFILE` */
+  status: 140
+} as const
 
 /** Invisible and bidirectional control characters. Those used in emoji and as joiners are kept. */
 const unseen =

@@ -3,7 +3,12 @@ import { RingsetError } from '@ringset/base/errors.ts'
 import { imageSize } from 'image-size'
 
 /** Dimensions are limited too, because a small file can take gigabytes to display in a browser. */
-export const pictureLimits = { bytes: 32 * 1024, sidePixels: 1_024 } as const
+export const pictureLimits = {
+  /** @limit Sign-in and profiles: size of a picture (bytes) → `BAD_PROFILE` */
+  bytes: 32 * 1024,
+  /** @limit Sign-in and profiles: picture width or height (pixels) → `BAD_PROFILE` */
+  sidePixels: 1_024
+} as const
 
 /**
  * The signatures of the accepted formats, as Latin-1. These formats cannot contain scripts. With

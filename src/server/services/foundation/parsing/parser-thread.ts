@@ -13,8 +13,14 @@ declare const PARSER_FILES: Readonly<Record<string, string>> | undefined
 
 /** See docs/reference/limits.md. */
 export const parsingLimits = {
+  /** Parsing time per page or post. At the limit: `BAD_REQUEST`. */
   timeoutMs: 2_000,
+  /** Parser thread heap size (MiB). At the limit: `BAD_REQUEST`. */
   heapMiB: 64,
+  /**
+   * Size of queued input; one user may use a quarter of the free space. At the limit:
+   * `RATE_LIMITED`.
+   */
   queueBytes: 16 * 1024 * 1024,
   /** The share of one core that the thread may use. */
   busyPercent: 10,

@@ -36,6 +36,7 @@ import type { VerifiedUser } from './user-verifier.ts'
 
 /**
  * The maximum number of sign-ins per user. Beyond it, the least recently used sign-in is revoked.
+ * @limit Sign-in and profiles: sign-ins per user → the least recently used sign-in is revoked
  */
 const signInsMax = 100
 /**

@@ -8,6 +8,7 @@ import { readSecretFile } from './secret-file.ts'
 import { userClaims, type VerifyUser } from './user-verifier.ts'
 import { checkVisibleUid } from './visible-uid.ts'
 
+/** Size of a sign-in webhook response. At the limit: `UNREACHABLE`. */
 const answerBytesMax = 16 * 1024
 /** The maximum number of requests in progress. */
 const requestsMax = 256

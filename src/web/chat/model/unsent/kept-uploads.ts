@@ -3,7 +3,11 @@ import type { Attachment, Content, MediaDetails } from '@ringset/sdk/client'
 import { type DraftStore, type FileStore, storedJson } from '../draft.ts'
 import { Upload, type Uploads, type WaitingMessage } from '../files/uploads.ts'
 
-/** The largest file that is persisted. Larger files survive a reload only once uploaded. */
+/**
+ * The largest file that is persisted. Larger files survive a reload only once uploaded.
+ * @limit SDK and chat page: size of an attached file that the browser keeps (bytes) → the
+ * attachment survives a reload only if its upload has finished
+ */
 const keptFileBytes = 100 * 1024 * 1024
 const prefix = 'file '
 

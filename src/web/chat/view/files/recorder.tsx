@@ -7,7 +7,11 @@ import { IconButton } from '../icon-button.tsx'
 import { DeleteIcon, SendIcon } from '../icons.tsx'
 import './composing.css'
 
-/** The maximum recording length. The recording then stops, and is attached without being sent. */
+/**
+ * The maximum recording length. The recording then stops, and is attached without being sent.
+ * @limit SDK and chat page: voice message duration (ms) → the recording ends, and the user can send
+ * it
+ */
 const maxRecordingMs = 900_000
 const audioBitsPerSecond = 32_000
 const formats = ['audio/webm;codecs=opus', 'audio/mp4', 'audio/ogg;codecs=opus']

@@ -7,6 +7,7 @@ const stepMs = 30_000
 /**
  * The number of consecutive wrong codes before a lockout. Each further wrong code doubles the
  * lockout.
+ * @limit Sign-in and profiles: wrong codes in a row → `CODES_PAUSED`
  */
 const wrongCodesMax = 5
 const pauseMaxMs = 86_400_000

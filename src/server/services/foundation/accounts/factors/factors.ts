@@ -25,6 +25,7 @@ import {
 import { passkeyOptions, verifyNewPasskey, verifyPasskey } from './passkeys.ts'
 import { expired, type Ticket, Tickets } from './tickets.ts'
 
+/** @limit Sign-in and profiles: second factors per account → `BAD_REQUEST` */
 const factorsMax = 8
 /** A fixed id, because an account can have only one authenticator app. */
 const totpId = 'totp'

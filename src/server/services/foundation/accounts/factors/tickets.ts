@@ -11,6 +11,10 @@ import type { Records } from '../../records/records.ts'
 import { hashOf } from '../../sign-in/guesses/known-sources.ts'
 import { newTotpSecret } from './codes.ts'
 
+/**
+ * @limit Sign-in and profiles: time allowed between the password and the second factor (ms) →
+ * `TICKET_EXPIRED`
+ */
 const ticketMs = 900_000
 /** How long a sign-in that uses a ticket can be retried. */
 const repeatMs = 120_000

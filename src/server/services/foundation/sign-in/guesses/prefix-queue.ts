@@ -10,6 +10,10 @@ export type QueuePath = readonly string[]
  * priority.
  */
 export const waitMaxMs = 7_000
+/**
+ * Sign-ins in each queue of an entry point. At the limit: `OVERLOADED` or `RATE_LIMITED`, for the
+ * prefix with the most queued sign-ins.
+ */
 const waitingMax = 256
 /** The maximum number of groups whose last service time is tracked. The oldest is evicted first. */
 const turnsMax = 50_000
