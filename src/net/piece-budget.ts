@@ -1,4 +1,3 @@
-/** See docs/reference/limits.md. */
 export const pieceLimits = { free: 1_024, averageBytes: 64 } as const
 
 /**

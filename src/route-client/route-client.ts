@@ -88,7 +88,7 @@ const waitsForTable = new Set<ErrorCode>([
   'MOVED'
 ])
 
-/** Routes requests to the leaders of sets. docs/reference/limits.md lists its limits. */
+/** Routes requests to the leaders of sets. */
 export class RouteClient {
   readonly #env: RouteEnv
   readonly #options: RouteOptions

@@ -11,7 +11,7 @@ export interface RetentionSettings extends Policies {
   readonly deduplicationMs: number
 }
 
-/** Limits on a router; see docs/reference/limits.md. */
+/** Limits on a router. */
 export interface RouterLimits {
   /** Maximum length of a message body, in bytes. */
   readonly bodyBytes: number

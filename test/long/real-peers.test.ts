@@ -9,7 +9,7 @@ import { CommandLine } from '../support/command-line.ts'
 import { programPath } from '../support/programs.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
-// Faster tests simulate these peers. docs/internals/peers.md lists the peers of all protocols.
+// Faster tests simulate these peers. docs/internals/testing.md#interoperability-tests lists the peers of all protocols.
 
 const run = promisify(execFile)
 let test: TestCluster

@@ -3,7 +3,7 @@
  * test/support/measure-costs.ts [seconds] [probes…]`, on Linux, after `npm run build`. With
  * `search` in place of the seconds, it times all probes, and with `indirect` the work that requests
  * cause later. The environment variable PROGRAM names another build. See
- * docs/reference/measurements.md.
+ * docs/operate/performance.md#capacity.
  */
 
 import { fork } from 'node:child_process'

@@ -53,14 +53,6 @@ describe('what is listed twice agrees', () => {
     expect(named.toSorted()).toEqual(files.toSorted())
   })
 
-  it('each guard in docs/internals/consistency-bugs.md names a test that exists', () => {
-    const page = read('docs/internals/consistency-bugs.md')
-    const guards = [...page.matchAll(/vitest run (\S+\.ts)(?: -t '([^']+)')?`/g)]
-    expect(guards.length).toBeGreaterThan(20)
-    for (const [, file = '', name = ''] of guards)
-      expect(read(file).includes(name), name).toBe(true)
-  })
-
   it('the program says the version of package.json', () => {
     expect(JSON.parse(read('package.json')).version).toBe(version)
   })

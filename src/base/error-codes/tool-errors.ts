@@ -97,7 +97,7 @@ export const toolErrors = {
   PROMISE_WEAKENED: refusal(
     763,
     "This change would reduce the deployment's fault tolerance.",
-    'Nothing was changed. To proceed, rerun the command with `--accept-risk`. See docs/operate/guarantees.md.'
+    'Nothing was changed. To proceed, rerun the command with `--accept-risk`. See docs/operate/machines.md.'
   ),
   BACKUP_NEEDED: refusal(
     767,
@@ -107,7 +107,7 @@ export const toolErrors = {
   CHANGE_WITHOUT_EFFECT: refusal(
     766,
     'A change to the configuration file would not take effect.',
-    'Nothing was changed. Undo that edit. docs/operate/guarantees.md lists such settings.'
+    'Nothing was changed. Undo that edit. docs/operate/settings.md lists such settings.'
   ),
   DEPLOYED: refusal(
     764,

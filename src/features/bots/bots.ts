@@ -20,7 +20,6 @@ import { conversationsOf } from '@ringset/server/services/foundation/users/known
 import { refuseRetired, retire } from '@ringset/server/services/foundation/users/retired-uids.ts'
 import { type BotCommand, type BotDelivery, botRecords, type StoredBot } from './records.ts'
 
-/** See docs/reference/limits.md. */
 export const botLimits = {
   /** @limit Bots and link previews: commands per bot → `BAD_REQUEST` */
   commands: 25,

@@ -14,7 +14,7 @@ import type { PostParser } from './parsers.ts'
 import { rateLimits } from './rate-limits.ts'
 import { botRecords, type StoredWebhook, webhooksPerGroup } from './records.ts'
 
-/** See docs/reference/limits.md. The rates apply at each entry point. */
+/** The rates apply at each entry point. */
 export const webhookLimits = {
   creationsPerMinute: 10,
   /**

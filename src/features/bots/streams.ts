@@ -14,7 +14,6 @@ import {
 } from '@ringset/server/services/foundation/records/compare-and-set.ts'
 import { botRecords, type PieceHashes, type StoredStream, type StreamEnd } from './records.ts'
 
-/** See docs/reference/limits.md. */
 export const streamLimits = {
   /** @limit Bots and link previews: characters per piece of a streamed message → `BAD_REQUEST` */
   pieceLength: 16_384,

@@ -30,7 +30,6 @@ type Request = ApiRequest<'importMessages'>
 type Given = Request['messages'][number]
 type Loss = ApiResponse<'importMessages'>['losses'][number]
 
-/** See docs/reference/limits.md. */
 export const importLimits = {
   /** @limit Import: messages per call → `BAD_REQUEST` */
   messages: 2_000,

@@ -4,7 +4,7 @@ import type { LinkPreview } from '@ringset/protocol/content/content-types.ts'
 import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import type { PageParser } from './parsers.ts'
 
-/** See docs/reference/limits.md. These limits apply at each entry point. */
+/** These limits apply at each entry point. */
 export const previewLimits = {
   /** @limit Bots and link previews: previews that a user requests per minute → `RATE_LIMITED` */
   requestsPerMinute: 60,

@@ -1,6 +1,6 @@
 import type { Metrics } from '@ringset/base/ports.ts'
 
-/** Limits on a node's sender: see docs/reference/limits.md. */
+/** Limits on a node's sender. */
 export const queueLimits = {
   /**
    * The queue capacity. When it is full, the oldest notification of the host with the longest queue

@@ -5,7 +5,7 @@ import { noMetrics } from '@ringset/base/ports.ts'
 import { type Budget, Limiter } from '@ringset/limits'
 import type { ClientOrigin } from './client-origins.ts'
 
-/** The parsing limits per client address and port. See docs/reference/limits.md. */
+/** The parsing limits per client address and port. */
 export const parsingLimits = {
   /** The most data passed to a parser at once, because Node's parsers cannot be interrupted. */
   sliceBytes: 2 * 1024,

@@ -9,7 +9,7 @@ import type { Content, MessageType } from './content-types.ts'
 import { checkContent, messageTypes } from './message-check.ts'
 import { type sentTypes, textOf, typeName, typeOf } from './message-types.ts'
 
-/** Limits on structured content: see docs/reference/limits.md. */
+/** Limits on structured content. */
 export const contentLimits = {
   /**
    * @limit Messages: values in the custom fields of a message → `INVALID_ARGUMENT`; a received

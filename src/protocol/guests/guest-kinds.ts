@@ -2,7 +2,7 @@ import { added, bool, list, oneOf, optional, struct } from '@ringset/base/fields
 import { request } from '../packets/kind.ts'
 import { hardLimits, session, uid } from '../packets/layouts.ts'
 
-/** Limits on guests: see docs/reference/limits.md. */
+/** Limits on guests. */
 export const guestLimits = {
   /** Maximum conversations, and maximum users, in one GUEST_SCOPE. */
   names: hardLimits.watchedUsers,

@@ -11,7 +11,7 @@ import {
 } from '@ringset/base/fields.ts'
 import { type NotifyLevel, notifyLevels } from '../push/notify-level.ts'
 
-/** Limits on amendments and settings: see docs/reference/limits.md. */
+/** Limits on amendments and settings. */
 export const conversationLimits = {
   /**
    * Maximum edits per message.

@@ -20,7 +20,7 @@ import { notification, notificationFields } from '../push/notification-kinds.ts'
 import { request } from './kind.ts'
 import { device, deviceId, hardLimits, name, session, storedMessage, uid } from './layouts.ts'
 
-/** Limits on the journal and its readers: see docs/reference/limits.md. */
+/** Limits on the journal and its readers. */
 export const eventLimits = {
   /**
    * A page ends when it reaches either limit, but always contains at least one event.

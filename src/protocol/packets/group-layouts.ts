@@ -16,7 +16,7 @@ import {
 import type { GroupChoice, GroupSettings } from '../group-settings.ts'
 import { defaultGroupSettings, groupChoices } from '../group-settings.ts'
 
-/** Limits on groups: see docs/reference/limits.md. */
+/** Limits on groups. */
 export const groupLimits = {
   /** @limit Groups and rooms: members per group → `GROUP_FULL` */
   members: 100_000,

@@ -15,7 +15,7 @@ import {
 import { request } from './kind.ts'
 import { hardLimits, message, session } from './layouts.ts'
 
-/** Limits on records: see docs/reference/limits.md. */
+/** Limits on records. */
 export const recordLimits = {
   /** Size of a record owner. At the limit: `INVALID_ARGUMENT`. */
   ownerBytes: 256,

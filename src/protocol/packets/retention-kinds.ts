@@ -13,7 +13,7 @@ import { kind, request } from './kind.ts'
 import { type Message, session, uid } from './layouts.ts'
 import { messageKinds } from './message-header.ts'
 
-/** Limits on a retention policy: see docs/reference/limits.md. */
+/** Limits on a retention policy. */
 export const retentionLimits = {
   /** @limit Messages: minimum `maxAgeMs` of a conversation (ms) → `BAD_PACKET` */
   minAgeMs: 1_000,

@@ -16,7 +16,7 @@ import { request } from './kind.ts'
 import { hardLimits, message, name, readState, session, uid } from './layouts.ts'
 import { roomMessage } from './room-kinds.ts'
 
-/** Limits on a search: see docs/reference/limits.md. */
+/** Limits on a search. */
 export const searchLimits = {
   /** @limit Messages: size of a search query (bytes) → `INVALID_ARGUMENT` */
   queryBytes: 256,

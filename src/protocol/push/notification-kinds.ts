@@ -14,7 +14,7 @@ import {
 import { kind, request } from '../packets/kind.ts'
 import { deviceId, session, uid } from '../packets/layouts.ts'
 
-/** Limits on push notifications: see docs/reference/limits.md. */
+/** Limits on push notifications. */
 export const notificationLimits = {
   /**
    * Maximum size of a push service request, including encryption overhead.

@@ -4,18 +4,18 @@ import { decodeBody, type Encoded } from '../content/content.ts'
 import { withBase64 } from '../content/content-json.ts'
 import { collection, exporters, noQuota } from './declaration.ts'
 
-/** Limits on reminders and scheduled messages: see docs/reference/limits.md. */
+/** Limits on reminders and scheduled messages. */
 export const scheduleLimits = {
   /**
    * Maximum items per user, including those that finished within `endedMs`.
-   * @limit Messages: items per user, including those completed in the last day →
+   * @limit Messages: scheduled items per user, including those completed in the last day →
    * `STORAGE_QUOTA_EXCEEDED`
    */
   items: 1_000,
   /**
    * Maximum content parts per user. Each unfinished item uses at least one.
-   * @limit Messages: pending or failed items per user; every additional 3,000 bytes or 100 values
-   * of content count as another item → `STORAGE_QUOTA_EXCEEDED`
+   * @limit Messages: pending or failed scheduled items per user; each further 3,000 bytes or 100
+   * values count as another → `STORAGE_QUOTA_EXCEEDED`
    */
   parts: 300,
   partBytes: 3_000,
@@ -25,15 +25,14 @@ export const scheduleLimits = {
    */
   partValues: 100,
   /**
-   * @limit Messages: content size, unless `limits.bodyBytes` is lower (bytes) → `BODY_TOO_LARGE`
+   * @limit Messages: size of a scheduled message (bytes) → `BODY_TOO_LARGE`
    */
   bodyBytes: 65_536,
-  /** @limit Messages: how far ahead an item can be scheduled (ms) → `BAD_REQUEST` */
+  /** @limit Messages: how far ahead a message can be scheduled (ms) → `BAD_REQUEST` */
   aheadMs: 366 * 86_400_000,
   /**
    * A message fails if it cannot be sent within this long after its scheduled time.
-   * @limit Messages: how late a scheduled message may be sent (ms) → the message fails with
-   * `SCHEDULE_MISSED`
+   * @limit Messages: how late a scheduled message may be sent (ms) → the message fails
    */
   lateMs: 86_400_000,
   /** How long a finished item's result is kept. */

@@ -97,18 +97,18 @@ export function configurationPage(): string {
 const pageHead = `# Configuration
 
 One YAML file describes the whole cluster, and every node reads the same file. \`ringset config check FILE\` checks a file,
-and \`ringset config explain [FIELD]\` prints these descriptions. An invalid file is rejected with file, line, field and
+and \`ringset config explain [FIELD]\` also explains the trade-off of each value. An invalid file is rejected with file, line, field and
 rule. Unknown fields are errors. Durations and sizes may have [units](../operate/settings.md#units), such as \`90d\` or \`16MiB\`. Fields that are marked *live* can be [changed for the whole cluster](../operate/settings.md) without a restart. This page is generated from the schema (\`ringset config explain --markdown\`).
 `
 
-const tableHead = `| field | meaning | unit | default | allowed | trade-off |
-|---|---|---|---|---|---|`
+const tableHead = `| field | meaning | unit | default | allowed |
+|---|---|---|---|---|`
 
 function row(doc: FieldDoc): string {
   const absent = doc.optional ? 'none' : 'required'
   const initial = doc.initial === undefined ? absent : `\`${doc.initial}\``
   const name = `\`${doc.field}\`${doc.settable ? ' *live*' : ''}`
-  const cells = [name, doc.about, doc.unit, initial, doc.allowed, doc.tradeOff]
+  const cells = [name, doc.about, doc.unit, initial, doc.allowed]
   return `| ${cells.join(' | ')} |`
 }
 

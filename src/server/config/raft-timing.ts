@@ -11,7 +11,7 @@ const checkQuorumFactor = 1.4
 const recampaignMinMs = 50
 /** Timeout for a planned leadership transfer. */
 const transferMs = 500
-/** Limits on a leader; see docs/reference/limits.md. */
+/** Limits on a leader. */
 const maxInflightMessages = 256
 /**
  * Total size of unanswered appends to one follower. At the limit: the leader waits for a response.

@@ -49,7 +49,7 @@ function readLimits(): MemoryLimits {
   return { memoryBytes: readHost().memoryBytes, heapBytes: getHeapStatistics().heap_size_limit }
 }
 
-/** Divides the memory for caches: see docs/reference/limits.md. */
+/** Divides the memory for caches: see docs/operate/performance.md. */
 export function shareMemory(
   config: ClusterConfig,
   node: NodeConfig,

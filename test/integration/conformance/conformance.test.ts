@@ -25,7 +25,7 @@ const adapters = [
 ]
 
 /** The suite takes its expectations from the table in the documentation. */
-const [[, ...columns] = [], , ...rows] = readText('docs/build/guarantees.md')
+const [[, ...columns] = [], , ...rows] = readText('docs/guarantees.md')
   .split('\n## Outcomes\n')[1]!
   .split('\n## ')[0]!
   .split('\n')

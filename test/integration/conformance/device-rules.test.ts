@@ -1,4 +1,4 @@
-/* The rules of "What a device keeps" in docs/build/guarantees.md, for each kind of store. */
+/* The rules of "What a device keeps" in docs/guarantees.md, for each kind of store. */
 import { cpSync, mkdtempSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { p2pSession } from '@ringset/protocol/session.ts'

@@ -12,7 +12,7 @@ export interface Play {
 }
 
 export interface Scenario {
-  /** The first cell of its row in docs/build/guarantees.md. */
+  /** The first cell of its row in docs/guarantees.md. */
   readonly name: string
   readonly layout: Layout
   /** The uid prefix. */

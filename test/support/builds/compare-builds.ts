@@ -3,7 +3,7 @@
  *
  *     node --import tsx test/support/builds/compare-builds.ts ../ringset-2.1.0 . --only sets,idle
  *
- * See docs/reference/measurements.md. It needs Linux, and the ports of `npm start`.
+ * See docs/operate/performance.md#capacity. It needs Linux, and the ports of `npm start`.
  */
 
 import { resolve } from 'node:path'

@@ -8,7 +8,6 @@ import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
 import { parseWithLongNumbers } from '@ringset/base/parse-json.ts'
 import { type Entry, open, type ZipFile } from 'yauzl'
 
-/** See docs/reference/limits.md. */
 export const zipLimits = {
   /** @limit Import: files in an archive → `EXPORT_INVALID` */
   entries: 500_000,

@@ -40,7 +40,7 @@ export const ageMaxMs = 26 * 3_600_000
 /** Ranks the locations. A folder ranks below a bucket, as a plan cannot tell if it is mounted. */
 const strengths = { none: 0, machine: 1, folder: 2, remote: 3 }
 const placeRemedy =
-  'set `backup.to` to an S3 bucket or a network folder; see docs/operate/guarantees.md#backups'
+  'set `backup.to` to an S3 bucket or a network folder; see docs/operate/backup.md#backup-health'
 
 export function backupPlaceOf({ backup, nodes, entry }: ClusterConfig): BackupPlace {
   const { to, isOffMachine } = backup

@@ -137,7 +137,7 @@ export function replaceAdvice(hosts: readonly string[]): string {
 export const startOrReplace = (hosts: readonly string[]): string =>
   `start the nodes on ${hosts.join(', ')}; ${replaceAdvice(hosts)}`
 
-const spreadRemedy = 'run `ringset deploy machine rebalance`; see docs/operate/guarantees.md'
+const spreadRemedy = 'run `ringset deploy machine rebalance`; see docs/guarantees.md#deployments'
 
 /** Each Raft group must keep its quorum through any failure that the topology could tolerate. */
 export function judgeMessages({ machines, groups }: MessageFacts): Judgement[] {

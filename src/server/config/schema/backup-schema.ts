@@ -26,7 +26,7 @@ export const backup = z.strictObject({
   }),
   isOffMachine: yesOrNo(false, {
     about:
-      'Declares that the repository survives the loss of all machines, when ringset [cannot detect this](../operate/guarantees.md#backups): because it is on a separate volume, or because you copy it elsewhere.',
+      'Declares that the repository survives the loss of all machines, when ringset [cannot detect this](../operate/backup.md#backup-health): because it is on a separate volume, or because you copy it elsewhere.',
     tradeOff: '`ringset doctor` no longer warns, but cannot verify the claim.'
   }),
   region: text('us-east-1', 64, {

@@ -98,7 +98,7 @@ export const cluster = z.strictObject({
   }),
   rebalanceConnections: yesOrNo(true, {
     about:
-      'Whether gateways [move connections](../operate/failover.md#connections-return-to-balance) to even out their load after a restart, a failure or a new gateway.',
+      'Whether gateways [move connections](../operate/operations.md#connections-return-to-balance) to even out their load after a restart, a failure or a new gateway.',
     tradeOff:
       'Each moved client reconnects once. Without it, a restarted gateway gets only new clients.',
     isSettable: true

@@ -225,7 +225,7 @@ export const storage = z.strictObject({
   cacheBytes: bytes({
     range: { initial: 0, min: 0, max: cacheBytesMax },
     about:
-      "Memory that a node uses for caches and write buffers, at least 8 MiB. The node's routers share this memory. With 0, the size is derived from the memory of the machine or container: see [memory](limits.md#memory).",
+      "Memory that a node uses for caches and write buffers, at least 8 MiB. The node's routers share this memory. With 0, the size is derived from the memory of the machine or container: see [memory](../operate/performance.md#memory).",
     tradeOff:
       'A higher value keeps more active conversations in memory, about 300 per MiB, but lengthens garbage collection.'
   }).refine(sizeBytes => sizeBytes === 0 || sizeBytes >= 8 * mib, 'must be 0, or at least 8 MiB'),

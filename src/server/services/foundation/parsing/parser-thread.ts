@@ -11,7 +11,6 @@ import type { ParseAnswer, ParserTable } from './serve-parsers.ts'
 /** The bundled parser file of each feature, keyed by feature name. Defined at build time. */
 declare const PARSER_FILES: Readonly<Record<string, string>> | undefined
 
-/** See docs/reference/limits.md. */
 export const parsingLimits = {
   /** Parsing time per page or post. At the limit: `BAD_REQUEST`. */
   timeoutMs: 2_000,
