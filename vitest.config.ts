@@ -51,23 +51,34 @@ const isQuick = Boolean(process.env.RINGSET_QUICK)
 const slowFiles = ['**/*.slow.test.ts']
 const exclude = [...defaultExclude, featureIntegration, ...(isQuick ? slowFiles : [])]
 
-/**
- * These tests only compute, so they may run at any speed. `.ci/run` gives them the CPU time in
- * which the integration tests wait: RINGSET_PURE is `none` in its first run, and `only` in that
- * one.
- */
-const pureFiles = [
-  'src/{arbiter,logic,protocol,route-client,router,routing-table,transfer}/**/*.test.ts',
-  'src/raft/{,lineage/,replica/,testing/}*.test.ts',
-  'test/scenario/**/*.test.ts'
+const nodeFolders = [
+  '{src,cmd}/**/',
+  'test/{cluster,compare,contract,mutants,scenario,support,tidy}/**/'
 ]
-const pureOptions: Record<string, Options> = {
-  none: { exclude: [...exclude, ...pureFiles] },
-  only: { include: pureFiles, maxWorkers: 2, testTimeout: 1_200_000, hookTimeout: 1_200_000 }
+/** These tests only compute, so they may run at any speed. */
+const pureFolders = [
+  'src/{arbiter,logic,protocol,route-client,router,routing-table,transfer}/**/',
+  'src/raft/{,comparison/,lineage/,replica/,testing/}',
+  'test/scenario/**/'
+]
+const slowIn = (folders: string[]): string[] => folders.map(folder => `${folder}*.slow.test.ts`)
+
+/**
+ * After `npm test`, `.ci/run` runs the slow files in two parts, which RINGSET_SLOW selects. The
+ * pure ones get the CPU time in which the integration tests wait.
+ */
+const slowParts: Record<string, Options> = {
+  timed: { include: slowIn(nodeFolders), exclude: [...exclude, ...slowIn(pureFolders)] },
+  pure: {
+    include: slowIn(pureFolders),
+    maxWorkers: 2,
+    testTimeout: 1_200_000,
+    hookTimeout: 1_200_000
+  }
 }
 
 /** test/long/run.ts records the gate's durations. Those in idle CPU time would mean nothing. */
-const recordsDurations = !isLongRun && !isAsRoot && process.env.RINGSET_PURE !== 'only'
+const recordsDurations = !isLongRun && !isAsRoot && process.env.RINGSET_SLOW !== 'pure'
 
 function project(name: string, options: Options): TestProjectInlineConfiguration {
   const include = [`test/${name}/**/*.test.ts`]
@@ -80,13 +91,10 @@ function project(name: string, options: Options): TestProjectInlineConfiguration
  */
 function nodeOnlyProject(): TestProjectInlineConfiguration {
   return project('node', {
-    include: [
-      '{src,cmd}/**/*.test.ts',
-      'test/{cluster,compare,contract,mutants,scenario,support,tidy}/**/*.test.ts'
-    ],
+    include: nodeFolders.map(folder => `${folder}*.test.ts`),
     setupFiles: [...setupFiles, 'test/support/cheap-scrypt.ts'],
     ...(isLongRun ? { testTimeout: 1_200_000 } : {}),
-    ...pureOptions[process.env.RINGSET_PURE ?? '']
+    ...slowParts[process.env.RINGSET_SLOW ?? '']
   })
 }
 
