@@ -1,7 +1,6 @@
 import { join } from 'node:path'
 import { Prng } from '@ringset/base/prng.ts'
 import type { ReplicaStore } from '@ringset/raft'
-import { Level as Binding } from 'level'
 import { afterAll, describe, expect, it, vi } from 'vitest'
 import type { RowPage } from '../../src/raft/replica/store.ts'
 import { RaftGroupKeys } from '../../src/raft/storage/keys.ts'
@@ -83,14 +82,10 @@ describe.each([
     const first = await database.group('set')
     await runAsync(done => first.write({ membership: members, sync: true }, () => done(true)))
     await database.close()
-    const options = { keyEncoding: 'buffer', valueEncoding: 'buffer', compression: false }
-    const earlier = new Binding(levelDirectory, {
-      ...options,
-      maxFileSize: 1 << 20
-    }) as unknown as Level
+    const earlier = createLevel(levelDirectory, { maxFileSize: 1 << 20 } as object)
     await earlier.open()
     await writeAll(earlier, names, old)
-    earlier.iterator()
+    ;(earlier as unknown as { snapshot(): void }).snapshot()
     await writeAll(earlier, names, value)
     await earlier.close()
     const splitKeys = await splitKeysIn(levelDirectory)
@@ -117,8 +112,10 @@ describe.each([
 })
 
 it('the store uses no read that holds a LevelDB snapshot', async () => {
+  const level = createLevel(folder.sub())
+  await level.close()
   const holders = ['_get', '_getMany', '_has', '_hasMany'].map(name =>
-    vi.spyOn(Binding.prototype as never as Record<string, () => void>, name)
+    vi.spyOn(Object.getPrototypeOf(level) as Record<string, () => void>, name)
   )
   const database = await openAt(folder.sub())
   const store = await database.group('set')
@@ -127,4 +124,5 @@ it('the store uses no read that holds a LevelDB snapshot', async () => {
   expect(String(await runAsync(done => store.readStates(['row'], done)))).toBe('value')
   await database.close()
   for (const holder of holders) expect(holder).not.toHaveBeenCalled()
+  vi.restoreAllMocks()
 })

@@ -301,3 +301,19 @@ it('a block holds if the set of the blocked user goes back, and nothing newer su
   const { messages } = await site.api.listMessages({ uid, to: from })
   expect(messages.map(({ text }) => text).filter(Boolean)).toEqual(['welcome'])
 })
+
+it('a restore recalls a message whose edit it lacks, and keeps one whose edit it has', async () => {
+  const former = await Site.start()
+  const pair = { from: 'ann', to: 'bob' }
+  const kept = await former.api.sendMessage({ ...pair, text: 'first draft' })
+  const lost = await former.api.sendMessage({ ...pair, text: 'first secret' })
+  await former.api.editMessage({ ...pair, msgid: kept.msgid, text: 'final' })
+  await former.api.editMessage({ ...pair, msgid: lost.msgid, text: 'second secret' })
+  const backup = await former.backUp()
+  await former.api.editMessage({ ...pair, msgid: lost.msgid, text: 'harmless' })
+  await former.test.killAll()
+  const [site, plan] = await former.restore(backup, { newer: [former.directory] })
+  expect(Object.keys(plan.deletions)).toEqual(['edited messages'])
+  const history = JSON.stringify(await site.api.listMessages({ uid: 'bob', to: 'ann' }))
+  expect([history.includes('final'), history.includes('secret')]).toEqual([true, false])
+})
