@@ -3,6 +3,7 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
+import { healthOf } from '@ringset/server/services/health/health.ts'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { TestCluster } from '../support/test-cluster.ts'
 import { blocks, readText } from '../tidy/files.ts'
@@ -110,7 +111,7 @@ it('they have correct types', async () => {
   expect(stdout).toBe('')
 })
 
-it("the README's program prints its results and ends", async () => {
+it("the README's program prints its results, ends, and leaves no warning", async () => {
   const program = blocks(readText('README.md'), 'ts')[0]!
     .replace('http://127.0.0.1:7080', entry)
     // The tour kills the first node.
@@ -121,6 +122,10 @@ it("the README's program prints its results and ends", async () => {
   const words = ['--input-type=module', '-e', program]
   const { stdout } = await run(process.execPath, words, { cwd: root, timeout: 30_000 })
   expect(stdout).toMatch(/^sent 1$.*msgid: 1,.*set: 's[12]'/ms)
+  const findings = async () => healthOf(await test.cluster.control.sample()).findings
+  await expect
+    .poll(async () => (await findings()).filter(({ text }) => /orders/.test(text)))
+    .toEqual([])
 })
 
 it('the first program is plain JavaScript', async () => {

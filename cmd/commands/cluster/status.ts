@@ -39,7 +39,8 @@ export async function loadStatus(): Promise<(command: Command) => void> {
 
 async function status(options: ClusterOptions): Promise<void> {
   const folder = dataFolder(options.data)
-  const faultsHere = (ids?: string[]) => (options.connect ? [] : machineFaults(folder, ids))
+  const faultsHere = (sample?: ClusterSample) =>
+    options.connect ? [] : machineFaults(folder, sample)
   const sample = await withControl(options, settledSample).catch(error => {
     const [fault] = faultsHere()
     if (fault === undefined || !(error instanceof RingsetError)) throw error
@@ -47,7 +48,7 @@ async function status(options: ClusterOptions): Promise<void> {
     throw new RingsetError(error.code, `${error.message}: ${fault.text}`, facts, error)
   })
   const probed = [
-    ...faultsHere(sample.nodes.flatMap(({ id, status, fault }) => (status || fault ? [] : id))),
+    ...faultsHere(sample),
     ...(await publicReach(sample)),
     ...deploymentChecks(folder, sample)
   ]

@@ -133,21 +133,17 @@ async function runChecks(options: DoctorOptions): Promise<Finding[]> {
   findings.push(...secretFiles(secrets), ...locks(folder), ...drills(folder))
   if (config === undefined) return findings
   const { living, findings: started } = processes(dataDirectory)
-  findings.push(
-    ...machineFaults(
-      folder,
-      config.nodes.map(({ id }) => id)
-    )
-  )
   findings.push(...forgottenNodes(folder, config), ...clientFiles(config), ...started)
   findings.push(...copiedFolders(folder, config), ...missingSigningKeys(secrets, config.backup))
   const control = controlOf(config, credential)
   const stopped = () => stoppedHere(folder, config, options.runScript)
   if (control === undefined) {
+    findings.push(...machineFaults(folder))
     return [...findings, ...(await ports(config.nodes, new Set(), living)), ...(await stopped())]
   }
   return withCluster(control, async sample => [
     ...findings,
+    ...machineFaults(folder, sample),
     ...(await ports(
       config.nodes.filter(node => !movedTo(node, sample)),
       answering(sample),

@@ -8,6 +8,7 @@ import { diskFaultAt, nearestExisting } from '@ringset/server/config/guarantees/
 import { isLocalOnly } from '@ringset/server/config/node-ports.ts'
 import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import { textOf } from '@ringset/server/config/text-of.ts'
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import type { Finding } from '@ringset/server/services/health/finding.ts'
 import { healthOf } from '@ringset/server/services/health/health.ts'
 import { machineChecks } from '@ringset/server/services/health/machine-checks.ts'
@@ -167,9 +168,10 @@ function freeBytesAt(path: string): number {
  * What this machine knows about nodes that cannot report for themselves. Each node's folder may be
  * on a disk of its own.
  */
-export function machineFaults(folder: DataFolder, ids?: readonly string[]): Finding[] {
+export function machineFaults(folder: DataFolder, sample?: ClusterSample): Finding[] {
   const here = existsSync(folder.nodesFolder) ? readdirSync(folder.nodesFolder) : []
-  const nodes = here.filter(id => ids?.includes(id) ?? true)
+  const silent = sample?.nodes.flatMap(({ id, status, fault }) => (status || fault ? [] : id))
+  const nodes = here.filter(id => silent?.includes(id) ?? true)
   const faults = nodes.flatMap(id => {
     const lacksDescriptors = logTail(id, folder).at(-1)?.startsWith('error NO_DESCRIPTORS')
     const fault = diskFaultAt(folder.nodeFolder(id)) ?? (lacksDescriptors && 'DescriptorsExhausted')

@@ -65,10 +65,10 @@ const roleNeeds: Readonly<Record<RoleConfig['role'], (scene: Scene) => Need[]>> 
     })),
   transfer: ({ sample, status }) =>
     livingSets(status).flatMap(({ id, transfers }) => {
-      const listed = sample.table?.sets.find(set => set.id === id)?.transfers ?? []
+      const isUp = isUpInTable(sample, id, 'transfers')
       const gateways = transfers.map(({ id, node, state, addresses }) => ({
         node,
-        isFit: state === 'up' && listed.some(entry => entry.id === id && entry.state === 'up'),
+        isFit: state === 'up' && isUp(id),
         schemes: addresses.map(schemeOf)
       }))
       const common = { group: id, code: 'LAST_TRANSFER' } as const
@@ -84,11 +84,14 @@ const roleNeeds: Readonly<Record<RoleConfig['role'], (scene: Scene) => Need[]>> 
         ...perProtocol.filter(({ providers }) => providers.length < gateways.length)
       ]
     }),
-  logic: ({ status }) =>
+  logic: ({ sample, status }) =>
     livingSets(status).map(({ id, logics }) => ({
       group: id,
       name: 'logic',
-      providers: logics.map(({ node, downInTable }) => ({ node, isFit: !downInTable })),
+      providers: logics.map(logic => ({
+        node: logic.node,
+        isFit: isUpInTable(sample, id, 'logics')(logic.id)
+      })),
       effect: 'its users cannot send or read messages',
       code: 'LAST_TRANSFER'
     })),
@@ -111,6 +114,12 @@ const roleNeeds: Readonly<Record<RoleConfig['role'], (scene: Scene) => Need[]>> 
 /** The needs of all roles in a cluster. */
 export function needsOf(scene: Scene): Need[] {
   return Object.values(roleNeeds).flatMap(declare => declare(scene))
+}
+
+/** Other nodes send work only to the processes that the routing table lists as up. */
+function isUpInTable({ table }: ClusterSample, set: string, role: 'transfers' | 'logics') {
+  const listed = table?.sets.find(({ id }) => id === set)?.[role] ?? []
+  return (process: string) => listed.some(({ id, state }) => id === process && state === 'up')
 }
 
 function majorityOf(raft: RaftGroupView, behindMax: number, suspects: readonly string[]) {
