@@ -1,7 +1,7 @@
 import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import { parseConfig } from '@ringset/server/config/config.ts'
 import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
-import { stopFault } from '@ringset/server/services/health/stop-safety.ts'
+import { interruptionsOf, stopFault } from '@ringset/server/services/health/stop-safety.ts'
 import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { describe, expect, it } from 'vitest'
 import { nextNode, wholenessFault } from './fitness.ts'
@@ -172,6 +172,12 @@ it.each([
   }
   expect(stopFault(sample, ['n3'])?.code).toBe(code)
   expect(stopFault(sample, ['n2'])).toBeUndefined()
+})
+
+it('a gateway whose drain has just ended allows another drain, but no stop yet', () => {
+  const sample = sampleOf({ transfers: ['up', 'draining', 'down'] })
+  expect(interruptionsOf(sample, ['n1'], { isDrain: true })).toEqual([])
+  expect(interruptionsOf(sample, ['n1'])).toMatchObject([{ unavailable: ['n2', 'g'] }])
 })
 
 describe('the order of a rolling restart', () => {

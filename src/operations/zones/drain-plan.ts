@@ -45,7 +45,7 @@ export function planDrain(
   const nodes = nodesOf(sample, zone)
   const status = clusterStatus(sample)
   const remains: Remains = id => !nodes.includes(id) && !isDrained(sample.table, id)
-  const interruptions = interruptionsOf(sample, nodes, { withoutDrained: true, isSuspect: true })
+  const interruptions = interruptionsOf(sample, nodes, { withoutDrained: true, isDrain: true })
   const obstacles = [
     ...interruptions.map(({ text }) => text),
     ...livingSets(status).flatMap(set => connectionBlocker(sample, set, remains)),

@@ -47,6 +47,8 @@ interface Scene {
   readonly status: ClusterStatus
   /** Nodes that may be faulty, so that their reports about other replicas mean nothing. */
   readonly suspects: readonly string[]
+  /** Whether a gateway counts as soon as it accepts clients again, before the table says so. */
+  readonly trustsGateways: boolean
 }
 
 const roleNeeds: Readonly<Record<RoleConfig['role'], (scene: Scene) => Need[]>> = {
@@ -63,12 +65,12 @@ const roleNeeds: Readonly<Record<RoleConfig['role'], (scene: Scene) => Need[]>> 
       group: id,
       effect: 'its users cannot send or read messages'
     })),
-  transfer: ({ sample, status }) =>
+  transfer: ({ sample, status, trustsGateways }) =>
     livingSets(status).flatMap(({ id, transfers }) => {
       const isUp = isUpInTable(sample, id, 'transfers')
-      const gateways = transfers.map(({ id, node, state, addresses }) => ({
+      const gateways = transfers.map(({ id, node, state, addresses, downInTable }) => ({
         node,
-        isFit: state === 'up' && isUp(id),
+        isFit: state === 'up' && (trustsGateways ? !downInTable : isUp(id)),
         schemes: addresses.map(schemeOf)
       }))
       const common = { group: id, code: 'LAST_TRANSFER' } as const

@@ -21,8 +21,11 @@ export interface StopScope {
   readonly mayPause?: boolean | undefined
   /** Counts drained nodes as stopped, because their operators may stop them at any moment. */
   readonly withoutDrained?: boolean | undefined
-  /** Ignores what these nodes report about other replicas, because they may be the faulty ones. */
-  readonly isSuspect?: boolean | undefined
+  /**
+   * Judges a drain. The nodes may be faulty, so their reports about other replicas are ignored.
+   * They keep serving until others take over, so those need not be in the routing table yet.
+   */
+  readonly isDrain?: boolean | undefined
 }
 
 /** A service that stops working without the nodes. */
@@ -97,8 +100,9 @@ export function stopFault(
 }
 
 function needsServedBy(sample: ClusterSample, ids: readonly string[], scope: StopScope): Need[] {
-  const suspects = scope.isSuspect ? ids : []
-  return needsOf({ sample, status: clusterStatus(sample), suspects }).filter(
+  const { isDrain = false } = scope
+  const status = clusterStatus(sample)
+  return needsOf({ sample, status, suspects: isDrain ? ids : [], trustsGateways: isDrain }).filter(
     ({ group, providers }) =>
       !(scope.withoutArbiters && group === 'arbiter') &&
       providers.some(({ node }) => ids.includes(node))
