@@ -19,7 +19,7 @@ import type { BackendCallOptions } from './call.ts'
 const deadlineMs = 10_000
 const refusals = ['NO_LEADER', 'OVERLOADED', 'SLOT_SEALED', 'PROPOSAL_DROPPED'] as const
 /**
- * `frozen` routers read requests later, `silent` ones drop them, and `mute` ones drop the responses.
+ * `frozen` routers read requests later, `silent` ones drop them, and `mute` ones drop responses.
  * `full` links accept only a few requests.
  */
 const states = ['serving', 'off', 'frozen', 'silent', 'mute', 'full', ...refusals] as const
