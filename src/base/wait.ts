@@ -1,6 +1,6 @@
 /*
- * Helpers for waiting in real time. For retries use `p-retry`, and for batches `p-map`. Roles use
- * ticks instead.
+ * Helpers for waiting in real time. For retries use `p-retry`, except in the size-limited browser
+ * client, and for batches `p-map`. Roles use ticks instead.
  */
 
 import type { Background, WorkKind } from './collections/turn-budget.ts'

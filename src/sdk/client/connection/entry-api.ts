@@ -4,7 +4,6 @@ import { parseJson } from '@ringset/base/parse-json.ts'
 import { pause, signalWithTimeout } from '@ringset/base/wait.ts'
 import { isBusyStatus, retryAfterMsOf } from '@ringset/net/retry-after.ts'
 import { isUid } from '@ringset/protocol/session.ts'
-import pRetry, { AbortError } from 'p-retry'
 import type { Fetch, HttpMethod, HttpSender, RequestOptions } from '../api.ts'
 import { aborted } from '../client-ended.ts'
 import { busyDelayMs } from './busy-server.ts'
@@ -168,9 +167,7 @@ export class EntryApi {
     isValid?: (answer: Fields) => boolean
   ): Promise<T> {
     const { idempotent = method !== 'POST' && method !== 'PATCH' } = options
-    const isOfEntry = ({ code, facts }: RingsetError): boolean =>
-      code === 'NO_ENTRY_POINT' || facts.status === 503
-    const attempt = async (): Promise<T> => {
+    for (let attempts = 1; ; attempts++) {
       const position = this.#position
       const url = `${this.url}/v1/${path}${queryOf(options)}`
       const leave = (): void => {
@@ -184,20 +181,15 @@ export class EntryApi {
         return answer
       } catch (thrown) {
         const error = thrown as RingsetError
-        if (!isOfEntry(error)) throw error
-        leave()
-        if (idempotent || !mayHaveArrived(error)) throw error
-        throw new AbortError(new RingsetError('TIMEOUT', error.message, error.facts, error))
+        const isOfEntry = error.code === 'NO_ENTRY_POINT' || error.facts?.status === 503
+        if (isOfEntry) leave()
+        if (isOfEntry && !idempotent && mayHaveArrived(error))
+          throw new RingsetError('TIMEOUT', error.message, error.facts, error)
+        const extra = attempts - this.#urls.length
+        const isIsolated = error.facts?.reason === 'isolated' && !options.send
+        if (extra < 0 ? !isOfEntry : !isIsolated || extra >= isolatedRetries) throw error
       }
     }
-    return await pRetry(attempt, {
-      retries: this.#urls.length - 1 + isolatedRetries,
-      minTimeout: 0,
-      shouldRetry: ({ error, attemptNumber }) =>
-        attemptNumber < this.#urls.length
-          ? isOfEntry(error as RingsetError)
-          : (error as RingsetError).facts?.reason === 'isolated' && !options.send
-    })
   }
 
   #post(path: string, fields: object, timeoutMs = signInTimeoutMs): Promise<SignedIn> {

@@ -12,7 +12,6 @@ import {
 } from '@ringset/protocol/content/attachments.ts'
 import type { Attachment } from '@ringset/protocol/content/content-types.ts'
 import { fileLimits, isFileId } from '@ringset/protocol/files.ts'
-import pRetry, { AbortError } from 'p-retry'
 import type { BasicClient, Fetch, HttpSender } from '../api.ts'
 import { callOptions, sessionOf } from '../client-arguments.ts'
 import type { CallOptions, ConversationId } from '../message-api.ts'
@@ -286,30 +285,36 @@ async function fetchFile(
   if (status === 429) {
     const error = new RingsetError('RATE_LIMITED', 'too many downloads', { retryAfterMs })
     // The requested delay may be a minute. If it is long, let the caller decide whether to retry.
-    throw retryAfterMs > retryDelaysMs.at(-1)! ? new AbortError(error) : error
+    if (retryAfterMs > retryDelaysMs.at(-1)!) leftToCaller.add(error)
+    throw error
   }
   if (status === 404) throw new RingsetError('FILE_NOT_FOUND', undefined, { status })
   const retry = temporaryStatuses.includes(status) && { retryAfterMs }
   throw new RingsetError('FILE_STORE_FAILED', undefined, { status, ...retry })
 }
 
-function isTemporary({ code, facts }: RingsetError): boolean {
+/** Temporary errors that are not retried automatically. */
+const leftToCaller = new WeakSet<RingsetError>()
+
+function isTemporary(error: RingsetError): boolean {
+  if (leftToCaller.has(error)) return false
+  const { code, facts } = error
   return Number(facts?.retryAfterMs ?? 0) > 0 || temporary.includes(code)
 }
 
 /** Runs `attempt` with retries. If `signal` aborts, the attempt itself must throw a coded error. */
-function repeated<T>(signal: AbortSignal, attempt: () => Promise<T>): Promise<T> {
-  return pRetry(attempt, {
-    retries: retryDelaysMs.length,
-    minTimeout: 0,
-    shouldRetry: async ({ error, retriesConsumed }) => {
+async function repeated<T>(signal: AbortSignal, attempt: () => Promise<T>): Promise<T> {
+  for (const delayMs of retryDelaysMs) {
+    try {
+      return await attempt()
+    } catch (error) {
       const failure = error as RingsetError
-      if (signal.aborted || !isTemporary(failure)) return false
+      if (signal.aborted || !isTemporary(failure)) throw error
       const askedMs = Math.min(Number(failure.facts?.retryAfterMs ?? 0), askedDelayMaxMs)
-      await pause(Math.max(retryDelaysMs[retriesConsumed]!, askedMs), signal)
-      return true
+      await pause(Math.max(delayMs, askedMs), signal)
     }
-  })
+  }
+  return await attempt()
 }
 
 /** Truncates a file name from the front, to preserve the extension. */
