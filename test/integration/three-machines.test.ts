@@ -107,7 +107,11 @@ echo '== Failures that only users would notice'
 fails() { ringset "\${@:2}" --json >failed.json && exit 1; grep -o "$1" failed.json; }
 ssh a.example.com systemctl stop ringset-proxy
 fails 'Some users cannot connect' status
-ssh a.example.com 'systemctl start ringset-proxy; chmod 0 /var/lib/ringset/repository
+proxy_alert() { ssh b.example.com curl -s http://127.0.0.1:7041/metrics | grep 'code="ProxyDown",severity="critical",subject="m1"'; }
+until proxy_alert; do sleep 1; done
+ssh a.example.com systemctl start ringset-proxy
+while proxy_alert; do sleep 1; done
+ssh a.example.com 'chmod 0 /var/lib/ringset/repository
   systemctl start ringset-backup; chmod 700 /var/lib/ringset/repository'
 fails 'the last backup failed' status
 ssh a.example.com 'ringset backup run >/dev/null && ringset backup list && ringset status'
