@@ -98,26 +98,26 @@ export class ByteWriter {
   }
 
   u8(value: number): void {
-    if ((value & 0xff) !== value) throw doesNotFit(value)
-    if (this.#length >= this.#target.length) this.#grow(1)
-    this.#target[this.#length++] = value
+    atMost(value, 0xff)
+    const at = this.claim(1)
+    this.#target[at] = value
   }
 
   u16(value: number): void {
-    if ((value & 0xffff) !== value) throw doesNotFit(value)
+    atMost(value, 0xffff)
     const at = this.claim(2)
     putU16(this.#target, at, value)
   }
 
   u32(value: number): void {
-    if (value >>> 0 !== value) throw doesNotFit(value)
+    atMost(value, 0xffff_ffff)
     const at = this.claim(4)
     putU32(this.#target, at, value)
   }
 
   /** 48-bit unsigned integer. */
   u48(value: number): void {
-    if (!Number.isInteger(value) || value < 0 || value >= 2 ** 48) throw doesNotFit(value)
+    atMost(value, 2 ** 48 - 1)
     const at = this.claim(6)
     putU48(this.#target, at, value)
   }
@@ -138,9 +138,8 @@ export class ByteWriter {
 
   /** Writes bytes without a length prefix. */
   raw(bytes: Uint8Array): void {
-    if (this.#length + bytes.length > this.#target.length) this.#grow(bytes.length)
-    this.#target.set(bytes, this.#length)
-    this.#length += bytes.length
+    const at = this.claim(bytes.length)
+    this.#target.set(bytes, at)
   }
 
   /** Writes a varint length, followed by the bytes. */
@@ -151,8 +150,7 @@ export class ByteWriter {
 
   /** Starts a length-prefixed section. Pass the result to `endSized`. */
   beginSized(): number {
-    if (this.#length >= this.#target.length) this.#grow(1)
-    return this.#length++
+    return this.claim(1)
   }
 
   endSized(start: number): void {
@@ -250,8 +248,7 @@ export class ByteReader {
   }
 
   u8(): number {
-    if (this.#position >= this.#end) throw pastEnd()
-    return this.#buffer[this.#position++]!
+    return this.#buffer[this.skip(1)]!
   }
 
   u16(): number {
@@ -300,9 +297,7 @@ export class ByteReader {
 
   /** Skips a varint length and that many bytes. */
   skipSized(): void {
-    const length = this.varint()
-    if (length > this.#end - this.#position) throw pastEnd()
-    this.#position += length
+    this.skip(this.varint())
   }
 
   /** A view of the next bytes; copy it before storing it. */
@@ -325,14 +320,7 @@ export class ByteReader {
    * @param limitBytes the maximum length. A longer value throws BAD_PACKET.
    */
   bytes(limitBytes: number): Buffer {
-    const length = this.varint()
-    if (length > limitBytes) {
-      throw new RingsetError('BAD_PACKET', 'a byte field exceeds its size limit', {
-        length,
-        limitBytes
-      })
-    }
-    return this.raw(length)
+    return this.raw(this.#length(limitBytes))
   }
 
   /**
@@ -341,16 +329,8 @@ export class ByteReader {
    * @param limitBytes the maximum length. A longer value throws BAD_PACKET.
    */
   string(limitBytes: number): string {
-    const length = this.varint()
-    if (length > limitBytes) {
-      throw new RingsetError('BAD_PACKET', 'a string exceeds its size limit', {
-        length,
-        limitBytes
-      })
-    }
-    const at = this.#position
-    if (length > this.#end - at) throw pastEnd()
-    this.#position = at + length
+    const length = this.#length(limitBytes)
+    const at = this.skip(length)
     const short = shortTextIn(this.#buffer, at, at + length)
     if (short !== undefined) return short
     const text = platformBytes.decode(this.#buffer, at, at + length)
@@ -361,6 +341,12 @@ export class ByteReader {
     return text
   }
 
+  #length(limitBytes: number): number {
+    const length = this.varint()
+    if (length <= limitBytes) return length
+    throw new RingsetError('BAD_PACKET', 'a field exceeds its limit', { length, limitBytes })
+  }
+
   /** Throws if bytes are left over. */
   end(): void {
     if (this.#position !== this.#end)
@@ -368,8 +354,10 @@ export class ByteReader {
   }
 }
 
-function doesNotFit(value: number): RingsetError {
-  return new RingsetError('BAD_PACKET', 'a number does not fit its field', { value })
+/** Returns `value`. Throws BAD_PACKET unless it is a whole number from 0 to `limit`. */
+export function atMost(value: number, limit: number): number {
+  if (Number.isInteger(value) && value >= 0 && value <= limit) return value
+  throw new RingsetError('BAD_PACKET', 'a number exceeds its limit')
 }
 
 function pastEnd(): RingsetError {

@@ -1,4 +1,4 @@
-import type { ByteReader, ByteWriter } from './bytes.ts'
+import { atMost, type ByteReader, type ByteWriter } from './bytes.ts'
 import { assert, RingsetError } from './errors.ts'
 
 export interface Codec<T> {
@@ -57,11 +57,7 @@ export function uintTo(limit: number): Field<number> {
   return {
     ...uint(),
     type: `uint ≤ ${limit}`,
-    read: r => {
-      const value = r.varint()
-      if (value > limit) throw new RingsetError('BAD_PACKET', 'a number exceeds its limit')
-      return value
-    }
+    read: r => atMost(r.varint(), limit)
   }
 }
 
@@ -113,11 +109,7 @@ export function bool(): Field<boolean> {
     type: 'bool',
     parts: noParts,
     write: (w, v) => w.u8(v ? 1 : 0),
-    read: r => {
-      const value = r.u8()
-      if (value > 1) throw new RingsetError('BAD_PACKET', 'a boolean is neither 0 nor 1')
-      return value === 1
-    }
+    read: r => atMost(r.u8(), 1) === 1
   }
 }
 
@@ -175,7 +167,7 @@ export function oneOf<const T extends readonly string[]>(
  * written itself may omit the limit.
  */
 export function list<T>(item: Field<T>, limit = Number.MAX_SAFE_INTEGER): Field<T[]> {
-  assert(!item.openEnded, 'an item with added fields is a record')
+  assert(!item.openEnded, 'a nested structure with added fields is a record')
   return {
     minBytes: 1,
     type: `list ≤ ${limit} of ${item.type}`,
@@ -188,7 +180,7 @@ export function list<T>(item: Field<T>, limit = Number.MAX_SAFE_INTEGER): Field<
     read: r => {
       const count = r.varint()
       if (count > limit || count * item.minBytes > r.remaining) {
-        throw new RingsetError('BAD_PACKET', 'a list exceeds its length limit', { count, limit })
+        throw new RingsetError('BAD_PACKET', 'a list exceeds its limit', { count, limit })
       }
       if (count === 0) return []
       // Allocate the exact size: most lists are short, and `push` would reserve 17 elements.

@@ -173,12 +173,10 @@ const isSet = (name: string, value: unknown): boolean =>
 export function headerField(uidBytes: number): Field<MessageHeader | undefined> {
   const mentions = list(text(uidBytes), headerLimits.mentions)
   const numbers = { ordinalOffset: uint(), kind: u8(), target: uint() }
-  const shape = { ...numbers, mentions, ...rareFields }
   return {
+    ...struct({ ...numbers, mentions, ...rareFields }),
     minBytes: 1,
     type: 'messageHeader',
-    parts: struct(shape).parts,
-    of: { shape },
     write(writer, header) {
       if (header === undefined) {
         writer.u8(0)
