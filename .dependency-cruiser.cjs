@@ -4,17 +4,24 @@ const foldersIn = parent =>
   readdirSync(`${__dirname}/src/${parent}`, { withFileTypes: true })
     .filter(entry => entry.isDirectory())
     .map(({ name }) => `${parent}/${name}`)
-const foundation = foldersIn('server/services/foundation')
+const foundation = foldersIn('services/foundation')
 /** The services for users that every program has. Of the services, they import the foundation. */
-const userServices = ['files', 'team'].map(name => `server/services/${name}`)
-const forUserServices = ['base', 'routing-table', 'protocol', 'net', 'server/config', ...foundation]
+const userServices = ['files', 'team'].map(name => `services/${name}`)
+const forUserServices = [
+  'base',
+  'routing-table',
+  'protocol',
+  'net',
+  'control/config',
+  ...foundation
+]
 
 /** What a part of the foundation needs in order to have routes at the entry point. */
 const forRoutes = [
-  'server/services/foundation/callers',
-  'server/services/foundation/records',
-  'server/services/foundation/routes',
-  'server/services/foundation/sign-in'
+  'services/foundation/callers',
+  'services/foundation/records',
+  'services/foundation/routes',
+  'services/foundation/sign-in'
 ]
 
 /**
@@ -32,155 +39,142 @@ const layers = {
   'raft/storage': ['base', 'raft'],
   'raft/testing': ['base', 'raft', 'raft/storage'],
   net: ['base', 'routing-table', 'protocol'],
-  'server/config': ['base', 'routing-table'],
+  'control/config': ['base', 'routing-table'],
   'route-client': ['base', 'routing-table', 'protocol'],
   transfer: ['base', 'routing-table', 'protocol', 'route-client'],
   logic: ['base', 'routing-table', 'protocol', 'route-client'],
   router: ['base', 'routing-table', 'protocol', 'raft'],
   arbiter: ['base', 'routing-table', 'protocol', 'raft'],
   ...Object.fromEntries(userServices.map(folder => [folder, forUserServices])),
-  'server/services/foundation/context': [
+  'services/foundation/context': [
     'base',
     'routing-table',
     'protocol',
-    'server/config',
-    'server/services/foundation/callers',
+    'control/config',
+    'services/foundation/callers',
     'route-client',
     'transfer',
     'sdk/client',
     'sdk/backend',
-    'server/services/foundation/accounts',
-    'server/services/foundation/directory',
-    'server/services/foundation/budgets',
-    'server/services/foundation/records'
+    'services/foundation/accounts',
+    'services/foundation/directory',
+    'services/foundation/budgets',
+    'services/foundation/records'
   ],
-  'server/services/foundation/users': [
-    'server/services/foundation/accounts',
-    'server/services/foundation/audit',
+  'services/foundation/users': [
+    'services/foundation/accounts',
+    'services/foundation/audit',
     'base',
     'routing-table',
     'protocol',
-    'server/services/foundation/context',
-    'server/services/foundation/records'
+    'services/foundation/context',
+    'services/foundation/records'
   ],
-  'server/services/foundation/devices': [
+  'services/foundation/devices': [
     'base',
     'routing-table',
     'protocol',
     'net',
     'transfer',
     'sdk/client',
-    'server/services/foundation/budgets',
-    'server/services/foundation/records'
+    'services/foundation/budgets',
+    'services/foundation/records'
   ],
-  'server/services/foundation/budgets': ['base', 'protocol'],
-  'server/services/foundation/records': ['base', 'protocol', 'net'],
-  'server/services/foundation/audit': [
+  'services/foundation/budgets': ['base', 'protocol'],
+  'services/foundation/records': ['base', 'protocol', 'net'],
+  'services/foundation/audit': [
     'base',
     'protocol',
-    'server/services/foundation/budgets',
-    'server/services/foundation/records'
+    'services/foundation/budgets',
+    'services/foundation/records'
   ],
-  'server/services/foundation/callers': [
+  'services/foundation/callers': [
     'routing-table',
     'base',
     'protocol',
     'net',
-    'server/config',
-    'server/services/foundation/budgets'
+    'control/config',
+    'services/foundation/budgets'
   ],
-  'server/services/foundation/sign-in': [
+  'services/foundation/sign-in': [
     'base',
     'routing-table',
     'protocol',
     'net',
-    'server/config',
-    'server/services/foundation/callers',
-    'server/services/foundation/records'
+    'control/config',
+    'services/foundation/callers',
+    'services/foundation/records'
   ],
-  'server/services/foundation/routes': [
+  'services/foundation/routes': [
     'base',
     'protocol',
     'net',
-    'server/config',
-    'server/services/foundation/budgets',
-    'server/services/foundation/callers',
-    'server/services/foundation/records',
-    'server/services/foundation/sign-in'
+    'control/config',
+    'services/foundation/budgets',
+    'services/foundation/callers',
+    'services/foundation/records',
+    'services/foundation/sign-in'
   ],
-  'server/services/foundation/events': ['base', 'protocol', 'server/config'],
-  'server/services/entry': [
+  'services/foundation/events': ['base', 'protocol', 'control/config'],
+  'services/entry': ['base', 'routing-table', 'protocol', 'net', 'control/config', ...forRoutes],
+  'services/foundation/directory': [
     'base',
     'routing-table',
     'protocol',
     'net',
-    'server/config',
+    'control/config',
     ...forRoutes
   ],
-  'server/services/foundation/directory': [
-    'base',
+  'services/foundation/accounts': [
     'routing-table',
+    'base',
     'protocol',
     'net',
-    'server/config',
+    'control/config',
     ...forRoutes
   ],
-  'server/services/foundation/accounts': [
-    'routing-table',
-    'base',
-    'protocol',
-    'net',
-    'server/config',
-    ...forRoutes
-  ],
-  'server/services/api': [
+  'services/api': [
     'base',
     'routing-table',
     'protocol',
     'net',
-    'server/config',
+    'control/config',
     'sdk/client',
     'sdk/backend',
     ...foundation,
     ...userServices
   ],
-  'server/services/adapters/archive': [
-    'base',
-    'routing-table',
-    'protocol',
-    'server/config',
-    'router'
-  ],
-  'server/services/foundation/parsing': ['base', 'net', 'server/config'],
-  'server/services/adapters/events': [
+  'services/adapters/archive': ['base', 'routing-table', 'protocol', 'control/config', 'router'],
+  'services/foundation/parsing': ['base', 'net', 'control/config'],
+  'services/adapters/events': [
     'router',
     'base',
     'routing-table',
     'protocol',
     'net',
-    'server/config',
-    'server/services/adapters/archive',
-    'server/services/foundation/events'
+    'control/config',
+    'services/adapters/archive',
+    'services/foundation/events'
   ],
-  'server/services/adapters/hooks': ['base', 'protocol', 'net', 'server/config'],
-  'server/services/adapters/handlers': ['base', 'protocol', 'net', 'server/config', 'sdk/backend'],
-  'server/services/relay': ['base', 'protocol', 'net', 'server/config'],
-  'server/node/observe': ['base', 'protocol'],
-  'server/host': [
-    'server/services/health',
+  'services/adapters/hooks': ['base', 'protocol', 'net', 'control/config'],
+  'services/adapters/handlers': ['base', 'protocol', 'net', 'control/config', 'sdk/backend'],
+  'services/relay': ['base', 'protocol', 'net', 'control/config'],
+  'node/observe': ['base', 'protocol'],
+  'node/host': [
+    'control/health',
     'base',
     'routing-table',
     'protocol',
     'router',
     'net',
-    'server/config',
-    'server/services/api',
-    'server/services/adapters/events',
+    'control/config',
+    'services/api',
+    'services/adapters/events',
     ...foundation
   ],
-  'server/node': [
-    'server/services/health',
-    'server/host',
+  node: [
+    'control/health',
+    'node/host',
     'base',
     'routing-table',
     'protocol',
@@ -192,29 +186,23 @@ const layers = {
     'transfer',
     'raft/storage',
     'net',
-    'server/node/observe',
-    'server/config',
-    'server/services/control',
-    'server/services/pki',
-    'server/services/api',
-    'server/services/adapters/archive',
-    'server/services/adapters/handlers',
-    'server/services/adapters/hooks',
-    'server/services/relay',
-    'server/services/entry',
-    'server/services/adapters/events',
+    'node/observe',
+    'control/config',
+    'control/interface',
+    'control/pki',
+    'services/api',
+    'services/adapters/archive',
+    'services/adapters/handlers',
+    'services/adapters/hooks',
+    'services/relay',
+    'services/entry',
+    'services/adapters/events',
     ...foundation,
     ...userServices
   ],
-  'server/services/control': ['base', 'routing-table', 'raft', 'net', 'server/config'],
-  'server/services/health': [
-    'base',
-    'routing-table',
-    'protocol',
-    'server/config',
-    'server/services/control'
-  ],
-  'server/services/pki': ['base', 'server/config', 'net', 'server/services/control'],
+  'control/interface': ['base', 'routing-table', 'raft', 'net', 'control/config'],
+  'control/health': ['base', 'routing-table', 'protocol', 'control/config', 'control/interface'],
+  'control/pki': ['base', 'control/config', 'net', 'control/interface'],
   'operations/operators': [
     'base',
     'routing-table',
@@ -222,7 +210,7 @@ const layers = {
     'raft',
     'arbiter',
     'net',
-    'server/services/control'
+    'control/interface'
   ],
   'operations/recovery': [
     'base',
@@ -233,47 +221,47 @@ const layers = {
     'router',
     'operations/backup',
     'operations/operators',
-    'server/services/control',
+    'control/interface',
     'raft/storage'
   ],
   'operations/zones': [
-    'server/services/health',
+    'control/health',
     'base',
     'routing-table',
-    'server/services/control',
+    'control/interface',
     'operations/operators'
   ],
-  'operations/deploy': ['protocol', 'base', 'server/config', 'net', 'server/services/pki'],
+  'operations/deploy': ['protocol', 'base', 'control/config', 'net', 'control/pki'],
   'operations/launch': [
     'base',
-    'server/config',
-    'server/services/control',
+    'control/config',
+    'control/interface',
     'operations/operators',
-    'server/services/pki'
+    'control/pki'
   ],
   'operations/roll': [
-    'server/services/health',
+    'control/health',
     'base',
     'routing-table',
     'protocol',
-    'server/config',
-    'server/services/control',
+    'control/config',
+    'control/interface',
     'operations/operators',
     'operations/launch'
   ],
   'operations/autoscale': [
     'operations/roll',
-    'server/services/health',
+    'control/health',
     'base',
-    'server/config',
+    'control/config',
     'routing-table',
-    'server/services/control',
+    'control/interface',
     'operations/operators',
     'operations/launch'
   ],
   'operations/backup': [
     'operations/launch',
-    'server/services/health',
+    'control/health',
     'operations/deploy',
     'operations/operators',
     'base',
@@ -284,21 +272,21 @@ const layers = {
     'router',
     'arbiter',
     'raft/storage',
-    'server/config',
-    'server/node',
-    'server/services/control',
-    'server/services/pki'
+    'control/config',
+    'node',
+    'control/interface',
+    'control/pki'
   ],
   'operations/doctor': [
-    'server/services/health',
+    'control/health',
     'base',
     'routing-table',
     'protocol',
-    'server/config',
+    'control/config',
     'net',
-    'server/services/foundation/sign-in',
-    'server/services/control',
-    'server/services/pki',
+    'services/foundation/sign-in',
+    'control/interface',
+    'control/pki',
     'operations/deploy',
     'operations/launch',
     'sdk/client'
@@ -307,11 +295,11 @@ const layers = {
     'base',
     'routing-table',
     'protocol',
-    'server/config',
+    'control/config',
     'net',
-    'server/services/control',
+    'control/interface',
     'operations/operators',
-    'server/services/files',
+    'services/files',
     'operations/deploy',
     'operations/launch',
     'operations/roll',
@@ -321,9 +309,9 @@ const layers = {
   'operations/restore': [
     'base',
     'routing-table',
-    'server/config',
-    'server/node',
-    'server/services/control',
+    'control/config',
+    'node',
+    'control/interface',
     'operations/deploy',
     'operations/launch',
     'operations/backup',
@@ -336,8 +324,8 @@ const layers = {
     'protocol',
     'net',
     'sdk/client',
-    'server/config',
-    'server/services/control',
+    'control/config',
+    'control/interface',
     'operations/operators',
     'operations/launch',
     'operations/backup',
@@ -349,39 +337,39 @@ const layers = {
     'limits',
     'router',
     'sdk/client',
-    'server/host',
-    'server/services/api',
-    'server/services/adapters/events',
-    'server/services/control',
-    'server/services/health',
+    'node/host',
+    'services/api',
+    'services/adapters/events',
+    'control/interface',
+    'control/health',
     'operations/cli',
     'operations/backup',
     'operations/doctor'
   ],
   'operations/console/api': [
-    'server/services/health',
+    'control/health',
     'routing-table',
     'protocol',
     'net',
-    'server/services/control'
+    'control/interface'
   ],
   'operations/console': [
-    'server/services/health',
-    'server/services/api',
-    'server/services/foundation/accounts',
+    'control/health',
+    'services/api',
+    'services/foundation/accounts',
     'base',
     'routing-table',
     'protocol',
     'net',
-    'server/config',
-    'server/services/foundation/records',
-    'server/services/foundation/audit',
-    'server/services/foundation/directory',
-    'server/services/foundation/callers',
-    'server/services/foundation/routes',
-    'server/services/entry',
-    'server/node',
-    'server/services/control',
+    'control/config',
+    'services/foundation/records',
+    'services/foundation/audit',
+    'services/foundation/directory',
+    'services/foundation/callers',
+    'services/foundation/routes',
+    'services/entry',
+    'node',
+    'control/interface',
     'operations/operators',
     'operations/launch',
     'operations/roll',
@@ -406,8 +394,8 @@ const layers = {
   'web/console': ['operations/console/api', 'web/chat'],
   'verify/lab': [
     'base',
-    'server/config',
-    'server/services/control',
+    'control/config',
+    'control/interface',
     'operations/launch',
     'operations/roll',
     'operations/console',
@@ -422,7 +410,7 @@ const layers = {
     'base',
     'routing-table',
     'protocol',
-    'server/config',
+    'control/config',
     'sdk/client',
     'sdk/backend',
     'verify/check'
@@ -433,14 +421,14 @@ const layers = {
     'sdk/client',
     'sdk/backend',
     'net',
-    'server/config',
-    'server/services/control',
+    'control/config',
+    'control/interface',
     'operations/deploy',
     'operations/launch',
     'verify/traffic'
   ],
   'verify/sim': [
-    'server/services/health',
+    'control/health',
     'base',
     'routing-table',
     'protocol',
@@ -451,8 +439,8 @@ const layers = {
     'logic',
     'transfer',
     'raft/storage',
-    'server/node',
-    'server/services/control',
+    'node',
+    'control/interface',
     'operations/backup',
     'operations/recovery',
     'verify/follow',
@@ -462,7 +450,7 @@ const layers = {
   'verify/soak': [
     'base',
     'protocol',
-    'server/config',
+    'control/config',
     'sdk/client',
     'sdk/backend',
     'operations/launch',
@@ -471,12 +459,12 @@ const layers = {
   ],
   'verify/chaos': [
     'operations/cli',
-    'server/services/health',
+    'control/health',
     'base',
     'routing-table',
     'protocol',
-    'server/config',
-    'server/services/control',
+    'control/config',
+    'control/interface',
     'operations/doctor',
     'operations/operators',
     'operations/zones',
@@ -490,7 +478,8 @@ const layers = {
 }
 
 /** These folders apply rate limits, or choose gateways. */
-const limited = /^(net|route-client|router|transfer|server\/(node|services)|verify\/sim)\b/
+const limited =
+  /^(net|route-client|router|transfer|node|services|control\/(?!config)\w+|verify\/sim)\b/
 for (const [folder, allowed] of Object.entries(layers)) {
   if (limited.test(folder)) layers[folder] = [...allowed, 'limits']
 }
@@ -499,17 +488,17 @@ for (const [folder, allowed] of Object.entries(layers)) {
 const homes = {
   level: ['raft/storage'],
   msgpackr: ['raft/storage', 'protocol'],
-  '@grpc/grpc-js': ['server/services/api', 'server/services/control'],
-  '@bufbuild/protobuf': ['server/services/api', 'server/services/control', 'net'],
+  '@grpc/grpc-js': ['services/api', 'control/interface'],
+  '@bufbuild/protobuf': ['services/api', 'control/interface', 'net'],
   'mqtt-packet': ['features/mqtt', 'verify/soak'],
   '@nats-io': ['features/nats-sink'],
-  '@simplewebauthn/server': ['server/services/foundation/accounts'],
-  '@zxcvbn-ts/language-common': ['server/services/foundation/accounts'],
+  '@simplewebauthn/server': ['services/foundation/accounts'],
+  '@zxcvbn-ts/language-common': ['services/foundation/accounts'],
   yauzl: ['features/import'],
-  otpauth: ['server/services/foundation/accounts'],
-  'any-ascii': ['server/services/foundation/directory'],
+  otpauth: ['services/foundation/accounts'],
+  'any-ascii': ['services/foundation/directory'],
   uqr: ['web/chat'],
-  'openid-client': ['server/services/foundation/accounts'],
+  'openid-client': ['services/foundation/accounts'],
   htmlparser2: ['features/link-previews'],
   '@exodus/bytes': ['net', 'features/link-previews'],
   'web-push': ['features/push'],
@@ -521,39 +510,34 @@ const homes = {
     'operations/restore',
     'protocol',
     'operations/console',
-    'server/services/foundation/audit',
-    'server/config',
-    'server/services/foundation/accounts',
+    'services/foundation/audit',
+    'control/config',
+    'services/foundation/accounts',
     'operations/backup',
-    'server/services/foundation/directory',
-    'server/services/entry',
-    'server/services/foundation/routes',
-    'server/services/foundation/sign-in',
+    'services/foundation/directory',
+    'services/entry',
+    'services/foundation/routes',
+    'services/foundation/sign-in',
     'verify/check',
     'verify/chaos',
     ...userServices
   ],
-  fastify: [
-    'operations/console',
-    'server/services/files',
-    'server/services/entry',
-    'server/services/foundation/routes'
-  ],
-  '@fastify': ['operations/console', 'server/services/files', 'server/services/entry'],
+  fastify: ['operations/console', 'services/files', 'services/entry', 'services/foundation/routes'],
+  '@fastify': ['operations/console', 'services/files', 'services/entry'],
   aws4fetch: ['net'],
-  nodemailer: ['server/services/foundation/accounts'],
-  'file-type': ['server/services/files'],
+  nodemailer: ['services/foundation/accounts'],
+  'file-type': ['services/files'],
   yaml: [
-    'server/config',
+    'control/config',
     'operations/deploy',
     'operations/machines',
     'verify/bench',
     'verify/chaos'
   ],
-  '@peculiar/x509': ['server/services/pki'],
-  unhomoglyph: ['server/services/foundation/directory'],
-  'image-size': ['server/services/foundation/directory'],
-  pino: ['server/node/observe'],
+  '@peculiar/x509': ['control/pki'],
+  unhomoglyph: ['services/foundation/directory'],
+  'image-size': ['services/foundation/directory'],
+  pino: ['node/observe'],
   hashring: ['routing-table'],
   'chrono-node': ['web/chat'],
   'linkify-it': ['web/chat'],
@@ -632,8 +616,8 @@ module.exports = {
     {
       name: 'the-foundation-imports-no-other-service',
       severity: 'error',
-      from: { path: '^src/server/services/foundation/', pathNot: tests },
-      to: { path: '^src/server/services/(?!foundation/)' }
+      from: { path: '^src/services/foundation/', pathNot: tests },
+      to: { path: '^src/services/(?!foundation/)' }
     },
     ...Object.entries(homes).map(([name, folders]) => ({
       name: `home-of-${name}`,
@@ -686,7 +670,7 @@ module.exports = {
     enhancedResolveOptions: {
       extensions: ['.ts', '.js', '.json'],
       exportsFields: ['exports'],
-      conditionNames: ['import', 'require', 'server/node', 'default', 'types']
+      conditionNames: ['import', 'require', 'node', 'default', 'types']
     }
   }
 }

@@ -107,7 +107,7 @@ async function valuesOf(command: Command, argument: Argument): Promise<readonly 
   }
   if (command.parent?.name() !== 'config' || argument.name() !== 'field') return []
   if (command.name() !== 'explain')
-    return (await import('@ringset/server/config/settings.ts')).settableFields()
-  const { fieldDocs } = await import('@ringset/server/config/explain.ts')
+    return (await import('@ringset/control/config/settings.ts')).settableFields()
+  const { fieldDocs } = await import('@ringset/control/config/explain.ts')
   return [...new Set(fieldDocs().map(({ field }) => field.replaceAll(/\[[^\]]*\]/g, '')))]
 }

@@ -80,7 +80,7 @@ async function listAll(): Promise<void> {
  */
 async function registerFeatureSettings(): Promise<void> {
   const { nodeFeatures } = await import('@ringset/features/node-features.ts')
-  const { registerSettings } = await import('@ringset/server/config/feature-settings.ts')
+  const { registerSettings } = await import('@ringset/control/config/feature-settings.ts')
   registerSettings(nodeFeatures)
 }
 

@@ -1,4 +1,5 @@
 import { RingsetError } from '@ringset/base/errors.ts'
+import { weakenedByRemoval } from '@ringset/control/health/guarantee-checks.ts'
 import { destructive } from '@ringset/operations/cli/confirm.ts'
 import { inMaintenance } from '@ringset/operations/cli/maintenance.ts'
 import { type ClusterOptions, wholeNumber, withCluster } from '@ringset/operations/cli/options.ts'
@@ -11,7 +12,6 @@ import {
   type PlacedReplica,
   ReplicaOperator
 } from '@ringset/operations/operators/replica-operator.ts'
-import { weakenedByRemoval } from '@ringset/server/services/health/guarantee-checks.ts'
 import type { Command } from 'commander'
 
 type ForcedOptions = ClusterOptions & { readonly force?: true; readonly acceptRisk?: true }

@@ -1,7 +1,4 @@
-import type {
-  ClusterStatus,
-  RaftGroupView
-} from '@ringset/server/services/control/cluster-status.ts'
+import type { ClusterStatus, RaftGroupView } from '@ringset/control/interface/cluster-status.ts'
 
 /** The differences between two states of a cluster, one sentence each. */
 export function clusterEvents(before: ClusterStatus, after: ClusterStatus): string[] {

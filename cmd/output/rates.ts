@@ -1,10 +1,7 @@
+import { checksOf, type Health, healthOf } from '@ringset/control/health/health.ts'
+import type { ClusterSample } from '@ringset/control/interface/cluster-control.ts'
+import { type ClusterStatus, clusterStatus } from '@ringset/control/interface/cluster-status.ts'
 import { nodeFeatures } from '@ringset/features/node-features.ts'
-import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
-import {
-  type ClusterStatus,
-  clusterStatus
-} from '@ringset/server/services/control/cluster-status.ts'
-import { checksOf, type Health, healthOf } from '@ringset/server/services/health/health.ts'
 
 /** The state of a cluster with the rates since the previous state. */
 export interface Picture {

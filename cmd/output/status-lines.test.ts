@@ -1,5 +1,5 @@
+import type { ClusterStatus, SetView } from '@ringset/control/interface/cluster-status.ts'
 import { clusterVersionOf } from '@ringset/routing-table/feature-level.ts'
-import type { ClusterStatus, SetView } from '@ringset/server/services/control/cluster-status.ts'
 import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { describe, expect, it } from 'vitest'
 import { pictureOf } from './rates.ts'

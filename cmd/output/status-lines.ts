@@ -1,4 +1,20 @@
 import { grouped } from '@ringset/base/counted.ts'
+import { sentence } from '@ringset/control/health/check.ts'
+import type { Health } from '@ringset/control/health/health.ts'
+import {
+  type ClusterStatus,
+  type NodeView,
+  nodeVersions,
+  openUpgrade,
+  type RaftGroupView,
+  type SetView
+} from '@ringset/control/interface/cluster-status.ts'
+import { comparedText } from '@ringset/control/interface/views/comparison-view.ts'
+import type {
+  HandlerView,
+  RelayView,
+  SinkView
+} from '@ringset/control/interface/views/service-views.ts'
 import { withProgram } from '@ringset/operations/cli/invocation.ts'
 import {
   bytesText,
@@ -10,22 +26,6 @@ import {
 } from '@ringset/operations/cli/terminal.ts'
 import { columnsOf, wrapLines } from '@ringset/operations/cli/wrap.ts'
 import { slotsText } from '@ringset/operations/operators/slot-list.ts'
-import {
-  type ClusterStatus,
-  type NodeView,
-  nodeVersions,
-  openUpgrade,
-  type RaftGroupView,
-  type SetView
-} from '@ringset/server/services/control/cluster-status.ts'
-import { comparedText } from '@ringset/server/services/control/views/comparison-view.ts'
-import type {
-  HandlerView,
-  RelayView,
-  SinkView
-} from '@ringset/server/services/control/views/service-views.ts'
-import { sentence } from '@ringset/server/services/health/check.ts'
-import type { Health } from '@ringset/server/services/health/health.ts'
 import { busiestStatsLines, runningText } from './handlers/handler-lines.ts'
 import type { Picture, SetRates } from './rates.ts'
 

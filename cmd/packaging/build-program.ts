@@ -21,7 +21,7 @@ const external = [
 const searching = [
   // These modules load a file from the build, or the sources if there is no build.
   'src/operations/launch/entry.ts',
-  'src/server/services/foundation/parsing/parser-thread.ts',
+  'src/services/foundation/parsing/parser-thread.ts',
   // This module reads the version of the installed LevelDB binding.
   'src/raft/storage/level.ts',
   // This module loads the SDK of another version, for a comparison.

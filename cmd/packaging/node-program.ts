@@ -4,7 +4,7 @@
  * into one file instead, with a code cache that only nodes write.
  */
 import '@ringset/features/node-features.ts'
-import '@ringset/server/config/config.ts'
-import '@ringset/server/node/run-node.ts'
+import '@ringset/control/config/config.ts'
+import '@ringset/node/run-node.ts'
 import '../commands/nodes/node.ts'
 import '../ringset.ts'

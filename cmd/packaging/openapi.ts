@@ -15,10 +15,10 @@ import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt'
 import { nodeFeatures } from '@ringset/features/node-features.ts'
 import { max_items, required, scope, values } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import { isStruct, isValue } from '@ringset/net/rpc/plain.ts'
-import { hasEffects, pathOf } from '@ringset/server/services/api/dispatcher.ts'
-import { eventsPath } from '@ringset/server/services/api/http-transport.ts'
-import { loadMethods } from '@ringset/server/services/api/methods/methods.ts'
-import { statusCodes } from '@ringset/server/services/api/problem.ts'
+import { hasEffects, pathOf } from '@ringset/services/api/dispatcher.ts'
+import { eventsPath } from '@ringset/services/api/http-transport.ts'
+import { loadMethods } from '@ringset/services/api/methods/methods.ts'
+import { statusCodes } from '@ringset/services/api/problem.ts'
 
 const implemented = await loadMethods(nodeFeatures)
 

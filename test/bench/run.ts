@@ -1,11 +1,11 @@
 /* Benchmarks of individual mechanisms, for maintainers: `npm run bench -- NAME`. */
 
 import { fileURLToPath } from 'node:url'
+import { registerSettings } from '@ringset/control/config/feature-settings.ts'
 import { nodeFeatures } from '@ringset/features/node-features.ts'
 import { reportFailure } from '@ringset/operations/cli/failure.ts'
 import { seconds, wholeNumber, withExample } from '@ringset/operations/cli/options.ts'
 import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
-import { registerSettings } from '@ringset/server/config/feature-settings.ts'
 import { useProgram } from '@ringset/verify/bench/bench-cluster.ts'
 import { Command } from 'commander'
 import {

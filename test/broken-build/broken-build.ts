@@ -10,12 +10,12 @@ const replacements = Object.entries({
   '/create-table-keeper.ts': 'create-table-keeper.ts'
 })
 
-/** Only `src/server/node` gets the replacements, because they import the originals. */
+/** Only `src/node` gets the replacements, because they import the originals. */
 const replaceModules = {
   name: 'broken-modules',
   resolveId(specifier: string, importer?: string) {
     const file = replacements.find(([end]) => specifier.endsWith(end))?.[1]
-    return file && importer?.includes('/src/server/node/') ? join(folder, file) : null
+    return file && importer?.includes('/src/node/') ? join(folder, file) : null
   }
 }
 

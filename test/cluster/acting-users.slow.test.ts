@@ -1,7 +1,7 @@
+import { packagePath } from '@ringset/control/config/package-path.ts'
 import type { ApiCalls } from '@ringset/net/rpc/api-calls.ts'
 import { groupSession } from '@ringset/protocol/session.ts'
 import { Bots } from '@ringset/sdk/client/bots/bots.ts'
-import { packagePath } from '@ringset/server/config/package-path.ts'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { startWithFront } from '../support/bot-cluster.ts'
 import { oneNode } from '../support/test-cluster.ts'

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { dataFolder } from '@ringset/control/config/data-folder.ts'
 import { diagnose } from '@ringset/operations/doctor/doctor.ts'
-import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import { expect, it, onTestFinished } from 'vitest'
 import { layoutConfig } from '../../src/verify/bench/bench-cluster.ts'
 import { TestCluster } from '../support/test-cluster.ts'

@@ -1,5 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs'
-import { textOf } from '@ringset/server/config/text-of.ts'
+import { textOf } from '@ringset/control/config/text-of.ts'
 
 /** CPU usage, where 100 is one core. */
 export interface CpuUsage {

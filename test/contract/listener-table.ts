@@ -2,6 +2,8 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type ClientScheme, frameSchemes } from '@ringset/base/host-port.ts'
 import { noMetrics, silentLog } from '@ringset/base/ports.ts'
+import { loadConfig } from '@ringset/control/config/config.ts'
+import { startControlServer } from '@ringset/control/interface/control-server.ts'
 import { nodeFeatures } from '@ringset/features/node-features.ts'
 import { Certificate } from '@ringset/net/certificate.ts'
 import type { ClientLimits } from '@ringset/net/clients/client-limits.ts'
@@ -9,17 +11,15 @@ import { createToken, hashOfApiKey } from '@ringset/net/clients/token.ts'
 import { constant } from '@ringset/net/reloaded.ts'
 import { dialOptions, forwardProtocol } from '@ringset/net/tls/tls-dial.ts'
 import { packet } from '@ringset/protocol/packets/packet.ts'
-import { loadConfig } from '@ringset/server/config/config.ts'
-import { loadMethods } from '@ringset/server/services/api/methods/methods.ts'
-import { startControlServer } from '@ringset/server/services/control/control-server.ts'
+import { loadMethods } from '@ringset/services/api/methods/methods.ts'
 import { generate } from 'mqtt-packet'
+import { forEachCall } from '../../src/control/interface/control-source.ts'
 import { encodeClient } from '../../src/net/relay/link-protocol.ts'
 import { type PortKind, protocols } from '../../src/net/tls/tls-dial.ts'
-import { openMonitorPort } from '../../src/server/node/monitor/monitor-port.ts'
-import { startApiServer } from '../../src/server/services/api/api.ts'
-import { Dispatcher } from '../../src/server/services/api/dispatcher.ts'
-import { forEachCall } from '../../src/server/services/control/control-source.ts'
-import { Budgets } from '../../src/server/services/foundation/budgets/budgets.ts'
+import { openMonitorPort } from '../../src/node/monitor/monitor-port.ts'
+import { startApiServer } from '../../src/services/api/api.ts'
+import { Dispatcher } from '../../src/services/api/dispatcher.ts'
+import { Budgets } from '../../src/services/foundation/budgets/budgets.ts'
 import { certificateFiles } from '../support/certificates.ts'
 import { startListener } from '../support/client-listener-harness.ts'
 import { observationWith } from '../support/control-messages.ts'
@@ -192,7 +192,7 @@ const entryRequests: Listener['requests'] = {
 function entryPoint(scheme: 'http' | 'https'): Listener {
   return {
     name: `entry point (${scheme})`,
-    source: 'src/server/services/entry/entry-server.ts',
+    source: 'src/services/entry/entry-server.ts',
     start: async folder => {
       mkdirSync(join(folder, 'assets'))
       writeFileSync(join(folder, 'index.html'), '<!doctype html>')
@@ -212,7 +212,7 @@ function entryPoint(scheme: 'http' | 'https'): Listener {
 
 const monitorPort: Listener = {
   name: 'monitoring port',
-  source: 'src/server/node/monitor/monitor-port.ts',
+  source: 'src/node/monitor/monitor-port.ts',
   start: () =>
     openMonitorPort({
       at: { host: '127.0.0.1', port: 0 },
@@ -272,7 +272,7 @@ const controlSignIn = await mutualTls('control', 'admin')
 
 const controlPort: Listener = {
   name: 'control port',
-  source: 'src/server/services/control/control-server.ts',
+  source: 'src/control/interface/control-server.ts',
   start: async () => {
     const calls = forEachCall(() => () => Promise.reject(new Error('refused')))
     const source = { ...calls, confirmLease: calls.stop, sight: () => observationWith({}) }
@@ -301,7 +301,7 @@ function apiPort(protocol: 'http' | 'grpc' | 'grpc with TLS'): Listener {
   const grpc = { garbage: [garbage], 'no key': grpcCall('GetKey', 'api.v1.ServerApi') }
   return {
     name: `server API (${protocol})`,
-    source: `src/server/services/api/${protocol === 'http' ? 'api' : 'grpc-transport'}.ts`,
+    source: `src/services/api/${protocol === 'http' ? 'api' : 'grpc-transport'}.ts`,
     start: async () => {
       const permissions = {
         name: 'test',
@@ -365,7 +365,7 @@ function relayForClients(scheme: 'tcp' | 'wss'): Listener {
   }
   return {
     name: `relay (${scheme})`,
-    source: 'src/server/services/relay/client-ports.ts',
+    source: 'src/services/relay/client-ports.ts',
     start: async folder => {
       const limits = { greetingTimeoutMs: timeoutMs, closingMs: 100 }
       const options = { limits, handshakeMs: timeoutMs, isEncrypted: scheme === 'wss' }

@@ -1,6 +1,6 @@
+import { dataFolder } from '@ringset/control/config/data-folder.ts'
 import { createBackup } from '@ringset/operations/backup/create-backup.ts'
 import { restoreBackup } from '@ringset/operations/backup/restore-backup.ts'
-import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import { expect, it, onTestFinished } from 'vitest'
 import { launchBrowser, storedTexts } from '../support/browser.ts'
 import { Person } from '../support/page-person.ts'

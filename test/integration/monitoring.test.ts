@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
+import { packagePath } from '@ringset/control/config/package-path.ts'
 import { freePorts } from '@ringset/operations/launch/free-ports.ts'
-import { packagePath } from '@ringset/server/config/package-path.ts'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { layoutConfig } from '../../src/verify/bench/bench-cluster.ts'
 import { CommandLine } from '../support/command-line.ts'

@@ -1,7 +1,7 @@
 import type { ClientHttp2Stream } from 'node:http2'
 import { resolve } from 'node:path'
+import { dataFolder } from '@ringset/control/config/data-folder.ts'
 import { freePorts } from '@ringset/operations/launch/free-ports.ts'
-import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { benchmark } from '../support/benchmark.ts'
 import { cpuMsOf } from '../support/cpu-time.ts'

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import type { ClusterConfigInput } from '@ringset/control/config/schema/schema.ts'
 import { wholeClusterConfig } from '@ringset/operations/launch/whole-cluster.ts'
-import type { ClusterConfigInput } from '@ringset/server/config/schema/schema.ts'
 import type { ChaosReport } from '@ringset/verify/chaos/report/report.ts'
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import { isFailure } from '../../src/verify/chaos/report/checks/verdicts.ts'

@@ -4,12 +4,12 @@ import { promisify } from 'node:util'
 import { silentLog } from '@ringset/base/ports.ts'
 import { IncomingWebhook } from '@ringset/tools/slack.ts'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { CountryDatabase } from '../../src/server/services/entry/countries.ts'
+import { CountryDatabase } from '../../src/services/entry/countries.ts'
 import { CommandLine } from '../support/command-line.ts'
 import { programPath } from '../support/programs.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
-// Faster tests simulate these peers. docs/internals/testing.md#interoperability-tests lists the peers of all protocols.
+// Faster tests simulate these peers. docs/internals/testing.md lists the peers of all protocols.
 
 const run = promisify(execFile)
 let test: TestCluster

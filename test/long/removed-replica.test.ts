@@ -1,7 +1,7 @@
 import { readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { dataFolder } from '@ringset/control/config/data-folder.ts'
 import type { ChangeReport } from '@ringset/operations/operators/replica-operator.ts'
-import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import { describe, expect, it } from 'vitest'
 import { eventually } from '../support/eventually.ts'
 import { withOneSet } from '../support/one-set.ts'

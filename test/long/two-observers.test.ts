@@ -1,5 +1,5 @@
+import { dataFolder } from '@ringset/control/config/data-folder.ts'
 import { logTail } from '@ringset/operations/launch/node-process.ts'
-import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { eventually } from '../support/eventually.ts'
 import { TestCluster } from '../support/test-cluster.ts'

@@ -3,7 +3,7 @@ import { messageKinds, plainHeader } from '@ringset/protocol/packets/message-hea
 import { p2pSession } from '@ringset/protocol/session.ts'
 import { compileTable } from '@ringset/routing-table/compile-table.ts'
 import type { RoutingTable } from '@ringset/routing-table/table.ts'
-import { publicEvent } from '@ringset/server/services/foundation/events/event-format.ts'
+import { publicEvent } from '@ringset/services/foundation/events/event-format.ts'
 import { expect, test } from 'vitest'
 import { withTenant } from '../../src/arbiter/tenants/tenants.ts'
 import { noTenant } from '../../src/limits/tenant-work.ts'

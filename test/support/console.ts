@@ -1,7 +1,7 @@
+import type { ClusterConfigInput } from '@ringset/control/config/schema/schema.ts'
 import { consoleSecret } from '@ringset/net/clients/token.ts'
 import { freePorts } from '@ringset/operations/launch/free-ports.ts'
 import { wholeClusterConfig } from '@ringset/operations/launch/whole-cluster.ts'
-import type { ClusterConfigInput } from '@ringset/server/config/schema/schema.ts'
 import type { Page } from '@ringset/tools/playwright.ts'
 import { layoutConfig } from '../../src/verify/bench/bench-cluster.ts'
 import { TestCluster } from './test-cluster.ts'

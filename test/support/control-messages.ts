@@ -1,12 +1,9 @@
+import type { NodeObservation, NodeStatus } from '@ringset/control/interface/control-source.ts'
 import {
   StatusResponseSchema,
   WatchResponseSchema
 } from '@ringset/net/rpc/gen/ringset/control/v1/control_pb.ts'
 import { decodePlain, encodePlain } from '@ringset/net/rpc/plain.ts'
-import type {
-  NodeObservation,
-  NodeStatus
-} from '@ringset/server/services/control/control-source.ts'
 
 type Part<T> = T extends readonly (infer Item)[]
   ? readonly Part<Item>[]

@@ -1,9 +1,9 @@
+import { createAuthority, issueCertificate } from '@ringset/control/pki/authority.ts'
 import {
   type Credential,
   type CredentialRole,
   parseCredential
 } from '@ringset/net/tls/credential.ts'
-import { createAuthority, issueCertificate } from '@ringset/server/services/pki/authority.ts'
 
 const authority = await createAuthority()
 const otherAuthority = await createAuthority()

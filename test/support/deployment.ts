@@ -1,9 +1,9 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { createAuthority, issueCertificate } from '@ringset/control/pki/authority.ts'
 import { initDeployment } from '@ringset/operations/deploy/deploy.ts'
 import { pathsOf } from '@ringset/operations/deploy/deploy-folder.ts'
-import { createAuthority, issueCertificate } from '@ringset/server/services/pki/authority.ts'
 import { onTestFinished } from 'vitest'
 import type { InitOptions } from '../../src/operations/deploy/deploy.ts'
 

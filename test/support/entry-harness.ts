@@ -1,19 +1,16 @@
 import { type LogFacts, noMetrics, silentLog } from '@ringset/base/ports.ts'
+import { entry } from '@ringset/control/config/schema/entry-schema.ts'
 import type { Certificate } from '@ringset/net/certificate.ts'
 import type { HttpLimits } from '@ringset/net/clients/http-server.ts'
 import { createToken } from '@ringset/net/clients/token.ts'
 import type { TableView } from '@ringset/routing-table/table-view.ts'
-import { entry } from '@ringset/server/config/schema/entry-schema.ts'
 import type { z } from 'zod'
-import { ChoiceRules } from '../../src/server/services/entry/choice-rules.ts'
-import { type EntryServer, startEntryServer } from '../../src/server/services/entry/entry-server.ts'
-import { accountService } from '../../src/server/services/foundation/accounts/account-service.ts'
-import { Accounts } from '../../src/server/services/foundation/accounts/accounts.ts'
-import { Budgets } from '../../src/server/services/foundation/budgets/budgets.ts'
-import type {
-  EntryContext,
-  EntryService
-} from '../../src/server/services/foundation/routes/service.ts'
+import { ChoiceRules } from '../../src/services/entry/choice-rules.ts'
+import { type EntryServer, startEntryServer } from '../../src/services/entry/entry-server.ts'
+import { accountService } from '../../src/services/foundation/accounts/account-service.ts'
+import { Accounts } from '../../src/services/foundation/accounts/accounts.ts'
+import { Budgets } from '../../src/services/foundation/budgets/budgets.ts'
+import type { EntryContext, EntryService } from '../../src/services/foundation/routes/service.ts'
 import { imTable } from './fake-im-table.ts'
 import { MemoryRecords } from './memory-records.ts'
 

@@ -5,21 +5,18 @@
 
 import { RingsetError } from '@ringset/base/errors.ts'
 import { pause } from '@ringset/base/wait.ts'
-import { featureLevels } from '@ringset/routing-table/feature-level.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
-import { parseConfig } from '@ringset/server/config/config.ts'
-import { DrainClaims } from '@ringset/server/node/control/drain-handler.ts'
-import { MaintenanceGuard } from '@ringset/server/node/control/maintenance-guard.ts'
-import type {
-  ClusterControl,
-  ClusterSample
-} from '@ringset/server/services/control/cluster-control.ts'
+import { parseConfig } from '@ringset/control/config/config.ts'
+import type { ClusterControl, ClusterSample } from '@ringset/control/interface/cluster-control.ts'
 import {
   type ControlCalls,
   forEachCall,
   type NodeStatus
-} from '@ringset/server/services/control/control-source.ts'
-import { tokenFor } from '@ringset/server/services/control/fencing.ts'
+} from '@ringset/control/interface/control-source.ts'
+import { tokenFor } from '@ringset/control/interface/fencing.ts'
+import { DrainClaims } from '@ringset/node/control/drain-handler.ts'
+import { MaintenanceGuard } from '@ringset/node/control/maintenance-guard.ts'
+import { featureLevels } from '@ringset/routing-table/feature-level.ts'
+import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import { leading } from './arbiter-node.ts'
 import { statusWith } from './control-messages.ts'
 

@@ -13,12 +13,12 @@ import { decodeBody, encodeBody } from '@ringset/protocol/content/content.ts'
 import { messageTypes } from '@ringset/protocol/content/message-check.ts'
 import type { Notification } from '@ringset/protocol/push/notification-kinds.ts'
 import { nameWords } from '@ringset/protocol/search/words.ts'
-import { presentationOf, safeName } from '@ringset/server/services/files/file-types.ts'
+import { presentationOf, safeName } from '@ringset/services/files/file-types.ts'
 import { indexKeys, SearchQuery, searchedText } from '../../src/protocol/search/words.ts'
-import { checkPassword } from '../../src/server/services/foundation/accounts/passwords.ts'
-import * as names from '../../src/server/services/foundation/directory/names.ts'
-import { payloadOf } from '../../src/server/services/foundation/events/push-payload.ts'
-import { checkVisibleUid } from '../../src/server/services/foundation/sign-in/visible-uid.ts'
+import { checkPassword } from '../../src/services/foundation/accounts/passwords.ts'
+import * as names from '../../src/services/foundation/directory/names.ts'
+import { payloadOf } from '../../src/services/foundation/events/push-payload.ts'
+import { checkVisibleUid } from '../../src/services/foundation/sign-in/visible-uid.ts'
 
 const limitMs = 20
 const rounds = 3

@@ -1,10 +1,10 @@
 import { RingsetError } from '@ringset/base/errors.ts'
 import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import { erasureTask, type StoredRecord } from '@ringset/protocol/packets/record-kinds.ts'
-import { Records } from '@ringset/server/services/foundation/records/records.ts'
+import { Records } from '@ringset/services/foundation/records/records.ts'
 import { recordKey } from '../../src/protocol/packets/record-kinds.ts'
-import type { RecordPort } from '../../src/server/services/foundation/records/collection.ts'
-import type { Sets } from '../../src/server/services/foundation/records/sets.ts'
+import type { RecordPort } from '../../src/services/foundation/records/collection.ts'
+import type { Sets } from '../../src/services/foundation/records/sets.ts'
 
 /**
  * Records without a cluster, for the tests of services. `records.test.ts` compares it with a real

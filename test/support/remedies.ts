@@ -1,4 +1,4 @@
-import type { Finding } from '@ringset/server/services/health/finding.ts'
+import type { Finding } from '@ringset/control/health/finding.ts'
 import type { CommandLine, Finished } from './command-line.ts'
 import { eventually } from './eventually.ts'
 

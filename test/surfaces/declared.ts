@@ -4,15 +4,15 @@
 
 import { type DescEnum, type DescField, type DescMessage, ScalarType } from '@bufbuild/protobuf'
 import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
+import { configSchema } from '@ringset/control/config/feature-settings.ts'
+import { checksOf } from '@ringset/control/health/health.ts'
 import { nodeFeatures } from '@ringset/features/node-features.ts'
 import { file_ringset_api_v1_api } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import { file_ringset_control_v1_control } from '@ringset/net/rpc/gen/ringset/control/v1/control_pb.ts'
 import { kinds } from '@ringset/protocol/packets/kinds.ts'
-import { configSchema } from '@ringset/server/config/feature-settings.ts'
-import { checksOf } from '@ringset/server/services/health/health.ts'
 import { z } from 'zod'
 import { createProgram } from '../../cmd/program.ts'
-import { metricHelp } from '../../src/server/node/monitor/metric-help.ts'
+import { metricHelp } from '../../src/node/monitor/metric-help.ts'
 import { readText } from '../tidy/files.ts'
 import { layouts } from '../tidy/pages.ts'
 

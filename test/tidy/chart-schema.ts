@@ -1,5 +1,5 @@
-import { configSchema } from '@ringset/server/config/feature-settings.ts'
-import { removedSettings } from '@ringset/server/config/schema/removed-settings.ts'
+import { configSchema } from '@ringset/control/config/feature-settings.ts'
+import { removedSettings } from '@ringset/control/config/schema/removed-settings.ts'
 import { parse } from 'yaml'
 import { z } from 'zod'
 import { readText } from './files.ts'

@@ -1,6 +1,6 @@
+import { checksOf } from '@ringset/control/health/health.ts'
 import { nodeFeatures } from '@ringset/features/node-features.ts'
 import { readingCommands } from '@ringset/operations/cli/reading-commands.ts'
-import { checksOf } from '@ringset/server/services/health/health.ts'
 import { describe, expect, it } from 'vitest'
 import { createProgram, leavesOf } from '../../cmd/program.ts'
 import { blocks, prose, readText, writtenFiles } from './files.ts'

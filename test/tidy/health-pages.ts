@@ -1,6 +1,6 @@
+import { alertSeverity, sentence } from '@ringset/control/health/check.ts'
+import { checksOf } from '@ringset/control/health/health.ts'
 import { nodeFeatures } from '@ringset/features/node-features.ts'
-import { alertSeverity, sentence } from '@ringset/server/services/health/check.ts'
-import { checksOf } from '@ringset/server/services/health/health.ts'
 
 const checks = checksOf(nodeFeatures)
 

@@ -16,7 +16,7 @@ it.each([
   // A helper reads the seed.
   ['test/integration/conformance/conformance.test.ts', ['gate', 'explore']],
   ['src/base/bytes.test.ts', ['explore']],
-  ['src/server/services/control/watch-streams.test.ts', ['bench']],
+  ['src/control/interface/watch-streams.test.ts', ['bench']],
   ['test/tidy/workflows.test.ts', []]
 ])('%s belongs to the long runs %j', (file, kinds) => {
   expect(runs.filter(({ files }) => files.includes(file)).map(({ kind }) => kind)).toEqual(kinds)

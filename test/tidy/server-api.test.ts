@@ -1,7 +1,7 @@
 import { nodeFeatures } from '@ringset/features/node-features.ts'
 import { ServerApi } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
-import { hasEffects } from '@ringset/server/services/api/dispatcher.ts'
-import { loadMethods } from '@ringset/server/services/api/methods/methods.ts'
+import { hasEffects } from '@ringset/services/api/dispatcher.ts'
+import { loadMethods } from '@ringset/services/api/methods/methods.ts'
 import { expect, it } from 'vitest'
 
 const methods = await loadMethods(nodeFeatures)

@@ -1,9 +1,9 @@
 import { RingsetError } from '@ringset/base/errors.ts'
+import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
 import type { BackupOptions } from '@ringset/operations/backup/create-backup.ts'
 import { type ClusterOptions, wholeNumber } from '@ringset/operations/cli/options.ts'
 import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
 import { withControl } from '@ringset/operations/cli/target.ts'
-import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import type { Command } from 'commander'
 
 /** The code that `backup create` and `backup run` share. */

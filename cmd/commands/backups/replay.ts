@@ -1,5 +1,8 @@
 import { appendFileSync, chmodSync, existsSync, statSync } from 'node:fs'
 import { ignoring, RingsetError } from '@ringset/base/errors.ts'
+import { textOf } from '@ringset/control/config/text-of.ts'
+import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
+import { cachedTableIn } from '@ringset/node/table-cache.ts'
 import { isDeletion } from '@ringset/operations/backup/revocations/missed-revocations.ts'
 import type {
   ReplayChoices,
@@ -18,9 +21,6 @@ import { openTarget } from '@ringset/operations/cli/target.ts'
 import { clean, note, noteJson, printText } from '@ringset/operations/cli/terminal.ts'
 import { refuseStoredBackup } from '@ringset/operations/restore/backup-source.ts'
 import { type AccessChange, permissionOf } from '@ringset/protocol/revocations/revocations.ts'
-import { textOf } from '@ringset/server/config/text-of.ts'
-import { cachedTableIn } from '@ringset/server/node/table-cache.ts'
-import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import { type Command, Option } from 'commander'
 import { pageOf } from '../users/user-accounts.ts'
 import {

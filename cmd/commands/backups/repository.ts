@@ -3,6 +3,12 @@ import { join } from 'node:path'
 import { counted } from '@ringset/base/counted.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { pause } from '@ringset/base/wait.ts'
+import { loadConfig } from '@ringset/control/config/config.ts'
+import { dataFolder } from '@ringset/control/config/data-folder.ts'
+import { ageMaxMs } from '@ringset/control/config/guarantees/backups.ts'
+import { backup as backupSchema } from '@ringset/control/config/schema/backup-schema.ts'
+import { readKeyFile } from '@ringset/control/config/secrets.ts'
+import { textOf } from '@ringset/control/config/text-of.ts'
 import {
   type CheckOptions,
   checkBackup
@@ -53,12 +59,6 @@ import {
   runOnMachine
 } from '@ringset/operations/machines/repositories.ts'
 import { clusterVersionOf } from '@ringset/routing-table/feature-level.ts'
-import { loadConfig } from '@ringset/server/config/config.ts'
-import { dataFolder } from '@ringset/server/config/data-folder.ts'
-import { ageMaxMs } from '@ringset/server/config/guarantees/backups.ts'
-import { backup as backupSchema } from '@ringset/server/config/schema/backup-schema.ts'
-import { readKeyFile } from '@ringset/server/config/secrets.ts'
-import { textOf } from '@ringset/server/config/text-of.ts'
 import type { Command } from 'commander'
 import { accessTo, withSsh } from '../machines/site-options.ts'
 import { type CreateOptions, withBackup, withContent } from './backup-content.ts'

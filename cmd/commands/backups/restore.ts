@@ -1,5 +1,11 @@
 import { existsSync, mkdirSync, readdirSync, rmdirSync } from 'node:fs'
 import { RingsetError } from '@ringset/base/errors.ts'
+import {
+  dataFolder,
+  defaultDeployDirectory,
+  foundDataDirectories,
+  installed
+} from '@ringset/control/config/data-folder.ts'
 import { planTakeover } from '@ringset/operations/backup/takeover.ts'
 import { isConfirmed, withPlanOptions } from '@ringset/operations/cli/confirm.ts'
 import { matching, seconds, withCluster, withSecrets } from '@ringset/operations/cli/options.ts'
@@ -33,12 +39,6 @@ import {
 } from '@ringset/operations/restore/supervised.ts'
 import { isClosed } from '@ringset/routing-table/access/access-rules.ts'
 import { modeOf } from '@ringset/routing-table/lineage.ts'
-import {
-  dataFolder,
-  defaultDeployDirectory,
-  foundDataDirectories,
-  installed
-} from '@ringset/server/config/data-folder.ts'
 import { type Command, Option } from 'commander'
 import { hostList, type SiteOptions, withLockedSite } from '../machines/site-options.ts'
 import {

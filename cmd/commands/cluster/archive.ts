@@ -1,5 +1,7 @@
 import { counted } from '@ringset/base/counted.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
+import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
+import { clusterStatus } from '@ringset/control/interface/cluster-status.ts'
 import {
   ArchiveOperator,
   type ArchiveState,
@@ -18,8 +20,6 @@ import {
   printText,
   tableLines
 } from '@ringset/operations/cli/terminal.ts'
-import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
-import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
 import type { Command } from 'commander'
 import { backupArgument, withBackupFolder, withBackupSource } from '../backups/backup-source.ts'
 

@@ -1,4 +1,6 @@
 import { RingsetError } from '@ringset/base/errors.ts'
+import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
+import type { ResponseOf } from '@ringset/control/interface/control-source.ts'
 import { notePartial } from '@ringset/operations/cli/list-pages.ts'
 import {
   type ClusterOptions,
@@ -8,8 +10,6 @@ import {
 } from '@ringset/operations/cli/options.ts'
 import { withControl } from '@ringset/operations/cli/target.ts'
 import { clean, note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
-import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
-import type { ResponseOf } from '@ringset/server/services/control/control-source.ts'
 import type { Command } from 'commander'
 
 interface AuditOptions extends ClusterOptions {

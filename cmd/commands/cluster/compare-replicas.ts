@@ -1,4 +1,6 @@
 import { counted } from '@ringset/base/counted.ts'
+import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
+import { findingText } from '@ringset/control/interface/views/comparison-view.ts'
 import { exitCodes } from '@ringset/operations/cli/failure.ts'
 import { type ClusterOptions, withCluster } from '@ringset/operations/cli/options.ts'
 import { withProgress } from '@ringset/operations/cli/progress-line.ts'
@@ -9,8 +11,6 @@ import {
   type ComparisonReport,
   ReplicaOperator
 } from '@ringset/operations/operators/replica-operator.ts'
-import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
-import { findingText } from '@ringset/server/services/control/views/comparison-view.ts'
 import type { Command } from 'commander'
 
 type Options = ClusterOptions & { readonly arbiters?: true }

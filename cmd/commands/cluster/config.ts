@@ -1,5 +1,13 @@
 import { counted } from '@ringset/base/counted.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
+import { describeProblem, readYaml } from '@ringset/control/config/checked-yaml.ts'
+import { checkConfigText } from '@ringset/control/config/config.ts'
+import {
+  configurationPage,
+  explainField,
+  type FieldDoc,
+  fieldDocs
+} from '@ringset/control/config/explain.ts'
 import { exitCodes } from '@ringset/operations/cli/failure.ts'
 import { type JsonOptions, withExample, withJson } from '@ringset/operations/cli/options.ts'
 import {
@@ -10,14 +18,6 @@ import {
   printText,
   tableLines
 } from '@ringset/operations/cli/terminal.ts'
-import { describeProblem, readYaml } from '@ringset/server/config/checked-yaml.ts'
-import { checkConfigText } from '@ringset/server/config/config.ts'
-import {
-  configurationPage,
-  explainField,
-  type FieldDoc,
-  fieldDocs
-} from '@ringset/server/config/explain.ts'
 import type { Command } from 'commander'
 import { noteWarnings } from '../../output/warnings.ts'
 import { addSettingsCommands } from './settings.ts'

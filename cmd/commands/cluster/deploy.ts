@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs'
 import { RingsetError } from '@ringset/base/errors.ts'
+import { defaultDeployDirectory, installed } from '@ringset/control/config/data-folder.ts'
 import { withProgram } from '@ringset/operations/cli/invocation.ts'
 import {
   type JsonOptions,
@@ -36,7 +37,6 @@ import { generatedSources } from '@ringset/operations/deploy/revisions.ts'
 import { type DataCentre, interleaved } from '@ringset/operations/deploy/sites.ts'
 import { mustKeepGuarantees } from '@ringset/operations/machines/consent.ts'
 import { isThisMachine } from '@ringset/operations/machines/shell.ts'
-import { defaultDeployDirectory, installed } from '@ringset/server/config/data-folder.ts'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { guaranteeLines } from '../machines/guarantee-lines.ts'
 import { addInstallCommands } from '../machines/install.ts'

@@ -1,4 +1,6 @@
 import { counted } from '@ringset/base/counted.ts'
+import type { Finding, Level } from '@ringset/control/health/finding.ts'
+import { checksOf } from '@ringset/control/health/health.ts'
 import { nodeFeatures } from '@ringset/features/node-features.ts'
 import { toolFeatures } from '@ringset/features/tool-features.ts'
 import { exitCodes } from '@ringset/operations/cli/failure.ts'
@@ -19,8 +21,6 @@ import {
 import { wrapLines } from '@ringset/operations/cli/wrap.ts'
 import { diagnose } from '@ringset/operations/doctor/doctor.ts'
 import { defaultSsh, openShell } from '@ringset/operations/machines/shell.ts'
-import type { Finding, Level } from '@ringset/server/services/health/finding.ts'
-import { checksOf } from '@ringset/server/services/health/health.ts'
 import type { Command } from 'commander'
 import { withSsh } from '../machines/site-options.ts'
 

@@ -2,6 +2,9 @@ import { counted } from '@ringset/base/counted.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { parseQuantity, timeUnits } from '@ringset/base/units/units.ts'
 import { pause } from '@ringset/base/wait.ts'
+import { eventTypes, matchesType } from '@ringset/control/config/schema/events-schema.ts'
+import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
+import { clusterStatus } from '@ringset/control/interface/cluster-status.ts'
 import { destructive } from '@ringset/operations/cli/confirm.ts'
 import {
   type ClusterOptions,
@@ -20,10 +23,7 @@ import {
   tableLines
 } from '@ringset/operations/cli/terminal.ts'
 import { SettingsOperator } from '@ringset/operations/operators/settings-operator.ts'
-import { eventTypes, matchesType } from '@ringset/server/config/schema/events-schema.ts'
-import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
-import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
-import type { PublicEvent } from '@ringset/server/services/foundation/events/event-format.ts'
+import type { PublicEvent } from '@ringset/services/foundation/events/event-format.ts'
 import { type Command, InvalidArgumentError } from 'commander'
 import { sinkLines } from '../../output/status-lines.ts'
 

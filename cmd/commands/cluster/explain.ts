@@ -1,8 +1,8 @@
 import { type ErrorCode, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
+import { nearest } from '@ringset/control/config/nearest.ts'
 import { type JsonOptions, withExample, withJson } from '@ringset/operations/cli/options.ts'
 import { paint, print, printJson, printText, tableLines } from '@ringset/operations/cli/terminal.ts'
-import { nearest } from '@ringset/server/config/nearest.ts'
 import type { Command } from 'commander'
 import { errorPage } from '../../output/error-page.ts'
 

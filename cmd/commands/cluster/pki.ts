@@ -3,6 +3,26 @@ import { existsSync } from 'node:fs'
 import { relative } from 'node:path'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { pause } from '@ringset/base/wait.ts'
+import { loadConfig } from '@ringset/control/config/config.ts'
+import { entry } from '@ringset/control/config/schema/entry-schema.ts'
+import { acceptedKeys, readSecret } from '@ringset/control/config/secrets.ts'
+import {
+  defaultDays,
+  hostsOf,
+  loadCredential,
+  Pki,
+  type StoredCredential
+} from '@ringset/control/pki/pki.ts'
+import {
+  hasKeys,
+  keyIds,
+  nextStep,
+  type RotatedKey,
+  type RotationStep,
+  rotate,
+  rotatedKeys,
+  rotationSteps
+} from '@ringset/control/pki/rotation.ts'
 import { authorityId, type CredentialRole, credentialRoles } from '@ringset/net/tls/credential.ts'
 import { withProgram } from '@ringset/operations/cli/invocation.ts'
 import {
@@ -19,26 +39,6 @@ import {
 } from '@ringset/operations/cli/options.ts'
 import { withControl } from '@ringset/operations/cli/target.ts'
 import { note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
-import { loadConfig } from '@ringset/server/config/config.ts'
-import { entry } from '@ringset/server/config/schema/entry-schema.ts'
-import { acceptedKeys, readSecret } from '@ringset/server/config/secrets.ts'
-import {
-  defaultDays,
-  hostsOf,
-  loadCredential,
-  Pki,
-  type StoredCredential
-} from '@ringset/server/services/pki/pki.ts'
-import {
-  hasKeys,
-  keyIds,
-  nextStep,
-  type RotatedKey,
-  type RotationStep,
-  rotate,
-  rotatedKeys,
-  rotationSteps
-} from '@ringset/server/services/pki/rotation.ts'
 import { Argument, type Command, InvalidArgumentError } from 'commander'
 
 type PkiOptions = DataOptions & JsonOptions

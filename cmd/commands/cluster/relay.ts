@@ -2,6 +2,8 @@ import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { RingsetError } from '@ringset/base/errors.ts'
+import { loadConfig } from '@ringset/control/config/config.ts'
+import { dataFolder } from '@ringset/control/config/data-folder.ts'
 import { withProgram } from '@ringset/operations/cli/invocation.ts'
 import {
   type DataOptions,
@@ -12,8 +14,6 @@ import {
 } from '@ringset/operations/cli/options.ts'
 import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
 import { note, paint, print, printJson } from '@ringset/operations/cli/terminal.ts'
-import { loadConfig } from '@ringset/server/config/config.ts'
-import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import type { Command } from 'commander'
 
 interface InitOptions extends DataOptions, JsonOptions {
@@ -65,7 +65,7 @@ async function writeFolder(id: string, options: InitOptions): Promise<void> {
 }
 
 async function runHere(folder: string): Promise<void> {
-  const { runRelay } = await import('@ringset/server/node/relay/run-relay.ts')
+  const { runRelay } = await import('@ringset/node/relay/run-relay.ts')
   const relay = await runRelay(folder)
   await once(new StopSignals().stop, 'abort')
   await relay.stop().finally(() => process.exit(0))

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { counted } from '@ringset/base/counted.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
+import { checkSettable } from '@ringset/control/config/settings.ts'
 import { confirmingDeletion, withYes } from '@ringset/operations/cli/confirm.ts'
 import { exitCodes } from '@ringset/operations/cli/failure.ts'
 import { type ClusterOptions, wholeNumber, withCluster } from '@ringset/operations/cli/options.ts'
@@ -19,7 +20,6 @@ import {
   SettingsOperator,
   type SettingsVersion
 } from '@ringset/operations/operators/settings-operator.ts'
-import { checkSettable } from '@ringset/server/config/settings.ts'
 import type { Command } from 'commander'
 import { parse, stringify } from 'yaml'
 

@@ -1,5 +1,9 @@
 import { RingsetError } from '@ringset/base/errors.ts'
 import { pause } from '@ringset/base/wait.ts'
+import { dataFolder } from '@ringset/control/config/data-folder.ts'
+import { sentence } from '@ringset/control/health/check.ts'
+import { checksOf, clusterChecks, healthOf } from '@ringset/control/health/health.ts'
+import type { ClusterControl, ClusterSample } from '@ringset/control/interface/cluster-control.ts'
 import { nodeFeatures } from '@ringset/features/node-features.ts'
 import { toolFeatures } from '@ringset/features/tool-features.ts'
 import { exitCodes } from '@ringset/operations/cli/failure.ts'
@@ -9,13 +13,6 @@ import { print, printJson } from '@ringset/operations/cli/terminal.ts'
 import { deploymentChecks } from '@ringset/operations/doctor/deployment-checks.ts'
 import { machineFaults } from '@ringset/operations/doctor/machine-checks.ts'
 import { publicReach } from '@ringset/operations/doctor/public-checks.ts'
-import { dataFolder } from '@ringset/server/config/data-folder.ts'
-import type {
-  ClusterControl,
-  ClusterSample
-} from '@ringset/server/services/control/cluster-control.ts'
-import { sentence } from '@ringset/server/services/health/check.ts'
-import { checksOf, clusterChecks, healthOf } from '@ringset/server/services/health/health.ts'
 import type { Command } from 'commander'
 import { pictureOf } from '../../output/rates.ts'
 import { statusLines } from '../../output/status-lines.ts'

@@ -2,6 +2,18 @@ import { existsSync } from 'node:fs'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { hostPort } from '@ringset/base/host-port.ts'
 import { pause } from '@ringset/base/wait.ts'
+import { readYaml } from '@ringset/control/config/checked-yaml.ts'
+import { checkConfigText } from '@ringset/control/config/config.ts'
+import {
+  dataFolder,
+  defaultDataDirectory,
+  foundDeployment,
+  installed
+} from '@ringset/control/config/data-folder.ts'
+import { clientAddresses } from '@ringset/control/config/node-ports.ts'
+import { packagePath } from '@ringset/control/config/package-path.ts'
+import { fencedRaftGroups } from '@ringset/control/health/data-checks.ts'
+import { type ClusterStatus, clusterStatus } from '@ringset/control/interface/cluster-status.ts'
 import { exitCodes } from '@ringset/operations/cli/failure.ts'
 import { program } from '@ringset/operations/cli/invocation.ts'
 import { LiveView } from '@ringset/operations/cli/live-view.ts'
@@ -26,21 +38,6 @@ import { startCluster } from '@ringset/operations/launch/launch.ts'
 import { unlistedSets } from '@ringset/operations/launch/readiness.ts'
 import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
 import { onFreePorts } from '@ringset/operations/launch/whole-cluster.ts'
-import { readYaml } from '@ringset/server/config/checked-yaml.ts'
-import { checkConfigText } from '@ringset/server/config/config.ts'
-import {
-  dataFolder,
-  defaultDataDirectory,
-  foundDeployment,
-  installed
-} from '@ringset/server/config/data-folder.ts'
-import { clientAddresses } from '@ringset/server/config/node-ports.ts'
-import { packagePath } from '@ringset/server/config/package-path.ts'
-import {
-  type ClusterStatus,
-  clusterStatus
-} from '@ringset/server/services/control/cluster-status.ts'
-import { fencedRaftGroups } from '@ringset/server/services/health/data-checks.ts'
 import type { Command } from 'commander'
 import { clusterEvents } from '../../output/cluster-events.ts'
 import { type Picture, pictureOf } from '../../output/rates.ts'

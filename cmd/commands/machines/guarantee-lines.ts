@@ -1,6 +1,6 @@
+import type { Verdict } from '@ringset/control/config/guarantees/guarantees.ts'
 import { withProgram } from '@ringset/operations/cli/invocation.ts'
 import { paint } from '@ringset/operations/cli/terminal.ts'
-import type { Verdict } from '@ringset/server/config/guarantees/guarantees.ts'
 
 /** What a deployment guarantees, and how to obtain the missing guarantees. */
 export function guaranteeLines(verdicts: readonly Verdict[]): string[] {

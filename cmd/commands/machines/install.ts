@@ -1,4 +1,5 @@
 import { RingsetError } from '@ringset/base/errors.ts'
+import { defaultDeployDirectory } from '@ringset/control/config/data-folder.ts'
 import { type JsonOptions, withExample, withJson } from '@ringset/operations/cli/options.ts'
 import { print, printJson, printText } from '@ringset/operations/cli/terminal.ts'
 import { renewCertificate } from '@ringset/operations/deploy/acme.ts'
@@ -15,7 +16,6 @@ import {
 import { type Site, withNodes } from '@ringset/operations/machines/site.ts'
 import { replicate } from '@ringset/operations/machines/store.ts'
 import { changeLines } from '@ringset/operations/machines/survey.ts'
-import { defaultDeployDirectory } from '@ringset/server/config/data-folder.ts'
 import type { Command } from 'commander'
 import { guaranteeLines } from './guarantee-lines.ts'
 import { atSite, hostList, type SiteOptions, withSite } from './site-options.ts'

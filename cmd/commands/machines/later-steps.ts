@@ -1,3 +1,4 @@
+import { defaultDeployDirectory } from '@ringset/control/config/data-folder.ts'
 import { isConfirmed } from '@ringset/operations/cli/confirm.ts'
 import { withExample, withJson } from '@ringset/operations/cli/options.ts'
 import { print, printJson, printText } from '@ringset/operations/cli/terminal.ts'
@@ -8,7 +9,6 @@ import { pullDeployment } from '@ringset/operations/machines/pull.ts'
 import { isThisMachine } from '@ringset/operations/machines/shell.ts'
 import type { Site } from '@ringset/operations/machines/site.ts'
 import { surveyOwn } from '@ringset/operations/machines/survey.ts'
-import { defaultDeployDirectory } from '@ringset/server/config/data-folder.ts'
 import type { Command } from 'commander'
 import { type ChangeOptions, change, withChange, withPlan } from './machine.ts'
 import {

@@ -1,3 +1,4 @@
+import { defaultDeployDirectory } from '@ringset/control/config/data-folder.ts'
 import { isConfirmed, withPlanOptions } from '@ringset/operations/cli/confirm.ts'
 import {
   inMaintenance,
@@ -15,7 +16,6 @@ import {
 } from '@ringset/operations/machines/machines.ts'
 import type { Request } from '@ringset/operations/machines/plan.ts'
 import { withNodes } from '@ringset/operations/machines/site.ts'
-import { defaultDeployDirectory } from '@ringset/server/config/data-folder.ts'
 import { type Command, Option } from 'commander'
 import {
   atSite,

@@ -1,6 +1,9 @@
 /* What `roll` and `upgrade` share: restarts under test traffic, with their plan and report. */
 
 import { counted } from '@ringset/base/counted.ts'
+import { dataFolder } from '@ringset/control/config/data-folder.ts'
+import type { ClusterControl, ClusterSample } from '@ringset/control/interface/cluster-control.ts'
+import { clusterStatus } from '@ringset/control/interface/cluster-status.ts'
 import { isInteractive, mustConfirm, withYes } from '@ringset/operations/cli/confirm.ts'
 import { exitCodes } from '@ringset/operations/cli/failure.ts'
 import { withLeaseOverride } from '@ringset/operations/cli/maintenance.ts'
@@ -19,12 +22,6 @@ import {
   type RollOptions,
   rolledCluster
 } from '@ringset/operations/roll/roll.ts'
-import { dataFolder } from '@ringset/server/config/data-folder.ts'
-import type {
-  ClusterControl,
-  ClusterSample
-} from '@ringset/server/services/control/cluster-control.ts'
-import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
 import { Probe } from '@ringset/verify/traffic/probe.ts'
 import type { Command } from 'commander'
 import { RollView, rollLines, rollReport } from '../../output/roll-view.ts'

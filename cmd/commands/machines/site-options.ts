@@ -1,6 +1,7 @@
 import { existsSync, statSync } from 'node:fs'
 import { posix, resolve } from 'node:path'
 import { RingsetError } from '@ringset/base/errors.ts'
+import { dataFolder } from '@ringset/control/config/data-folder.ts'
 import { type JsonOptions, seconds, withJson } from '@ringset/operations/cli/options.ts'
 import { clean, note, noteJson, paint } from '@ringset/operations/cli/terminal.ts'
 import { readDeployment } from '@ringset/operations/deploy/deploy.ts'
@@ -10,7 +11,6 @@ import { withFolderLock } from '@ringset/operations/launch/launch-lock.ts'
 import { withArchive } from '@ringset/operations/machines/archive.ts'
 import { defaultSsh, openShell } from '@ringset/operations/machines/shell.ts'
 import type { Site } from '@ringset/operations/machines/site.ts'
-import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 
 export interface SiteOptions extends JsonOptions {

@@ -1,5 +1,8 @@
 import { RingsetError } from '@ringset/base/errors.ts'
 import { version } from '@ringset/base/version.ts'
+import { installed } from '@ringset/control/config/data-folder.ts'
+import { stopFault } from '@ringset/control/health/stop-safety.ts'
+import { type ClusterStatus, clusterStatus } from '@ringset/control/interface/cluster-status.ts'
 import { inMaintenance } from '@ringset/operations/cli/maintenance.ts'
 import { withCluster } from '@ringset/operations/cli/options.ts'
 import { sampleOf } from '@ringset/operations/cli/target.ts'
@@ -29,12 +32,6 @@ import {
   runsThisProgram
 } from '@ringset/operations/roll/upgrade.ts'
 import { clusterVersionOf } from '@ringset/routing-table/feature-level.ts'
-import { installed } from '@ringset/server/config/data-folder.ts'
-import {
-  type ClusterStatus,
-  clusterStatus
-} from '@ringset/server/services/control/cluster-status.ts'
-import { stopFault } from '@ringset/server/services/health/stop-safety.ts'
 import { type Command, Option } from 'commander'
 import {
   atTarget,

@@ -1,4 +1,6 @@
 import { waitUntil } from '@ringset/base/wait.ts'
+import { readCredential } from '@ringset/control/config/secrets.ts'
+import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
 import { type Hop, HopTrace, preciseWallMs } from '@ringset/net/peers/hop-trace.ts'
 import type { TargetOptions } from '@ringset/operations/cli/options.ts'
 import { credentialFileOf, sampleOf } from '@ringset/operations/cli/target.ts'
@@ -12,8 +14,6 @@ import type { AppendOptions } from '@ringset/sdk/backend/append.ts'
 import { BackendCalls } from '@ringset/sdk/backend/logic-client.ts'
 import { NodeLinks } from '@ringset/sdk/backend/node-links.ts'
 import type { Sent } from '@ringset/sdk/client/api.ts'
-import { readCredential } from '@ringset/server/config/secrets.ts'
-import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import { arrivalText } from '../../output/table-changes.ts'
 
 const traceMs = 60_000

@@ -1,8 +1,8 @@
+import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
+import { clusterStatus } from '@ringset/control/interface/cluster-status.ts'
 import { type ClusterOptions, withCluster, withExample } from '@ringset/operations/cli/options.ts'
 import { sampleOf, withControl } from '@ringset/operations/cli/target.ts'
 import { note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
-import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
-import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
 import type { Command } from 'commander'
 import { addMemberCommands } from '../../replica-changes.ts'
 

@@ -1,4 +1,6 @@
 import { RingsetError } from '@ringset/base/errors.ts'
+import { stopFault } from '@ringset/control/health/stop-safety.ts'
+import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
 import { exitCodes } from '@ringset/operations/cli/failure.ts'
 import { type ClusterOptions, withCluster } from '@ringset/operations/cli/options.ts'
 import { withControl } from '@ringset/operations/cli/target.ts'
@@ -6,8 +8,6 @@ import { clean, note, print, printJson } from '@ringset/operations/cli/terminal.
 import { Stops } from '@ringset/operations/roll/stops.ts'
 import { neededError, ZoneOperator } from '@ringset/operations/zones/zone-operator.ts'
 import { isDrained, zoneOfNode } from '@ringset/routing-table/zones.ts'
-import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
-import { stopFault } from '@ringset/server/services/health/stop-safety.ts'
 import type { Command } from 'commander'
 import { type DrainOptions, runPlan, showDrain } from './zone.ts'
 

@@ -1,9 +1,9 @@
 /* `ringset node list` and `ringset set list`: one table of `ringset status` each. */
 
+import { clusterStatus } from '@ringset/control/interface/cluster-status.ts'
 import { type ClusterOptions, withCluster } from '@ringset/operations/cli/options.ts'
 import { sampleOf, withControl } from '@ringset/operations/cli/target.ts'
 import { durationText, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
-import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
 import type { Command } from 'commander'
 
 export function configureNodeList(command: Command): void {

@@ -2,6 +2,8 @@ import { existsSync, statSync } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { pause } from '@ringset/base/wait.ts'
+import { loadConfig } from '@ringset/control/config/config.ts'
+import { dataFolder, installed } from '@ringset/control/config/data-folder.ts'
 import {
   type DataOptions,
   wholeNumber,
@@ -13,8 +15,6 @@ import { clean, writeOut } from '@ringset/operations/cli/terminal.ts'
 import { pathsOf } from '@ringset/operations/deploy/deploy-folder.ts'
 import { quoted } from '@ringset/operations/deploy/templates.ts'
 import { unitOf } from '@ringset/operations/deploy/units.ts'
-import { loadConfig } from '@ringset/server/config/config.ts'
-import { dataFolder, installed } from '@ringset/server/config/data-folder.ts'
 import type { Command } from 'commander'
 import { accessTo, withSsh } from '../machines/site-options.ts'
 

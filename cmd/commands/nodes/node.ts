@@ -1,6 +1,8 @@
 import { channel } from 'node:diagnostics_channel'
 import { resolve } from 'node:path'
 import { RingsetError } from '@ringset/base/errors.ts'
+import { dataFolder } from '@ringset/control/config/data-folder.ts'
+import type { ClusterConfig, NodeConfig } from '@ringset/control/config/schema/schema.ts'
 import { nodeFeatures } from '@ringset/features/node-features.ts'
 import { toolFeatures } from '@ringset/features/tool-features.ts'
 import { exitCodes, reportFailure, withDiskFault } from '@ringset/operations/cli/failure.ts'
@@ -24,8 +26,6 @@ import {
   restartExitCode,
   restartsAfterFailure
 } from '@ringset/operations/launch/supervised.ts'
-import { dataFolder } from '@ringset/server/config/data-folder.ts'
-import type { ClusterConfig, NodeConfig } from '@ringset/server/config/schema/schema.ts'
 import type { Command } from 'commander'
 import { interruptionLine, stopText } from '../../output/stop-text.ts'
 
@@ -102,7 +102,7 @@ type Work = (cluster: RunningCluster, id: string) => Promise<Outcome>
 /** Adds what stops working to the outcome. These commands are never refused, like signals. */
 function interrupting(work: Work): Work {
   return async (cluster, id) => {
-    const { interruptionsOf } = await import('@ringset/server/services/health/stop-safety.ts')
+    const { interruptionsOf } = await import('@ringset/control/health/stop-safety.ts')
     const sample = await cluster.control.sample({ isBrief: true })
     const interruptions = interruptionsOf(sample, [id]).map(({ text }) => text)
     const { text, report } = await work(cluster, id)
@@ -146,7 +146,7 @@ function leaveWorkingFolder({ data, config, secrets }: RunOptions): RunOptions {
 }
 
 async function runHere(id: string, options: RunOptions): Promise<void> {
-  const { loadConfig } = await import('@ringset/server/config/config.ts')
+  const { loadConfig } = await import('@ringset/control/config/config.ts')
   const config = loadConfig(options.config)
   const own = config.nodes.find(node => node.id === id)
   if (own === undefined) {
@@ -159,8 +159,8 @@ async function runHere(id: string, options: RunOptions): Promise<void> {
   // Check only under sudo, because a supervisor may run the node as root on purpose, for example on
   // a container's volume.
   if (process.env.SUDO_UID !== undefined) refuseOtherOwner(dataFolder(options.data))
-  const { tuneV8 } = await import('@ringset/server/node/v8-flags.ts')
-  const { runNode } = await import('@ringset/server/node/run-node.ts')
+  const { tuneV8 } = await import('@ringset/node/v8-flags.ts')
+  const { runNode } = await import('@ringset/node/run-node.ts')
   let exitCode = 0
   const restart = (): void => {
     exitCode = restartExitCode
@@ -217,7 +217,7 @@ async function failToStart(
   const failure = withDiskFault(error, folder)
   if (failure.facts.fault === undefined || !restartsAfterFailure()) throw failure
   const exitCode = reportFailure(failure, false)
-  const { awaitDisk } = await import('@ringset/server/node/guards/await-disk.ts')
+  const { awaitDisk } = await import('@ringset/node/guards/await-disk.ts')
   const { stop: signal } = new StopSignals()
   await awaitDisk({ config, node, folder, secretsDirectory: secrets, signal }).catch(() =>
     process.exit(exitCode)

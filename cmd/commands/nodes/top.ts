@@ -1,5 +1,6 @@
 import { RingsetError } from '@ringset/base/errors.ts'
 import { pause } from '@ringset/base/wait.ts'
+import type { ClusterControl, ClusterSample } from '@ringset/control/interface/cluster-control.ts'
 import { LiveView } from '@ringset/operations/cli/live-view.ts'
 import {
   type ClusterOptions,
@@ -10,10 +11,6 @@ import {
 import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
 import { withControl } from '@ringset/operations/cli/target.ts'
 import { canRedraw, paint, print, printJsonLine } from '@ringset/operations/cli/terminal.ts'
-import type {
-  ClusterControl,
-  ClusterSample
-} from '@ringset/server/services/control/cluster-control.ts'
 import type { Command } from 'commander'
 import { type Picture, pictureOf } from '../../output/rates.ts'
 import { statusLines } from '../../output/status-lines.ts'

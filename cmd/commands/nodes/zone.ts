@@ -1,4 +1,5 @@
 import { counted } from '@ringset/base/counted.ts'
+import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
 import { type ClusterOptions, withCluster, withExample } from '@ringset/operations/cli/options.ts'
 import { ProgressLine } from '@ringset/operations/cli/progress-line.ts'
 import { withControl } from '@ringset/operations/cli/target.ts'
@@ -10,7 +11,6 @@ import {
   type ZoneReport
 } from '@ringset/operations/zones/zone-operator.ts'
 import { nodeOfZone } from '@ringset/routing-table/zones.ts'
-import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import type { Command } from 'commander'
 
 export interface DrainOptions extends ClusterOptions {

@@ -1,4 +1,10 @@
 import { RingsetError } from '@ringset/base/errors.ts'
+import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
+import { handlerStatsViews, handlerViews } from '@ringset/control/interface/views/handler-views.ts'
+import type {
+  HandlerStatsView,
+  HandlerView
+} from '@ringset/control/interface/views/service-views.ts'
 import { type ClusterOptions, withCluster, withExample } from '@ringset/operations/cli/options.ts'
 import { withControl } from '@ringset/operations/cli/target.ts'
 import { clean, note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
@@ -11,15 +17,6 @@ import {
 import { serviceOfHandler } from '@ringset/routing-table/handlers/rejected-versions.ts'
 import { tableLimits } from '@ringset/routing-table/table-rules.ts'
 import { tenantNamed } from '@ringset/routing-table/tenants.ts'
-import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
-import {
-  handlerStatsViews,
-  handlerViews
-} from '@ringset/server/services/control/views/handler-views.ts'
-import type {
-  HandlerStatsView,
-  HandlerView
-} from '@ringset/server/services/control/views/service-views.ts'
 import { type Command, InvalidArgumentError } from 'commander'
 import { runningText, statsLines } from '../../output/handlers/handler-lines.ts'
 

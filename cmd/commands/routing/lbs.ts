@@ -1,8 +1,8 @@
 import { isIP } from 'node:net'
+import type { ChosenGateway, ResponseOf } from '@ringset/control/interface/control-source.ts'
 import { type ClusterOptions, matching, withCluster } from '@ringset/operations/cli/options.ts'
 import { withControl } from '@ringset/operations/cli/target.ts'
 import { paint, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
-import type { ChosenGateway, ResponseOf } from '@ringset/server/services/control/control-source.ts'
 import { type Command, InvalidArgumentError } from 'commander'
 
 interface ExplainOptions extends ClusterOptions {

@@ -1,14 +1,14 @@
+import type { ResponseOf } from '@ringset/control/interface/control-source.ts'
+import {
+  type HandlerRoute,
+  handlerRoutes,
+  handlerViews
+} from '@ringset/control/interface/views/handler-views.ts'
 import { exitCodes } from '@ringset/operations/cli/failure.ts'
 import { type ClusterOptions, withCluster } from '@ringset/operations/cli/options.ts'
 import { withControl } from '@ringset/operations/cli/target.ts'
 import { clean, paint, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
 import { CanaryOperator } from '@ringset/operations/operators/canary-operator.ts'
-import type { ResponseOf } from '@ringset/server/services/control/control-source.ts'
-import {
-  type HandlerRoute,
-  handlerRoutes,
-  handlerViews
-} from '@ringset/server/services/control/views/handler-views.ts'
 import type { Command } from 'commander'
 
 export function configureRoute(command: Command): void {

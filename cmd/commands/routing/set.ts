@@ -1,5 +1,7 @@
 import { existsSync } from 'node:fs'
 import { RingsetError } from '@ringset/base/errors.ts'
+import { dataFolder } from '@ringset/control/config/data-folder.ts'
+import { clientPorts } from '@ringset/control/config/node-ports.ts'
 import { mustConfirm, withPlanOptions } from '@ringset/operations/cli/confirm.ts'
 import { inMaintenance } from '@ringset/operations/cli/maintenance.ts'
 import {
@@ -29,8 +31,6 @@ import type { PlannedMove } from '@ringset/operations/operators/move-sizes.ts'
 import { SetOperator } from '@ringset/operations/operators/set-operator.ts'
 import type { MovePace } from '@ringset/operations/operators/slot-operator.ts'
 import { secondsSince } from '@ringset/operations/operators/transfer-operator.ts'
-import { dataFolder } from '@ringset/server/config/data-folder.ts'
-import { clientPorts } from '@ringset/server/config/node-ports.ts'
 import { type Command, Option } from 'commander'
 import {
   leaveCluster,

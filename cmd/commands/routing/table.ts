@@ -2,6 +2,7 @@ import { getOrInsert } from '@ringset/base/collections/lookup.ts'
 import { counted } from '@ringset/base/counted.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { signalWithTimeout } from '@ringset/base/wait.ts'
+import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
 import {
   type ClusterOptions,
   wholeNumber,
@@ -26,7 +27,6 @@ import {
 import { slotTotal } from '@ringset/routing-table/slot-of.ts'
 import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import { placementText } from '@ringset/routing-table/tenants/placements.ts'
-import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import { type Command, Option } from 'commander'
 import { arrivalText, tableChanges } from '../../output/table-changes.ts'
 

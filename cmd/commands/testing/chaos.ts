@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import { counted } from '@ringset/base/counted.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
+import { loadConfig } from '@ringset/control/config/config.ts'
 import { exitCodes } from '@ringset/operations/cli/failure.ts'
 import {
   type DataOptions,
@@ -28,7 +29,6 @@ import {
 import { changesText } from '@ringset/operations/launch/open-changes.ts'
 import { restartTimeoutMs } from '@ringset/operations/roll/restarts.ts'
 import { Roll } from '@ringset/operations/roll/roll.ts'
-import { loadConfig } from '@ringset/server/config/config.ts'
 import type { ChaosOptions } from '@ringset/verify/chaos/chaos-options.ts'
 import { claimsOf, livenessClaim } from '@ringset/verify/chaos/claims.ts'
 import { type AttachOptions, blockersOn } from '@ringset/verify/chaos/cluster/attach.ts'

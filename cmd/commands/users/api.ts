@@ -8,7 +8,7 @@ import { mustConfirm, withYes } from '@ringset/operations/cli/confirm.ts'
 import { type ClusterOptions, withCluster } from '@ringset/operations/cli/options.ts'
 import { withApi } from '@ringset/operations/cli/target.ts'
 import { print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
-import { jsonOf, requestOfJson } from '@ringset/server/services/api/wire.ts'
+import { jsonOf, requestOfJson } from '@ringset/services/api/wire.ts'
 import type { Command } from 'commander'
 
 interface ApiOptions extends ClusterOptions {

@@ -1,15 +1,12 @@
 import { RingsetError } from '@ringset/base/errors.ts'
+import { readSecrets } from '@ringset/control/config/secrets.ts'
+import { type ClusterStatus, clusterStatus } from '@ringset/control/interface/cluster-status.ts'
 import { consoleSecret } from '@ringset/net/clients/token.ts'
 import { type ClusterOptions, withCluster } from '@ringset/operations/cli/options.ts'
 import { sampleOf, withControl } from '@ringset/operations/cli/target.ts'
 import { print, printJson } from '@ringset/operations/cli/terminal.ts'
 import { isLaunched, openCluster } from '@ringset/operations/launch/launch.ts'
 import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
-import { readSecrets } from '@ringset/server/config/secrets.ts'
-import {
-  type ClusterStatus,
-  clusterStatus
-} from '@ringset/server/services/control/cluster-status.ts'
 import type { Command } from 'commander'
 import { webAddresses } from '../../output/status-lines.ts'
 

@@ -17,7 +17,7 @@ import { atExit } from '@ringset/operations/launch/at-exit.ts'
 import { fileLimits } from '@ringset/protocol/files.ts'
 import type { Attachment, BasicClient } from '@ringset/sdk/client/api.ts'
 import { Files } from '@ringset/sdk/client/files/files.ts'
-import { safeName, typeOfName } from '@ringset/server/services/files/file-types.ts'
+import { safeName, typeOfName } from '@ringset/services/files/file-types.ts'
 import type { Command } from 'commander'
 
 interface DownloadOptions extends ConversationOptions {

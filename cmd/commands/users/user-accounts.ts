@@ -1,4 +1,5 @@
 import { counted } from '@ringset/base/counted.ts'
+import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
 import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
 import { exitCodes } from '@ringset/operations/cli/failure.ts'
 import { withEntry } from '@ringset/operations/cli/im-session.ts'
@@ -13,7 +14,6 @@ import { withApi, withControl } from '@ringset/operations/cli/target.ts'
 import { note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
 import { userNameOf } from '@ringset/protocol/session.ts'
 import { Account } from '@ringset/sdk/client/accounts/accounts.ts'
-import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import { Argument, type Command, Option } from 'commander'
 import { untilOption } from './user-guests.ts'
 

@@ -1,8 +1,8 @@
-import { clean, paint, tableLines } from '@ringset/operations/cli/terminal.ts'
 import type {
   HandlerStatsView,
   HandlerView
-} from '@ringset/server/services/control/views/service-views.ts'
+} from '@ringset/control/interface/views/service-views.ts'
+import { clean, paint, tableLines } from '@ringset/operations/cli/terminal.ts'
 
 const errorOutcomes = ['failed', 'timeout', 'lost', 'overloaded', 'unavailable']
 const busiestRows = 30

@@ -1,18 +1,15 @@
 import { RingsetError } from '@ringset/base/errors.ts'
 import { limiterEnv } from '@ringset/limits'
 import { isBotUid } from '@ringset/protocol/session.ts'
-import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
-import {
-  ParserThread,
-  parserProgram
-} from '@ringset/server/services/foundation/parsing/parser-thread.ts'
+import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
+import { ParserThread, parserProgram } from '@ringset/services/foundation/parsing/parser-thread.ts'
 import {
   onlyField,
   type ServedMethods,
   serveMethods
-} from '@ringset/server/services/foundation/routes/method-routes.ts'
-import type { EntryService } from '@ringset/server/services/foundation/routes/service.ts'
-import { ServiceRoutes } from '@ringset/server/services/foundation/routes/service-routes.ts'
+} from '@ringset/services/foundation/routes/method-routes.ts'
+import type { EntryService } from '@ringset/services/foundation/routes/service.ts'
+import { ServiceRoutes } from '@ringset/services/foundation/routes/service-routes.ts'
 import { z } from 'zod'
 import { BotWebhook } from './bot-webhook.ts'
 import { IncomingWebhooks, webhookLimits } from './incoming-webhooks.ts'

@@ -2,25 +2,25 @@ import { createHash, randomUUID } from 'node:crypto'
 import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
 import { backoffMs } from '@ringset/base/retry/backoff.ts'
 import { pause } from '@ringset/base/wait.ts'
+import { parseWebhookSecrets, webhookHeaders } from '@ringset/control/config/secrets.ts'
 import { HttpClient, PublicHttpClient } from '@ringset/net/http-client.ts'
 import type { Message } from '@ringset/protocol/packets/layouts.ts'
 import { isSuspended } from '@ringset/routing-table/access/access-rules.ts'
 import { isProduction } from '@ringset/routing-table/lineage.ts'
-import { parseWebhookSecrets, webhookHeaders } from '@ringset/server/config/secrets.ts'
-import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
+import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
 import {
   type Batch,
   type ReadReceived,
   readMissed,
   withoutOutdated
-} from '@ringset/server/services/foundation/devices/missed-messages.ts'
+} from '@ringset/services/foundation/devices/missed-messages.ts'
 import {
   encodeEvent,
   messageEvent,
   type PublicEvent
-} from '@ringset/server/services/foundation/events/event-format.ts'
-import type { Collection, Item } from '@ringset/server/services/foundation/records/collection.ts'
-import { conversationsOf } from '@ringset/server/services/foundation/users/known-users.ts'
+} from '@ringset/services/foundation/events/event-format.ts'
+import type { Collection, Item } from '@ringset/services/foundation/records/collection.ts'
+import { conversationsOf } from '@ringset/services/foundation/users/known-users.ts'
 import { Bots } from './bots.ts'
 import { type BotCommand, type BotDelivery, botRecords, type StoredBot } from './records.ts'
 

@@ -1,5 +1,5 @@
 import { featureLevels } from '@ringset/routing-table/feature-level.ts'
-import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
+import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
 import { MemoryRecords } from '@ringset/test/support/memory-records.ts'
 import { describe, expect, it } from 'vitest'
 import { botKeys } from './bots.ts'

@@ -7,17 +7,14 @@ import { botSuffix, isBotUid, isUid, p2pSession, parseSession } from '@ringset/p
 import { requireOpen } from '@ringset/routing-table/access/credentials.ts'
 import { isLeaked, type KeyStamp } from '@ringset/routing-table/access/leaked-keys.ts'
 import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
-import type { UserKeys } from '@ringset/server/services/foundation/callers/user-keys.ts'
-import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
-import type { UserCalls } from '@ringset/server/services/foundation/context/user-calls.ts'
-import { checkedName, checkedStatus } from '@ringset/server/services/foundation/directory/names.ts'
-import type { Collection, Item } from '@ringset/server/services/foundation/records/collection.ts'
-import {
-  compareAndSet,
-  conflict
-} from '@ringset/server/services/foundation/records/compare-and-set.ts'
-import { conversationsOf } from '@ringset/server/services/foundation/users/known-users.ts'
-import { refuseRetired, retire } from '@ringset/server/services/foundation/users/retired-uids.ts'
+import type { UserKeys } from '@ringset/services/foundation/callers/user-keys.ts'
+import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
+import type { UserCalls } from '@ringset/services/foundation/context/user-calls.ts'
+import { checkedName, checkedStatus } from '@ringset/services/foundation/directory/names.ts'
+import type { Collection, Item } from '@ringset/services/foundation/records/collection.ts'
+import { compareAndSet, conflict } from '@ringset/services/foundation/records/compare-and-set.ts'
+import { conversationsOf } from '@ringset/services/foundation/users/known-users.ts'
+import { refuseRetired, retire } from '@ringset/services/foundation/users/retired-uids.ts'
 import { type BotCommand, type BotDelivery, botRecords, type StoredBot } from './records.ts'
 
 export const botLimits = {

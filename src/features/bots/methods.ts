@@ -9,10 +9,10 @@ import {
   namesAt,
   requireIsolation,
   sessionAt
-} from '@ringset/server/services/api/method.ts'
-import { onBehalf } from '@ringset/server/services/api/methods/on-behalf.ts'
-import { listPage } from '@ringset/server/services/api/page-token.ts'
-import { readAvailable } from '@ringset/server/services/foundation/records/sets.ts'
+} from '@ringset/services/api/method.ts'
+import { onBehalf } from '@ringset/services/api/methods/on-behalf.ts'
+import { listPage } from '@ringset/services/api/page-token.ts'
+import { readAvailable } from '@ringset/services/foundation/records/sets.ts'
 import { Bots } from './bots.ts'
 import { IncomingWebhooks } from './incoming-webhooks.ts'
 import { rateLimits } from './rate-limits.ts'

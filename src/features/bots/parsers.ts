@@ -1,5 +1,5 @@
-import type { ParserThread } from '@ringset/server/services/foundation/parsing/parser-thread.ts'
-import { serveParsers } from '@ringset/server/services/foundation/parsing/serve-parsers.ts'
+import type { ParserThread } from '@ringset/services/foundation/parsing/parser-thread.ts'
+import { serveParsers } from '@ringset/services/foundation/parsing/serve-parsers.ts'
 import { slackEmoji } from '#slack-format/emoji.ts'
 import { slackPostText } from './slack-post.ts'
 

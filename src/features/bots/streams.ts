@@ -1,17 +1,14 @@
 import { createHash, randomBytes } from 'node:crypto'
 import { errorCodeOf, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
 import { isFinalRefusal, RingsetError } from '@ringset/base/errors.ts'
+import { hookWants } from '@ringset/control/config/schema/hook-schema.ts'
 import { interruptedType } from '@ringset/protocol/content/content-types.ts'
 import { signalPieceBytes } from '@ringset/protocol/packets/layouts.ts'
 import { type RecordChange, recordLimits } from '@ringset/protocol/packets/record-kinds.ts'
 import { isGroup, parseSession } from '@ringset/protocol/session.ts'
-import { hookWants } from '@ringset/server/config/schema/hook-schema.ts'
-import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
-import type { Collection, Item } from '@ringset/server/services/foundation/records/collection.ts'
-import {
-  compareAndSet,
-  conflict
-} from '@ringset/server/services/foundation/records/compare-and-set.ts'
+import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
+import type { Collection, Item } from '@ringset/services/foundation/records/collection.ts'
+import { compareAndSet, conflict } from '@ringset/services/foundation/records/compare-and-set.ts'
 import { botRecords, type PieceHashes, type StoredStream, type StreamEnd } from './records.ts'
 
 export const streamLimits = {

@@ -1,13 +1,10 @@
 import { RingsetError } from '@ringset/base/errors.ts'
 import { callLimits } from '@ringset/protocol/calls/call-types.ts'
 import type { ValueOfCollection } from '@ringset/protocol/records/declaration.ts'
-import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
-import type { Collection } from '@ringset/server/services/foundation/records/collection.ts'
-import {
-  compareAndSet,
-  conflict
-} from '@ringset/server/services/foundation/records/compare-and-set.ts'
-import { readAvailable } from '@ringset/server/services/foundation/records/sets.ts'
+import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
+import type { Collection } from '@ringset/services/foundation/records/collection.ts'
+import { compareAndSet, conflict } from '@ringset/services/foundation/records/compare-and-set.ts'
+import { readAvailable } from '@ringset/services/foundation/records/sets.ts'
 import { type CallTarget, callTargetOf } from './call-access.ts'
 import { type Device, isBusyIn } from './call-rules.ts'
 import type { CallStore } from './call-store.ts'

@@ -1,13 +1,13 @@
 import { isFinalRefusal, RingsetError } from '@ringset/base/errors.ts'
+import { allowsEveryone } from '@ringset/control/config/allow-lists.ts'
+import { everyone } from '@ringset/control/config/schema/fields.ts'
+import { isNumberAllowed } from '@ringset/control/config/schema/phone-numbers.ts'
 import { type CallKind, roomPlacePrefix } from '@ringset/protocol/calls/call-types.ts'
 import { checkRoom } from '@ringset/protocol/room.ts'
 import { isBotUid, parseSession } from '@ringset/protocol/session.ts'
 import { isProduction } from '@ringset/routing-table/lineage.ts'
 import { sameTenant } from '@ringset/routing-table/tenants.ts'
-import { allowsEveryone } from '@ringset/server/config/allow-lists.ts'
-import { everyone } from '@ringset/server/config/schema/fields.ts'
-import { isNumberAllowed } from '@ringset/server/config/schema/phone-numbers.ts'
-import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
+import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
 
 /** The conversation or room in which a call takes place. */
 export interface CallTarget {

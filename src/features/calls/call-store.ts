@@ -1,14 +1,11 @@
 import { ignoring, isFinalRefusal, RingsetError } from '@ringset/base/errors.ts'
 import { callLimits, streamAnnouncement } from '@ringset/protocol/calls/call-types.ts'
 import type { RecordChange } from '@ringset/protocol/packets/record-kinds.ts'
-import type { Caller } from '@ringset/server/services/foundation/callers/callers.ts'
-import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
-import type { Collection } from '@ringset/server/services/foundation/records/collection.ts'
-import {
-  compareAndSet,
-  conflict
-} from '@ringset/server/services/foundation/records/compare-and-set.ts'
-import { ignoreUnavailable } from '@ringset/server/services/foundation/records/sets.ts'
+import type { Caller } from '@ringset/services/foundation/callers/callers.ts'
+import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
+import type { Collection } from '@ringset/services/foundation/records/collection.ts'
+import { compareAndSet, conflict } from '@ringset/services/foundation/records/compare-and-set.ts'
+import { ignoreUnavailable } from '@ringset/services/foundation/records/sets.ts'
 import { CallAccess, type CallTarget, callTargetOf } from './call-access.ts'
 import { noticesOf, withoutNumbers } from './call-notices.ts'
 import { applyEvent, applyTimeouts, type CallEvent, checkMs, infoOf } from './call-rules.ts'

@@ -1,4 +1,4 @@
-import type { FeatureSettings } from '@ringset/server/config/feature-settings.ts'
+import type { FeatureSettings } from '@ringset/control/config/feature-settings.ts'
 import {
   file,
   id,
@@ -8,8 +8,8 @@ import {
   webAddress,
   word,
   yesOrNo
-} from '@ringset/server/config/schema/fields.ts'
-import { numberPrefix } from '@ringset/server/config/schema/phone-numbers.ts'
+} from '@ringset/control/config/schema/fields.ts'
+import { numberPrefix } from '@ringset/control/config/schema/phone-numbers.ts'
 import { z } from 'zod'
 
 const hourMs = 3_600_000
@@ -108,7 +108,7 @@ export const calls = z.strictObject({
   phone: phone.prefault({})
 })
 
-declare module '@ringset/server/config/schema/schema.ts' {
+declare module '@ringset/control/config/schema/schema.ts' {
   interface FeatureSections {
     calls: typeof calls
   }

@@ -1,6 +1,6 @@
 import { callLimits, type SignallingChunk } from '@ringset/protocol/calls/call-types.ts'
-import type { Collection } from '@ringset/server/services/foundation/records/collection.ts'
-import type { Records } from '@ringset/server/services/foundation/records/records.ts'
+import type { Collection } from '@ringset/services/foundation/records/collection.ts'
+import type { Records } from '@ringset/services/foundation/records/records.ts'
 import { callTargetOf } from './call-access.ts'
 import { callRecords, type StoredCall } from './records.ts'
 

@@ -1,7 +1,7 @@
-import type { FeatureSettings } from '@ringset/server/config/feature-settings.ts'
-import { text } from '@ringset/server/config/schema/fields.ts'
+import type { FeatureSettings } from '@ringset/control/config/feature-settings.ts'
+import { text } from '@ringset/control/config/schema/fields.ts'
 
-declare module '@ringset/server/config/schema/events-schema.ts' {
+declare module '@ringset/control/config/schema/events-schema.ts' {
   interface FeatureSinkFields {
     table: string
   }

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
-import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
-import { taskRetryMs } from '@ringset/server/services/foundation/records/records.ts'
+import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
+import { taskRetryMs } from '@ringset/services/foundation/records/records.ts'
 import pMap from 'p-map'
 import { requestsAtOnce } from './origin.ts'
 import { importRecords } from './records.ts'

@@ -5,7 +5,7 @@ import type { RetentionPolicy } from '@ringset/protocol/packets/retention-kinds.
 import { isGroup, isUid, p2pSession, parseSession } from '@ringset/protocol/session.ts'
 import { changeIds } from '@ringset/sdk/client/groups/change-ids.ts'
 import { GroupHandle } from '@ringset/sdk/client/groups/group.ts'
-import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
+import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
 import { ErasedUsers } from './erased-users.ts'
 import { ImportPart, partKey } from './import-part.ts'
 import { originKey, uniqueName } from './origin.ts'

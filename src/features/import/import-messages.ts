@@ -14,11 +14,8 @@ import {
 } from '@ringset/protocol/packets/message-header.ts'
 import { recordLimits } from '@ringset/protocol/packets/record-kinds.ts'
 import { isGroup } from '@ringset/protocol/session.ts'
-import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
-import {
-  compareAndSet,
-  conflict
-} from '@ringset/server/services/foundation/records/compare-and-set.ts'
+import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
+import { compareAndSet, conflict } from '@ringset/services/foundation/records/compare-and-set.ts'
 import pMap from 'p-map'
 import { ErasedUsers } from './erased-users.ts'
 import { finishPart } from './import-conversation.ts'

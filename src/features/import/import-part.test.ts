@@ -1,7 +1,7 @@
 import { breakAt, breakMessage, eraMessages } from '@ringset/protocol/eras.ts'
 import type { Message } from '@ringset/protocol/packets/layouts.ts'
 import { messageKinds, plainHeader } from '@ringset/protocol/packets/message-header.ts'
-import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
+import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
 import { expect, it } from 'vitest'
 import { ImportPart } from './import-part.ts'
 

@@ -5,11 +5,8 @@ import type { Message } from '@ringset/protocol/packets/layouts.ts'
 import { messageKinds, plainHeader } from '@ringset/protocol/packets/message-header.ts'
 import { recordLimits } from '@ringset/protocol/packets/record-kinds.ts'
 import { isGroup, parseSession } from '@ringset/protocol/session.ts'
-import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
-import {
-  compareAndSet,
-  conflict
-} from '@ringset/server/services/foundation/records/compare-and-set.ts'
+import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
+import { compareAndSet, conflict } from '@ringset/services/foundation/records/compare-and-set.ts'
 import pMap from 'p-map'
 import { requestsAtOnce } from './origin.ts'
 import { importRecords } from './records.ts'

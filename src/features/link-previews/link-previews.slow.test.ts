@@ -2,10 +2,7 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { noMetrics } from '@ringset/base/ports.ts'
-import {
-  ParserThread,
-  parserProgram
-} from '@ringset/server/services/foundation/parsing/parser-thread.ts'
+import { ParserThread, parserProgram } from '@ringset/services/foundation/parsing/parser-thread.ts'
 import { EntryHarness, post } from '@ringset/test/support/entry-harness.ts'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { PageFetcher } from './page-fetcher.ts'

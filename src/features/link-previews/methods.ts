@@ -1,11 +1,8 @@
 import { limiterEnv } from '@ringset/limits'
 import { parseSession } from '@ringset/protocol/session.ts'
-import { type ApiExtension, inRange, sessionAt } from '@ringset/server/services/api/method.ts'
-import { onBehalf } from '@ringset/server/services/api/methods/on-behalf.ts'
-import {
-  ParserThread,
-  parserProgram
-} from '@ringset/server/services/foundation/parsing/parser-thread.ts'
+import { type ApiExtension, inRange, sessionAt } from '@ringset/services/api/method.ts'
+import { onBehalf } from '@ringset/services/api/methods/on-behalf.ts'
+import { ParserThread, parserProgram } from '@ringset/services/foundation/parsing/parser-thread.ts'
 import { LinkPreviews } from './link-previews.ts'
 import type { PageParser } from './parsers.ts'
 

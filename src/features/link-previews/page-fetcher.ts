@@ -1,7 +1,7 @@
 import { RingsetError } from '@ringset/base/errors.ts'
+import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
 import { PublicHttpClient } from '@ringset/net/http-client.ts'
 import type { LinkPreview } from '@ringset/protocol/content/content-types.ts'
-import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import type { PageParser } from './parsers.ts'
 
 /** These limits apply at each entry point. */

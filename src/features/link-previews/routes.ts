@@ -1,5 +1,5 @@
-import { serveMethods } from '@ringset/server/services/foundation/routes/method-routes.ts'
-import type { EntryContext } from '@ringset/server/services/foundation/routes/service.ts'
+import { serveMethods } from '@ringset/services/foundation/routes/method-routes.ts'
+import type { EntryContext } from '@ringset/services/foundation/routes/service.ts'
 import { z } from 'zod'
 
 /** The link preview routes: see docs/reference/rules.md. */

@@ -1,5 +1,5 @@
-import type { FeatureSettings } from '@ringset/server/config/feature-settings.ts'
-import { listOf, networkText, yesOrNo } from '@ringset/server/config/schema/fields.ts'
+import type { FeatureSettings } from '@ringset/control/config/feature-settings.ts'
+import { listOf, networkText, yesOrNo } from '@ringset/control/config/schema/fields.ts'
 import { z } from 'zod'
 export const linkPreviews = z.strictObject({
   enabled: yesOrNo(true, {
@@ -16,7 +16,7 @@ export const linkPreviews = z.strictObject({
   })
 })
 
-declare module '@ringset/server/config/schema/schema.ts' {
+declare module '@ringset/control/config/schema/schema.ts' {
   interface FeatureSections {
     linkPreviews: typeof linkPreviews
   }

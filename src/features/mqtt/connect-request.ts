@@ -2,7 +2,7 @@ import { createHash, randomBytes } from 'node:crypto'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { isUid } from '@ringset/protocol/session.ts'
 import { claimedUid } from '@ringset/protocol/token-claim.ts'
-import { sessionSecondsMax } from '@ringset/server/services/foundation/devices/stored-session.ts'
+import { sessionSecondsMax } from '@ringset/services/foundation/devices/stored-session.ts'
 import type { IConnectPacket } from 'mqtt-packet'
 import { violation } from './reasons.ts'
 

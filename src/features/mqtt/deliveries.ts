@@ -6,7 +6,7 @@ import type { Cursor, Message, Page } from '@ringset/protocol/packets/layouts.ts
 import type { RoomMessage } from '@ringset/protocol/packets/room-kinds.ts'
 import { p2pSession } from '@ringset/protocol/session.ts'
 import { Inbox } from '@ringset/sdk/client/receiving/inbox.ts'
-import { WaitingMessages } from '@ringset/server/services/foundation/devices/waiting-messages.ts'
+import { WaitingMessages } from '@ringset/services/foundation/devices/waiting-messages.ts'
 import type { IPublishPacket } from 'mqtt-packet'
 import type { ClientWire } from './client-wire.ts'
 import { type Publication, publicationOf, roomPublication } from './payloads.ts'

@@ -4,7 +4,7 @@ import type { Log } from '@ringset/base/ports.ts'
 import type { FailureLog } from '@ringset/net/failure-log.ts'
 import type { Packet } from '@ringset/protocol/packets/packet.ts'
 import { prices, workOfValue } from '@ringset/protocol/work/work.ts'
-import { type CallWork, uncharged } from '@ringset/server/services/foundation/budgets/call-work.ts'
+import { type CallWork, uncharged } from '@ringset/services/foundation/budgets/call-work.ts'
 import type { IConnectPacket, IDisconnectPacket, Packet as MqttPacket } from 'mqtt-packet'
 import type { ClientWire } from './client-wire.ts'
 import {

@@ -6,11 +6,11 @@ import { AddressBook } from '@ringset/sdk/client/connection/address-book.ts'
 import type { ConnectedCluster, DialEvents } from '@ringset/sdk/client/core-env.ts'
 import { freshStream } from '@ringset/sdk/client/sending/message-key.ts'
 import { defaultOutboxOptions, Outbox } from '@ringset/sdk/client/sending/outbox.ts'
-import type { Budgets } from '@ringset/server/services/foundation/budgets/budgets.ts'
+import type { Budgets } from '@ringset/services/foundation/budgets/budgets.ts'
 import type {
   SessionStore,
   StoredSession
-} from '@ringset/server/services/foundation/devices/stored-session.ts'
+} from '@ringset/services/foundation/devices/stored-session.ts'
 import type { ISubscribePacket, IUnsubscribePacket } from 'mqtt-packet'
 import type { ClientWire } from './client-wire.ts'
 import { type ConnectRequest, numberOf } from './connect-request.ts'

@@ -10,7 +10,7 @@ import {
 } from '@ringset/protocol/packets/frame.ts'
 import { hardLimits } from '@ringset/protocol/packets/layouts.ts'
 import type { Packet } from '@ringset/protocol/packets/packet.ts'
-import type { Forwarder } from '@ringset/server/services/foundation/devices/forwarder.ts'
+import type { Forwarder } from '@ringset/services/foundation/devices/forwarder.ts'
 import { MqttCodec } from './mqtt-codec.ts'
 import { MqttConnection, type MqttEnv, type MqttLink } from './mqtt-connection.ts'
 

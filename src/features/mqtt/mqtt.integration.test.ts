@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
+import type { ClusterConfigInput } from '@ringset/control/config/schema/schema.ts'
 import { freePorts } from '@ringset/operations/launch/free-ports.ts'
-import type { ClusterConfigInput } from '@ringset/server/config/schema/schema.ts'
 import { RawMqtt } from '@ringset/test/support/mqtt.ts'
 import { builtProgram, TestCluster } from '@ringset/test/support/test-cluster.ts'
 import { connectAsync } from '@ringset/tools/mqtt.ts'

@@ -1,4 +1,4 @@
-import type { NodeFeature } from '@ringset/server/host/node-feature.ts'
+import type { NodeFeature } from '@ringset/node/host/node-feature.ts'
 import { errors } from './errors.ts'
 import { settings } from './settings.ts'
 

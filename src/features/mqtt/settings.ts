@@ -1,5 +1,5 @@
-import type { FeatureSettings } from '@ringset/server/config/feature-settings.ts'
-import { rolesOf } from '@ringset/server/config/rules/rule.ts'
+import type { FeatureSettings } from '@ringset/control/config/feature-settings.ts'
+import { rolesOf } from '@ringset/control/config/rules/rule.ts'
 export const settings: FeatureSettings = {
   gatewayPort: 'mqttPort',
   rules: {

@@ -8,25 +8,25 @@ import {
 import { connect, credsAuthenticator, type NatsConnection } from '@nats-io/transport-node'
 import { getOrInsert } from '@ringset/base/collections/lookup.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
-import type { JournalEvent } from '@ringset/protocol/packets/event-kinds.ts'
 import {
   eventTypes,
   requestTypesOf,
   type SinkConfig
-} from '@ringset/server/config/schema/events-schema.ts'
-import { addressOf, readKeyFile } from '@ringset/server/config/secrets.ts'
+} from '@ringset/control/config/schema/events-schema.ts'
+import { addressOf, readKeyFile } from '@ringset/control/config/secrets.ts'
+import type { JournalEvent } from '@ringset/protocol/packets/event-kinds.ts'
 import {
   type Delivery,
   deliveryOf,
   type Sink,
   selected,
   testEvent
-} from '@ringset/server/services/adapters/events/sink.ts'
+} from '@ringset/services/adapters/events/sink.ts'
 import {
   encodeEvent,
   type PublicEvent,
   passesType
-} from '@ringset/server/services/foundation/events/event-format.ts'
+} from '@ringset/services/foundation/events/event-format.ts'
 import { streamFault, streamProblem } from './nats-stream.ts'
 
 /** The deduplication window of a stream that the sink creates. */

@@ -5,17 +5,17 @@ import type { Duplex } from 'node:stream'
 import { promisify } from 'node:util'
 import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
 import type { Clock } from '@ringset/base/ports.ts'
+import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
+import { readKeyFile } from '@ringset/control/config/secrets.ts'
 import type { HttpAnswer } from '@ringset/net/http-client.ts'
 import { proxyFor, TunnelAgent } from '@ringset/net/http-proxy.ts'
 import type { PushPayload } from '@ringset/protocol/push/payload.ts'
 import type { Subscription } from '@ringset/protocol/records/device-records.ts'
-import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
-import { readKeyFile } from '@ringset/server/config/secrets.ts'
 import {
   collapseKeyOf,
   fittedAlert,
   lifetimeMsOf
-} from '@ringset/server/services/foundation/events/push-payload.ts'
+} from '@ringset/services/foundation/events/push-payload.ts'
 import {
   BearerToken,
   type Delivery,

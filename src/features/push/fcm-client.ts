@@ -2,16 +2,16 @@ import { createPrivateKey } from 'node:crypto'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { parseJson } from '@ringset/base/parse-json.ts'
 import type { Clock } from '@ringset/base/ports.ts'
+import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
+import { readKeyFile } from '@ringset/control/config/secrets.ts'
 import { type HttpAnswer, HttpClient } from '@ringset/net/http-client.ts'
 import type { PushPayload } from '@ringset/protocol/push/payload.ts'
 import type { Subscription } from '@ringset/protocol/records/device-records.ts'
-import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
-import { readKeyFile } from '@ringset/server/config/secrets.ts'
 import {
   collapseKeyOf,
   fittedAlert,
   lifetimeMsOf
-} from '@ringset/server/services/foundation/events/push-payload.ts'
+} from '@ringset/services/foundation/events/push-payload.ts'
 import { z } from 'zod'
 import {
   BearerToken,

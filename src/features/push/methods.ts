@@ -1,9 +1,9 @@
 import { RingsetError } from '@ringset/base/errors.ts'
 import { hardLimits } from '@ringset/protocol/packets/layouts.ts'
 import { personalRecords, quietHours } from '@ringset/protocol/records/personal-records.ts'
-import { type ApiExtension, inRange } from '@ringset/server/services/api/method.ts'
-import { onBehalf } from '@ringset/server/services/api/methods/on-behalf.ts'
-import { parse } from '@ringset/server/services/foundation/routes/service-routes.ts'
+import { type ApiExtension, inRange } from '@ringset/services/api/method.ts'
+import { onBehalf } from '@ringset/services/api/methods/on-behalf.ts'
+import { parse } from '@ringset/services/foundation/routes/service-routes.ts'
 import type { PushService } from './push.ts'
 import { serviceOf } from './push-service.ts'
 

@@ -1,6 +1,6 @@
+import { perNode, topic } from '@ringset/control/health/check.ts'
+import type { NodeFeature } from '@ringset/node/host/node-feature.ts'
 import { pushEndpoint } from '@ringset/protocol/endpoint.ts'
-import type { NodeFeature } from '@ringset/server/host/node-feature.ts'
-import { perNode, topic } from '@ringset/server/services/health/check.ts'
 import { errors } from './errors.ts'
 import { senderRecords } from './records.ts'
 import { settings } from './settings.ts'

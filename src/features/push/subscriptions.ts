@@ -2,14 +2,11 @@ import { createHash } from 'node:crypto'
 import type { RecordChange } from '@ringset/protocol/packets/record-kinds.ts'
 import type { ValueOfCollection } from '@ringset/protocol/records/declaration.ts'
 import { pushRecords, type Subscription } from '@ringset/protocol/records/device-records.ts'
-import type { Collection } from '@ringset/server/services/foundation/records/collection.ts'
-import {
-  compareAndSet,
-  conflict
-} from '@ringset/server/services/foundation/records/compare-and-set.ts'
-import type { Records } from '@ringset/server/services/foundation/records/records.ts'
-import { ignoreUnavailable } from '@ringset/server/services/foundation/records/sets.ts'
-import { SharedIndex } from '@ringset/server/services/foundation/records/shared-index.ts'
+import type { Collection } from '@ringset/services/foundation/records/collection.ts'
+import { compareAndSet, conflict } from '@ringset/services/foundation/records/compare-and-set.ts'
+import type { Records } from '@ringset/services/foundation/records/records.ts'
+import { ignoreUnavailable } from '@ringset/services/foundation/records/sets.ts'
+import { SharedIndex } from '@ringset/services/foundation/records/shared-index.ts'
 import { senderRecords } from './records.ts'
 
 /**

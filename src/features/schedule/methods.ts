@@ -9,7 +9,7 @@ import {
   ownsItem,
   sessionAt,
   type UserRule
-} from '@ringset/server/services/api/method.ts'
+} from '@ringset/services/api/method.ts'
 import { Schedule, type Visibility } from './schedule.ts'
 
 /**

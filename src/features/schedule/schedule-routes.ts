@@ -1,11 +1,11 @@
 import { scheduleLimits } from '@ringset/protocol/records/schedule-records.ts'
 import { scheduledItems } from '@ringset/sdk/client/schedule/schedule.ts'
-import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
+import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
 import {
   type ServedMethods,
   serveMethods
-} from '@ringset/server/services/foundation/routes/method-routes.ts'
-import type { EntryService } from '@ringset/server/services/foundation/routes/service.ts'
+} from '@ringset/services/foundation/routes/method-routes.ts'
+import type { EntryService } from '@ringset/services/foundation/routes/service.ts'
 import { ScheduleTasks } from './schedule-tasks.ts'
 
 const item = ['id', 'text', 'atMs', 'localTime', 'timeZone']

@@ -13,9 +13,9 @@ import {
 } from '@ringset/protocol/records/schedule-records.ts'
 import { parseSession } from '@ringset/protocol/session.ts'
 import { prices } from '@ringset/protocol/work/work.ts'
-import { currentWork } from '@ringset/server/services/foundation/budgets/call-work.ts'
-import type { Item } from '@ringset/server/services/foundation/records/collection.ts'
-import { duePollMs, type Records } from '@ringset/server/services/foundation/records/records.ts'
+import { currentWork } from '@ringset/services/foundation/budgets/call-work.ts'
+import type { Item } from '@ringset/services/foundation/records/collection.ts'
+import { duePollMs, type Records } from '@ringset/services/foundation/records/records.ts'
 
 export type StoredItem = Item<ScheduledRecord>
 export type Confirmation = Pick<

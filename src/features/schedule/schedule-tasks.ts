@@ -17,8 +17,8 @@ import {
 import { isLeaked } from '@ringset/routing-table/access/leaked-keys.ts'
 import { isProduction } from '@ringset/routing-table/lineage.ts'
 import type { TableView } from '@ringset/routing-table/table-view.ts'
-import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
-import { duePollMs, taskRetryMs } from '@ringset/server/services/foundation/records/records.ts'
+import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
+import { duePollMs, taskRetryMs } from '@ringset/services/foundation/records/records.ts'
 import {
   type Confirmation,
   hasEnded,

@@ -7,11 +7,8 @@ import { fileRecords } from '@ringset/protocol/records/file-records.ts'
 import { type ScheduledRecord, scheduleLimits } from '@ringset/protocol/records/schedule-records.ts'
 import { p2pSession, parseSession } from '@ringset/protocol/session.ts'
 import type { KeyStamp } from '@ringset/routing-table/access/leaked-keys.ts'
-import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
-import {
-  compareAndSet,
-  conflict
-} from '@ringset/server/services/foundation/records/compare-and-set.ts'
+import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
+import { compareAndSet, conflict } from '@ringset/services/foundation/records/compare-and-set.ts'
 import { hasEnded, ScheduleStore, type StoredItem } from './schedule-store.ts'
 import { accessOf, confirmationOf, holdsOf, reminderContent } from './schedule-tasks.ts'
 import { zonedTimeMs } from './zoned-time.ts'

@@ -1,4 +1,4 @@
-import type { FeatureSettings } from '@ringset/server/config/feature-settings.ts'
+import type { FeatureSettings } from '@ringset/control/config/feature-settings.ts'
 import {
   count,
   file,
@@ -6,8 +6,8 @@ import {
   listOf,
   webAddress,
   word
-} from '@ringset/server/config/schema/fields.ts'
-import { numberPrefix } from '@ringset/server/config/schema/phone-numbers.ts'
+} from '@ringset/control/config/schema/fields.ts'
+import { numberPrefix } from '@ringset/control/config/schema/phone-numbers.ts'
 import { z } from 'zod'
 /** The HTTP gateway for text messages to phones. */
 export const sms = z.strictObject({
@@ -46,7 +46,7 @@ export const sms = z.strictObject({
   })
 })
 
-declare module '@ringset/server/config/schema/schema.ts' {
+declare module '@ringset/control/config/schema/schema.ts' {
   interface FeatureSections {
     sms: typeof sms
   }

@@ -1,10 +1,10 @@
 import { errorBlaming, RingsetError } from '@ringset/base/errors.ts'
+import { isNumberAllowed } from '@ringset/control/config/schema/phone-numbers.ts'
+import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
+import { addressOf } from '@ringset/control/config/secrets.ts'
 import { HttpClient } from '@ringset/net/http-client.ts'
-import { isNumberAllowed } from '@ringset/server/config/schema/phone-numbers.ts'
-import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
-import { addressOf } from '@ringset/server/config/secrets.ts'
-import type { Collection } from '@ringset/server/services/foundation/records/collection.ts'
-import type { Records } from '@ringset/server/services/foundation/records/records.ts'
+import type { Collection } from '@ringset/services/foundation/records/collection.ts'
+import type { Records } from '@ringset/services/foundation/records/records.ts'
 import { smsRecords } from './records.ts'
 
 const partsMax = 10

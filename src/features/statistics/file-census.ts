@@ -4,11 +4,8 @@ import { keyIn } from '@ringset/protocol/records/declaration.ts'
 import { fileRecords } from '@ringset/protocol/records/file-records.ts'
 import { partitionOf } from '@ringset/protocol/statistics/set-stats.ts'
 import type { RoutingTable } from '@ringset/routing-table/table.ts'
-import {
-  compareAndSet,
-  conflict
-} from '@ringset/server/services/foundation/records/compare-and-set.ts'
-import type { Records } from '@ringset/server/services/foundation/records/records.ts'
+import { compareAndSet, conflict } from '@ringset/services/foundation/records/compare-and-set.ts'
+import type { Records } from '@ringset/services/foundation/records/records.ts'
 import { statisticsRecords } from './records.ts'
 
 /** The leader of this owner's set runs the census. No user request depends on it. */

@@ -1,11 +1,11 @@
 import { reasonOf } from '@ringset/base/errors.ts'
 import { FailureLog } from '@ringset/net/failure-log.ts'
+import type { LocalRouter, NodeContext } from '@ringset/node/host/node-context.ts'
 import { escapeUid } from '@ringset/protocol/session.ts'
 import { slotRowKey, timelineRows } from '@ringset/router/rows'
 import { slotsOfRange } from '@ringset/routing-table/slot-of.ts'
 import type { RoutingTable, Tenant } from '@ringset/routing-table/table.ts'
-import type { LocalRouter, NodeContext } from '@ringset/server/host/node-context.ts'
-import { asHousekeeping } from '@ringset/server/services/foundation/records/housekeeping.ts'
+import { asHousekeeping } from '@ringset/services/foundation/records/housekeeping.ts'
 import { StatisticsRecorder } from './recorder.ts'
 
 /** The highest code point, used as an upper bound for names. */

@@ -3,8 +3,8 @@ import { getOrInsert } from '@ringset/base/collections/lookup.ts'
 import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
 import { type CollectionFormat, keyIn } from '@ringset/protocol/records/declaration.ts'
 import { UserSketch } from '@ringset/protocol/statistics/user-sketch.ts'
-import type { Records } from '@ringset/server/services/foundation/records/records.ts'
-import { readAvailable } from '@ringset/server/services/foundation/records/sets.ts'
+import type { Records } from '@ringset/services/foundation/records/records.ts'
+import { readAvailable } from '@ringset/services/foundation/records/sets.ts'
 import {
   allUsers,
   type DayKey,

@@ -1,16 +1,16 @@
-import { pinnedSlots } from '@ringset/routing-table/pins.ts'
-import { ownersOf } from '@ringset/routing-table/runs.ts'
-import { tenantOfSlot } from '@ringset/routing-table/tenants/placements.ts'
-import { drainSubject } from '@ringset/routing-table/zones.ts'
-import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
+import { clusterChecks, healthOf } from '@ringset/control/health/health.ts'
+import { connectionsWatermark } from '@ringset/control/health/resource-checks.ts'
+import type { ClusterSample } from '@ringset/control/interface/cluster-control.ts'
 import {
   type ClusterStatus,
   clusterStatus,
   listedSets
-} from '@ringset/server/services/control/cluster-status.ts'
-import { type ClusterHistory, historyStepMs } from '@ringset/server/services/control/history.ts'
-import { clusterChecks, healthOf } from '@ringset/server/services/health/health.ts'
-import { connectionsWatermark } from '@ringset/server/services/health/resource-checks.ts'
+} from '@ringset/control/interface/cluster-status.ts'
+import { type ClusterHistory, historyStepMs } from '@ringset/control/interface/history.ts'
+import { pinnedSlots } from '@ringset/routing-table/pins.ts'
+import { ownersOf } from '@ringset/routing-table/runs.ts'
+import { tenantOfSlot } from '@ringset/routing-table/tenants/placements.ts'
+import { drainSubject } from '@ringset/routing-table/zones.ts'
 import { type Advice, adviceFor, type Level, type ScaleSettings, type SetLoad } from './advice.ts'
 
 /** The fraction of data points that may fall below a sustained level. */

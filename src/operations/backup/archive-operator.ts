@@ -3,6 +3,13 @@ import { counted } from '@ringset/base/counted.ts'
 import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { pause } from '@ringset/base/wait.ts'
+import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
+import {
+  type ClusterStatus,
+  clusterStatus,
+  listedSets
+} from '@ringset/control/interface/cluster-status.ts'
+import type { ControlCalls, ResponseOf } from '@ringset/control/interface/control-source.ts'
 import { decodeMessage } from '@ringset/protocol/content/stored-message.ts'
 import { messagesIn } from '@ringset/protocol/eras.ts'
 import { parseSession } from '@ringset/protocol/session.ts'
@@ -13,13 +20,6 @@ import { ancestorsOf } from '@ringset/routing-table/lineage.ts'
 import { ownersOf } from '@ringset/routing-table/runs.ts'
 import { slotOfKey } from '@ringset/routing-table/slot-of.ts'
 import type { RoutingTable } from '@ringset/routing-table/table.ts'
-import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
-import {
-  type ClusterStatus,
-  clusterStatus,
-  listedSets
-} from '@ringset/server/services/control/cluster-status.ts'
-import type { ControlCalls, ResponseOf } from '@ringset/server/services/control/control-source.ts'
 import {
   type ArchivedMessage,
   archiveChunk,

@@ -1,9 +1,9 @@
 import { ByteReader } from '@ringset/base/bytes.ts'
+import type { ResponseOf } from '@ringset/control/interface/control-source.ts'
 import { rowContent } from '@ringset/raft'
 import { ChunkWriter } from '@ringset/raft/storage'
 import type { SessionRange } from '@ringset/router'
 import { baseFields, baseRows, slotRowName } from '@ringset/router/rows'
-import type { ResponseOf } from '@ringset/server/services/control/control-source.ts'
 import type { BackupReader } from './backup-folder.ts'
 
 /*

@@ -5,9 +5,9 @@ import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { constants, createGunzip, createGzip } from 'node:zlib'
 import { RingsetError } from '@ringset/base/errors.ts'
+import { textUpTo } from '@ringset/control/config/text-of.ts'
+import { replaceFile } from '@ringset/control/config/whole-file.ts'
 import { readChunk } from '@ringset/raft/storage'
-import { textUpTo } from '@ringset/server/config/text-of.ts'
-import { replaceFile } from '@ringset/server/config/whole-file.ts'
 import { z } from 'zod'
 
 /*

@@ -1,14 +1,14 @@
 import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { pause } from '@ringset/base/wait.ts'
-import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import { fencedRaftGroups } from '@ringset/control/health/data-checks.ts'
+import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
 import {
   type ClusterStatus,
   clusterStatus,
   listedSets
-} from '@ringset/server/services/control/cluster-status.ts'
-import type { ControlCalls, ResponseOf } from '@ringset/server/services/control/control-source.ts'
-import { fencedRaftGroups } from '@ringset/server/services/health/data-checks.ts'
+} from '@ringset/control/interface/cluster-status.ts'
+import type { ControlCalls, ResponseOf } from '@ringset/control/interface/control-source.ts'
 import pRetry from 'p-retry'
 
 export interface Snapshot extends ResponseOf<'openSnapshot'> {

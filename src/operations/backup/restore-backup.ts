@@ -3,6 +3,18 @@ import { join, resolve } from 'node:path'
 import { tableFormat, tableRow } from '@ringset/arbiter'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { noMetrics, silentLog } from '@ringset/base/ports.ts'
+import { readYaml } from '@ringset/control/config/checked-yaml.ts'
+import { loadConfig } from '@ringset/control/config/config.ts'
+import { type DataFolder, dataFolder } from '@ringset/control/config/data-folder.ts'
+import { configuredPlacement, writePlacement } from '@ringset/control/config/placement-file.ts'
+import { missingFileStore } from '@ringset/control/config/rules/file-rules.ts'
+import {
+  type ClusterConfig,
+  type NodeConfig,
+  withoutRolesOf
+} from '@ringset/control/config/schema/schema.ts'
+import { replaceFile, syncFolder } from '@ringset/control/config/whole-file.ts'
+import { arbiterGroup, routerGroup } from '@ringset/node/sole-groups.ts'
 import { storedRow } from '@ringset/raft'
 import { ChunkWriter, type Database, openDatabase } from '@ringset/raft/storage'
 import { encodeEra, eraKey } from '@ringset/router/rows'
@@ -11,18 +23,6 @@ import { ancestorsOf } from '@ringset/routing-table/lineage.ts'
 import { ownersOf } from '@ringset/routing-table/runs.ts'
 import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import { encodeTable } from '@ringset/routing-table/table-codec.ts'
-import { readYaml } from '@ringset/server/config/checked-yaml.ts'
-import { loadConfig } from '@ringset/server/config/config.ts'
-import { type DataFolder, dataFolder } from '@ringset/server/config/data-folder.ts'
-import { configuredPlacement, writePlacement } from '@ringset/server/config/placement-file.ts'
-import { missingFileStore } from '@ringset/server/config/rules/file-rules.ts'
-import {
-  type ClusterConfig,
-  type NodeConfig,
-  withoutRolesOf
-} from '@ringset/server/config/schema/schema.ts'
-import { replaceFile, syncFolder } from '@ringset/server/config/whole-file.ts'
-import { arbiterGroup, routerGroup } from '@ringset/server/node/sole-groups.ts'
 import { extractFiles } from './backup-files.ts'
 import { groupFileName, type Manifest, mustBeEmpty } from './backup-folder.ts'
 import { type RestoredSecrets, restoreSecrets } from './restore-secrets.ts'

@@ -1,6 +1,6 @@
+import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
+import type { ClusterStatus } from '@ringset/control/interface/cluster-status.ts'
 import type { RoutingTable } from '@ringset/routing-table/table.ts'
-import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
-import type { ClusterStatus } from '@ringset/server/services/control/cluster-status.ts'
 import type { VerifiedBackup } from './verify-backup.ts'
 
 /** The cluster that takes over. */

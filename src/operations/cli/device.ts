@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { RingsetError } from '@ringset/base/errors.ts'
-import { dataFolder } from '@ringset/server/config/data-folder.ts'
+import { dataFolder } from '@ringset/control/config/data-folder.ts'
 import { tryLock } from '#launch/launch-lock.ts'
 
 /** A CLI device. Its state is in one file, which is locked while it is in use. */

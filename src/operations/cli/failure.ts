@@ -4,7 +4,7 @@ import {
   diskFaultAt,
   diskFaultText,
   diskRemedy
-} from '@ringset/server/config/guarantees/disk-faults.ts'
+} from '@ringset/control/config/guarantees/disk-faults.ts'
 import { CommanderError } from 'commander'
 import { clean, coloured, note, noteJson, paint } from './terminal.ts'
 

@@ -7,8 +7,8 @@ import {
   defaultDataDirectory,
   foundDataDirectories,
   installed
-} from '@ringset/server/config/data-folder.ts'
-import { textOf } from '@ringset/server/config/text-of.ts'
+} from '@ringset/control/config/data-folder.ts'
+import { textOf } from '@ringset/control/config/text-of.ts'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { batchesAtOnce, slotsAtOnce } from '#operators/slot-operator.ts'
 import { withProgram } from './invocation.ts'

@@ -1,10 +1,7 @@
 import { RingsetError } from '@ringset/base/errors.ts'
+import { readCredential } from '@ringset/control/config/secrets.ts'
+import { ClusterControl, type ClusterSample } from '@ringset/control/interface/cluster-control.ts'
 import type { ApiCalls } from '@ringset/net/rpc/api-calls.ts'
-import { readCredential } from '@ringset/server/config/secrets.ts'
-import {
-  ClusterControl,
-  type ClusterSample
-} from '@ringset/server/services/control/cluster-control.ts'
 import { localNodes } from '#launch/launch.ts'
 import { secretsFolder } from '#launch/supervised.ts'
 import type { TargetOptions } from './options.ts'

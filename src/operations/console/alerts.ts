@@ -1,13 +1,10 @@
+import { alertSeverity, type Check, sentence } from '@ringset/control/health/check.ts'
+import type { Health } from '@ringset/control/health/health.ts'
 import { type Alert, operatorRecords } from '@ringset/protocol/records/operator-records.ts'
-import { auditKeepMs, operatorsOwner } from '@ringset/server/services/foundation/audit/audit-log.ts'
-import {
-  type Collection,
-  newestFirst
-} from '@ringset/server/services/foundation/records/collection.ts'
-import { asHousekeeping } from '@ringset/server/services/foundation/records/housekeeping.ts'
-import type { Records } from '@ringset/server/services/foundation/records/records.ts'
-import { alertSeverity, type Check, sentence } from '@ringset/server/services/health/check.ts'
-import type { Health } from '@ringset/server/services/health/health.ts'
+import { auditKeepMs, operatorsOwner } from '@ringset/services/foundation/audit/audit-log.ts'
+import { type Collection, newestFirst } from '@ringset/services/foundation/records/collection.ts'
+import { asHousekeeping } from '@ringset/services/foundation/records/housekeeping.ts'
+import type { Records } from '@ringset/services/foundation/records/records.ts'
 import { withoutSecrets } from './without-secrets.ts'
 
 const pastListed = 100

@@ -1,12 +1,9 @@
+import { checksOf, healthOf } from '@ringset/control/health/health.ts'
+import type { ClusterControl, ClusterSample } from '@ringset/control/interface/cluster-control.ts'
+import { clusterStatus } from '@ringset/control/interface/cluster-status.ts'
+import { ackQuantileMs, ClusterHistory } from '@ringset/control/interface/history.ts'
 import type { RoutingTable } from '@ringset/routing-table/table.ts'
-import type {
-  ClusterControl,
-  ClusterSample
-} from '@ringset/server/services/control/cluster-control.ts'
-import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
-import { ackQuantileMs, ClusterHistory } from '@ringset/server/services/control/history.ts'
-import { Records } from '@ringset/server/services/foundation/records/records.ts'
-import { checksOf, healthOf } from '@ringset/server/services/health/health.ts'
+import { Records } from '@ringset/services/foundation/records/records.ts'
 import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { MemoryRecords } from '@ringset/test/support/memory-records.ts'
 import { describe, expect, it } from 'vitest'

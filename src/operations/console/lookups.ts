@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util'
 import { within } from '@ringset/base/wait.ts'
+import { descriptionOf, writtenValue } from '@ringset/control/config/settings.ts'
 import { checkUid, groupSession, parseSession, peerOf } from '@ringset/protocol/session.ts'
-import { descriptionOf, writtenValue } from '@ringset/server/config/settings.ts'
-import type { Directory } from '@ringset/server/services/foundation/directory/directory.ts'
+import type { Directory } from '@ringset/services/foundation/directory/directory.ts'
 import { SettingsOperator } from '../operators/settings-operator.ts'
 import type {
   ApiKeyFacts,

@@ -1,14 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import type {
-  ClusterControl,
-  ClusterSample
-} from '@ringset/server/services/control/cluster-control.ts'
-import {
-  type ClusterStatus,
-  clusterStatus
-} from '@ringset/server/services/control/cluster-status.ts'
-import { ClusterHistory } from '@ringset/server/services/control/history.ts'
-import { checksOf, type Health, healthOf } from '@ringset/server/services/health/health.ts'
+import { checksOf, type Health, healthOf } from '@ringset/control/health/health.ts'
+import type { ClusterControl, ClusterSample } from '@ringset/control/interface/cluster-control.ts'
+import { type ClusterStatus, clusterStatus } from '@ringset/control/interface/cluster-status.ts'
+import { ClusterHistory } from '@ringset/control/interface/history.ts'
 import type { ConsoleHost } from './console-host.ts'
 
 /** A point-in-time view of the cluster. */

@@ -1,22 +1,22 @@
 import { counted } from '@ringset/base/counted.ts'
-import { slotTotal } from '@ringset/routing-table/slot-of.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
-import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
+import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
+import { diskOutlooks } from '@ringset/control/health/disk-outlooks.ts'
+import type { Health } from '@ringset/control/health/health.ts'
+import { connectionsWatermark } from '@ringset/control/health/resource-checks.ts'
 import {
   type ClusterStatus,
   listedSets,
   openUpgrade,
   type RaftGroupView,
   type SetView
-} from '@ringset/server/services/control/cluster-status.ts'
+} from '@ringset/control/interface/cluster-status.ts'
 import {
   ackQuantileMs,
   type ClusterPoint,
   historyStepMs
-} from '@ringset/server/services/control/history.ts'
-import { diskOutlooks } from '@ringset/server/services/health/disk-outlooks.ts'
-import type { Health } from '@ringset/server/services/health/health.ts'
-import { connectionsWatermark } from '@ringset/server/services/health/resource-checks.ts'
+} from '@ringset/control/interface/history.ts'
+import { slotTotal } from '@ringset/routing-table/slot-of.ts'
+import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import { advise } from '../autoscale/measured-load.ts'
 import type {
   ClusterNode,

@@ -1,4 +1,4 @@
-import { settableFields, settingOfYaml, writtenValue } from '@ringset/server/config/settings.ts'
+import { settableFields, settingOfYaml, writtenValue } from '@ringset/control/config/settings.ts'
 import { expect, it } from 'vitest'
 import { titleOfSetting } from './setting-titles.ts'
 

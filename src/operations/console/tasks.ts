@@ -5,8 +5,8 @@ import {
   AuditLog,
   failureText,
   operatorsOwner
-} from '@ringset/server/services/foundation/audit/audit-log.ts'
-import type { Collection } from '@ringset/server/services/foundation/records/collection.ts'
+} from '@ringset/services/foundation/audit/audit-log.ts'
+import type { Collection } from '@ringset/services/foundation/records/collection.ts'
 import type { Action } from './api/actions.ts'
 import type { Plan, Task } from './api/console-api.ts'
 import type { ConsoleHost } from './console-host.ts'

@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
 import { hostPort } from '@ringset/base/host-port.ts'
-import { installed } from '@ringset/server/config/data-folder.ts'
-import { readKeyFile } from '@ringset/server/config/secrets.ts'
-import { textOf } from '@ringset/server/config/text-of.ts'
+import { installed } from '@ringset/control/config/data-folder.ts'
+import { readKeyFile } from '@ringset/control/config/secrets.ts'
+import { textOf } from '@ringset/control/config/text-of.ts'
 import { hostOfUrl, pathsOf, write } from './deploy-folder.ts'
 import { render } from './templates.ts'
 

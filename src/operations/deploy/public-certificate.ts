@@ -1,9 +1,9 @@
 import { X509Certificate } from 'node:crypto'
 import { isIP } from 'node:net'
 import { RingsetError } from '@ringset/base/errors.ts'
-import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
-import { readCredential } from '@ringset/server/config/secrets.ts'
-import { textOf } from '@ringset/server/config/text-of.ts'
+import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
+import { readCredential } from '@ringset/control/config/secrets.ts'
+import { textOf } from '@ringset/control/config/text-of.ts'
 import { hostOfUrl, pathsOf, write } from './deploy-folder.ts'
 
 const temporaryDays = 30
@@ -55,9 +55,7 @@ export async function writeTemporaryCertificate(
   publicUrl: string
 ): Promise<void> {
   const paths = pathsOf(directory)
-  const { createAuthority, issueCertificate } = await import(
-    '@ringset/server/services/pki/authority.ts'
-  )
+  const { createAuthority, issueCertificate } = await import('@ringset/control/pki/authority.ts')
   const authority = await createAuthority()
   const subject = { role: 'node', name: 'ringset-trial', hosts: [hostOfUrl(publicUrl)] } as const
   const { certificate, key } = await issueCertificate(authority, subject, temporaryDays)

@@ -9,8 +9,8 @@ import { hkdfSync } from 'node:crypto'
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { RingsetError } from '@ringset/base/errors.ts'
-import { dataFolder } from '@ringset/server/config/data-folder.ts'
-import { textOf } from '@ringset/server/config/text-of.ts'
+import { dataFolder } from '@ringset/control/config/data-folder.ts'
+import { textOf } from '@ringset/control/config/text-of.ts'
 import { pathsOf, write } from './deploy-folder.ts'
 
 export interface SigningKey {

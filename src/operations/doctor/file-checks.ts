@@ -1,14 +1,11 @@
 import { randomBytes } from 'node:crypto'
 import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
+import type { Finding } from '@ringset/control/health/finding.ts'
+import type { ClusterControl, ClusterSample } from '@ringset/control/interface/cluster-control.ts'
 import { p2pSession } from '@ringset/protocol/session.ts'
 import { createClient } from '@ringset/sdk/client'
 import type { Attachment } from '@ringset/sdk/client/api.ts'
 import { Files } from '@ringset/sdk/client/files/files.ts'
-import type {
-  ClusterControl,
-  ClusterSample
-} from '@ringset/server/services/control/cluster-control.ts'
-import type { Finding } from '@ringset/server/services/health/finding.ts'
 import { fail, ok, orOk, warn } from './finding.ts'
 
 const check = 'files'

@@ -1,4 +1,4 @@
-import type { Finding } from '@ringset/server/services/health/finding.ts'
+import type { Finding } from '@ringset/control/health/finding.ts'
 
 export const ok = (check: string, text: string): Finding => ({
   check,

@@ -1,9 +1,9 @@
 import { createConnection } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { hostPort } from '@ringset/base/host-port.ts'
-import { type NodePort, portsOf } from '@ringset/server/config/node-ports.ts'
-import type { NodeConfig } from '@ringset/server/config/schema/schema.ts'
-import type { Finding } from '@ringset/server/services/health/finding.ts'
+import { type NodePort, portsOf } from '@ringset/control/config/node-ports.ts'
+import type { NodeConfig } from '@ringset/control/config/schema/schema.ts'
+import type { Finding } from '@ringset/control/health/finding.ts'
 import { isUsed } from '../launch/used-ports.ts'
 import { fail, orOk } from './finding.ts'
 

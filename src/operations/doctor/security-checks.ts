@@ -1,10 +1,10 @@
 import { existsSync, statSync } from 'node:fs'
 import { RingsetError } from '@ringset/base/errors.ts'
-import type { DataFolder } from '@ringset/server/config/data-folder.ts'
-import { readSecret } from '@ringset/server/config/secrets.ts'
-import type { Finding } from '@ringset/server/services/health/finding.ts'
-import { expiry, renewRemedy } from '@ringset/server/services/health/security-checks.ts'
-import { loadCredential, Pki } from '@ringset/server/services/pki/pki.ts'
+import type { DataFolder } from '@ringset/control/config/data-folder.ts'
+import { readSecret } from '@ringset/control/config/secrets.ts'
+import type { Finding } from '@ringset/control/health/finding.ts'
+import { expiry, renewRemedy } from '@ringset/control/health/security-checks.ts'
+import { loadCredential, Pki } from '@ringset/control/pki/pki.ts'
 import { fail, orOk, warn } from './finding.ts'
 
 const copyRemedy =

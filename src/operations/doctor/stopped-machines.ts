@@ -4,9 +4,9 @@
  */
 
 import { RingsetError } from '@ringset/base/errors.ts'
-import { installed } from '@ringset/server/config/data-folder.ts'
-import type { ClusterConfig, NodeConfig } from '@ringset/server/config/schema/schema.ts'
-import type { Finding } from '@ringset/server/services/health/finding.ts'
+import { installed } from '@ringset/control/config/data-folder.ts'
+import type { ClusterConfig, NodeConfig } from '@ringset/control/config/schema/schema.ts'
+import type { Finding } from '@ringset/control/health/finding.ts'
 import { unitOf } from '../deploy/units.ts'
 import { fail } from './finding.ts'
 import { diskSpace } from './machine-checks.ts'

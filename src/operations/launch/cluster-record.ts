@@ -1,7 +1,7 @@
 import { readFileSync, rmSync } from 'node:fs'
 import { RingsetError } from '@ringset/base/errors.ts'
-import type { DataFolder } from '@ringset/server/config/data-folder.ts'
-import { replaceFile } from '@ringset/server/config/whole-file.ts'
+import type { DataFolder } from '@ringset/control/config/data-folder.ts'
+import { replaceFile } from '@ringset/control/config/whole-file.ts'
 import type { NodeProcess } from './node-process.ts'
 
 /** The file cluster.json: what `up` started, for later commands. */

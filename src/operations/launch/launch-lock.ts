@@ -2,8 +2,8 @@ import { randomBytes } from 'node:crypto'
 import { linkSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { waitUntil } from '@ringset/base/wait.ts'
-import type { DataFolder } from '@ringset/server/config/data-folder.ts'
-import { textOf } from '@ringset/server/config/text-of.ts'
+import type { DataFolder } from '@ringset/control/config/data-folder.ts'
+import { textOf } from '@ringset/control/config/text-of.ts'
 
 const waitMs = 30_000
 const pollMs = 50

@@ -1,19 +1,19 @@
 import { existsSync, mkdirSync } from 'node:fs'
 import { isDeepStrictEqual } from 'node:util'
 import { RingsetError } from '@ringset/base/errors.ts'
-import { readYaml } from '@ringset/server/config/checked-yaml.ts'
-import { checkConfigText, loadConfig, parseConfig } from '@ringset/server/config/config.ts'
+import { readYaml } from '@ringset/control/config/checked-yaml.ts'
+import { checkConfigText, loadConfig, parseConfig } from '@ringset/control/config/config.ts'
 import {
   type DataFolder,
   dataFolder,
   defaultDataDirectory,
   installed
-} from '@ringset/server/config/data-folder.ts'
-import { replaceConfigFile } from '@ringset/server/config/parsed-copy.ts'
-import type { ClusterConfig, ClusterConfigInput } from '@ringset/server/config/schema/schema.ts'
-import { textOf } from '@ringset/server/config/text-of.ts'
-import type { NodePlace } from '@ringset/server/services/control/cluster-control.ts'
-import { prepareSecrets } from '@ringset/server/services/pki/prepare-secrets.ts'
+} from '@ringset/control/config/data-folder.ts'
+import { replaceConfigFile } from '@ringset/control/config/parsed-copy.ts'
+import type { ClusterConfig, ClusterConfigInput } from '@ringset/control/config/schema/schema.ts'
+import { textOf } from '@ringset/control/config/text-of.ts'
+import type { NodePlace } from '@ringset/control/interface/cluster-control.ts'
+import { prepareSecrets } from '@ringset/control/pki/prepare-secrets.ts'
 import { atExit } from './at-exit.ts'
 import { readRecord, removeRecord } from './cluster-record.ts'
 import { withLaunchLock } from './launch-lock.ts'

@@ -2,7 +2,7 @@ import { execFileSync, spawn } from 'node:child_process'
 import { closeSync, mkdirSync, openSync, readFileSync, readSync, statSync } from 'node:fs'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { waitUntil } from '@ringset/base/wait.ts'
-import { type DataFolder, dataFolder } from '@ringset/server/config/data-folder.ts'
+import { type DataFolder, dataFolder } from '@ringset/control/config/data-folder.ts'
 import { launchedVariable } from './supervised.ts'
 
 export interface NodeProcess {

@@ -1,10 +1,7 @@
-import type { ClusterConfig, NodeConfig } from '@ringset/server/config/schema/schema.ts'
-import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
-import {
-  type ClusterStatus,
-  clusterStatus
-} from '@ringset/server/services/control/cluster-status.ts'
-import type { NodeStatus } from '@ringset/server/services/control/control-source.ts'
+import type { ClusterConfig, NodeConfig } from '@ringset/control/config/schema/schema.ts'
+import type { ClusterSample } from '@ringset/control/interface/cluster-control.ts'
+import { type ClusterStatus, clusterStatus } from '@ringset/control/interface/cluster-status.ts'
+import type { NodeStatus } from '@ringset/control/interface/control-source.ts'
 
 export interface Readiness {
   readonly ready: boolean

@@ -1,8 +1,8 @@
 import { RingsetError } from '@ringset/base/errors.ts'
 import { isWebSocket, sdkAddresses } from '@ringset/base/host-port.ts'
-import { configSchema } from '@ringset/server/config/feature-settings.ts'
-import type { ClusterConfig, NodeInput, RoleInput } from '@ringset/server/config/schema/schema.ts'
-import type { ClusterSample, NodeSample } from '@ringset/server/services/control/cluster-control.ts'
+import { configSchema } from '@ringset/control/config/feature-settings.ts'
+import type { ClusterConfig, NodeInput, RoleInput } from '@ringset/control/config/schema/schema.ts'
+import type { ClusterSample, NodeSample } from '@ringset/control/interface/cluster-control.ts'
 
 /**
  * The nodes and roles of a cluster as its nodes report them, with the defaults of all settings. It

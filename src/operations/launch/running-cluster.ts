@@ -2,31 +2,28 @@ import { randomUUID } from 'node:crypto'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { hostPort } from '@ringset/base/host-port.ts'
 import { waitUntil, within } from '@ringset/base/wait.ts'
-import { readYaml } from '@ringset/server/config/checked-yaml.ts'
-import { checkConfigText, loadConfig } from '@ringset/server/config/config.ts'
-import { type DataFolder, dataFolder } from '@ringset/server/config/data-folder.ts'
+import { readYaml } from '@ringset/control/config/checked-yaml.ts'
+import { checkConfigText, loadConfig } from '@ringset/control/config/config.ts'
+import { type DataFolder, dataFolder } from '@ringset/control/config/data-folder.ts'
 import {
   diskFaultAt,
   diskFaultText,
   diskRemedy
-} from '@ringset/server/config/guarantees/disk-faults.ts'
+} from '@ringset/control/config/guarantees/disk-faults.ts'
 import {
   type ClusterConfig,
   type NodeConfig,
   withoutRolesOf
-} from '@ringset/server/config/schema/schema.ts'
-import { readCredential, readSecrets } from '@ringset/server/config/secrets.ts'
+} from '@ringset/control/config/schema/schema.ts'
+import { readCredential, readSecrets } from '@ringset/control/config/secrets.ts'
 import {
   ClusterControl,
   type ClusterSample,
   type NodePlace
-} from '@ringset/server/services/control/cluster-control.ts'
-import {
-  type ClusterStatus,
-  clusterStatus
-} from '@ringset/server/services/control/cluster-status.ts'
-import type { ControlClient } from '@ringset/server/services/control/control-client.ts'
-import { foreignTables, issuedTable } from '@ringset/server/services/control/issued-tables.ts'
+} from '@ringset/control/interface/cluster-control.ts'
+import { type ClusterStatus, clusterStatus } from '@ringset/control/interface/cluster-status.ts'
+import type { ControlClient } from '@ringset/control/interface/control-client.ts'
+import { foreignTables, issuedTable } from '@ringset/control/interface/issued-tables.ts'
 import { type ClusterRecord, readRecord, removeRecord, writeRecord } from './cluster-record.ts'
 import { programArguments } from './entry.ts'
 import { withLaunchLock } from './launch-lock.ts'

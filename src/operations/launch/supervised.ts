@@ -1,11 +1,11 @@
 import { existsSync, fstatSync, readdirSync, rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { hostPort } from '@ringset/base/host-port.ts'
-import { type DataFolder, dataFolder } from '@ringset/server/config/data-folder.ts'
-import { ownSupervisor } from '@ringset/server/config/guarantees/supervisors.ts'
-import type { NodeConfig } from '@ringset/server/config/schema/schema.ts'
-import { textOf } from '@ringset/server/config/text-of.ts'
-import { replaceFile } from '@ringset/server/config/whole-file.ts'
+import { type DataFolder, dataFolder } from '@ringset/control/config/data-folder.ts'
+import { ownSupervisor } from '@ringset/control/config/guarantees/supervisors.ts'
+import type { NodeConfig } from '@ringset/control/config/schema/schema.ts'
+import { textOf } from '@ringset/control/config/text-of.ts'
+import { replaceFile } from '@ringset/control/config/whole-file.ts'
 
 /**
  * The environment variable that marks the nodes that `up` starts. All other nodes have a

@@ -1,10 +1,10 @@
-import { writtenIn } from '@ringset/server/config/checked-yaml.ts'
-import { loadConfig } from '@ringset/server/config/config.ts'
+import { writtenIn } from '@ringset/control/config/checked-yaml.ts'
+import { loadConfig } from '@ringset/control/config/config.ts'
 import type {
   ClusterConfigInput,
   NodeInput,
   RoleInput
-} from '@ringset/server/config/schema/schema.ts'
+} from '@ringset/control/config/schema/schema.ts'
 import { freePorts } from './free-ports.ts'
 
 /**

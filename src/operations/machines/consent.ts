@@ -1,10 +1,9 @@
 import { existsSync } from 'node:fs'
 import { isDeepStrictEqual } from 'node:util'
 import { RingsetError } from '@ringset/base/errors.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
-import { emptiedAllowLists } from '@ringset/server/config/allow-lists.ts'
-import { checkConfigText } from '@ringset/server/config/config.ts'
-import { installed } from '@ringset/server/config/data-folder.ts'
+import { emptiedAllowLists } from '@ringset/control/config/allow-lists.ts'
+import { checkConfigText } from '@ringset/control/config/config.ts'
+import { installed } from '@ringset/control/config/data-folder.ts'
 import {
   changedFields,
   differenceText,
@@ -12,13 +11,14 @@ import {
   fixedDifferences,
   foundationOf,
   idleChanges
-} from '@ringset/server/config/guarantees/configuration.ts'
-import { plannedVerdicts, weakenings } from '@ringset/server/config/guarantees/guarantees.ts'
-import { groupName } from '@ringset/server/config/guarantees/losses.ts'
-import { missingFileStore } from '@ringset/server/config/rules/file-rules.ts'
-import { type ClusterConfig, setOfRole } from '@ringset/server/config/schema/schema.ts'
-import { valueIn } from '@ringset/server/config/settings.ts'
-import { proxyLockout } from '@ringset/server/services/control/proxy-lockout.ts'
+} from '@ringset/control/config/guarantees/configuration.ts'
+import { plannedVerdicts, weakenings } from '@ringset/control/config/guarantees/guarantees.ts'
+import { groupName } from '@ringset/control/config/guarantees/losses.ts'
+import { missingFileStore } from '@ringset/control/config/rules/file-rules.ts'
+import { type ClusterConfig, setOfRole } from '@ringset/control/config/schema/schema.ts'
+import { valueIn } from '@ringset/control/config/settings.ts'
+import { proxyLockout } from '@ringset/control/interface/proxy-lockout.ts'
+import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import { readDeployment } from '../deploy/deploy.ts'
 import { parseSetup, pathsOf } from '../deploy/deploy-folder.ts'
 import { withPublicAddresses } from '../deploy/edits.ts'

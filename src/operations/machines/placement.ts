@@ -1,12 +1,12 @@
 import { RingsetError } from '@ringset/base/errors.ts'
-import { type Machine, machinesOf } from '@ringset/server/config/guarantees/losses.ts'
-import { portsOf } from '@ringset/server/config/node-ports.ts'
-import { hasSites, homeZoneOf, zonesIn } from '@ringset/server/config/rules/zone-rules.ts'
+import { type Machine, machinesOf } from '@ringset/control/config/guarantees/losses.ts'
+import { portsOf } from '@ringset/control/config/node-ports.ts'
+import { hasSites, homeZoneOf, zonesIn } from '@ringset/control/config/rules/zone-rules.ts'
 import {
   type ClusterConfig,
   type NodeConfig,
   setOfRole
-} from '@ringset/server/config/schema/schema.ts'
+} from '@ringset/control/config/schema/schema.ts'
 import { Document, parse, stringify, visit } from 'yaml'
 import type { ConfigEdit } from '../deploy/edits.ts'
 import { type ProcessLayout, setsMax } from '../deploy/processes.ts'

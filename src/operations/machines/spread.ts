@@ -1,4 +1,4 @@
-import type { Machine } from '@ringset/server/config/guarantees/losses.ts'
+import type { Machine } from '@ringset/control/config/guarantees/losses.ts'
 
 interface Replica {
   readonly host: string

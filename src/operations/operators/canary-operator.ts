@@ -1,11 +1,11 @@
-import { stableChangesMax } from '@ringset/routing-table/handlers/stable-changes.ts'
-import type { CanaryRule, RoutingTable, StableVersion } from '@ringset/routing-table/table.ts'
 import {
   ArbiterCalls,
   operatorTimeoutMs,
   type TableCluster
-} from '@ringset/server/services/control/arbiter-calls.ts'
-import type { Callable } from '@ringset/server/services/control/control-source.ts'
+} from '@ringset/control/interface/arbiter-calls.ts'
+import type { Callable } from '@ringset/control/interface/control-source.ts'
+import { stableChangesMax } from '@ringset/routing-table/handlers/stable-changes.ts'
+import type { CanaryRule, RoutingTable, StableVersion } from '@ringset/routing-table/table.ts'
 
 type CanaryNode = Callable<'setGrey' | 'undoGrey' | 'setStableVersions'>
 

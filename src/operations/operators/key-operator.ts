@@ -1,9 +1,9 @@
 import { RingsetError } from '@ringset/base/errors.ts'
+import { ArbiterCalls, operatorTimeoutMs } from '@ringset/control/interface/arbiter-calls.ts'
+import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
+import type { ControlClient } from '@ringset/control/interface/control-client.ts'
 import { createApiKey, hashOfApiKey } from '@ringset/net/clients/token.ts'
 import type { ApiKey } from '@ringset/routing-table/api-keys.ts'
-import { ArbiterCalls, operatorTimeoutMs } from '@ringset/server/services/control/arbiter-calls.ts'
-import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
-import type { ControlClient } from '@ringset/server/services/control/control-client.ts'
 
 export interface KeyChange {
   readonly key: ApiKey

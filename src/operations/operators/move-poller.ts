@@ -1,7 +1,7 @@
 import { pause } from '@ringset/base/wait.ts'
+import { type ArbiterCalls, pollMs } from '@ringset/control/interface/arbiter-calls.ts'
+import type { ClusterStatus } from '@ringset/control/interface/cluster-status.ts'
 import type { RoutingTable } from '@ringset/routing-table/table.ts'
-import { type ArbiterCalls, pollMs } from '@ringset/server/services/control/arbiter-calls.ts'
-import type { ClusterStatus } from '@ringset/server/services/control/cluster-status.ts'
 import { divisionWaits, moveWaits } from './move-waits.ts'
 
 /** With up to this many moves, the poller long-polls for a newer table instead of sleeping. */

@@ -1,7 +1,7 @@
 import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import type { ClusterStatus } from '@ringset/control/interface/cluster-status.ts'
+import type { Callable, ResponseOf } from '@ringset/control/interface/control-source.ts'
 import { batchShare } from '@ringset/protocol/work/batch-sizes.ts'
-import type { ClusterStatus } from '@ringset/server/services/control/cluster-status.ts'
-import type { Callable, ResponseOf } from '@ringset/server/services/control/control-source.ts'
 
 /** A slot that is not in its target set. */
 export interface PlannedMove {

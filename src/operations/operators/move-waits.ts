@@ -1,10 +1,10 @@
 import { counted } from '@ringset/base/counted.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import type {
   ClusterStatus,
   OutboxView,
   SetView
-} from '@ringset/server/services/control/cluster-status.ts'
+} from '@ringset/control/interface/cluster-status.ts'
+import type { RoutingTable } from '@ringset/routing-table/table.ts'
 
 /** Reasons why moving slots are waiting. Empty if none is known. */
 export function moveWaits({ sets, moves }: ClusterStatus): string[] {

@@ -1,13 +1,13 @@
-import { ownersOf } from '@ringset/routing-table/runs.ts'
-import { slotOfKey, slotsOfRange, slotTotal } from '@ringset/routing-table/slot-of.ts'
-import type { RoutingTable, SlotRange } from '@ringset/routing-table/table.ts'
-import { tenantNamed, tenantOfPrefix } from '@ringset/routing-table/tenants.ts'
 import {
   ArbiterCalls,
   operatorTimeoutMs,
   type TableCluster
-} from '@ringset/server/services/control/arbiter-calls.ts'
-import type { Callable } from '@ringset/server/services/control/control-source.ts'
+} from '@ringset/control/interface/arbiter-calls.ts'
+import type { Callable } from '@ringset/control/interface/control-source.ts'
+import { ownersOf } from '@ringset/routing-table/runs.ts'
+import { slotOfKey, slotsOfRange, slotTotal } from '@ringset/routing-table/slot-of.ts'
+import type { RoutingTable, SlotRange } from '@ringset/routing-table/table.ts'
+import { tenantNamed, tenantOfPrefix } from '@ringset/routing-table/tenants.ts'
 import type { PlannedMove } from './move-sizes.ts'
 import { type CarryOptions, type MoveReport, SlotOperator, targetsOf } from './slot-operator.ts'
 

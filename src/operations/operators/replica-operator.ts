@@ -1,14 +1,13 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
-import { decisiveZone } from '@ringset/routing-table/zones.ts'
-import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
+import type { ClusterSample } from '@ringset/control/interface/cluster-control.ts'
 import {
   clusterStatus,
   type RaftGroupView,
   zonesOf
-} from '@ringset/server/services/control/cluster-status.ts'
-import type { ControlClient } from '@ringset/server/services/control/control-client.ts'
+} from '@ringset/control/interface/cluster-status.ts'
+import type { ControlClient } from '@ringset/control/interface/control-client.ts'
 import type {
   Callable,
   MemberChange,
@@ -16,12 +15,10 @@ import type {
   NodeStatus,
   ReplicaStatus,
   RequestOf
-} from '@ringset/server/services/control/control-source.ts'
-import { atLeader } from '@ringset/server/services/control/leader-calls.ts'
-import {
-  comparisonView,
-  type PassView
-} from '@ringset/server/services/control/views/comparison-view.ts'
+} from '@ringset/control/interface/control-source.ts'
+import { atLeader } from '@ringset/control/interface/leader-calls.ts'
+import { comparisonView, type PassView } from '@ringset/control/interface/views/comparison-view.ts'
+import { decisiveZone } from '@ringset/routing-table/zones.ts'
 
 /** The part of `ClusterControl` needed for replica changes. */
 export interface OperatedCluster {

@@ -1,16 +1,16 @@
 import { ignoring, RingsetError } from '@ringset/base/errors.ts'
 import { waitUntil } from '@ringset/base/wait.ts'
-import { pinName } from '@ringset/routing-table/pins.ts'
-import { ownersOf } from '@ringset/routing-table/runs.ts'
-import type { RoutingTable, SetEntry } from '@ringset/routing-table/table.ts'
-import { placementText, sharedSets } from '@ringset/routing-table/tenants/placements.ts'
 import {
   ArbiterCalls,
   operatorTimeoutMs,
   pollMs,
   type TableCluster
-} from '@ringset/server/services/control/arbiter-calls.ts'
-import type { Callable, RequestOf } from '@ringset/server/services/control/control-source.ts'
+} from '@ringset/control/interface/arbiter-calls.ts'
+import type { Callable, RequestOf } from '@ringset/control/interface/control-source.ts'
+import { pinName } from '@ringset/routing-table/pins.ts'
+import { ownersOf } from '@ringset/routing-table/runs.ts'
+import type { RoutingTable, SetEntry } from '@ringset/routing-table/table.ts'
+import { placementText, sharedSets } from '@ringset/routing-table/tenants/placements.ts'
 import type { PlannedMove } from './move-sizes.ts'
 import { outboxWait, remainsOf } from './move-waits.ts'
 import type { MoveReport } from './slot-operator.ts'

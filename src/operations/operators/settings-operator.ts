@@ -2,13 +2,10 @@ import { counted } from '@ringset/base/counted.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { exactDuration } from '@ringset/base/units/units.ts'
 import { waitUntil } from '@ringset/base/wait.ts'
-import { ArbiterCalls, operatorTimeoutMs } from '@ringset/server/services/control/arbiter-calls.ts'
-import type {
-  ClusterControl,
-  NodeSample
-} from '@ringset/server/services/control/cluster-control.ts'
-import type { ControlClient } from '@ringset/server/services/control/control-client.ts'
-import type { RequestOf } from '@ringset/server/services/control/control-source.ts'
+import { ArbiterCalls, operatorTimeoutMs } from '@ringset/control/interface/arbiter-calls.ts'
+import type { ClusterControl, NodeSample } from '@ringset/control/interface/cluster-control.ts'
+import type { ControlClient } from '@ringset/control/interface/control-client.ts'
+import type { RequestOf } from '@ringset/control/interface/control-source.ts'
 
 export interface SettingsChange {
   readonly version: number

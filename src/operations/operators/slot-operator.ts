@@ -1,5 +1,12 @@
 import { RingsetError } from '@ringset/base/errors.ts'
 import { waitUntil } from '@ringset/base/wait.ts'
+import {
+  ArbiterCalls,
+  operatorTimeoutMs,
+  type TableCluster
+} from '@ringset/control/interface/arbiter-calls.ts'
+import type { ClusterStatus } from '@ringset/control/interface/cluster-status.ts'
+import type { Callable } from '@ringset/control/interface/control-source.ts'
 import { pinNames, pinnedSlots } from '@ringset/routing-table/pins.ts'
 import { targetOwners } from '@ringset/routing-table/ring/ring.ts'
 import { ownersOf } from '@ringset/routing-table/runs.ts'
@@ -11,13 +18,6 @@ import {
   sharedSets
 } from '@ringset/routing-table/tenants/placements.ts'
 import { tenantNamed } from '@ringset/routing-table/tenants.ts'
-import {
-  ArbiterCalls,
-  operatorTimeoutMs,
-  type TableCluster
-} from '@ringset/server/services/control/arbiter-calls.ts'
-import type { ClusterStatus } from '@ringset/server/services/control/cluster-status.ts'
-import type { Callable } from '@ringset/server/services/control/control-source.ts'
 import { MovePoller } from './move-poller.ts'
 import {
   arrivalsOf,

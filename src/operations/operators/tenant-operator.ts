@@ -2,6 +2,13 @@ import { codeOfRefusal, type TenantCommand, withRoutingCommand } from '@ringset/
 import { counted } from '@ringset/base/counted.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { exactDuration } from '@ringset/base/units/units.ts'
+import {
+  ArbiterCalls,
+  operatorTimeoutMs,
+  type TableCluster
+} from '@ringset/control/interface/arbiter-calls.ts'
+import { clusterStatus } from '@ringset/control/interface/cluster-status.ts'
+import type { Callable } from '@ringset/control/interface/control-source.ts'
 import { type Policies, policyFor, stricterPolicy } from '@ringset/protocol/stricter-limits.ts'
 import { isSuspended } from '@ringset/routing-table/access/access-rules.ts'
 import { pinnedSlots } from '@ringset/routing-table/pins.ts'
@@ -15,13 +22,6 @@ import {
   tenantRules,
   tenantUnknown
 } from '@ringset/routing-table/tenants.ts'
-import {
-  ArbiterCalls,
-  operatorTimeoutMs,
-  type TableCluster
-} from '@ringset/server/services/control/arbiter-calls.ts'
-import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
-import type { Callable } from '@ringset/server/services/control/control-source.ts'
 import type { PlannedMove } from './move-sizes.ts'
 import {
   batchesAtOnce,

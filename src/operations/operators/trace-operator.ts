@@ -1,9 +1,6 @@
 import { RingsetError } from '@ringset/base/errors.ts'
-import type {
-  ClusterControl,
-  ClusterSample
-} from '@ringset/server/services/control/cluster-control.ts'
-import type { TraceEvent } from '@ringset/server/services/control/control-source.ts'
+import type { ClusterControl, ClusterSample } from '@ringset/control/interface/cluster-control.ts'
+import type { TraceEvent } from '@ringset/control/interface/control-source.ts'
 
 export interface UserTrace {
   /** End of the trace, in ms since 1970; 0 if there is none. */

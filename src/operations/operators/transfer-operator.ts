@@ -1,10 +1,10 @@
 import { randomUUID } from 'node:crypto'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { pause } from '@ringset/base/wait.ts'
-import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
-import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
-import type { ControlClient } from '@ringset/server/services/control/control-client.ts'
-import type { Callable } from '@ringset/server/services/control/control-source.ts'
+import type { ClusterSample } from '@ringset/control/interface/cluster-control.ts'
+import { clusterStatus } from '@ringset/control/interface/cluster-status.ts'
+import type { ControlClient } from '@ringset/control/interface/control-client.ts'
+import type { Callable } from '@ringset/control/interface/control-source.ts'
 
 /** The part of `ClusterControl` that drains need. */
 export interface DrainedCluster {

@@ -1,5 +1,5 @@
+import type { ArbiterStatus } from '@ringset/control/interface/control-source.ts'
 import type { RoutingTable } from '@ringset/routing-table/table.ts'
-import type { ArbiterStatus } from '@ringset/server/services/control/control-source.ts'
 import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { describe, expect, it } from 'vitest'
 import { planArbiterRecovery } from './arbiter-recovery.ts'

@@ -1,12 +1,12 @@
 import { RingsetError } from '@ringset/base/errors.ts'
 import { waitUntil } from '@ringset/base/wait.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
-import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
+import type { ClusterSample } from '@ringset/control/interface/cluster-control.ts'
 import type {
   Callable,
   NodeStatus,
   ReplicaStatus
-} from '@ringset/server/services/control/control-source.ts'
+} from '@ringset/control/interface/control-source.ts'
+import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import { arbiterGroup, type OperatedCluster, ReplicaOperator } from '#operators/replica-operator.ts'
 
 /** An arbiter, and what a recovery does with it. */

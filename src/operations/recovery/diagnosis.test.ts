@@ -1,6 +1,6 @@
+import type { ReplicaStatus } from '@ringset/control/interface/control-source.ts'
 import { targetOwners } from '@ringset/routing-table/ring/ring.ts'
 import { runsOf } from '@ringset/routing-table/runs.ts'
-import type { ReplicaStatus } from '@ringset/server/services/control/control-source.ts'
 import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { routerTable } from '@ringset/test/support/router-table.ts'
 import { expect, it } from 'vitest'

@@ -1,21 +1,18 @@
 import { RingsetError } from '@ringset/base/errors.ts'
 import { waitUntil } from '@ringset/base/wait.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import {
   type AbandonedCopy,
   abandonedCopies,
   leftBehind
-} from '@ringset/server/services/control/abandoned-histories.ts'
-import type {
-  ClusterControl,
-  ClusterSample
-} from '@ringset/server/services/control/cluster-control.ts'
-import { clusterStatus, listedSets } from '@ringset/server/services/control/cluster-status.ts'
+} from '@ringset/control/interface/abandoned-histories.ts'
+import type { ClusterControl, ClusterSample } from '@ringset/control/interface/cluster-control.ts'
+import { clusterStatus, listedSets } from '@ringset/control/interface/cluster-status.ts'
 import {
   isEmpty,
   type StoppedRaftGroup,
   stoppedRaftGroups
-} from '@ringset/server/services/control/histories.ts'
+} from '@ringset/control/interface/histories.ts'
+import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import { canLeave } from '#operators/set-operator.ts'
 import { type ArbiterRecoveryPlan, planArbiterRecovery } from './arbiter-recovery.ts'
 import { namedNodes, planResume, type ResumePlan } from './resume-plan.ts'

@@ -9,6 +9,8 @@
 
 import { writeFileSync } from 'node:fs'
 import { RingsetError } from '@ringset/base/errors.ts'
+import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
+import { contains, copiesOf } from '@ringset/control/interface/histories.ts'
 import { decodeBody } from '@ringset/protocol/content/content.ts'
 import { differ, isBreak, lastBefore } from '@ringset/protocol/eras.ts'
 import type { Message } from '@ringset/protocol/packets/layouts.ts'
@@ -19,8 +21,6 @@ import { erasuresIn, messageIn, type SlotRowName, slotRowName } from '@ringset/r
 import { inRepairOrder } from '@ringset/routing-table/lineage.ts'
 import { ownersOf } from '@ringset/routing-table/runs.ts'
 import { slotOfKey } from '@ringset/routing-table/slot-of.ts'
-import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
-import { contains, copiesOf } from '@ringset/server/services/control/histories.ts'
 import { close, download } from '#backup/cut.ts'
 import { type Diagnosis, survivorsOf } from './diagnosis.ts'
 import type { ResumePlan } from './resume-plan.ts'

@@ -13,11 +13,11 @@
 
 import { ignoring, RingsetError } from '@ringset/base/errors.ts'
 import { waitUntil } from '@ringset/base/wait.ts'
+import { ArbiterCalls } from '@ringset/control/interface/arbiter-calls.ts'
+import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
+import { clusterStatus, listedSets } from '@ringset/control/interface/cluster-status.ts'
+import { nodesWith } from '@ringset/control/interface/histories.ts'
 import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
-import { ArbiterCalls } from '@ringset/server/services/control/arbiter-calls.ts'
-import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
-import { clusterStatus, listedSets } from '@ringset/server/services/control/cluster-status.ts'
-import { nodesWith } from '@ringset/server/services/control/histories.ts'
 import { SetOperator, type SetWork } from '#operators/set-operator.ts'
 import { promoteArbiters, recoverArbiters } from './arbiter-recovery.ts'
 import {

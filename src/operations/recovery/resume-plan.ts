@@ -1,9 +1,5 @@
 import type { ResumeCommand } from '@ringset/arbiter'
 import { RingsetError } from '@ringset/base/errors.ts'
-import { refoundingIndex } from '@ringset/raft'
-import { resumptionOf } from '@ringset/routing-table/lineage.ts'
-import { ownersOf } from '@ringset/routing-table/runs.ts'
-import type { ReplicaEntry, RoutingTable } from '@ringset/routing-table/table.ts'
 import {
   type Copy,
   contains,
@@ -12,7 +8,11 @@ import {
   type NodeHistories,
   type StoppedRaftGroup,
   stoppedRaftGroups
-} from '@ringset/server/services/control/histories.ts'
+} from '@ringset/control/interface/histories.ts'
+import { refoundingIndex } from '@ringset/raft'
+import { resumptionOf } from '@ringset/routing-table/lineage.ts'
+import { ownersOf } from '@ringset/routing-table/runs.ts'
+import type { ReplicaEntry, RoutingTable } from '@ringset/routing-table/table.ts'
 
 /** What `ringset recover` does with a stopped group. */
 export interface ResumePlan {

@@ -3,14 +3,14 @@ import {
   type ClusterConfig,
   type NodeConfig,
   withoutRolesOf
-} from '@ringset/server/config/schema/schema.ts'
-import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
-import type { ReplicaView } from '@ringset/server/services/control/cluster-status.ts'
+} from '@ringset/control/config/schema/schema.ts'
 import {
   type NamedGroup,
   namedGroups,
   type StopScope
-} from '@ringset/server/services/health/stop-safety.ts'
+} from '@ringset/control/health/stop-safety.ts'
+import type { ClusterSample } from '@ringset/control/interface/cluster-control.ts'
+import type { ReplicaView } from '@ringset/control/interface/cluster-status.ts'
 import { readiness, unlistedSets } from '../launch/readiness.ts'
 
 /**

@@ -8,13 +8,10 @@
 
 import { RingsetError } from '@ringset/base/errors.ts'
 import { waitUntil } from '@ringset/base/wait.ts'
-import type {
-  ClusterControl,
-  ClusterSample
-} from '@ringset/server/services/control/cluster-control.ts'
-import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
-import type { NodeStatus } from '@ringset/server/services/control/control-source.ts'
-import { stoppedRaftGroups, stoppedText } from '@ringset/server/services/control/histories.ts'
+import type { ClusterControl, ClusterSample } from '@ringset/control/interface/cluster-control.ts'
+import { clusterStatus } from '@ringset/control/interface/cluster-status.ts'
+import type { NodeStatus } from '@ringset/control/interface/control-source.ts'
+import { stoppedRaftGroups, stoppedText } from '@ringset/control/interface/histories.ts'
 import { raftGroupFault } from './fitness.ts'
 import { type RestartOptions, Restarts } from './restarts.ts'
 import { mustAllowRollback, runsRelease } from './upgrade.ts'

@@ -5,23 +5,23 @@ import { existsSync, readlinkSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { pause } from '@ringset/base/wait.ts'
-import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
-import { maintenanceLeaseMs } from '@ringset/routing-table/table-rules.ts'
-import { textOf } from '@ringset/server/config/text-of.ts'
+import { textOf } from '@ringset/control/config/text-of.ts'
 import {
   ArbiterCalls,
   operatorTimeoutMs,
   passingErrors
-} from '@ringset/server/services/control/arbiter-calls.ts'
-import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
-import type { ControlClient } from '@ringset/server/services/control/control-client.ts'
-import type { RequestOf } from '@ringset/server/services/control/control-source.ts'
+} from '@ringset/control/interface/arbiter-calls.ts'
+import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
+import type { ControlClient } from '@ringset/control/interface/control-client.ts'
+import type { RequestOf } from '@ringset/control/interface/control-source.ts'
 import {
   type HeldLease,
   heldLease,
   leaseFault,
   renewAtLeader
-} from '@ringset/server/services/control/fencing.ts'
+} from '@ringset/control/interface/fencing.ts'
+import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
+import { maintenanceLeaseMs } from '@ringset/routing-table/table-rules.ts'
 import { holderLives, ownHolder } from '../launch/launch-lock.ts'
 
 export interface LeaseOptions {

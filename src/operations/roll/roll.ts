@@ -4,17 +4,10 @@ import {
   type ClusterConfig,
   type NodeConfig,
   setOfRole
-} from '@ringset/server/config/schema/schema.ts'
-import type {
-  ClusterControl,
-  ClusterSample
-} from '@ringset/server/services/control/cluster-control.ts'
-import type { NodeStatus } from '@ringset/server/services/control/control-source.ts'
-import {
-  interruptionsOf,
-  lacksRedundancy,
-  stopFault
-} from '@ringset/server/services/health/stop-safety.ts'
+} from '@ringset/control/config/schema/schema.ts'
+import { interruptionsOf, lacksRedundancy, stopFault } from '@ringset/control/health/stop-safety.ts'
+import type { ClusterControl, ClusterSample } from '@ringset/control/interface/cluster-control.ts'
+import type { NodeStatus } from '@ringset/control/interface/control-source.ts'
 import { reportedConfig } from '../launch/reported-config.ts'
 import type { DrainProgress } from '../operators/transfer-operator.ts'
 import { expectedPauseMs, nextNode, raftGroupFault, wholenessFault } from './fitness.ts'

@@ -3,14 +3,14 @@
 import { RingsetError } from '@ringset/base/errors.ts'
 import { compareVersions, version } from '@ringset/base/version.ts'
 import { waitUntil } from '@ringset/base/wait.ts'
-import { clusterVersionOf, highestLevel, levelFault } from '@ringset/routing-table/feature-level.ts'
-import { ArbiterCalls, operatorTimeoutMs } from '@ringset/server/services/control/arbiter-calls.ts'
-import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import { ArbiterCalls, operatorTimeoutMs } from '@ringset/control/interface/arbiter-calls.ts'
+import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
 import {
   type ClusterStatus,
   clusterStatus,
   pendingLevel
-} from '@ringset/server/services/control/cluster-status.ts'
+} from '@ringset/control/interface/cluster-status.ts'
+import { clusterVersionOf, highestLevel, levelFault } from '@ringset/routing-table/feature-level.ts'
 
 type Versions = Pick<ClusterStatus, 'level'> & {
   readonly nodes: readonly (Program & { readonly id: string })[]

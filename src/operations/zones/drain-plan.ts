@@ -1,19 +1,15 @@
 import { counted } from '@ringset/base/counted.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
-import { isDrained, nodeOfZone } from '@ringset/routing-table/zones.ts'
-import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
-import {
-  clusterStatus,
-  type SetView,
-  zonesOf
-} from '@ringset/server/services/control/cluster-status.ts'
-import { interruptionsOf } from '@ringset/server/services/health/stop-safety.ts'
+import { interruptionsOf } from '@ringset/control/health/stop-safety.ts'
 import {
   connectionsOf,
   livingSets,
   undrainCommand,
   workIn
-} from '@ringset/server/services/health/zone-work.ts'
+} from '@ringset/control/health/zone-work.ts'
+import type { ClusterSample } from '@ringset/control/interface/cluster-control.ts'
+import { clusterStatus, type SetView, zonesOf } from '@ringset/control/interface/cluster-status.ts'
+import { isDrained, nodeOfZone } from '@ringset/routing-table/zones.ts'
 
 export interface DrainPlan {
   readonly zone: string

@@ -1,19 +1,19 @@
 import { RingsetError } from '@ringset/base/errors.ts'
 import { pause, within } from '@ringset/base/wait.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
-import { drainSubject } from '@ringset/routing-table/zones.ts'
+import { workIn } from '@ringset/control/health/zone-work.ts'
 import {
   ArbiterCalls,
   operatorTimeoutMs,
   passingErrors
-} from '@ringset/server/services/control/arbiter-calls.ts'
+} from '@ringset/control/interface/arbiter-calls.ts'
 import type {
   ClusterControl,
   ClusterSample,
   NodeSample
-} from '@ringset/server/services/control/cluster-control.ts'
-import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
-import { workIn } from '@ringset/server/services/health/zone-work.ts'
+} from '@ringset/control/interface/cluster-control.ts'
+import { clusterStatus } from '@ringset/control/interface/cluster-status.ts'
+import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import { drainSubject } from '@ringset/routing-table/zones.ts'
 import { secondsSince } from '../operators/transfer-operator.ts'
 import { type DrainPlan, nodesOf, planDrain } from './drain-plan.ts'
 

@@ -1,5 +1,5 @@
 import { existsSync, readdirSync } from 'node:fs'
-import { textOf } from '@ringset/server/config/text-of.ts'
+import { textOf } from '@ringset/control/config/text-of.ts'
 import { rounded } from './bench.ts'
 import type { BenchCluster } from './bench-cluster.ts'
 

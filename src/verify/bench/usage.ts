@@ -1,10 +1,7 @@
-import { textOf } from '@ringset/server/config/text-of.ts'
-import type {
-  ClusterControl,
-  ClusterSample
-} from '@ringset/server/services/control/cluster-control.ts'
-import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
-import type { NodeStatus } from '@ringset/server/services/control/control-source.ts'
+import { textOf } from '@ringset/control/config/text-of.ts'
+import type { ClusterControl, ClusterSample } from '@ringset/control/interface/cluster-control.ts'
+import { clusterStatus } from '@ringset/control/interface/cluster-status.ts'
+import type { NodeStatus } from '@ringset/control/interface/control-source.ts'
 
 /** Resources that the processes of one kind used in the measured period. */
 export interface RoleUsage {

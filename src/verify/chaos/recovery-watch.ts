@@ -5,9 +5,9 @@
 
 import { parseJson } from '@ringset/base/parse-json.ts'
 import { pause } from '@ringset/base/wait.ts'
+import { dataFolder } from '@ringset/control/config/data-folder.ts'
+import { clusterStatus } from '@ringset/control/interface/cluster-status.ts'
 import { logTail } from '@ringset/operations/launch/node-process.ts'
-import { dataFolder } from '@ringset/server/config/data-folder.ts'
-import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
 import type { Arena } from './cluster/arena.ts'
 
 const lookMs = 1_000

@@ -1,6 +1,6 @@
 import { crc32OfString } from '@ringset/base/crc32.ts'
 import { sizeUnits, timeUnits } from '@ringset/base/units/units.ts'
-import { withUnits } from '@ringset/server/config/schema/fields.ts'
+import { withUnits } from '@ringset/control/config/schema/fields.ts'
 import { z } from 'zod'
 
 /**

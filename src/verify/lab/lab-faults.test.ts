@@ -1,5 +1,5 @@
+import type { ClusterStatus } from '@ringset/control/interface/cluster-status.ts'
 import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
-import type { ClusterStatus } from '@ringset/server/services/control/cluster-status.ts'
 import { expect, it } from 'vitest'
 import { type Injected, LabFaults } from './lab-faults.ts'
 

@@ -1,16 +1,13 @@
 import { pause } from '@ringset/base/wait.ts'
+import { dataFolder } from '@ringset/control/config/data-folder.ts'
+import { readSecrets } from '@ringset/control/config/secrets.ts'
+import { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
+import { type ClusterStatus, clusterStatus } from '@ringset/control/interface/cluster-status.ts'
 import type { LabCommand } from '@ringset/operations/console/api/actions.ts'
 import type { Incident, LabState } from '@ringset/operations/console/api/console-api.ts'
 import { LabFiles } from '@ringset/operations/console/lab/lab-files.ts'
 import { isLaunched, openCluster } from '@ringset/operations/launch/launch.ts'
 import { placesOf, type RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
-import { dataFolder } from '@ringset/server/config/data-folder.ts'
-import { readSecrets } from '@ringset/server/config/secrets.ts'
-import { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
-import {
-  type ClusterStatus,
-  clusterStatus
-} from '@ringset/server/services/control/cluster-status.ts'
 import { type Injected, LabFaults } from './lab-faults.ts'
 import { LabTraffic } from './lab-traffic.ts'
 

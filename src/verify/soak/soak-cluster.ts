@@ -2,15 +2,15 @@ import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'nod
 import { join } from 'node:path'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { pause, waitUntil } from '@ringset/base/wait.ts'
-import { freePorts } from '@ringset/operations/launch/free-ports.ts'
-import { startCluster } from '@ringset/operations/launch/launch.ts'
-import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
-import { dataFolder } from '@ringset/server/config/data-folder.ts'
+import { dataFolder } from '@ringset/control/config/data-folder.ts'
 import type {
   ClusterConfigInput,
   NodeInput,
   RoleInput
-} from '@ringset/server/config/schema/schema.ts'
+} from '@ringset/control/config/schema/schema.ts'
+import { freePorts } from '@ringset/operations/launch/free-ports.ts'
+import { startCluster } from '@ringset/operations/launch/launch.ts'
+import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
 import { cacheBytes, type NodeSize } from './growth.ts'
 import { takeCensus } from './heap-census.ts'
 

@@ -1,5 +1,5 @@
-import { parseConfig } from '@ringset/server/config/config.ts'
-import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
+import { parseConfig } from '@ringset/control/config/config.ts'
+import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
 import { describe, expect, it } from 'vitest'
 import { gatewaysAreEqual } from './addresses.ts'
 

@@ -1,7 +1,7 @@
 import { hostPort, isWebSocket } from '@ringset/base/host-port.ts'
-import { clientAddresses, isEncrypted } from '@ringset/server/config/node-ports.ts'
-import { hasSites } from '@ringset/server/config/rules/zone-rules.ts'
-import type { ClusterConfig, ClusterConfigInput } from '@ringset/server/config/schema/schema.ts'
+import { clientAddresses, isEncrypted } from '@ringset/control/config/node-ports.ts'
+import { hasSites } from '@ringset/control/config/rules/zone-rules.ts'
+import type { ClusterConfig, ClusterConfigInput } from '@ringset/control/config/schema/schema.ts'
 
 /**
  * Maps each client-facing address to its gateway.

@@ -1,5 +1,5 @@
+import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
 import type { TableView } from '@ringset/routing-table/table-view.ts'
-import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import type { HistoryRecorder } from './history-recorder.ts'
 
 /** The load of users and logic clients. The scenario of a drill has the limits and defaults. */

@@ -1,13 +1,13 @@
 import { grouped } from '@ringset/base/counted.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { pause } from '@ringset/base/wait.ts'
-import { freePorts } from '@ringset/operations/launch/free-ports.ts'
-import { descriptorLimit, shareDescriptors } from '@ringset/server/config/descriptors.ts'
+import { descriptorLimit, shareDescriptors } from '@ringset/control/config/descriptors.ts'
 import type {
   ClusterConfigInput,
   NodeInput,
   RoleInput
-} from '@ringset/server/config/schema/schema.ts'
+} from '@ringset/control/config/schema/schema.ts'
+import { freePorts } from '@ringset/operations/launch/free-ports.ts'
 import {
   type BenchOptions,
   type BenchReport,

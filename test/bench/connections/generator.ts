@@ -1,7 +1,7 @@
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
 import { RingsetError } from '@ringset/base/errors.ts'
-import type { ClusterConfigInput } from '@ringset/server/config/schema/schema.ts'
+import type { ClusterConfigInput } from '@ringset/control/config/schema/schema.ts'
 import {
   ConversationGraph,
   type PopulationShape

@@ -1,15 +1,12 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { readSecrets } from '@ringset/control/config/secrets.ts'
+import { clusterChecks, healthOf } from '@ringset/control/health/health.ts'
+import { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
+import { type ClusterStatus, clusterStatus } from '@ringset/control/interface/cluster-status.ts'
 import { freePorts } from '@ringset/operations/launch/free-ports.ts'
 import { rolledCluster } from '@ringset/operations/roll/roll.ts'
-import { readSecrets } from '@ringset/server/config/secrets.ts'
-import { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
-import {
-  type ClusterStatus,
-  clusterStatus
-} from '@ringset/server/services/control/cluster-status.ts'
-import { clusterChecks, healthOf } from '@ringset/server/services/health/health.ts'
 import { Probe } from '@ringset/verify/traffic/probe.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { CommandLine } from '../../support/command-line.ts'

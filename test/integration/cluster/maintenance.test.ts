@@ -2,16 +2,16 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { ignoring } from '@ringset/base/errors.ts'
+import { readSecrets } from '@ringset/control/config/secrets.ts'
+import { healthOf } from '@ringset/control/health/health.ts'
+import { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
+import { clusterStatus } from '@ringset/control/interface/cluster-status.ts'
 import { freePorts } from '@ringset/operations/launch/free-ports.ts'
 import {
   confirmMaintenanceLease,
   leaseEnvironment,
   withMaintenanceLease
 } from '@ringset/operations/roll/maintenance-lease.ts'
-import { readSecrets } from '@ringset/server/config/secrets.ts'
-import { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
-import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
-import { healthOf } from '@ringset/server/services/health/health.ts'
 import { afterAll, beforeAll, expect, it, vi } from 'vitest'
 import { CommandLine } from '../../support/command-line.ts'
 import { eventually } from '../../support/eventually.ts'

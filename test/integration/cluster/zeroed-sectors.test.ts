@@ -1,7 +1,7 @@
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
+import { dataFolder } from '@ringset/control/config/data-folder.ts'
 import { wholeClusterConfig } from '@ringset/operations/launch/whole-cluster.ts'
-import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import pMap from 'p-map'
 import { expect, it, onTestFinished } from 'vitest'
 import { levelFiles, zeroPage } from '../../contract/level-damage.ts'

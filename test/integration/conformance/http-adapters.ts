@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import { EventSource } from '@ringset/tools/eventsource.ts'
-import type { SyncEvent } from '../../../src/server/services/api/sync/events.ts'
-import type { SyncAnswer } from '../../../src/server/services/api/sync/sync.ts'
+import type { SyncEvent } from '../../../src/services/api/sync/events.ts'
+import type { SyncAnswer } from '../../../src/services/api/sync/sync.ts'
 import type { Adapter, Report, Setup, Start } from './adapter.ts'
 
 const retryMs = 200

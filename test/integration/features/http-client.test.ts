@@ -1,10 +1,10 @@
 import { randomUUID } from 'node:crypto'
+import { packagePath } from '@ringset/control/config/package-path.ts'
 import type { ApiCalls, ApiResponse } from '@ringset/net/rpc/api-calls.ts'
 import { freePorts } from '@ringset/operations/launch/free-ports.ts'
 import { p2pSession } from '@ringset/protocol/session.ts'
-import { packagePath } from '@ringset/server/config/package-path.ts'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
-import type { SyncEvent } from '../../../src/server/services/api/sync/events.ts'
+import type { SyncEvent } from '../../../src/services/api/sync/events.ts'
 import { TestCluster } from '../../support/test-cluster.ts'
 
 let cluster: TestCluster

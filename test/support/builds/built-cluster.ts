@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { waitUntil } from '@ringset/base/wait.ts'
-import { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
 import { parse, stringify } from 'yaml'
 
 /** Resource usage of processes, across all their threads. */

@@ -9,7 +9,7 @@ import { errorCodeOf } from '@ringset/base/error-codes/error-codes.ts'
 import { grpcPathOf } from '@ringset/net/rpc/plain.ts'
 import type { KindName } from '@ringset/protocol/packets/kinds.ts'
 import { packet } from '@ringset/protocol/packets/packet.ts'
-import { pathOf } from '@ringset/server/services/api/dispatcher.ts'
+import { pathOf } from '@ringset/services/api/dispatcher.ts'
 import {
   encodePollingRequest,
   pollingContentType,

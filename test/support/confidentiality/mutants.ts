@@ -10,9 +10,9 @@ import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import { parseSession } from '@ringset/protocol/session.ts'
 import { RouteClient } from '@ringset/route-client'
 import { Erasures } from '../../../src/router/messaging/erasure/state/erasures.ts'
-import { GuestScopes } from '../../../src/server/services/foundation/callers/guest-scopes.ts'
-import { UserGateway } from '../../../src/server/services/foundation/context/user-gateway.ts'
-import { Guests } from '../../../src/server/services/foundation/users/guests.ts'
+import { GuestScopes } from '../../../src/services/foundation/callers/guest-scopes.ts'
+import { UserGateway } from '../../../src/services/foundation/context/user-gateway.ts'
+import { Guests } from '../../../src/services/foundation/users/guests.ts'
 import { AccessChecks } from '../../../src/transfer/connections/access-checks.ts'
 
 interface LeakMutant {

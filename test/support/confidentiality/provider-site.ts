@@ -1,7 +1,7 @@
 /* A team that signs in at a real OpenID Connect provider, and visitors who edit the address bar. */
 
+import type { ClusterConfigInput } from '@ringset/control/config/schema/schema.ts'
 import { connect } from '@ringset/sdk/client'
-import type { ClusterConfigInput } from '@ringset/server/config/schema/schema.ts'
 import { singleConsoleConfig } from '../console.ts'
 import { post } from '../entry-harness.ts'
 import { type ProviderCluster, startProviderCluster } from '../provider-cluster.ts'

@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { dataFolder } from '@ringset/server/config/data-folder.ts'
-import { userCallsPerSecond } from '@ringset/server/services/api/callers.ts'
+import { dataFolder } from '@ringset/control/config/data-folder.ts'
+import { userCallsPerSecond } from '@ringset/services/api/callers.ts'
 import { type Inspected, inspectNode } from '../../../src/verify/bench/counts/inspected.ts'
 import type { TestCluster } from '../test-cluster.ts'
 import { heapGrowthBytes } from './heap-growth.ts'

@@ -3,7 +3,7 @@ import { ByteReader, ByteWriter } from '@ringset/base/bytes.ts'
 import { isStruct } from '@ringset/net/rpc/plain.ts'
 import { type KindName, kinds } from '@ringset/protocol/packets/kinds.ts'
 import type { Field } from '../../../src/base/fields.ts'
-import { rulesOf } from '../../../src/server/services/api/admission.ts'
+import { rulesOf } from '../../../src/services/api/admission.ts'
 
 /** The declared shape of one value in an operation's request. */
 export type Shape =

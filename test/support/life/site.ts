@@ -1,14 +1,11 @@
 import { mkdtempSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import type { ClusterConfigInput } from '@ringset/control/config/schema/schema.ts'
+import { type ClusterStatus, clusterStatus } from '@ringset/control/interface/cluster-status.ts'
 import { restoreBackup } from '@ringset/operations/backup/restore-backup.ts'
 import { entryPointsOf } from '@ringset/operations/cli/im-session.ts'
 import { sampleOf, withControl } from '@ringset/operations/cli/target.ts'
 import type { BasicClient } from '@ringset/sdk/client/api.ts'
-import type { ClusterConfigInput } from '@ringset/server/config/schema/schema.ts'
-import {
-  type ClusterStatus,
-  clusterStatus
-} from '@ringset/server/services/control/cluster-status.ts'
 import { CommandLine } from '../command-line.ts'
 import { eventually } from '../eventually.ts'
 import { smallNodes, TestCluster, withEntryPoint } from '../test-cluster.ts'

@@ -7,11 +7,11 @@ import '../registered-features.ts'
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { join } from 'node:path'
+import { loadConfig } from '@ringset/control/config/config.ts'
+import { readSecrets } from '@ringset/control/config/secrets.ts'
 import { createToken } from '@ringset/sdk/backend/create-token.ts'
 import { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import { connect } from '@ringset/sdk/client'
-import { loadConfig } from '@ringset/server/config/config.ts'
-import { readSecrets } from '@ringset/server/config/secrets.ts'
 
 const hex = (text: string): Buffer => Buffer.from(text.replaceAll(' ', ''), 'hex')
 /** RFC 1035, section 4.1: the flags and counts of a response, and a record for each query type. */

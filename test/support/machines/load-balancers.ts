@@ -8,9 +8,9 @@ import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { dirname, join, resolve } from 'node:path'
 import { silentLog } from '@ringset/base/ports.ts'
+import { readSecrets } from '@ringset/control/config/secrets.ts'
 import { createToken } from '@ringset/net/clients/token.ts'
 import { createClient } from '@ringset/sdk/client'
-import { readSecrets } from '@ringset/server/config/secrets.ts'
 import { eventually } from '../eventually.ts'
 
 const [haproxy, nginx, keepalived] = process.argv.slice(2) as [string, string, string]

@@ -1,7 +1,7 @@
 import { reasonOf } from '@ringset/base/errors.ts'
+import type { Finding } from '@ringset/control/health/finding.ts'
+import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
 import { fail, ok, warn } from '@ringset/operations/doctor/finding.ts'
-import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
-import type { Finding } from '@ringset/server/services/health/finding.ts'
 import { probeTurn } from './turn-probe.ts'
 
 const check = 'calls'

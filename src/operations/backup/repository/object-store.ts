@@ -10,10 +10,10 @@ import {
 import { lchown } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { RingsetError } from '@ringset/base/errors.ts'
+import type { BackupSettings } from '@ringset/control/config/schema/backup-schema.ts'
+import { readKeyFile } from '@ringset/control/config/secrets.ts'
+import { replaceFile, syncFolder } from '@ringset/control/config/whole-file.ts'
 import { S3Client, type S3Failure } from '@ringset/net/s3-client.ts'
-import type { BackupSettings } from '@ringset/server/config/schema/backup-schema.ts'
-import { readKeyFile } from '@ringset/server/config/secrets.ts'
-import { replaceFile, syncFolder } from '@ringset/server/config/whole-file.ts'
 import { mustHaveRoom } from '../backup-folder.ts'
 
 /** A store for objects that fit in memory. Names consist of letters, digits and `._-/`. */

@@ -4,8 +4,8 @@
  */
 
 import { RingsetError } from '@ringset/base/errors.ts'
+import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
 import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
-import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import { bansIn } from './history.ts'
 import { type HistoryWithRows, readRunning } from './sources.ts'
 

@@ -1,4 +1,6 @@
 import { revocationsInRow, tableRow } from '@ringset/arbiter'
+import type { ResponseOf } from '@ringset/control/interface/control-source.ts'
+import { detachedMachine } from '@ringset/node/backup/whole-log.ts'
 import { parseRecordKey } from '@ringset/protocol/packets/record-kinds.ts'
 import { decodeValue, keyIn, recordFields } from '@ringset/protocol/records/declaration.ts'
 import type { RecordFields, RecordPlace } from '@ringset/protocol/revocations/record-permissions.ts'
@@ -12,8 +14,6 @@ import { decodeRecord, slotRowName } from '@ringset/router/rows'
 import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
 import { ownersOf } from '@ringset/routing-table/runs.ts'
 import type { RoutingTable } from '@ringset/routing-table/table.ts'
-import { detachedMachine } from '@ringset/server/node/backup/whole-log.ts'
-import type { ResponseOf } from '@ringset/server/services/control/control-source.ts'
 import { BoundedLog } from './bounded-log.ts'
 
 /** The revocation logs of a running cluster, of its data directories, or of a backup. */

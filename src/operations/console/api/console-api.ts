@@ -3,16 +3,16 @@
  * release, so this is not a stable interface. Times that end in `AtMs` are in ms since 1970.
  */
 
-import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
-import type { Alert, AuditEntry } from '@ringset/protocol/records/operator-records.ts'
-import type { ApiKey } from '@ringset/routing-table/api-keys.ts'
-import type { TraceEvent } from '@ringset/server/services/control/control-source.ts'
+import type { DiskOutlook, Finding } from '@ringset/control/health/finding.ts'
+import type { TraceEvent } from '@ringset/control/interface/control-source.ts'
 import type {
   HandlerView,
   RelayView,
   SinkView
-} from '@ringset/server/services/control/views/service-views.ts'
-import type { DiskOutlook, Finding } from '@ringset/server/services/health/finding.ts'
+} from '@ringset/control/interface/views/service-views.ts'
+import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
+import type { Alert, AuditEntry } from '@ringset/protocol/records/operator-records.ts'
+import type { ApiKey } from '@ringset/routing-table/api-keys.ts'
 import type { Action, ApiAction, Fault, Issue } from './actions.ts'
 
 /** Every call carries this header, which forces a CORS preflight for cross-site requests. */

@@ -1,13 +1,13 @@
 import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
-import { operatorRecords, webhookOwner } from '@ringset/protocol/records/operator-records.ts'
-import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
+import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
 import {
   checkSettable,
   settableFields,
   settingOfYaml,
   withOverrides
-} from '@ringset/server/config/settings.ts'
-import { refuseDeletion } from '@ringset/server/node/control/deleting-settings.ts'
+} from '@ringset/control/config/settings.ts'
+import { refuseDeletion } from '@ringset/node/control/deleting-settings.ts'
+import { operatorRecords, webhookOwner } from '@ringset/protocol/records/operator-records.ts'
 import { KeyOperator } from '../../operators/key-operator.ts'
 import { type SettingsChange, SettingsOperator } from '../../operators/settings-operator.ts'
 import type { SettingsAction } from '../api/actions.ts'

@@ -1,6 +1,6 @@
 import { grouped } from '@ringset/base/counted.ts'
 import { pause } from '@ringset/base/wait.ts'
-import { dataFolder } from '@ringset/server/config/data-folder.ts'
+import { dataFolder } from '@ringset/control/config/data-folder.ts'
 import type { BenchOptions, BenchRun } from '../bench.ts'
 import { type LayoutOptions, startLayout } from '../bench-cluster.ts'
 import { type ChatLoad, ChattingUsers } from './chatting-users.ts'

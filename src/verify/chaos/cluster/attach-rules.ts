@@ -1,6 +1,6 @@
 import { RingsetError } from '@ringset/base/errors.ts'
-import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
-import { processFaultMaxMs } from '@ringset/server/services/control/control-source.ts'
+import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
+import { processFaultMaxMs } from '@ringset/control/interface/control-source.ts'
 import { gatewayAddresses } from '../../traffic/addresses.ts'
 import { namesOf, parseTarget, selectionsOf, targetFields } from '../faults/targets.ts'
 import {

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { resolve } from 'node:path'
 import { RingsetError } from '@ringset/base/errors.ts'
+import { dataFolder } from '@ringset/control/config/data-folder.ts'
 import { inMaintenance } from '@ringset/operations/cli/maintenance.ts'
 import { withFolderLock } from '@ringset/operations/launch/launch-lock.ts'
 import {
@@ -12,7 +13,6 @@ import {
 import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
 import { probePrefix } from '@ringset/protocol/records/directory-records.ts'
 import { createToken } from '@ringset/sdk/backend/create-token.ts'
-import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import type { Scenario } from '../scenario.ts'
 import type { Arena, DrillCluster } from './arena.ts'
 import { consentText, damaging, fitted, obstacle, permanentBlocker } from './attach-rules.ts'

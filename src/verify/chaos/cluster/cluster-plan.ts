@@ -1,11 +1,11 @@
-import { freePorts } from '@ringset/operations/launch/free-ports.ts'
-import { wholeClusterConfig } from '@ringset/operations/launch/whole-cluster.ts'
-import { portsOf } from '@ringset/server/config/node-ports.ts'
+import { portsOf } from '@ringset/control/config/node-ports.ts'
 import type {
   ClusterConfigInput,
   NodeInput,
   RoleInput
-} from '@ringset/server/config/schema/schema.ts'
+} from '@ringset/control/config/schema/schema.ts'
+import { freePorts } from '@ringset/operations/launch/free-ports.ts'
+import { wholeClusterConfig } from '@ringset/operations/launch/whole-cluster.ts'
 import { tenantPrefix } from '../../traffic/user-names.ts'
 import type { ClusterNames, Target } from '../faults/targets.ts'
 import type { Scenario } from '../scenario.ts'

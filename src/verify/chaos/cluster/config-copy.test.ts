@@ -1,5 +1,5 @@
-import { loadConfig, parseConfig } from '@ringset/server/config/config.ts'
-import { packagePath } from '@ringset/server/config/package-path.ts'
+import { loadConfig, parseConfig } from '@ringset/control/config/config.ts'
+import { packagePath } from '@ringset/control/config/package-path.ts'
 import { expect, it } from 'vitest'
 import { findScenario } from '../scenario-files.ts'
 import { copyOf, fittedTo } from './config-copy.ts'

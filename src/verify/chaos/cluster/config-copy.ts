@@ -1,11 +1,11 @@
-import { freePorts } from '@ringset/operations/launch/free-ports.ts'
-import { portsOf } from '@ringset/server/config/node-ports.ts'
+import { portsOf } from '@ringset/control/config/node-ports.ts'
 import type {
   ClusterConfig,
   ClusterConfigInput,
   NodeInput,
   RoleInput
-} from '@ringset/server/config/schema/schema.ts'
+} from '@ringset/control/config/schema/schema.ts'
+import { freePorts } from '@ringset/operations/launch/free-ports.ts'
 import type { Scenario } from '../scenario.ts'
 import { configBlocker, fitted } from './attach-rules.ts'
 import { plannedTenants } from './cluster-plan.ts'

@@ -9,7 +9,7 @@ import {
   writeFileSync
 } from 'node:fs'
 import { join } from 'node:path'
-import { type DataFolder, dataFolder } from '@ringset/server/config/data-folder.ts'
+import { type DataFolder, dataFolder } from '@ringset/control/config/data-folder.ts'
 import { logFolder } from '../report/report-folder.ts'
 
 /** How much of the end of each log is kept. A whole log may not fit in memory. */

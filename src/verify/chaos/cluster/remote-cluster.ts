@@ -1,10 +1,10 @@
 import { RingsetError } from '@ringset/base/errors.ts'
 import { waitUntil } from '@ringset/base/wait.ts'
+import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
+import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
+import type { ControlClient } from '@ringset/control/interface/control-client.ts'
 import { readiness } from '@ringset/operations/launch/readiness.ts'
 import type { WaitOptions } from '@ringset/operations/launch/running-cluster.ts'
-import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
-import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
-import type { ControlClient } from '@ringset/server/services/control/control-client.ts'
 import type { DrillCluster } from './arena.ts'
 
 const readyTimeoutMs = 60_000

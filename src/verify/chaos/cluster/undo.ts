@@ -1,5 +1,6 @@
 import { rmSync } from 'node:fs'
 import { RingsetError } from '@ringset/base/errors.ts'
+import { dataFolder } from '@ringset/control/config/data-folder.ts'
 import {
   type DrillRecord,
   drillLives,
@@ -7,7 +8,6 @@ import {
   readDrill
 } from '@ringset/operations/launch/open-changes.ts'
 import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
-import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import { copiesFolder } from '../faults/fault-injector.ts'
 import { putBack } from '../faults/put-back.ts'
 import { alone } from './attach.ts'

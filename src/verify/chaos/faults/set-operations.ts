@@ -1,10 +1,10 @@
 import { RingsetError } from '@ringset/base/errors.ts'
+import { dataFolder } from '@ringset/control/config/data-folder.ts'
 import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
 import { enlistSet, placeSet, retireSet, startSet } from '@ringset/operations/launch/set-change.ts'
 import { freeSetId, newSetLayout } from '@ringset/operations/launch/set-layout.ts'
 import { type CarriedSlots, SetOperator } from '@ringset/operations/operators/set-operator.ts'
 import type { MovePace } from '@ringset/operations/operators/slot-operator.ts'
-import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import type { Ledger } from '../../traffic/ledger/ledger.ts'
 
 const patienceMs = 60_000

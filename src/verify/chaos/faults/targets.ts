@@ -1,7 +1,7 @@
 import { RingsetError } from '@ringset/base/errors.ts'
 import type { Prng } from '@ringset/base/prng.ts'
 import { waitUntil } from '@ringset/base/wait.ts'
-import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
+import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
 import type { ScenarioFault } from '../scenario.ts'
 
 const drawAgainMs = 50

@@ -1,6 +1,6 @@
 import { cpus, totalmem } from 'node:os'
 import { counted } from '@ringset/base/counted.ts'
-import { textOf } from '@ringset/server/config/text-of.ts'
+import { textOf } from '@ringset/control/config/text-of.ts'
 import { type CpuTimes, cpuTimes } from '../../traffic/calibration.ts'
 
 /** CPU usage of the machine that runs the drill. */

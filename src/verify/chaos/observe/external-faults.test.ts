@@ -1,4 +1,4 @@
-import { loadConfig } from '@ringset/server/config/config.ts'
+import { loadConfig } from '@ringset/control/config/config.ts'
 import { expect, it } from 'vitest'
 import { externalFaults } from './external-faults.ts'
 

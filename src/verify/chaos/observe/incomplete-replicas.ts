@@ -1,7 +1,4 @@
-import type {
-  ClusterStatus,
-  RaftGroupView
-} from '@ringset/server/services/control/cluster-status.ts'
+import type { ClusterStatus, RaftGroupView } from '@ringset/control/interface/cluster-status.ts'
 
 /** Group → position in its log. */
 export type LogIndexes = ReadonlyMap<string, number>

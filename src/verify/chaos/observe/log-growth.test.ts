@@ -1,7 +1,7 @@
 import { appendFileSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import { dataFolder } from '@ringset/server/config/data-folder.ts'
+import { dataFolder } from '@ringset/control/config/data-folder.ts'
 import { expect, it } from 'vitest'
 import { LogMeter } from './log-growth.ts'
 

@@ -1,6 +1,6 @@
+import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
+import { clusterStatus } from '@ringset/control/interface/cluster-status.ts'
 import { ReplicaOperator } from '@ringset/operations/operators/replica-operator.ts'
-import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
-import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
 import pRetry from 'p-retry'
 import type { ReadBack } from '../../traffic/read-back.ts'
 import { failureText } from '../failure-text.ts'

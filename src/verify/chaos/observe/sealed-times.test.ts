@@ -1,8 +1,8 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import { dataFolder } from '@ringset/server/config/data-folder.ts'
-import type { NodeConfig } from '@ringset/server/config/schema/schema.ts'
+import { dataFolder } from '@ringset/control/config/data-folder.ts'
+import type { NodeConfig } from '@ringset/control/config/schema/schema.ts'
 import { afterAll, describe, expect, it } from 'vitest'
 import { sealedIn, sealedTimes, takings } from './sealed-times.ts'
 

@@ -1,6 +1,6 @@
+import { dataFolder } from '@ringset/control/config/data-folder.ts'
+import type { NodeConfig } from '@ringset/control/config/schema/schema.ts'
 import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
-import { dataFolder } from '@ringset/server/config/data-folder.ts'
-import type { NodeConfig } from '@ringset/server/config/schema/schema.ts'
 import type { Arena } from '../cluster/arena.ts'
 import { linesOf } from './file-lines.ts'
 

@@ -2,7 +2,7 @@ import { existsSync, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { parseJson } from '@ringset/base/parse-json.ts'
-import { textUpTo } from '@ringset/server/config/text-of.ts'
+import { textUpTo } from '@ringset/control/config/text-of.ts'
 import { z } from 'zod'
 import { type ChaosReport, reportFormat } from './report.ts'
 

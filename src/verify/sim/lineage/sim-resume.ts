@@ -1,5 +1,7 @@
 import { Arbiter } from '@ringset/arbiter'
 import type { Prng } from '@ringset/base/prng.ts'
+import type { NodeHistories } from '@ringset/control/interface/histories.ts'
+import { replicaStatus } from '@ringset/node/control/node-report.ts'
 import { SessionComparison } from '@ringset/operations/recovery/dropped-messages.ts'
 import {
   arbiterCommandOf,
@@ -12,8 +14,6 @@ import { isContent } from '@ringset/protocol/packets/message-header.ts'
 import { parseSession } from '@ringset/protocol/session.ts'
 import { Router } from '@ringset/router'
 import { inRepairOrder } from '@ringset/routing-table/lineage.ts'
-import { replicaStatus } from '@ringset/server/node/control/node-report.ts'
-import type { NodeHistories } from '@ringset/server/services/control/histories.ts'
 import { atArbiter } from '../faults/slot-operations.ts'
 import { pick } from '../swarm.ts'
 import { arbiterGroup } from '../topology.ts'

@@ -1,12 +1,12 @@
 import { getOrInsert } from '@ringset/base/collections/lookup.ts'
 import { Prng } from '@ringset/base/prng.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { isProduction } from '@ringset/routing-table/lineage.ts'
 import {
   type StoppedRaftGroup,
   stoppedRaftGroups,
   stoppedText
-} from '@ringset/server/services/control/histories.ts'
+} from '@ringset/control/interface/histories.ts'
+import type { Message } from '@ringset/protocol/packets/layouts.ts'
+import { isProduction } from '@ringset/routing-table/lineage.ts'
 import type { SimProcess } from '../cluster/sim-process.ts'
 import type { Rollback } from '../context.ts'
 import { atArbiter, moveSlots, slotsOnTheirWay } from '../faults/slot-operations.ts'

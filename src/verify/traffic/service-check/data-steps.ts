@@ -1,6 +1,6 @@
 import { pause } from '@ringset/base/wait.ts'
+import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
-import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import { isConnected } from '../driver.ts'
 import { type CheckUsers, onMessage } from './check-users.ts'
 import { countDevices } from './device-steps.ts'

@@ -1,7 +1,7 @@
 import { RingsetError } from '@ringset/base/errors.ts'
+import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
 import { hardLimits } from '@ringset/protocol/packets/layouts.ts'
 import { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
-import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import {
   demoEntryPoint,
   gatewayAddresses,

@@ -1,0 +1,54 @@
+import { textOf } from '@ringset/control/config/text-of.ts'
+
+const readEveryMs = 100
+/** The time constant of the moving average. */
+const averageMs = 1_000
+
+export interface CpuWaitOptions {
+  nowMs(): number
+  /**
+   * Content of `/proc/self/schedstat`: nanoseconds that the main thread ran, and waited for a CPU.
+   */
+  read?(): string | undefined
+}
+
+/**
+ * Measures CPU contention. The CPU time of this process is not sufficient: nine processes saturate
+ * two cores while each uses a fifth of one. Therefore this measures the time that the main thread
+ * waited in the run queue. Only Linux reports it; elsewhere the result is 0.
+ */
+export class CpuWait {
+  readonly #options: CpuWaitOptions
+  #readAtMs = Number.NEGATIVE_INFINITY
+  #ranNs = 0
+  #waitedNs = 0
+  /**
+   * The recent time spent running and waiting in the run queue. Older samples have a lower weight.
+   */
+  #ran = 0
+  #waited = 0
+
+  constructor(options: CpuWaitOptions) {
+    this.#options = options
+  }
+
+  /** Returns the fraction of its runnable time that the event loop spent waiting for a CPU. */
+  share(): number {
+    const nowMs = this.#options.nowMs()
+    if (nowMs - this.#readAtMs >= readEveryMs) this.#read(nowMs)
+    return this.#waited === 0 ? 0 : this.#waited / (this.#ran + this.#waited)
+  }
+
+  #read(nowMs: number): void {
+    const { read = () => textOf('/proc/self/schedstat') } = this.#options
+    const keep = Math.exp((this.#readAtMs - nowMs) / averageMs)
+    this.#readAtMs = nowMs
+    const text = read()
+    if (text === undefined) return
+    const [ranNs = 0, waitedNs = 0] = text.split(' ').map(Number)
+    this.#ran = this.#ran * keep + ranNs - this.#ranNs
+    this.#waited = this.#waited * keep + waitedNs - this.#waitedNs
+    this.#ranNs = ranNs
+    this.#waitedNs = waitedNs
+  }
+}

@@ -1,0 +1,127 @@
+import { once } from 'node:events'
+import type { IncomingMessage } from 'node:http'
+import { get } from 'node:https'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { parseJson } from '@ringset/base/parse-json.ts'
+import { installed } from '@ringset/control/config/data-folder.ts'
+import {
+  machinesOf,
+  type StoreMember,
+  storeDataCentres
+} from '@ringset/control/config/guarantees/losses.ts'
+import {
+  type StoreAccess,
+  storeAccessSchema,
+  volumesSchema
+} from '@ringset/control/config/guarantees/store-access.ts'
+import type { ClusterConfig, NodeConfig } from '@ringset/control/config/schema/schema.ts'
+import { textOf } from '@ringset/control/config/text-of.ts'
+import { nodeServerName } from '@ringset/net/tls/credential.ts'
+
+const answerMs = 4_000
+const answerBytesMax = 64 * 1024 * 1024
+const paths = { master: '/cluster/status', volume: '/status', filer: '/status' }
+
+/**
+ * Probes each component of the bundled SeaweedFS directly, because nginx would mask a failed
+ * machine.
+ */
+export class StoreWatch {
+  /**
+   * The responses of the SeaweedFS machines. Undefined before the first responses, and without such
+   * a store.
+   */
+  members: readonly StoreMember[] | undefined
+  readonly #config: ClusterConfig
+  readonly #node: NodeConfig
+  #running: Promise<void> | undefined
+
+  constructor(config: ClusterConfig, node: NodeConfig) {
+    this.#config = config
+    this.#node = node
+  }
+
+  /** Whether the cluster uses the bundled SeaweedFS. */
+  get exists(): boolean {
+    return this.#config.files.s3.credentialsFile === installed.storeKey
+  }
+
+  /**
+   * Polls the store's machines, and never rejects. Concurrent calls share one round of requests.
+   */
+  check(): Promise<void> {
+    this.#running ??= this.#askAll()
+      .catch(() => {})
+      .finally(() => {
+        this.#running = undefined
+      })
+    return this.#running
+  }
+
+  /** Throws FILE_STORE_FAILED if an upload to the store would just hang. */
+  async mustAcceptUploads(): Promise<void> {
+    if (this.#canWrite()) return
+    await this.check()
+    if (this.#canWrite()) return
+    throw new RingsetError('FILE_STORE_FAILED', 'too few file store machines are responding')
+  }
+
+  /**
+   * Whether the store can accept writes, which requires a majority of the masters, and volume
+   * servers in two data centres.
+   */
+  #canWrite(): boolean {
+    const { members } = this
+    if (members === undefined) return true
+    const centres = storeDataCentres(
+      machinesOf(this.#config),
+      members.map(({ host }) => host)
+    )
+    const masters = members.filter(({ downParts }) => !downParts.includes('master'))
+    const usable = centres.filter((_, i) => !members[i]!.downParts.includes('volume'))
+    return 2 * masters.length > members.length && new Set(usable).size >= 2
+  }
+
+  async #askAll(): Promise<void> {
+    if (!this.exists) return
+    // Reread the file each time, because the store's machines can change without a node restart.
+    const access = storeAccessSchema.parse(parseJson(textOf(installed.storeAccess) ?? ''))
+    this.members = await Promise.all(access.hosts.map(host => this.#ask(access, host)))
+  }
+
+  async #ask(access: StoreAccess, host: string): Promise<StoreMember> {
+    // Use loopback for the local machine, which may be unable to reach its own public address.
+    const address = host === this.#node.host ? '127.0.0.1' : host
+    const parts = Object.keys(paths) as (keyof typeof paths)[]
+    const answers = await Promise.all(
+      parts.map(part => read(access, address, part).catch(() => undefined))
+    )
+    const listing = volumesSchema.safeParse(parseJson(answers[parts.indexOf('volume')] ?? '')).data
+    const isDown = (part: string, i: number) =>
+      part === 'volume' ? listing === undefined : answers[i] === undefined
+    const volumes = listing?.Volumes?.map(({ Id }) => Id) ?? []
+    return { host, downParts: parts.filter(isDown), volumes }
+  }
+}
+
+async function read(access: StoreAccess, host: string, part: keyof typeof paths): Promise<string> {
+  const request = get({
+    host,
+    port: access.ports[part],
+    path: paths[part],
+    servername: nodeServerName,
+    ca: access.authority,
+    cert: access.credential,
+    key: access.credential,
+    agent: false,
+    signal: AbortSignal.timeout(answerMs)
+  }).on('error', () => {})
+  const [response] = (await once(request, 'response')) as [IncomingMessage]
+  let text = ''
+  for await (const piece of response.setEncoding('utf8')) {
+    text += piece
+    if (text.length > answerBytesMax) break
+  }
+  if (response.statusCode !== 200) throw new RingsetError('FILE_STORE_FAILED')
+  return text
+}

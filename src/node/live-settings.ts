@@ -1,0 +1,94 @@
+import { isDeepStrictEqual } from 'node:util'
+import { reasonOf } from '@ringset/base/errors.ts'
+import type { Log, Metrics } from '@ringset/base/ports.ts'
+import { removedSettings } from '@ringset/control/config/schema/removed-settings.ts'
+import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
+import { settableFields, withOverrides } from '@ringset/control/config/settings.ts'
+import type { Settings } from '@ringset/routing-table/table.ts'
+import type { TableKeeper } from '@ringset/routing-table/table-keeper.ts'
+
+type Fields = Record<string, unknown>
+
+/**
+ * The configuration that is in effect on a node: its file, overridden by the cluster-wide settings
+ * in the routing table. Objects are changed in place and between events, so code that reads a limit
+ * when it needs it always gets the current value.
+ */
+export class LiveSettings {
+  readonly file: ClusterConfig
+  readonly config: ClusterConfig
+  readonly #listeners: (() => void)[] = []
+  #version = 0
+
+  constructor(file: ClusterConfig) {
+    this.file = file
+    this.config = structuredClone(file)
+  }
+
+  /** Applies the settings from the current routing table, and from every later table. */
+  follow(keeper: TableKeeper, log: Log, metrics: Metrics): void {
+    metrics.gauge('settings_version', 0)
+    metrics.gauge('settings_refused_version', 0)
+    const adopt = (): void => {
+      const settings = keeper.view().table?.settings
+      if (settings === undefined || settings.version === this.#version) return
+      const { version } = settings
+      this.#version = version
+      const isApplied = this.#apply(settings, log)
+      if (isApplied) metrics.gauge('settings_version', version)
+      metrics.gauge('settings_refused_version', isApplied ? 0 : version)
+    }
+    adopt()
+    keeper.onAdopted(adopt)
+  }
+
+  /** Calls `listener` now and after each change. */
+  watch(listener: () => void): void {
+    this.#listeners.push(listener)
+    listener()
+  }
+
+  /** An object that is derived from the configuration, and is updated in place when it changes. */
+  derive<T extends object>(compute: () => T): T {
+    const derived = compute()
+    this.#listeners.push(() => update(derived as Fields, compute() as Fields))
+    return derived
+  }
+
+  /**
+   * The arbiter leader has checked the values against its own file and release. If they are invalid
+   * here, the node keeps its current settings.
+   */
+  #apply({ version, values }: Settings, log: Log): boolean {
+    const known = values.filter(({ name }) => settableFields().includes(name))
+    let next: ClusterConfig
+    try {
+      next = withOverrides(this.file, known)
+    } catch (error) {
+      log.error('settings_refused', { version, reason: reasonOf(error) })
+      return false
+    }
+    update(this.config, next)
+    for (const listener of this.#listeners) listener()
+    const unknown = values.filter(value => !known.includes(value)).map(({ name }) => name)
+    for (const name of unknown.filter(name => removedSettings.has(name)))
+      log.warn('removed_setting_ignored', { name, reason: removedSettings.get(name) })
+    log.info('settings_applied', { version, ...(unknown.length > 0 && { unknown }) })
+    return true
+  }
+}
+
+/** Makes `target` equal to `source`. Its nested plain objects keep their identity. */
+function update(target: Fields, source: Fields): void {
+  for (const key of new Set([...Object.keys(target), ...Object.keys(source)])) {
+    const before = target[key]
+    const after = source[key]
+    if (isDeepStrictEqual(before, after)) continue
+    if (isPlain(before) && isPlain(after)) update(before, after)
+    else target[key] = after
+  }
+}
+
+function isPlain(value: unknown): value is Fields {
+  return typeof value === 'object' && value?.constructor?.name === 'Object'
+}

@@ -1,0 +1,82 @@
+import { hookWants } from '@ringset/control/config/schema/hook-schema.ts'
+import { postSignal } from '@ringset/route-client'
+import { isDrained } from '@ringset/routing-table/zones.ts'
+import type { HookService } from '@ringset/services/adapters/hooks/hooks.ts'
+import type { Files } from '@ringset/services/files/files.ts'
+import { Accounts } from '@ringset/services/foundation/accounts/accounts.ts'
+import { uncharged } from '@ringset/services/foundation/budgets/call-work.ts'
+import { GuestScopes } from '@ringset/services/foundation/callers/guest-scopes.ts'
+import type { UserKeys } from '@ringset/services/foundation/callers/user-keys.ts'
+import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
+import { enabledFeatures } from '@ringset/services/foundation/context/enabled-features.ts'
+import { NodeBackend } from '@ringset/services/foundation/context/node-backend.ts'
+import { UserCalls } from '@ringset/services/foundation/context/user-calls.ts'
+import { UserGateway } from '@ringset/services/foundation/context/user-gateway.ts'
+import { Directory } from '@ringset/services/foundation/directory/directory.ts'
+import { guestContacts } from '@ringset/services/foundation/users/guest-contacts.ts'
+import type { RouteHandler } from '../control/route-handler.ts'
+import type { NodeParts } from '../node-parts.ts'
+
+export function openContext(
+  parts: NodeParts,
+  routes: RouteHandler,
+  hookService: () => Promise<HookService | undefined>
+): ServiceContext {
+  const { config, clock, features, keeper, log, metrics, node } = parts
+  const { records, budgets, link } = routes
+  const backend = new NodeBackend(link, (name, kind, payload) => routes.call(name, kind, payload))
+  const signal: ServiceContext['signal'] = payload =>
+    uncharged(() => postSignal(link.env, link.route, payload))
+  const gateway = new UserGateway({
+    env: link.env,
+    metrics,
+    config,
+    backend,
+    signal,
+    callLogic: (...request) => routes.callLogic(...request),
+    async examine(uid, { field, place, text }) {
+      if (text === '' || !hookWants(config.hook, field ? 'field' : 'message', uid)) return text
+      const hooks = (await hookService())!
+      return await uncharged(() => hooks.examine({ field, uid, place, text }))
+    }
+  })
+  const guestScopes = new GuestScopes(backend.request, clock.nowMs)
+  const tenants = () => keeper.view().table?.tenants
+  const splits = () => keeper.view().table?.splits
+  let userKeys: Promise<UserKeys> | undefined
+  let files: Promise<Files> | undefined
+  const context: ServiceContext = {
+    config,
+    clock,
+    log,
+    metrics,
+    records,
+    budgets,
+    directory: new Directory({
+      records,
+      cluster: config.cluster,
+      wallMs: clock.wallMs,
+      tenants,
+      splits,
+      isVisible: (viewer, uid) => guestScopes.isVisible(viewer, uid),
+      guestContacts: viewer => guestContacts(context, viewer)
+    }),
+    guestScopes,
+    accounts: new Accounts(records, clock.wallMs, () => keeper.view()),
+    table: () => keeper.view(),
+    asUser: uid => new UserCalls(gateway, uid),
+    isDrained: () => isDrained(keeper.view().table, node.id),
+    asBackend: () => backend,
+    async copyFile(uid, file) {
+      files ??= import('./open-files.ts').then(({ openFiles }) => openFiles(parts, routes))
+      return await (await files).copy(uid, file, file.session)
+    },
+    signal,
+    enabledFeatures: () => enabledFeatures(config, keeper.view(), features),
+    async userKeys() {
+      userKeys ??= features.find(feature => feature.userKeys)?.userKeys?.(context)
+      return await userKeys
+    }
+  }
+  return context
+}

@@ -1,0 +1,100 @@
+import { RingsetError } from '@ringset/base/errors.ts'
+import { entriesOf } from '@ringset/control/config/node-ports.ts'
+import { decodeValue, keyIn } from '@ringset/protocol/records/declaration.ts'
+import { fileRecords } from '@ringset/protocol/records/file-records.ts'
+import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
+import type { ApiFiles } from '@ringset/services/api/method.ts'
+import type { FileRef } from '@ringset/services/files/file-catalog.ts'
+import { Files } from '@ringset/services/files/files.ts'
+import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
+import { reportTakeover } from '../backup/report-takeover.ts'
+import type { RouteHandler } from '../control/route-handler.ts'
+import type { NodeParts } from '../node-parts.ts'
+
+/** Only nodes with an entry point or an API server load this module. */
+export function openFiles(parts: NodeParts, routes: RouteHandler): Files {
+  return new Files({
+    ...parts,
+    tokenKeys: parts.secrets.tokenKeys,
+    records: routes.records,
+    mustAcceptUploads: () => parts.promises.store.mustAcceptUploads(),
+    entryHost: entryHostOf(parts),
+    someFiles: () => someFiles(parts, routes),
+    table: () => parts.keeper.view().table,
+    onTakenOver: knownEpoch => reportTakeover(parts, knownEpoch),
+    call: (key, kind, payload) => routes.call(key, kind, payload) as Promise<never>
+  })
+}
+
+function entryHostOf({ config, node }: NodeParts): string | undefined {
+  const neighbours = config.nodes.filter(({ host }) => host === node.host)
+  return neighbours.find(({ roles }) => roles.some(({ role }) => role === 'entry'))?.host
+}
+
+/** File access for the server API, whose callers do not know an entry point's address. */
+export function apiFiles(
+  parts: NodeParts,
+  routes: RouteHandler,
+  { asUser }: ServiceContext
+): ApiFiles {
+  const { config, node } = parts
+  const files = openFiles(parts, routes)
+  const absolute = (url: string): string => {
+    const [entry] = [node, ...config.nodes].flatMap(one => entriesOf(config, one))
+    const base = (config.entry.publicUrl ?? entry?.url ?? '').replace(/\/+$/, '')
+    return url.startsWith('/') ? base + url : url
+  }
+  return {
+    async address(reader, session, id) {
+      const { url, expiresInMs } = await files.address(reader, { session, id }, false)
+      return { url: absolute(url), expiresInMs }
+    },
+    async beginUpload(uid, file, caller) {
+      const bot = caller.bot ? asUser(uid) : undefined
+      const isKeyed = bot || hasLevel(parts.keeper.view().table, featureLevels.keyedUploads)
+      const keyHash = isKeyed ? caller.key?.hash : undefined
+      await bot?.check(file.session)
+      const id = await files.reserveForAnyone(uid, file, bot && (shown => bot.examine(shown)))
+      const query = new URLSearchParams({
+        session: file.session,
+        uid,
+        ...(keyHash && { key: keyHash }),
+        signature: files.uploadSignatures(id, keyHash)[0]!
+      })
+      return { id, url: absolute(`/v1/files/${id}/content?${query}`) }
+    }
+  }
+}
+
+/** The first attachments that a scan finds. See `OwnerOptions`. */
+async function someFiles({ keeper }: NodeParts, routes: RouteHandler): Promise<string[]> {
+  const { table } = keeper.view()
+  if (table === undefined) throw new RingsetError('NO_TABLE')
+  for (const { id: setId } of table.sets) {
+    const files = await firstFiles(routes, setId, 1, Infinity)
+    if (files.length > 0) return files.map(({ id }) => id)
+  }
+  return []
+}
+
+/** Scans a set until it has found `count` attachments, or has read `pagesMax` pages. */
+export async function firstFiles(
+  routes: RouteHandler,
+  setId: string,
+  count: number,
+  pagesMax: number
+): Promise<FileRef[]> {
+  const key = keyIn(fileRecords.file)
+  const files: FileRef[] = []
+  for (let after = '', pages = 0; files.length < count && pages < pagesMax; pages++) {
+    const { records, next } = await routes.callSet(setId, 'RECORDS_SCAN', { key, after })
+    for (const record of records) {
+      const file = decodeValue(fileRecords.file, record.value)
+      if (file?.state !== 'attached' || file.isLost) continue
+      files.push({ id: record.key.slice(key.length), session: file.session })
+    }
+    if (next === '') break
+    after = next
+  }
+  return files
+}

@@ -1,0 +1,76 @@
+import { RingsetError } from '@ringset/base/errors.ts'
+import { isLoopback, withAsciiDomain } from '@ringset/base/host-port.ts'
+import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
+import { addressOf } from '@ringset/control/config/secrets.ts'
+import { userNameOf } from '@ringset/protocol/session.ts'
+
+/** The timeout for each step of the SMTP exchange. */
+const stepMs = 8_000
+/** Matches exactly one recipient, without a name, a comment or a route. */
+const addressPattern = /^[\w.+'=-]{1,64}@[a-z0-9.-]{1,189}$/i
+
+const isAddress = (text: string): boolean => addressPattern.test(withAsciiDomain(text))
+
+export interface MailedLink {
+  readonly uid: string
+  /** Empty if the user signs in with the identity provider. */
+  readonly code: string
+  readonly expiresAtMs: number
+  readonly isReset: boolean
+  readonly inviter?: string | undefined
+}
+
+/** Throws BAD_REQUEST unless the cluster can send mail to this address. */
+export function checkRecipient({ mail }: Pick<ClusterConfig, 'mail'>, address: string): void {
+  if (mail.from === undefined) throw new RingsetError('BAD_REQUEST', '`mail` is not configured')
+  if (!isAddress(address)) throw new RingsetError('BAD_REQUEST', 'invalid e-mail address')
+}
+
+/** Returns the user name if it is an address to which the cluster can send mail. */
+export function mailAddressOf(
+  { mail }: Pick<ClusterConfig, 'mail'>,
+  userName: string
+): string | undefined {
+  return mail.from !== undefined && isAddress(userName) ? userName : undefined
+}
+
+/** Resolves when the server has accepted the mail. Only administrators can influence its text. */
+export async function mailLink(
+  { mail, entry, directory }: Pick<ClusterConfig, 'mail' | 'entry' | 'directory'>,
+  to: string,
+  { uid, code, expiresAtMs, isReset, inviter }: MailedLink
+): Promise<void> {
+  const page = entry.publicUrl!.replace(/\/+$/, '')
+  const site = new URL(page).host
+  const until = new Date(expiresAtMs).toISOString().slice(0, 16).replace('T', ' ')
+  const team = directory.teamName ? `${directory.teamName} (${site})` : site
+  const invitation = inviter ? `${inviter} invited you to ${team}` : `You are invited to ${team}`
+  const subject = isReset ? `Your password at ${site} was reset` : invitation
+  const withPassword = [
+    `${subject}. Your user name is ${userNameOf(uid)}.`,
+    `Choose your password here:\n${page}/#invitation=${code}`,
+    `The link works once, until ${until} UTC. Do not share it.\n`
+  ].join('\n\n')
+  const text = code ? withPassword : `${subject}.\n\nSign in as ${to} here:\n${page}/\n`
+  const { protocol, hostname, port, username, password } = new URL(addressOf(mail))
+  const host = hostname.replace(/^\[|\]$/g, '')
+  const isPlain = mail.allowPlaintext || isLoopback(host)
+  const { createTransport } = await import('nodemailer')
+  const transport = createTransport({
+    host,
+    port: Number(port) || (protocol === 'smtps:' ? 465 : 587),
+    secure: protocol === 'smtps:',
+    requireTLS: !isPlain,
+    ignoreTLS: isPlain,
+    auth: username
+      ? { user: decodeURIComponent(username), pass: decodeURIComponent(password) }
+      : undefined,
+    dnsTimeout: stepMs / 4,
+    connectionTimeout: stepMs,
+    greetingTimeout: stepMs,
+    socketTimeout: stepMs
+  })
+  await transport
+    .sendMail({ from: mail.from, to: withAsciiDomain(to), subject, text })
+    .finally(() => transport.close())
+}

@@ -1,0 +1,40 @@
+import { parseConfig } from '@ringset/control/config/config.ts'
+import { nodeFeatures } from '@ringset/features/node-features.ts'
+import { compileTable } from '@ringset/routing-table/compile-table.ts'
+import { featureLevels, highestLevel } from '@ringset/routing-table/feature-level.ts'
+import { sampleTable } from '@ringset/test/support/sample-table.ts'
+import { expect, it, onTestFinished } from 'vitest'
+import { enabledFeatures } from './enabled-features.ts'
+
+const set = 's1'
+const roles = [
+  { role: 'arbiter', replica: 1 },
+  { role: 'router', set, replica: 1 },
+  { role: 'transfer', id: 't1', set, tcpPort: 7002 },
+  { role: 'logic', id: 'l1', set }
+]
+const nodes = [{ id: 'n1', peerPort: 7000, controlPort: 7001, roles }]
+
+function featuresOf(settings: object, level = highestLevel) {
+  const config = parseConfig({ cluster: { name: 'a' }, sets: [{ id: set }], nodes, ...settings })
+  return enabledFeatures(config, compileTable({ ...sampleTable(1), level }), nodeFeatures)
+}
+
+it.each([
+  ['calls', { calls: { enabled: false } }],
+  ['directorySearch', { directory: { search: false } }],
+  ['disappearingMessages', { retention: { usersMaySet: false } }],
+  ['files', { files: { enabled: false } }],
+  ['linkPreviews', { linkPreviews: { enabled: false } }],
+  ['push', { push: { enabled: false } }]
+])('a setting switches off only %s', (name, settings) => {
+  const remaining = featuresOf(settings)
+  expect(featuresOf({}).filter(one => !remaining.includes(one))).toEqual([name])
+})
+
+it('a feature of a new version is off until the upgrade is finalized', () => {
+  Object.assign(featureLevels, { calls: highestLevel })
+  onTestFinished(() => void Reflect.deleteProperty(featureLevels, 'calls'))
+  expect(featuresOf({}, highestLevel - 1)).not.toContain('calls')
+  expect(featuresOf({})).toContain('calls')
+})

@@ -1,0 +1,108 @@
+/*
+ * Serves server API methods at the entry point. The entry point authenticates and limits the caller
+ * as for any route, and the dispatcher validates, executes and audits the call. This port is
+ * public, so it serves only the methods and request fields that a service lists.
+ */
+
+import { readFileSync } from 'node:fs'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { packagePath } from '@ringset/control/config/package-path.ts'
+import { idempotencyHeader, type MethodName } from '@ringset/net/rpc/api-calls.ts'
+import type { FastifyRequest } from 'fastify'
+import { z } from 'zod'
+import type { Caller } from '../callers/callers.ts'
+import type { EntryContext } from './service.ts'
+
+export type Json = Record<string, unknown>
+
+type Alias = `${Verb} /${string}`
+type Verb = 'GET' | 'POST' | 'PUT' | 'DELETE'
+type CallMethod = <Answer = Json>(request: Json) => Promise<Answer>
+
+export interface ServedMethod {
+  /** The request fields that callers may set. Others are refused. */
+  readonly fields: readonly string[]
+  /** Applies the rules of this port, and adds fields. The request has not been validated yet. */
+  complete?(request: Json, caller: Caller, http: FastifyRequest): Json | Promise<Json>
+  /** The routes that clients of version 3.0 call. Path parameters become request fields. */
+  readonly alias?: Alias | readonly Alias[]
+  /** The names that request fields have at `alias`, if they differ. */
+  readonly formerNames?: Readonly<Record<string, string>>
+  /** Converts the request and the response of `alias`, if they differ in other ways. */
+  viaAlias?(call: CallMethod, body: Json, caller: Caller): Promise<unknown>
+}
+
+export type ServedMethods = Partial<Record<MethodName, ServedMethod>>
+
+/** The `viaAlias` of a route that answers with one field of the method's response. */
+export const onlyField = (field: string) => async (call: CallMethod, body: Json) =>
+  (await call(body))[field]
+
+/** Admin methods are served under `/admin`, so that a proxy can restrict them. */
+export function serveMethods(
+  { routes, callMethod }: EntryContext,
+  shared: { access: 'guest' | 'user' | 'administrator'; options?: { bodyLimit: number } },
+  methods: ServedMethods
+): void {
+  const asAdministrator = shared.access === 'administrator'
+  for (const { name, path, summary, input, output } of describe(methods)) {
+    const { fields, complete, alias = [], formerNames = {}, viaAlias } = methods[name]!
+    const run = async (caller: Caller, given: Json, http: FastifyRequest) => {
+      if (Object.keys(given).some(field => !fields.includes(field)))
+        throw new RingsetError(
+          'BAD_REQUEST',
+          `the only fields accepted on this port are: ${fields.join(', ')}`
+        )
+      const request = (await complete?.(given, caller, http)) ?? given
+      const idempotencyKey = http.headers[idempotencyHeader]?.toString()
+      return await callMethod({ ...caller, asAdministrator, idempotencyKey }, name, request)
+    }
+    const properties = Object.fromEntries(fields.map(field => [field, input.properties[field]]))
+    const required = input.required?.filter(field => fields.includes(field)) ?? []
+    const aliases = [alias].flat()
+    routes.add(
+      {
+        ...shared,
+        method: 'POST',
+        path: path.replace('/v1', asAdministrator ? '/admin' : ''),
+        summary,
+        body: z.looseObject({}).meta({ ...input, properties, required }),
+        answer: z.unknown().meta(output),
+        description: { 'x-aliases': aliases, 'x-former-names': formerNames }
+      },
+      ({ caller, body, request }) => run(caller, body, request)
+    )
+    const currentName = (given: string) => fields.find(one => formerNames[one] === given) ?? given
+    for (const route of aliases) {
+      const [method, path] = route.split(' ') as [Verb, string]
+      const body = method === 'GET' ? undefined : z.looseObject({}).optional()
+      const description = { hide: true }
+      routes.add(
+        { ...shared, method, path, summary, body, answer: z.unknown(), description },
+        ({ caller, body, request }) => {
+          const given = Object.entries({ ...body, ...(request.params as Json) })
+          const renamed = Object.fromEntries(given.map(([key, value]) => [currentName(key), value]))
+          const call: CallMethod = converted => run(caller, converted, request) as never
+          return viaAlias?.(call, renamed, caller) ?? call(renamed)
+        }
+      )
+    }
+  }
+}
+
+/** The paths and schemas of these methods, from the OpenAPI description of the server API. */
+function* describe(methods: ServedMethods) {
+  const { paths, components } = JSON.parse(
+    readFileSync(packagePath('docs', 'openapi.json'), 'utf8')
+  )
+  const resolve = (_: string, value: { $ref?: string }) =>
+    value.$ref ? components.schemas[value.$ref.split('/').at(-1)!] : value
+  const schemaOf = ({ content }: { content: Json }): { properties: Json; required?: string[] } =>
+    JSON.parse(JSON.stringify(content['application/json'], resolve)).schema
+  for (const path of Object.keys(paths)) {
+    const { operationId, summary, requestBody, responses } = paths[path].post ?? {}
+    const name: MethodName = operationId
+    if (name in methods)
+      yield { name, path, summary, input: schemaOf(requestBody), output: schemaOf(responses[200]) }
+  }
+}
