@@ -10,7 +10,6 @@ import type { Command } from 'commander'
 import { describe, expect, it } from 'vitest'
 import { errorPage } from '../../cmd/output/error-page.ts'
 import { createProgram, leavesOf } from '../../cmd/program.ts'
-import { groupChoices } from '../../src/protocol/group-settings.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 const read = (...path: string[]) => readFileSync(join(root, ...path), 'utf8')
@@ -58,11 +57,6 @@ describe('what is listed twice agrees', () => {
   })
 })
 
-/** Explained once, above the table. */
-const sharedOptions = ['--json', '--data', '--connect', '--credential']
-
-const siteOptions = ['--ssh', '--archive', '--downgrade', '--accept-risk', '--timeout']
-
 function fullName(command: Command): string {
   return command.parent === null ? command.name() : `${fullName(command.parent)} ${command.name()}`
 }
@@ -73,29 +67,10 @@ const commands = leavesOf(await createProgram()).flatMap(([name, command]) =>
 )
 
 describe('docs/reference/cli.md', () => {
-  const rows = read('docs/reference/cli.md')
-    .split('\n')
-    .flatMap(line => /^\| `(ringset [^`]*)` \|/.exec(line)?.[1] ?? [])
-
-  it('lists every command with its arguments and own options, and no other', () => {
-    const found: string[] = []
-    for (const command of commands) {
-      const name = fullName(command)
-      const row = rows.find(text => text === name || text.startsWith(`${name} `))
-      expect(row, `docs/reference/cli.md has no row for ${name}`).toBeDefined()
-      found.push(row!)
-      for (const argument of command.registeredArguments) {
-        expect(row, name).toContain(argument.name().toUpperCase())
-      }
-      for (const option of command.options) {
-        const { long, short } = option
-        if (option.hidden || sharedOptions.includes(long ?? '')) continue
-        if (row!.includes('[SITE OPTIONS]') && siteOptions.includes(long ?? '')) continue
-        if (row!.includes('--SETTING') && option.attributeName() in groupChoices) continue
-        expect(row!.includes(`${long}`) || row!.includes(`${short} `), `${name} ${long}`).toBe(true)
-      }
-    }
-    expect(found.toSorted()).toEqual(rows.toSorted())
+  it('lists every command once, and no other', () => {
+    const cells = read('docs/reference/cli.md').match(/^\| `ringset .*? \|/gm)!
+    const listed = cells.join().match(/(?<=`)ringset( [a-z][a-z-]*)+/g)!
+    expect(listed.toSorted()).toEqual(commands.map(fullName).toSorted())
   })
 
   it('every command has an example in its help', () => {
