@@ -93,7 +93,7 @@ const phone = z.strictObject({
 /** Voice and video: see docs/operate/calls.md. */
 export const calls = z.strictObject({
   enabled: yesOrNo(true, {
-    about: 'Whether users can start [calls](../use/calls.md).',
+    about: 'Whether users can start [calls](../use/groups.md#calls).',
     tradeOff: 'Running calls continue.',
     isSettable: true
   }),

@@ -23,7 +23,7 @@ export const directory = z.strictObject({
   }),
   unknownUsers: word(['auto', 'refuse', 'allow'], 'auto', {
     about:
-      'Whether users may message a uid without a [profile](../use/directory.md), or add it to a group. `auto` refuses with OpenID Connect and built-in accounts, and allows with the other sign-in methods.',
+      'Whether users may message a uid without a [profile](../use/account.md#your-profile), or add it to a group. `auto` refuses with OpenID Connect and built-in accounts, and allows with the other sign-in methods.',
     tradeOff:
       'With `allow`, a message to a misspelled uid is stored and never read. With `refuse`, you must create profiles for bots and for users who have never signed in.'
   })
