@@ -44,6 +44,8 @@ const retriesMax = 4
  */
 const firstRestShare = 1 / 172_800
 const halvingsPerPeriod = 10
+/** A new leader waits this long, so that the host's first entry directly follows the term's. */
+const termStartMs = 1_000
 /** A pass that is due waits this share of the period after the start of the process. */
 const startShare = 1 / 144
 /** A replica that was absent gets another pass after this share of the period. */
@@ -61,7 +63,7 @@ export class PassLeader {
   /** Whether a read of the store, or the host's `keep`, is in progress. */
   #isBusy = false
   #isStopped = false
-  #restUntilMs = 0
+  #restUntilMs: number
   /** The passes up to this number were requested, and so run without pauses. */
   #requested = 0
   #isFollowUpWanted = false
@@ -71,6 +73,7 @@ export class PassLeader {
   constructor(ports: PassLeaderPorts, passes: Passes) {
     this.#ports = ports
     this.#passes = passes
+    this.#restUntilMs = ports.clock.nowMs() + termStartMs
   }
 
   stop(): void {

@@ -89,8 +89,8 @@ export class SetRollback {
     this.#write(lostMs)
     this.#until('the cluster is not serving requests', isServing)
     // A set without users may have no log entries to lose, so force a new leader, which logs its
-    // branch.
-    if (this.#lastIndex() === this.#snapshotIndex) {
+    // branch. The entries that compare replicas do not count.
+    if (world.invariants.newest(this.setId) <= this.#snapshotIndex) {
       const leader = this.#leader()!
       leader.crash('killed', 0)
       leader.start()
