@@ -103,7 +103,9 @@ it('the hook sees each text of a bot or a webhook, unless the bot is exempt', as
     await call('stream-message', { group, id: 'a', text })
     const ann = site.test.client('ann', { entry: site.entry })
     const body = { session: groupSession(group) }
-    expect(await ann.request('POST', 'streams', { body })).toMatchObject([{ text: shown }])
+    expect(await ann.request('POST', 'list-streams', { body })).toMatchObject({
+      streams: [{ text: shown }]
+    })
     await call('stream-message', { group, id: 'a', index: 1, text: '', last: true })
     expect(await textsIn(group)).toEqual([stored, stored])
     expect(await call('set-bot-commands', { commands: [{ name: 'a', description: text }] })).toBe(

@@ -51,7 +51,7 @@ it('a suspension stops each credential of the tenant, and all work again afterwa
       await node.post('api', key, 'get-key', {}),
       await node.post('api', bot.key!, 'get-key', {}),
       await node.post('api', token, 'get-key', {}),
-      await node.post('entry', token, 'profiles', { uids: [] }),
+      await node.post('entry', token, 'get-profiles', { uids: ['nobody'] }),
       await entry('token', { renewal: body.renewal }),
       await entry('login', { user: uid, password }),
       await entry('invitation/accept', { code, password }),

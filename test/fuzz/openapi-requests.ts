@@ -15,8 +15,6 @@ interface Schema {
 }
 
 interface Described {
-  readonly 'x-aliases'?: readonly string[]
-  readonly 'x-former-names'?: Readonly<Record<string, string>>
   readonly parameters?: readonly { name?: string; in?: string; schema?: Schema }[]
   readonly requestBody?: { content: Record<string, { schema?: Schema }> }
   readonly responses?: Record<string, { content?: Record<string, { schema?: Schema }> }>
@@ -108,28 +106,6 @@ export function operationsOf({ paths, components }: OpenApi): Operation[] {
     }
   })
   return Object.entries(paths).flatMap(([path, methods]) =>
-    Object.entries(methods).flatMap(([method, described]) => {
-      const operation = operationOf(path, method, described)
-      return [operation, ...aliasesOf(operation, described)]
-    })
+    Object.entries(methods).map(([method, described]) => operationOf(path, method, described))
   )
-}
-
-/** The routes of version 3.0 that map to the same method. */
-function aliasesOf(operation: Operation, described: Described): Operation[] {
-  const { 'x-aliases': aliases = [], 'x-former-names': names = {} } = described
-  return aliases.map(alias => {
-    const [method, path] = alias.replace(' ', ' /v1').split(' ') as [string, string]
-    return {
-      ...operation,
-      method,
-      path,
-      target: () => path.replaceAll(':', ''),
-      body(mutator, uid) {
-        if (method === 'GET' || method === 'DELETE') return undefined
-        const fields = Object.entries(operation.body(mutator, uid) as object)
-        return Object.fromEntries(fields.map(([name, value]) => [names[name] ?? name, value]))
-      }
-    }
-  })
 }

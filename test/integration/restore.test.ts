@@ -130,7 +130,10 @@ it('a sign-in counts in another cluster only if it precedes the backup', async (
 
   const codesOf = async (signedIn: ReturnType<typeof signIn>, { call }: typeof first) => {
     const { token, renewal } = await signedIn
-    const answers = [await call('profiles', { uids: [] }, token), await call('token', { renewal })]
+    const answers = [
+      await call('get-profiles', { uids: ['nobody'] }, token),
+      await call('token', { renewal })
+    ]
     return answers.map(({ code }) => code)
   }
   expect(await codesOf(earlier, second)).toEqual([undefined, undefined])

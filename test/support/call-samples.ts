@@ -23,7 +23,6 @@ export const groupSamples: CallSamples<Group> = {
   leave: [],
   decline: [['bob']],
   setRole: [['bob'], 'admin'],
-  transfer: ['bob'],
   setOwner: ['bob'],
   mute: [['bob']],
   unmute: [['bob']],

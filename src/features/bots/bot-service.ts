@@ -4,7 +4,6 @@ import { isBotUid } from '@ringset/protocol/session.ts'
 import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
 import { ParserThread, parserProgram } from '@ringset/services/foundation/parsing/parser-thread.ts'
 import {
-  onlyField,
   type ServedMethods,
   serveMethods
 } from '@ringset/services/foundation/routes/method-routes.ts'
@@ -18,24 +17,21 @@ import { botRecords } from './records.ts'
 import { Streams } from './streams.ts'
 
 const reads: ServedMethods = {
-  listStreams: { fields: ['session'], alias: 'POST /streams', viaAlias: onlyField('streams') },
-  listCommands: { fields: ['session'], alias: 'POST /commands', viaAlias: onlyField('commands') }
+  listStreams: { fields: ['session'] },
+  listCommands: { fields: ['session'] }
 }
 const management: ServedMethods = {
   listWebhooks: {
-    fields: ['group'],
-    alias: 'POST /webhooks/list',
-    viaAlias: onlyField('webhooks')
+    fields: ['group']
   },
   createWebhook: {
     fields: ['group', 'name'],
     complete: (request, _, { protocol, host }) => ({
       ...request,
       entryUrl: `${protocol}://${host}`
-    }),
-    alias: 'POST /webhooks/create'
+    })
   },
-  removeWebhook: { fields: ['group', 'id'], alias: 'POST /webhooks/remove' }
+  removeWebhook: { fields: ['group', 'id'] }
 }
 
 /** The routes described in docs/build/bots.md. The entry point also calls bot webhooks. */

@@ -304,7 +304,7 @@ it('a webhook and the entry point store a text unchanged, or refuse it', async (
     send(json),
     send(field, form),
     send('{"text": "\\ud83d"}'),
-    send(named, undefined, `${site.entry}/v1/webhooks/create`)
+    send(named, undefined, `${site.entry}/v1/create-webhook`)
   ]
   expect(await Promise.all(refused)).toEqual([400, 400, 400, 400])
   await send(json, 'application/json; charset=iso-8859-1')
@@ -552,7 +552,9 @@ it('a stream reaches only members, also of a large group, and survives a failove
     .poll(() => readers.map(uid => seen.get(uid)?.[0]?.text), patient)
     .toEqual([whole, whole])
   expect([...signalled].sort()).toEqual(readers.sort())
-  expect(await clients.at(-1)!.request('POST', 'streams', { body: { session } })).toEqual([])
+  expect(await clients.at(-1)!.request('POST', 'list-streams', { body: { session } })).toEqual({
+    streams: []
+  })
   expect(await textsIn(group)).toEqual([])
   const end = await send(pieces.length, true)
   expect(await send(pieces.length, true)).toEqual(end)

@@ -11,6 +11,5 @@ export const coverage: FeatureCoverage = {
     const { msgid } = await api('send-message', { from: uid, to, text: 'cranes' })
     const both = atBothPorts({ api, atEntry }, uid, token)
     await both('add-preview', { session, msgid, link: 'https://example.org' })
-    await atEntry('link-preview', { url: 'https://example.org' }, token)
   }
 }

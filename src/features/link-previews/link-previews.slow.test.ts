@@ -3,7 +3,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { noMetrics } from '@ringset/base/ports.ts'
 import { ParserThread, parserProgram } from '@ringset/services/foundation/parsing/parser-thread.ts'
-import { EntryHarness, post } from '@ringset/test/support/entry-harness.ts'
+import { EntryHarness } from '@ringset/test/support/entry-harness.ts'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { PageFetcher } from './page-fetcher.ts'
 import type { PageParser } from './parsers.ts'
@@ -36,13 +36,12 @@ const fetcherWith = (allowedNetworks: string[]) =>
 const ann = { uid: 'ann', isGuest: false }
 const entry = new EntryHarness()
 let origin = ''
-let base = ''
 
 beforeAll(async () => {
   await once(site.listen(0, '127.0.0.1'), 'listening')
   origin = `http://127.0.0.1:${(site.address() as AddressInfo).port}`
   entry.services = [addPreviewRoutes]
-  base = `${await entry.start({})}/v1`
+  await entry.start({})
 })
 afterAll(async () => {
   await entry.close()
@@ -50,11 +49,8 @@ afterAll(async () => {
   site.close()
 })
 
-it('fetches no page from a private address, and none for a draft of an old client', async () => {
+it('fetches no page from a private address', async () => {
   expect(await fetcherWith([]).previewOf(ann, origin)).toBeUndefined()
-  expect((await post(`${base}/link-preview`, { url: origin }, entry.bearer('ann'))).body).toEqual(
-    {}
-  )
   const fetcher = fetcherWith(['127.0.0.1'])
   const found = { url: origin, title: 'Tom & Jerry', description: 'Cats' }
   expect(await fetcher.previewOf(ann, origin)).toEqual(found)

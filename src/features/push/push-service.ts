@@ -5,7 +5,6 @@ import { credentialRefusal } from '@ringset/routing-table/access/credentials.ts'
 import { isProduction } from '@ringset/routing-table/lineage.ts'
 import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
 import {
-  onlyField,
   type ServedMethods,
   serveMethods
 } from '@ringset/services/foundation/routes/method-routes.ts'
@@ -13,18 +12,15 @@ import type { EntryContext, EntryService } from '@ringset/services/foundation/ro
 import { PushService } from './push.ts'
 
 const methods: ServedMethods = {
-  getQuietHours: { fields: [], alias: 'GET /quiet-hours' },
-  setQuietHours: { fields: ['hours'], alias: 'PUT /quiet-hours' },
-  getPushKey: { fields: [], alias: 'GET /push/key' },
+  getQuietHours: { fields: [] },
+  setQuietHours: { fields: ['hours'] },
+  getPushKey: { fields: [] },
   subscribePush: {
-    fields: ['deviceId', 'endpoint', 'keys', 'service', 'token', 'showsText'],
-    alias: 'PUT /push/subscriptions/:deviceId',
-    // These clients send a browser's whole `PushSubscription`.
-    viaAlias: (call, { expirationTime: _, ...body }) => call(body)
+    fields: ['deviceId', 'endpoint', 'keys', 'service', 'token', 'showsText']
   },
-  unsubscribePush: { fields: ['deviceId'], alias: 'DELETE /push/subscriptions/:deviceId' },
-  listPushDevices: { fields: [], alias: 'GET /push/subscriptions', viaAlias: onlyField('devices') },
-  testPush: { fields: [], alias: 'POST /push/test', viaAlias: onlyField('devices') }
+  unsubscribePush: { fields: ['deviceId'] },
+  listPushDevices: { fields: [] },
+  testPush: { fields: [] }
 }
 
 const services = new WeakMap<ServiceContext['records'], PushService>()

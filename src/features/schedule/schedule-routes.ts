@@ -1,5 +1,4 @@
 import { scheduleLimits } from '@ringset/protocol/records/schedule-records.ts'
-import { scheduledItems } from '@ringset/sdk/client/schedule/schedule.ts'
 import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
 import {
   type ServedMethods,
@@ -10,15 +9,11 @@ import { ScheduleTasks } from './schedule-tasks.ts'
 
 const item = ['id', 'text', 'atMs', 'localTime', 'timeZone']
 const methods: ServedMethods = {
-  scheduleMessage: { fields: [...item, 'session', 'content'], alias: 'POST /scheduled/messages' },
-  createReminder: { fields: [...item, 'about'], alias: 'POST /scheduled/reminders' },
-  updateScheduled: { fields: [...item, 'content'], alias: 'POST /scheduled/change' },
-  cancelScheduled: { fields: ['id'], alias: 'POST /scheduled/cancel' },
-  listScheduled: {
-    fields: [],
-    alias: 'GET /scheduled',
-    viaAlias: async call => scheduledItems(await call({}))
-  }
+  scheduleMessage: { fields: [...item, 'session', 'content'] },
+  createReminder: { fields: [...item, 'about'] },
+  updateScheduled: { fields: [...item, 'content'] },
+  cancelScheduled: { fields: ['id'] },
+  listScheduled: { fields: [] }
 }
 /** JSON needs up to six bytes per byte of text. */
 const options = { bodyLimit: 8 * scheduleLimits.bodyBytes }

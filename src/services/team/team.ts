@@ -4,7 +4,6 @@ import { checkPassword } from '../foundation/accounts/passwords.ts'
 import { consoleIsOff } from '../foundation/callers/callers.ts'
 import type { ServiceContext } from '../foundation/context/context.ts'
 import {
-  onlyField,
   type ServedMethod,
   type ServedMethods,
   serveMethods
@@ -28,9 +27,9 @@ const groupSearchesPerMinute = 120
 const text = z.string().max(256)
 
 const guestMethods: ServedMethods = {
-  findGroupsWithGuests: { fields: ['groups'], alias: 'POST /groups-with-guests' },
-  saveMessage: { fields: ['session', 'msgid', 'isSaved'], alias: 'POST /saved' },
-  listSaved: { fields: [], alias: 'GET /saved', viaAlias: onlyField('messages') }
+  findGroupsWithGuests: { fields: ['groups'] },
+  saveMessage: { fields: ['session', 'msgid', 'isSaved'] },
+  listSaved: { fields: [] }
 }
 
 /** The routes and tasks described in docs/reference/rules.md. */

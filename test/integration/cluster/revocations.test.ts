@@ -40,7 +40,7 @@ const staleSet: Way = async (site, model) => {
   const token = site.test.token(unaffected!)
   const plan = await recover(site, '--newer', newest)
   await model.check(site, plan, { chosen, covered, isPartial: true })
-  await site.call('profiles', { uids: [] }, token)
+  await site.call('get-profiles', { uids: ['nobody'] }, token)
   return site
 }
 
@@ -142,7 +142,7 @@ it.each(sample([1, 2, 3], 1))(
     const backend = site.test.logicClient()
     await site.cli.json('user', 'sign-out', '--yes', '--all')
     await expect.poll(() => backend.lookup(['ann'])).toMatchObject([{ routes: [] }])
-    await expect(site.call('profiles', { uids: [] }, token)).rejects.toMatchObject({
+    await expect(site.call('get-profiles', { uids: ['nobody'] }, token)).rejects.toMatchObject({
       code: 'TOKEN_REVOKED'
     })
     await site.test.client('ann').connect()
@@ -178,7 +178,7 @@ it('a replay destroys nothing by itself, and continues after a failure without i
   await expect(site.replay(backup, { newer, deletions: 'skip' })).rejects.toThrow(
     'TOO_MANY_ROOM_BANS'
   )
-  const use = (token: string) => site.call('profiles', { uids: [] }, token)
+  const use = (token: string) => site.call('get-profiles', { uids: ['nobody'] }, token)
   await expect(use(site.test.token('reader'))).rejects.toMatchObject({ code: 'SET_UNAVAILABLE' })
   await site.api.updateRoom({ room: 'full', unban: hecklers })
   const plan = await site.replay(backup, {})

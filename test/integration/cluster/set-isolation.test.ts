@@ -323,13 +323,15 @@ describe.each(outages)('while %s is down, users of %s', (down, up) => {
     const uid = `${up}.tim`
     const tenant = `of-${up}`
     const token = await invited(uid, {}, tenant)
-    await atEntry('profile', { handle: 'timothy' }, token)
+    await atEntry('update-profile', { handle: 'timothy' }, token)
     const whole = (list: string) => ({ [list]: [{ uid }], isPartial: false })
-    expect(await atEntry('list-people', {}, token)).toMatchObject(whole('profiles'))
+    expect(await atEntry('find-profiles', {}, token)).toMatchObject(whole('profiles'))
     expect(await api('list-accounts', {}, tenant)).toMatchObject(whole('accounts'))
     expect(await api('list-users', {}, tenant)).toMatchObject(whole('users'))
     for (const after of ['a'.repeat(1_024), '字'.repeat(1_024)]) {
-      expect(await codeOf(atEntry('list-people', { after }, token))).toBe('BAD_REQUEST')
+      expect(await codeOf(atEntry('find-profiles', { pageToken: after }, token))).toBe(
+        'BAD_REQUEST'
+      )
     }
     let pageToken: string | undefined
     do pageToken = (await api('export-user', { uid, pageToken }, tenant)).nextPageToken

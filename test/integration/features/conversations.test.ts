@@ -108,7 +108,7 @@ describe('on two sets', () => {
     await ann.react(club.session, question.msgid, '🎉')
     await club.add([bobId])
     await club.add([cidId])
-    await club.transfer(bobId)
+    await club.setOwner(bobId)
     const answer = await chat.send({ text: 'yes', replyTo: question.msgid })
     const mistake = await ann.send(club.session, 'mistake')
     await chat.edit(answer.msgid, { text: 'yes!', replyTo: question.msgid })

@@ -80,7 +80,7 @@ afterAll(() => test?.close())
 describe('the invitation', () => {
   it('needs an unused name, and on the chat page the permission to add to each group', async () => {
     const invite = async (user: string, groups: string[], untilMs?: number) =>
-      (await call('admin/guests/invite', { user, groups, untilMs }, root)).code
+      (await call('admin/invite-guest', { uid: user, groups, untilMs }, root)).code
     expect(await invite('cy', ['project'])).toBe('ACCOUNT_EXISTS')
     expect(await invite('listed', ['project'])).toBe('ACCOUNT_EXISTS')
     expect(await invite('kim', ['project', 'board'])).toBe('NOT_MEMBER')
@@ -102,7 +102,7 @@ describe('the invitation', () => {
     await api.inviteGuest({ uid: 'lou', groups: ['project'] })
     await ended
     const token = await signIn((await api.inviteAccount({ uid: 'lou' })).code)
-    expect((await call('list-people', {}, token)).code).toBe('FORBIDDEN')
+    expect((await call('find-profiles', {}, token)).code).toBe('FORBIDDEN')
   })
 })
 
@@ -124,7 +124,7 @@ describe('a guest', () => {
     expect(new Set(await Promise.all(attempts.map(codeOf)))).toEqual(new Set(['FORBIDDEN']))
     expect(await codeOf(ann.group('board').add(['max']))).toBe('ADD_REFUSED')
     for (const handle of ['cy', 'unused']) {
-      expect((await call('profile', { handle }, token)).code).toBe('FORBIDDEN')
+      expect((await call('update-profile', { handle }, token)).code).toBe('FORBIDDEN')
     }
     await api.setGroupRole({ group, uids: ['max'], role: 'admin' })
     await ann.group(group).leave()
@@ -136,28 +136,24 @@ describe('a guest', () => {
     const uids = ['colleague', 'writer', 'stranger']
     for (const uid of uids) {
       const own = await signIn((await api.inviteAccount({ uid })).code)
-      await call('profile', { handle: `the.${uid}` }, own)
+      await call('update-profile', { handle: `the.${uid}` }, own)
     }
     await ann.group(group).add(['colleague'])
     await api.sendMessage({ from: 'writer', to: 'fay', text: 'hello' })
     const find = async (name: string) => {
-      const { uid, code } = await call('find-handle', { handle: `the.${name}` }, token)
-      return uid ?? code
+      const { profiles } = await call('find-profiles', { handle: `the.${name}` }, token)
+      return profiles[0]?.uid
     }
-    await eventually(() => Promise.all(uids.map(find))).toEqual([
-      'colleague',
-      'writer',
-      'USER_UNKNOWN'
-    ])
+    await eventually(() => Promise.all(uids.map(find))).toEqual(['colleague', 'writer', undefined])
     const groups = [group, 'project', 'unused']
-    expect((await call('groups-with-guests', { groups }, token)).groups).toEqual([group])
+    expect((await call('find-groups-with-guests', { groups }, token)).groups).toEqual([group])
   })
 
   it('reaches the members of their own groups, and afterwards only those who have written', async () => {
     const { client, group } = await newGuest('ned')
     const names = async () =>
       (
-        await client.request<{ profiles: { uid: string }[] }>('POST', 'profiles', {
+        await client.request<{ profiles: { uid: string }[] }>('POST', 'get-profiles', {
           body: { uids: ['ann', 'bob', 'cy'] }
         })
       ).profiles.map(({ uid }) => uid)
@@ -181,7 +177,7 @@ describe('a guest', () => {
     expect(await marked(group, 'board', 'unused')).toEqual([group])
     await test.logicClient().group('board').add(['oda'])
     await eventually(() => marked('board')).toEqual(['board'])
-    const outsider = await call('groups-with-guests', { groups: ['board'] }, root)
+    const outsider = await call('find-groups-with-guests', { groups: ['board'] }, root)
     expect(outsider.groups).toEqual([])
     await client.group('board').leave()
     expect(await marked('board')).toEqual([])
@@ -208,7 +204,9 @@ describe('the end of the status', () => {
       if ((await codeOf(change)) !== 'USAGE') break
     }
     await ended
-    await eventually(async () => (await call('profiles', { uids: [] }, token)).code).toBe('BANNED')
+    await eventually(
+      async () => (await call('get-profiles', { uids: ['nobody'] }, token)).code
+    ).toBe('BANNED')
     expect((await login()).code).toBe('BANNED')
     await eventually(() => marked(group)).toEqual([])
     expect(await guestOf('quin')).toMatchObject({ state: 'expired', groups: [group] })
@@ -233,7 +231,7 @@ describe('the end of the status', () => {
 
   it('a promotion counts on the open connection, and adds the default groups', async () => {
     const { client, group } = await newGuest('sol')
-    await call('admin/guests/promote', { uid: 'sol' }, root)
+    await call('admin/promote-guest', { uid: 'sol' }, root)
     await client.group('of-a-member').create()
     expect(await membersOf('all')).toContain('sol')
     expect([await guestOf('sol'), await marked(group)]).toEqual([undefined, []])
@@ -250,7 +248,7 @@ describe('the end of the status', () => {
     const issued = await api.issueToken({ uid: 'uma' })
     await (await connect({ entry: url, uid: 'uma', token: issued.token })).close()
     await api.promoteGuest({ uid: 'uma' })
-    await eventually(async () => (await call('list-people', {}, token)).code).toBeUndefined()
+    await eventually(async () => (await call('find-profiles', {}, token)).code).toBeUndefined()
     await eventually(() => codeOf(new Directory(client).list())).toBe('done')
     for (const one of [token, issued.token]) {
       await (await connect({ entry: url, uid: 'uma', token: one })).close()
@@ -263,7 +261,7 @@ describe('the end of the status', () => {
     await api.eraseUser({ uid: 'tam' })
     await eventually(() => guestOf('tam')).toBeUndefined()
     expect(await marked(group)).toEqual([])
-    const { uid } = await call('admin/guests/invite', { user: 'tam', groups: ['project'] }, root)
+    const { uid } = await call('admin/invite-guest', { uid: 'tam', groups: ['project'] }, root)
     expect(uid).toMatch(/^tam~/)
     await eventually(() => guestOf(uid)).toMatchObject({ state: 'invited', groups: ['project'] })
   })
@@ -331,7 +329,7 @@ describe('the demotion of a member', () => {
         await api.sendMessage({ from: 'root', group, text: 'figures' })
       }
       if (state === 'deactivated') await api.deactivateUser({ uid })
-      expect((await call('admin/guests/demote', { uid, groups: [] }, root)).code).toBe('FORBIDDEN')
+      expect((await call('admin/demote-member', { uid, groups: [] }, root)).code).toBe('FORBIDDEN')
       expect(await codeOf(api.demoteMember({ uid, groups: ['typo'] }))).toBe('GROUP_NOT_FOUND')
       await api.demoteMember({ uid, groups: [kept] })
       await api.demoteMember({ uid, groups: [kept] })

@@ -57,12 +57,12 @@ async function entrench(site: Site, key: string, name: string): Promise<Access> 
   return {
     'second-factor ticket': site => site.call('second-factor/state', { ticket }),
     token: site => site.callApi('list-conversations', { uid }, token),
-    'token at the entry point': site => site.call('profiles', { uids: [] }, token),
+    'token at the entry point': site => site.call('get-profiles', { uids: ['nobody'] }, token),
     bot: site => site.callApi('list-messages', { group }, bot.key),
     password: site => site.call('login', { user: name, password }),
     'password from a team link': site => site.call('login', { user: joiner.user, password }),
     renewal: site => site.call('token', { renewal: account.renewal }),
-    'token of the account': site => site.call('profiles', { uids: [] }, account.token),
+    'token of the account': site => site.call('get-profiles', { uids: ['nobody'] }, account.token),
     webhook: posting(await api('create-webhook', { uid, ...hook, entryUrl: site.entryUrl })),
     'webhook of the token': posting(await site.call('create-webhook', hook, token)),
     'webhook of the account': posting(await site.call('create-webhook', hook, account.token)),
@@ -101,7 +101,7 @@ describe('a leaked key', { timeout }, () => {
     ]
     await api.createGroupInvitation({ group: 'b' })
     const ofVersion4 = createToken(test.secret, 'old', Date.now() + 1e7, Date.now(), 'api')
-    await site.call('profiles', { uids: [] }, ofVersion4)
+    await site.call('get-profiles', { uids: ['nobody'] }, ofVersion4)
 
     await cli.json('app', 'key', 'revoke', 'shop', '--yes')
     await newKey(site, 'shop')
@@ -125,9 +125,11 @@ describe('a leaked key', { timeout }, () => {
     await eventually(() => working(site, stolen)).toEqual([])
     await eventually(isThiefOnline).toBe(false)
     expect((await api.getGroup({ group: 'b' })).invitation).toBeUndefined()
-    await expect(site.call('profiles', { uids: [] }, ofVersion4)).rejects.toMatchObject({
-      code: 'TOKEN_EXPIRED'
-    })
+    await expect(site.call('get-profiles', { uids: ['nobody'] }, ofVersion4)).rejects.toMatchObject(
+      {
+        code: 'TOKEN_EXPIRED'
+      }
+    )
     expect([await working(site, kept), await isUserOnline()]).toEqual([all, true])
 
     // The operator can give the real owners their access back.

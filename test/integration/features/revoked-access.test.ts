@@ -128,8 +128,8 @@ describe('derived access', { timeout }, () => {
     await api.createGroup({ group: 'own', owner: uid })
     const { token } = (await post(`${url}/v1/token`, { renewal })).body
     await post(
-      `${url}/v1/admin/guests/invite`,
-      { user: email, groups: ['own'] },
+      `${url}/v1/admin/invite-guest`,
+      { uid: email, groups: ['own'] },
       { authorization: `Bearer ${token}` }
     )
     expect((await api.listGuests({})).guests).toMatchObject([{ state: 'invited' }])

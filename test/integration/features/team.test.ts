@@ -2,7 +2,6 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type ApiCalls, pagesOf } from '@ringset/net/rpc/api-calls.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { operationsOf } from '../../fuzz/openapi-requests.ts'
 import { CommandLine } from '../../support/command-line.ts'
 import { get, post } from '../../support/entry-harness.ts'
 import { teamPassword as password, startTeamCluster } from '../../support/team.ts'
@@ -54,14 +53,18 @@ afterAll(() => test?.close())
 
 describe('joining', () => {
   it('adds an invited person to groups, and to the default groups of the tenant at the sign-in', async () => {
-    const { uid, code: first } = await call('admin/invite', { user: 'Mei@example.com' }, root)
+    const { uid, code: first } = await call(
+      'admin/invite-account',
+      { uid: 'Mei@example.com' },
+      root
+    )
     const client = test.client('root')
     await client.connect()
     await client.group('closed').create({ members: [uid] })
     await eventually(async () => (await api.listConversations({ uid })).conversations).toHaveLength(
       1
     )
-    const { code } = await call('admin/invite', { user: uid }, root)
+    const { code } = await call('admin/invite-account', { uid }, root)
     expect((await call('invitation', { code: first })).code).toBe('INVITATION_INVALID')
     const profile = async () => (await api.getProfiles({ uids: [uid] })).profiles[0]!
     expect(await profile()).toMatchObject({ handle: 'mei', state: 'invited' })
@@ -114,7 +117,8 @@ describe('joining', () => {
       { isChanged: false },
       { isChanged: true }
     ])
-    await eventually(async () => (await call('profile', {}, root)).teamName).toBe('Acme')
+    const profile = () => get(`${url}/v1/profile`, { authorization: `Bearer ${root}` })
+    await eventually(async () => (await profile()).body.teamName).toBe('Acme')
     const older = { group: 'older', owner: 'root', settings: { joining: 'open' } }
     await api.createGroup({ ...older, settings: { joining: 'open', history: 'joined' } })
     expect(await api.createGroup(older)).toMatchObject({ changed: false })
@@ -138,15 +142,19 @@ describe('joining', () => {
     for (const user of ['ringset', 'All'])
       expect((await joinAs(code, user)).code).toBe('ACCOUNT_EXISTS')
     for (const user of ['Root', 'viewer', 'listed', 'bot', 'member']) {
-      expect((await call('admin/invite', { user }, root)).code, user).toBe('ACCOUNT_EXISTS')
+      expect((await call('admin/invite-account', { uid: user }, root)).code, user).toBe(
+        'ACCOUNT_EXISTS'
+      )
       expect((await joinAs(code, user)).code, user).toBe('ACCOUNT_EXISTS')
     }
-    expect((await call('admin/invite', { user: 'mei@example.com' }, root)).code).toBe(
+    expect((await call('admin/invite-account', { uid: 'mei@example.com' }, root)).code).toBe(
       'ACCOUNT_EXISTS'
     )
     await api.inviteAccount({ uid: 'member' })
-    expect((await call('admin/invite', { user: 'member' }, root)).code).toBe('ACCOUNT_EXISTS')
-    expect((await call('admin/invite', { user: 'acme-x' }, root)).code).toBe('FORBIDDEN')
+    expect((await call('admin/invite-account', { uid: 'member' }, root)).code).toBe(
+      'ACCOUNT_EXISTS'
+    )
+    expect((await call('admin/invite-account', { uid: 'acme-x' }, root)).code).toBe('FORBIDDEN')
     for (const user of ['acme-x', 'boss@example.com'])
       expect((await joinAs(code, user)).code).toBe('BAD_UID')
     expect((await joinAs(`${code}x`, 'new')).code).toBe('INVITATION_INVALID')
@@ -170,7 +178,7 @@ describe('joining', () => {
     async how => {
       const uid = `inviter-${how}`
       const token = await signIn((await api.inviteAccount({ uid, role: 'administrator' })).code)
-      const { code } = await call('admin/invite', { user: `friend-${how}` }, token)
+      const { code } = await call('admin/invite-account', { uid: `friend-${how}` }, token)
       expect(await call('invitation', { code })).toMatchObject({ uid: `friend-${how}` })
       await (how === 'banned' ? api.banUser({ uid }) : api.setAccountRole({ uid, role: 'none' }))
       expect((await call('invitation/accept', { code, password })).code).toBe('INVITATION_INVALID')
@@ -209,7 +217,7 @@ describe('a deactivation', () => {
   it('ends access, refuses messages in all sets, transfers groups, and can be undone', async () => {
     const uid = 'dora'
     const token = await signIn((await api.inviteAccount({ uid, role: 'administrator' })).code)
-    const link = await call('admin/team-links', { limit: 5, ttlSeconds: 600 }, token)
+    const link = await call('admin/create-team-link', { limit: 5, ttlSeconds: 600 }, token)
     await api.createGroup({ group: 'hers', owner: uid, members: ['viewer', 'bot'] })
     await api.addGroupMembers({ group: 'hers', uids: ['root'] })
     await api.createGroup({ group: 'alone', owner: uid })
@@ -302,17 +310,13 @@ describe('a tenant that is removed', () => {
 })
 
 describe('the methods at the entry point', () => {
-  const read = async (path: string) =>
-    (await get(`${url}/v1/${path}`, { authorization: `Bearer ${root}` })).body
-
   it('refuse the fields that only the server API accepts', async () => {
     for (const [path, request] of [
       ['admin/invite-account', { uid: 'eve', role: 'administrator' }],
-      ['admin/invite', { user: 'eve', role: 'administrator' }],
       ['admin/invite-account', { uid: 'eve', ttl_seconds: 5 }],
       ['admin/create-team-link', { limit: 1, prefix: 'acme-' }],
       ['list-saved', { uid: 'viewer' }],
-      ['profile', { uid: 'viewer', name: 'Eve' }],
+      ['update-profile', { uid: 'viewer', name: 'Eve' }],
       ['create-webhook', { group: 'all', name: 'a', entryUrl: 'https://evil.invalid' }],
       ['list-scheduled', { uid: 'viewer' }]
     ] as const) {
@@ -320,60 +324,10 @@ describe('the methods at the entry point', () => {
     }
   })
 
-  it('keep the paths and answers of version 3.0', async () => {
-    const item = { id: 'a', session: 'group/all', atMs: Date.now() + 3_600_000 }
-    await call('scheduled/messages', { ...item, text: 'one' }, root)
-    await call('schedule-message', { ...item, text: 'a retry' }, root)
-    await call('scheduled/change', { id: 'a', content: { text: 'two' } }, root)
-    await call('scheduled/reminders', { id: 'b', atMs: item.atMs }, root)
-    expect(await call('scheduled/cancel', { id: 'b' }, root)).toEqual({})
-    expect(await read('scheduled')).toEqual([
-      { ...item, kind: 'message', state: 'waiting', content: { text: 'two' } }
-    ])
-
-    const { id } = await call('admin/team-links', { limit: 1, ttlSeconds: 60 }, root)
+  it('list only the team links of the tenant', async () => {
+    const { id } = await call('admin/create-team-link', { limit: 1, ttlSeconds: 60 }, root)
     const foreign = await api.createTeamLink({ limit: 1, prefix: 'acme-' })
-    const listed = JSON.stringify(await read('admin/team-links'))
+    const listed = JSON.stringify(await call('admin/list-team-links', {}, root))
     expect([listed.includes(id), listed.includes(foreign.id)]).toEqual([true, false])
-    expect(await call('admin/team-links/revoke', { id }, root)).toEqual({})
-    expect(await call('admin/guests/list', {}, root)).toMatchObject({ guests: [] })
-  })
-
-  it('keep those of saved messages, profiles and push', async () => {
-    const save = (msgid: number, isSaved: boolean) =>
-      call('saved', { session: 'group/all', msgid, isSaved }, root)
-    for (const msgid of [5, 9, 7, 5]) await save(msgid, true)
-    await save(9, false)
-    expect(await read('saved')).toMatchObject([{ msgid: 7 }, { msgid: 5 }])
-    expect((await api.listSaved({ uid: 'viewer' })).messages).toEqual([])
-
-    const { uid, handle } = await read('profile')
-    expect(await call('find-handle', { handle }, root)).toMatchObject({ uid })
-    expect((await call('find-handle', { handle: 'nobody' }, root)).code).toBe('USER_UNKNOWN')
-    expect(await call('profiles', { uids: [] }, root)).toEqual({ profiles: [], unavailable: [] })
-
-    const send = async (method: string, path: string, body?: object) => {
-      const headers = {
-        authorization: `Bearer ${root}`,
-        ...(body && { 'content-type': 'application/json' })
-      }
-      return (
-        await fetch(`${url}/v1/${path}`, { method, headers, body: JSON.stringify(body) })
-      ).json()
-    }
-    const keys = { p256dh: (await read('push/key')).key, auth: 'A'.repeat(22) }
-    const target = { endpoint: 'https://push.invalid/a', keys, expirationTime: null }
-    await send('PUT', 'push/subscriptions/http%3Aa', target)
-    expect(await read('push/subscriptions')).toMatchObject([{ deviceId: 'http:a' }])
-    await send('DELETE', 'push/subscriptions/http%3Aa')
-    expect(await send('POST', 'push/test')).toEqual([])
-    const hours = { from: '22:00', to: '07:00', timeZone: 'UTC', days: ['sat'] }
-    await send('PUT', 'quiet-hours', { hours })
-    expect(await read('quiet-hours')).toEqual({ hours })
-  })
-
-  it('describe their aliases to the fuzzer', async () => {
-    const routes = operationsOf(await read('openapi.json')).map(one => `${one.method} ${one.path}`)
-    expect(routes).toEqual(expect.arrayContaining(['GET /v1/saved', 'POST /v1/admin/invite']))
   })
 })

@@ -136,7 +136,6 @@ const values: Readonly<Record<string, Values>> = {
   'POST /v1/files.name': text,
   'POST /v1/files/{id}/copies.to': ({ caller }) => [ownSession(caller)],
   'POST /v1/second-factor/remove.id': always('totp'),
-  'POST /v1/link-preview.url': always('http://127.0.0.1:1/'),
   'AddPreview.link': always('https://example.org/'),
   'DELETE /v1/devices/{id}.id': ({ world }) => [world.ids.signIn],
   'POST /v1/admin/invite-account.uid': always(victim),

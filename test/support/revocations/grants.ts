@@ -65,9 +65,9 @@ async function useSignIn(
   const isClosed = (await site.test.newestTable()).closure !== undefined
   // If the set is slow, a renewal returns an unchecked token, which each port must then refuse.
   const useRenewal = async () =>
-    site.call('profiles', { uids: [] }, (await site.call('token', { renewal })).token)
+    site.call('get-profiles', { uids: ['nobody'] }, (await site.call('token', { renewal })).token)
   const attempts = [
-    site.call('profiles', { uids: [] }, token),
+    site.call('get-profiles', { uids: ['nobody'] }, token),
     site.callApi('list-conversations', { uid }, token),
     // The SDK would wait until the cluster opens.
     ...(isClosed ? [] : [client.connect()]),
@@ -87,7 +87,7 @@ async function asUser(
   uid: string,
   act: (client: ReturnType<Site['test']['client']>) => Promise<unknown>
 ) {
-  await site.call('profiles', { uids: [] }, site.test.token(uid))
+  await site.call('get-profiles', { uids: ['nobody'] }, site.test.token(uid))
   await using client = site.test.client(uid)
   await client.connect()
   return await act(client)
@@ -246,7 +246,7 @@ const userKinds: Record<string, GrantKind> = {
       const uid = `${tenant}.ann`
       await site.cli.json('tenant', 'add', tenant, '--prefix', `${tenant}.`)
       return {
-        use: site => site.call('profiles', { uids: [] }, site.test.token(uid)),
+        use: site => site.call('get-profiles', { uids: ['nobody'] }, site.test.token(uid)),
         end: ({ control }) => new TenantOperator(control).changeSuspension(tenant, 'suspend'),
         reverse: ({ control }) => new TenantOperator(control).changeSuspension(tenant, 'resume')
       }
@@ -466,7 +466,7 @@ const groupKinds: Record<string, GrantKind> = {
     { storedIn: ['record incoming-webhook'], inGap: 'listed' },
     async (site, group) => {
       const { id, url } = await site.call(
-        'webhooks/create',
+        'create-webhook',
         { group, name: 'CI' },
         site.test.token('owner')
       )
@@ -474,7 +474,7 @@ const groupKinds: Record<string, GrantKind> = {
       return {
         use: async ({ entryUrl }) =>
           (await (await fetch(entryUrl + new URL(url).pathname, request)).text()) === 'ok',
-        end: site => site.call('webhooks/remove', { group, id }, site.test.token('owner'))
+        end: site => site.call('remove-webhook', { group, id }, site.test.token('owner'))
       }
     }
   )

@@ -43,7 +43,6 @@ const optionsAt: {
   leave: 0,
   decline: 1,
   setRole: 2,
-  transfer: 1,
   setOwner: 1,
   mute: 1,
   unmute: 1,

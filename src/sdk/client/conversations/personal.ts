@@ -70,13 +70,6 @@ export class Personal {
       .preview
   }
 
-  /** @deprecated Use `addPreview`. The result is always undefined. */
-  async previewLink(url: string, options?: CallOptions): Promise<LinkPreview | undefined> {
-    const request = { ...options, body: { url } }
-    return (await this.#client.request<{ preview?: LinkPreview }>('POST', 'link-preview', request))
-      .preview
-  }
-
   #post<T>(path: string, body: object, options: CallOptions | undefined): Promise<T> {
     return this.#client.request('POST', path, { ...options, body, idempotent: true })
   }

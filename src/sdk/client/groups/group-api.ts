@@ -209,8 +209,6 @@ export interface Group {
    * @throws NOT_OWNER, TARGET_NOT_MEMBER, FORBIDDEN for a bot
    */
   setOwner(uid: string, options?: CallOptions): Promise<GroupResult>
-  /** @deprecated Use `setOwner`. */
-  transfer(uid: string, options?: CallOptions): Promise<GroupResult>
   /**
    * Mutes the members until `untilMs` (since 1970; default: until `unmute`). To mute all but the
    * admins, set `posting`.

@@ -167,10 +167,6 @@ export class GroupHandle implements Group {
     return await this.#changeUsers({ action: 'role', role }, uids, options)
   }
 
-  transfer(uid: string, options?: CallOptions): Promise<GroupResult> {
-    return this.setOwner(uid, options)
-  }
-
   setOwner(uid: string, options?: CallOptions): Promise<GroupResult> {
     return this.#changeUsers({ action: 'role', role: 'owner' }, [uid], options)
   }

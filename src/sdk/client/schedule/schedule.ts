@@ -113,7 +113,7 @@ export class Schedule {
 }
 
 /** Converts the response of `ListScheduled`, which has empty lists where `Content` has none. */
-export function scheduledItems({ items }: { items: Scheduled[] }): Scheduled[] {
+function scheduledItems({ items }: { items: Scheduled[] }): Scheduled[] {
   return items.map(({ content: { mentions, files, ...content }, ...item }) => ({
     ...item,
     content: { ...content, ...(mentions?.length && { mentions }), ...(files?.length && { files }) }

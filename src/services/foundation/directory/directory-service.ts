@@ -1,5 +1,4 @@
 import { createHash } from 'node:crypto'
-import { isDeepStrictEqual } from 'node:util'
 import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
 import type { Clock, Log } from '@ringset/base/ports.ts'
 import { within } from '@ringset/base/wait.ts'
@@ -8,7 +7,6 @@ import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
 import { Limiter } from '@ringset/limits'
 import { FailureLog } from '@ringset/net/failure-log.ts'
 import type { HttpClient } from '@ringset/net/http-client.ts'
-import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
 import type { Feature, OwnProfile } from '@ringset/protocol/records/profile.ts'
 import { p2pSession } from '@ringset/protocol/session.ts'
 import { z } from 'zod'
@@ -123,10 +121,7 @@ function addOwnProfile(context: EntryContext, options: DirectoryServiceOptions):
     async complete(change, caller) {
       changes.of(caller.uid).take()
       return await examined(options, caller.uid, await callers.isGuest(caller), change)
-    },
-    alias: 'POST /profile',
-    viaAlias: async (call, body, caller) =>
-      own(caller, (await call<{ profile: FullProfile }>(body)).profile)
+    }
   }
   const limits = { bodyLimit: 2 * pictureLimits.bytes }
   serveMethods(context, { access: 'guest', options: limits }, { updateProfile })
@@ -161,13 +156,8 @@ function profileReads(
   { config }: DirectoryServiceOptions
 ): ServedMethods {
   return {
-    getProfiles: {
-      fields: ['uids'],
-      alias: 'POST /profiles',
-      viaAlias: async (call, body) =>
-        isDeepStrictEqual(body.uids, []) ? { profiles: [], unavailable: [] } : call(body)
-    },
-    getProfilePicture: { fields: ['uid'], alias: 'POST /profile-picture' },
+    getProfiles: { fields: ['uids'] },
+    getProfilePicture: { fields: ['uid'] },
     findProfiles: {
       fields: ['text', 'handle', 'limit', 'pageToken'],
       async complete(request, caller) {
@@ -177,14 +167,6 @@ function profileReads(
           throw new RingsetError('FORBIDDEN', 'a guest cannot search the directory')
         if (!config.directory.search) throw new RingsetError('DIRECTORY_SEARCH_OFF')
         return request
-      },
-      alias: ['POST /find-people', 'POST /list-people', 'POST /find-handle'],
-      formerNames: { pageToken: 'after' },
-      async viaAlias(call, body) {
-        const { nextPageToken: next, ...page } = await call<ApiResponse<'findProfiles'>>(body)
-        if (typeof body.handle !== 'string') return { ...page, next }
-        if (page.profiles.length === 0) throw new RingsetError('USER_UNKNOWN')
-        return page.profiles[0]
       }
     }
   }

@@ -15,28 +15,14 @@ import type { EntryContext } from './service.ts'
 
 export type Json = Record<string, unknown>
 
-type Alias = `${Verb} /${string}`
-type Verb = 'GET' | 'POST' | 'PUT' | 'DELETE'
-type CallMethod = <Answer = Json>(request: Json) => Promise<Answer>
-
 export interface ServedMethod {
   /** The request fields that callers may set. Others are refused. */
   readonly fields: readonly string[]
   /** Applies the rules of this port, and adds fields. The request has not been validated yet. */
   complete?(request: Json, caller: Caller, http: FastifyRequest): Json | Promise<Json>
-  /** The routes that clients of version 3.0 call. Path parameters become request fields. */
-  readonly alias?: Alias | readonly Alias[]
-  /** The names that request fields have at `alias`, if they differ. */
-  readonly formerNames?: Readonly<Record<string, string>>
-  /** Converts the request and the response of `alias`, if they differ in other ways. */
-  viaAlias?(call: CallMethod, body: Json, caller: Caller): Promise<unknown>
 }
 
 export type ServedMethods = Partial<Record<MethodName, ServedMethod>>
-
-/** The `viaAlias` of a route that answers with one field of the method's response. */
-export const onlyField = (field: string) => async (call: CallMethod, body: Json) =>
-  (await call(body))[field]
 
 /** Admin methods are served under `/admin`, so that a proxy can restrict them. */
 export function serveMethods(
@@ -46,7 +32,7 @@ export function serveMethods(
 ): void {
   const asAdministrator = shared.access === 'administrator'
   for (const { name, path, summary, input, output } of describe(methods)) {
-    const { fields, complete, alias = [], formerNames = {}, viaAlias } = methods[name]!
+    const { fields, complete } = methods[name]!
     const run = async (caller: Caller, given: Json, http: FastifyRequest) => {
       if (Object.keys(given).some(field => !fields.includes(field)))
         throw new RingsetError(
@@ -59,7 +45,6 @@ export function serveMethods(
     }
     const properties = Object.fromEntries(fields.map(field => [field, input.properties[field]]))
     const required = input.required?.filter(field => fields.includes(field)) ?? []
-    const aliases = [alias].flat()
     routes.add(
       {
         ...shared,
@@ -67,26 +52,10 @@ export function serveMethods(
         path: path.replace('/v1', asAdministrator ? '/admin' : ''),
         summary,
         body: z.looseObject({}).meta({ ...input, properties, required }),
-        answer: z.unknown().meta(output),
-        description: { 'x-aliases': aliases, 'x-former-names': formerNames }
+        answer: z.unknown().meta(output)
       },
       ({ caller, body, request }) => run(caller, body, request)
     )
-    const currentName = (given: string) => fields.find(one => formerNames[one] === given) ?? given
-    for (const route of aliases) {
-      const [method, path] = route.split(' ') as [Verb, string]
-      const body = method === 'GET' ? undefined : z.looseObject({}).optional()
-      const description = { hide: true }
-      routes.add(
-        { ...shared, method, path, summary, body, answer: z.unknown(), description },
-        ({ caller, body, request }) => {
-          const given = Object.entries({ ...body, ...(request.params as Json) })
-          const renamed = Object.fromEntries(given.map(([key, value]) => [currentName(key), value]))
-          const call: CallMethod = converted => run(caller, converted, request) as never
-          return viaAlias?.(call, renamed, caller) ?? call(renamed)
-        }
-      )
-    }
   }
 }
 
