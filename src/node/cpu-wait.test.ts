@@ -8,7 +8,7 @@ function thread() {
   let waitedMs = 0
   const wait = new CpuWait({
     nowMs: () => nowMs,
-    read: () => `${Math.round(ranMs * 1e6)} ${Math.round(waitedMs * 1e6)} 99\n`
+    read: () => ({ ranNs: ranMs * 1e6, waitedNs: waitedMs * 1e6 })
   })
   return {
     share: () => wait.share(),

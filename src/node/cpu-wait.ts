@@ -1,4 +1,4 @@
-import { textOf } from '@ringset/control/config/text-of.ts'
+import { type RunTimes, runTimesOf } from '@ringset/control/config/proc.ts'
 
 const readEveryMs = 100
 /** The time constant of the moving average. */
@@ -6,10 +6,7 @@ const averageMs = 1_000
 
 export interface CpuWaitOptions {
   nowMs(): number
-  /**
-   * Content of `/proc/self/schedstat`: nanoseconds that the main thread ran, and waited for a CPU.
-   */
-  read?(): string | undefined
+  read?(): RunTimes | undefined
 }
 
 /**
@@ -40,12 +37,12 @@ export class CpuWait {
   }
 
   #read(nowMs: number): void {
-    const { read = () => textOf('/proc/self/schedstat') } = this.#options
+    const { read = () => runTimesOf('self') } = this.#options
     const keep = Math.exp((this.#readAtMs - nowMs) / averageMs)
     this.#readAtMs = nowMs
-    const text = read()
-    if (text === undefined) return
-    const [ranNs = 0, waitedNs = 0] = text.split(' ').map(Number)
+    const times = read()
+    if (times === undefined) return
+    const { ranNs, waitedNs } = times
     this.#ran = this.#ran * keep + ranNs - this.#ranNs
     this.#waited = this.#waited * keep + waitedNs - this.#waitedNs
     this.#ranNs = ranNs

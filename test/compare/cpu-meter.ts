@@ -1,5 +1,5 @@
-import { readdirSync, readFileSync } from 'node:fs'
-import { textOf } from '@ringset/control/config/text-of.ts'
+import { cpus } from 'node:os'
+import { allPids, machineTicks, statOf } from '@ringset/control/config/proc.ts'
 
 /** CPU usage, where 100 is one core. */
 export interface CpuUsage {
@@ -26,23 +26,14 @@ export function startCpuMeter(pids: readonly number[]): () => CpuUsage {
   }
 }
 
-/** The manual page proc(5) describes the fields. */
 function readTicks(pids: readonly number[]) {
   // The kernel measures idle time exactly, but only samples busy time.
-  const stat = readFileSync('/proc/stat', 'utf8')
-  const elapsed = (stat.match(/^cpu\d/gm)!.length * performance.now()) / 10
-  const idle = sum(stat.split(/ +/).slice(4, 6))
-  const ticks = { machine: elapsed - idle, servers: 0, driver: 0 }
-  for (const pid of readdirSync('/proc').map(Number).filter(Number.isInteger)) {
-    const fields = textOf(`/proc/${pid}/stat`)?.split(') ').at(-1)?.split(' ') ?? []
-    const parent = Number(fields[1])
-    // User and system time of the process, and of its children that have exited.
-    const used = sum(fields.slice(11, 15))
-    if (pids.includes(pid) || pids.includes(parent)) ticks.servers += used
-    if (pid === process.pid) ticks.driver = used
+  const elapsed = (cpus().length * performance.now()) / 10
+  const ticks = { machine: elapsed - machineTicks().idle, servers: 0, driver: 0 }
+  for (const pid of allPids()) {
+    const { parent = 0, cpuTicks = 0, childTicks = 0 } = statOf(pid) ?? {}
+    if (pids.includes(pid) || pids.includes(parent)) ticks.servers += cpuTicks + childTicks
+    if (pid === process.pid) ticks.driver = cpuTicks + childTicks
   }
   return ticks
 }
-
-const sum = (fields: readonly string[]): number =>
-  fields.reduce((total, field) => total + Number(field), 0)

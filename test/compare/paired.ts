@@ -1,4 +1,4 @@
-import { medianOf } from '../support/builds/median.ts'
+import { medianOf } from './median.ts'
 
 /** The ratio of two systems that were measured in the same rounds. */
 export interface PairedRatio {

@@ -1,7 +1,7 @@
 import { counted, grouped } from '@ringset/base/counted.ts'
-import { medianOf } from '../support/builds/median.ts'
 import type { Contender } from './contender.ts'
 import { messageBytes } from './ledger.ts'
+import { medianOf } from './median.ts'
 import { type PairedRatio, pairedRatio, roundsMin, sideOf } from './paired.ts'
 import type { Load, PhaseResult, RunResult } from './run.ts'
 

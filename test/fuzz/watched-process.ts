@@ -1,5 +1,6 @@
 import { existsSync, readdirSync, readFileSync, readlinkSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { statOf } from '@ringset/control/config/proc.ts'
 import { eventually } from '../support/eventually.ts'
 
 export interface Memory {
@@ -33,11 +34,7 @@ export class WatchedProcess {
   }
 
   get isAlive(): boolean {
-    try {
-      return !/\) [ZX] /.test(readFileSync(`/proc/${this.pid}/stat`, 'utf8'))
-    } catch {
-      return false
-    }
+    return !'ZX'.includes(statOf(this.pid)?.state ?? 'X')
   }
 
   get log(): string {

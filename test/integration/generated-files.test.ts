@@ -3,6 +3,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
+import { compacted } from '../../cmd/packaging/compacted.ts'
 import { openApiProblems } from '../support/openapi-lint.ts'
 import { readText, root } from '../tidy/files.ts'
 
@@ -14,7 +15,7 @@ it('src/net/rpc/gen is what proto/ generates', () => {
   execFileSync('buf', ['generate', '--output', out], { cwd: root, env })
   for (const name of ['api', 'control']) {
     const file = `src/net/rpc/gen/ringset/${name}/v1/${name}_pb.ts`
-    expect(readFileSync(join(out, file), 'utf8')).toBe(readText(file))
+    expect(compacted(readFileSync(join(out, file), 'utf8'))).toBe(readText(file))
   }
 })
 

@@ -28,7 +28,7 @@ describe('acknowledged messages', () => {
     const users = await mixedUsers(50, 'crash')
     const chat = new ChatWorkload(cluster, { sendTimeoutMs: 60_000 })
     await chat.connect(users)
-    await chat.connect(users.slice(0, 10), 'd2', 'mobile')
+    await chat.connect(users.slice(0, 10), 'd2')
     const pairs = conversations(users)
     const reader = cluster.logicClient()
     const run = chat.runCount(pairs, messages, lanes)

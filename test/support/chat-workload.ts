@@ -2,10 +2,10 @@ import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import type { Cursor } from '@ringset/protocol/packets/layouts.ts'
 import { p2pSession } from '@ringset/protocol/session.ts'
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
-import type { BasicClient, ClientSettings, Message, Sent } from '@ringset/sdk/client/api.ts'
+import type { Sent } from '@ringset/sdk/client/api.ts'
 import type { ClientStore } from '../../src/sdk/client/store/store.ts'
+import { type Device, Devices } from '../../src/verify/traffic/devices.ts'
 import { HistoryRecorder } from '../../src/verify/traffic/history-recorder.ts'
-import { eventually } from './eventually.ts'
 import type { TestCluster } from './test-cluster.ts'
 
 export interface WorkloadOptions {
@@ -17,23 +17,6 @@ export interface WorkloadOptions {
   addresses?(uid: string): readonly string[]
 }
 
-/** One device of a user, with the messages that its application received. */
-class Device {
-  readonly uid: string
-  readonly deviceId: string
-  client: BasicClient
-  /** Session → highest msgid received. */
-  readonly held = new Map<string, number>()
-  readonly states: string[] = []
-  deliveries = 0
-
-  constructor(uid: string, deviceId: string, client: BasicClient) {
-    this.uid = uid
-    this.deviceId = deviceId
-    this.client = client
-  }
-}
-
 /** When a send was acknowledged, and how long it took. */
 export interface AckTime {
   readonly atMs: number
@@ -41,28 +24,41 @@ export interface AckTime {
   readonly home: string
 }
 
-/**
- * Chat users on real connections. A recorder gets everything they do. Each message body contains a
- * per-sender counter, which identifies the message independently of the library's ids.
- */
+/** Lets a test decide who sends which message, on the recorded devices of a drill. */
 export class ChatWorkload {
   readonly history = new HistoryRecorder()
   readonly acks: AckTime[] = []
   readonly errors: string[] = []
   readonly #cluster: TestCluster
   readonly #options: WorkloadOptions
-  readonly #devices = new Map<string, Device>()
-  /** Session → highest msgid acknowledged or received. */
-  readonly #latest = new Map<string, number>()
-  readonly #sessionsOf = new Map<string, Set<string>>()
+  readonly #devices: Devices
+  readonly #deliveries = new Map<Device, number>()
   /** Session and msgid → the text that was received first. */
   readonly #texts = new Map<string, string>()
-  readonly #declared = new Set<string>()
   #count = 0
 
   constructor(cluster: TestCluster, options: WorkloadOptions = {}) {
     this.#cluster = cluster
     this.#options = options
+    this.#devices = new Devices({
+      history: this.history,
+      gateways: new Map(),
+      start: {},
+      token: uid => cluster.token(uid),
+      createClient: settings => {
+        const { uid, deviceId, store } = settings as Pick<Device, 'uid' | 'deviceId' | 'store'>
+        return cluster.client(uid, {
+          deviceId,
+          addresses: options.addresses?.(uid) ?? cluster.gateways(),
+          store: options.store?.(uid, deviceId) ?? store
+        })
+      },
+      mayHaveExpired: () => false,
+      onReceived: (device, _, { session, msgid, text }) => {
+        this.#deliveries.set(device, (this.#deliveries.get(device) ?? 0) + 1)
+        if (!this.#texts.has(`${session} ${msgid}`)) this.#texts.set(`${session} ${msgid}`, text)
+      }
+    })
   }
 
   get acked(): number {
@@ -70,23 +66,12 @@ export class ChatWorkload {
   }
 
   get users(): string[] {
-    return [...new Set([...this.#devices.values()].map(({ uid }) => uid))]
+    return [...new Set(this.#devices.all.map(({ uid }) => uid))]
   }
 
   /** Connects one device of each user; call again for second devices. */
-  async connect(uids: readonly string[], deviceId = 'd1', deviceClass?: 'mobile'): Promise<void> {
-    const made = uids.map(uid => {
-      const options = this.#clientOptions(uid, deviceId)
-      const client = this.#cluster.client(
-        uid,
-        deviceClass === undefined ? options : { ...options, class: deviceClass }
-      )
-      const device = new Device(uid, deviceId, client)
-      this.#devices.set(`${uid}/${deviceId}`, device)
-      this.#listen(device)
-      return client.connect()
-    })
-    await Promise.all(made)
+  async connect(uids: readonly string[], deviceId = 'd1'): Promise<void> {
+    await Promise.all(uids.map(uid => this.#devices.add(uid, deviceId).client.connect()))
   }
 
   /**
@@ -97,8 +82,7 @@ export class ChatWorkload {
     const device = this.#device(uid, deviceId)
     await device.client.close()
     await offline()
-    device.client = this.#cluster.client(uid, this.#clientOptions(uid, deviceId))
-    this.#listen(device)
+    this.#devices.restart(device)
     await device.client.connect()
   }
 
@@ -111,7 +95,7 @@ export class ChatWorkload {
     const session = p2pSession(from, to)
     const home = await this.#cluster.homeOf(from, to)
     const clientMsgId = ++this.#count
-    this.#declare(session, [from, to])
+    this.#devices.declare(session)
     const timeoutMs = this.#options.sendTimeoutMs
     const startMs = performance.now()
     const request = { uid: from, deviceId: 'd1', clientMsgId }
@@ -125,7 +109,7 @@ export class ChatWorkload {
     )
     const atMs = performance.now()
     this.acks.push({ atMs, tookMs: atMs - startMs, home })
-    this.#raise(session, sent.msgid)
+    this.#devices.raise(session, sent.msgid)
     return sent
   }
 
@@ -166,7 +150,7 @@ export class ChatWorkload {
     append: (message: PayloadOf<'APPEND'>) => Promise<{ msgid: number; duplicate: boolean }>
   ): Promise<void> {
     const session = p2pSession(uid, other)
-    this.#declare(session, [uid, other])
+    this.#devices.declare(session)
     const body = Buffer.from(String(clientMsgId))
     const identity = { uid, deviceId: process, clientMsgId }
     const { msgid } = await this.history.operation(
@@ -177,18 +161,7 @@ export class ChatWorkload {
       () => append({ session, ...identity, type: 0, body }),
       ({ msgid: at, duplicate }) => ({ msgid: at, duplicate })
     )
-    this.#raise(session, msgid)
-  }
-
-  /** Records which devices must receive the session: those that are connected now. */
-  #declare(session: string, users: readonly string[]): void {
-    if (this.#declared.has(session)) return
-    this.#declared.add(session)
-    for (const { uid, deviceId } of this.#devices.values()) {
-      if (!users.includes(uid)) continue
-      this.#sessions(uid).add(session)
-      this.history.add('members', 'ok', 'member', session, { session, uid, device: deviceId })
-    }
+    this.#devices.raise(session, msgid)
   }
 
   /** Reads and records a session's latest msgid. */
@@ -199,24 +172,9 @@ export class ChatWorkload {
 
   /** Waits until every device has all acknowledged messages of its user's sessions. */
   async settled(withinMs = 30_000): Promise<void> {
-    let missing: string[] = []
-    const complete = (): boolean => {
-      missing = [...this.#devices.values()].flatMap(device =>
-        [...this.#sessions(device.uid)].flatMap(session => {
-          const held = device.held.get(session) ?? 0
-          const latest = this.#latest.get(session) ?? 0
-          return held < latest
-            ? [
-                `${device.uid}/${device.deviceId} (${device.client.status.state}) ${session} ${held} < ${latest}`
-              ]
-            : []
-        })
-      )
-      return missing.length === 0
-    }
-    await eventually('every device has everything', withinMs, complete).catch(error => {
-      throw new Error(`${error.message}: ${missing.length} lack, ${missing.slice(0, 5).join('; ')}`)
-    })
+    const missing = await this.#devices.settle(withinMs)
+    if (missing.length > 0)
+      throw new Error(`${missing.length} lack: ${missing.slice(0, 5).join('; ')}`)
   }
 
   /**
@@ -226,7 +184,7 @@ export class ChatWorkload {
   async differences(client: LogicClient): Promise<string[]> {
     const found: string[] = []
     for (const uid of this.users) {
-      for (const session of this.#sessions(uid)) {
+      for (const session of this.#devices.sessionsOf(uid)) {
         const latest = this.latestOf(session)
         let from = 1
         while (from <= latest) {
@@ -248,11 +206,11 @@ export class ChatWorkload {
   }
 
   sessions(): string[] {
-    return [...this.#latest.keys()]
+    return [...new Set(this.users.flatMap(uid => this.#devices.sessionsOf(uid)))]
   }
 
   latestOf(session: string): number {
-    return this.#latest.get(session) ?? 0
+    return this.#devices.latestOf(session)
   }
 
   /** The address of the gateway to which the device is connected. */
@@ -262,7 +220,7 @@ export class ChatWorkload {
 
   /** How often the application of the device received a message. */
   deliveries(uid: string, deviceId = 'd1'): number {
-    return this.#device(uid, deviceId).deliveries
+    return this.#deliveries.get(this.#device(uid, deviceId)) ?? 0
   }
 
   /** The acknowledgements from a home set between two times (`performance.now`). */
@@ -280,43 +238,8 @@ export class ChatWorkload {
     return `${took.length} acks, ${rate}/s, ms p50 ${at(0.5)}, p99 ${at(0.99)}, max ${at(1)}`
   }
 
-  #clientOptions(uid: string, deviceId: string): ClientSettings {
-    const addresses = this.#options.addresses?.(uid) ?? this.#cluster.gateways()
-    return { deviceId, addresses, store: this.#options.store?.(uid, deviceId) }
-  }
-
-  #listen(device: Device): void {
-    device.client.on('state', ({ state, error }) =>
-      device.states.push(`${state} ${error?.code ?? ''}`)
-    )
-    device.client.on('message', message => this.#received(device, message))
-  }
-
-  #received(device: Device, message: Message): void {
-    const { uid, deviceId, held } = device
-    device.deliveries++
-    const { session, msgid, from: sender, deviceId: senderDevice } = message
-    const clientMsgId = Number(message.text)
-    const value = { uid, device: deviceId, session, msgid, clientMsgId, sender, senderDevice }
-    this.history.add(`${uid}/${deviceId}`, 'ok', 'receive', session, value)
-    const place = `${session} ${msgid}`
-    if (!this.#texts.has(place)) this.#texts.set(place, message.text)
-    held.set(session, Math.max(held.get(session) ?? 0, msgid))
-    this.#raise(session, msgid)
-  }
-
-  #raise(session: string, msgid: number): void {
-    if (msgid > (this.#latest.get(session) ?? 0)) this.#latest.set(session, msgid)
-  }
-
-  #sessions(uid: string): Set<string> {
-    const known = this.#sessionsOf.get(uid) ?? new Set()
-    this.#sessionsOf.set(uid, known)
-    return known
-  }
-
   #device(uid: string, deviceId: string): Device {
-    const found = this.#devices.get(`${uid}/${deviceId}`)
+    const found = this.#devices.of(uid).find(device => device.deviceId === deviceId)
     if (found === undefined) throw new Error(`${uid} has no device ${deviceId}`)
     return found
   }

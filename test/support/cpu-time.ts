@@ -1,7 +1,6 @@
-import { readFileSync } from 'node:fs'
+import { statOf } from '@ringset/control/config/proc.ts'
 
 /** The CPU time that all threads of a process have used. It needs Linux. */
 export function cpuMsOf(pid: number): number {
-  const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]!.split(' ')
-  return 10 * (Number(fields[11]) + Number(fields[12]))
+  return 10 * statOf(pid)!.cpuTicks
 }

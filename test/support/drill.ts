@@ -10,6 +10,7 @@ import {
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { allPids, commandLineOf } from '@ringset/control/config/proc.ts'
 import { testSeed } from './seed.ts'
 import { builtProgram } from './test-cluster.ts'
 
@@ -72,13 +73,9 @@ export class Drill {
   /** Process id → command line, for processes that use the drill's folder. */
   processes(): Map<number, string> {
     const found = new Map<number, string>()
-    for (const name of readdirSync('/proc').filter(name => /^\d+$/.test(name))) {
-      try {
-        const line = readFileSync(`/proc/${name}/cmdline`, 'utf8').replaceAll('\0', ' ')
-        if (line.includes(this.temporary)) found.set(Number(name), line)
-      } catch {
-        // The process has exited in the meantime.
-      }
+    for (const pid of allPids()) {
+      const line = commandLineOf(pid)?.join(' ')
+      if (line?.includes(this.temporary)) found.set(pid, line)
     }
     return found
   }

@@ -1,5 +1,5 @@
-import { readFileSync } from 'node:fs'
 import { monitorEventLoopDelay } from 'node:perf_hooks'
+import { runTimesOf } from '@ringset/control/config/proc.ts'
 import type { Rows, StateMachine } from '@ringset/raft'
 import { LevelGroup } from './level-group.ts'
 
@@ -34,11 +34,8 @@ function keyOf(row: number): string {
 
 /** CPU time of the main thread; wall time if the system does not report it. */
 function mainThreadMs(): number {
-  try {
-    return Number(readFileSync('/proc/self/schedstat', 'latin1').split(' ')[0]) / 1e6
-  } catch {
-    return performance.now()
-  }
+  const times = runTimesOf('self')
+  return times ? times.ranNs / 1e6 : performance.now()
 }
 
 export interface LoopStats {

@@ -5,8 +5,8 @@ import { emptyHash, extendHash, hashValue } from '@ringset/base/text-hash.ts'
 import { timeUnits } from '@ringset/base/units/units.ts'
 import type { DataFolder } from '@ringset/control/config/data-folder.ts'
 import { type DiskHistory, diskHistory } from '@ringset/control/config/disk-history.ts'
+import { bootId } from '@ringset/control/config/proc.ts'
 import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
-import { textOf } from '@ringset/control/config/text-of.ts'
 import { dayOf } from '@ringset/protocol/statistics/set-stats.ts'
 import {
   type DiskSample,
@@ -189,6 +189,6 @@ function retentionMsOf({ maxAgeMs, tenants }: Retention): number {
  * that id but have different hostnames.
  */
 async function diskIdOf(directory: string): Promise<number> {
-  const machine = textOf('/proc/sys/kernel/random/boot_id') ?? hostname()
+  const machine = bootId() ?? hostname()
   return hashValue(extendHash(emptyHash, `${machine} ${(await stat(directory)).dev}`))
 }

@@ -1,4 +1,10 @@
-import { readFileSync } from 'node:fs'
+import {
+  controlGroupOf,
+  machineTicks,
+  type ReadKernel,
+  runTimesOf
+} from '@ringset/control/config/proc.ts'
+import { textOf } from '@ringset/control/config/text-of.ts'
 
 /**
  * How the recent time was spent. The first three fields are shares of the elapsed time, from 0 to
@@ -21,15 +27,14 @@ const noShares: CpuShares = { running: 0, waiting: 0, stolen: 0, throttled: 0 }
 const intervalMs = 10_000
 
 type Totals = ReturnType<typeof totalsOf>
-type Read = (path: string) => string | undefined
 
 /** Measures why a process is starved of CPU. Only Linux reports it; elsewhere all shares are 0. */
 export class CpuMeter {
-  readonly #read: Read
+  readonly #read: ReadKernel
   #before: { readonly atMs: number; readonly totals: Totals } | undefined
   #shares = noShares
 
-  constructor(read: Read = optionalText) {
+  constructor(read: ReadKernel = textOf) {
     this.#read = read
   }
 
@@ -53,15 +58,15 @@ export class CpuMeter {
 }
 
 /** See proc(5) and the kernel's documentation on scheduler bandwidth control. */
-function totalsOf(read: Read) {
-  const [ranNs = 0, waitedNs = 0] = numbersIn(read('/proc/self/schedstat'))
-  const ticks = numbersIn(read('/proc/stat')?.split('\n', 1)[0]).slice(0, 8)
+function totalsOf(read: ReadKernel) {
+  const { ranNs = 0, waitedNs = 0 } = runTimesOf('self', read) ?? {}
+  const ticks = machineTicks(read)
   const group = groupStatistics(read)
   return {
     ranNs,
     waitedNs,
-    ticks: ticks.reduce((sum, count) => sum + count, 0),
-    stolenTicks: ticks[7] ?? 0,
+    ticks: ticks.all,
+    stolenTicks: ticks.stolen,
     periods: Number(/^nr_periods (\d+)/m.exec(group)?.[1] ?? 0),
     throttledPeriods: Number(/^nr_throttled (\d+)/m.exec(group)?.[1] ?? 0)
   }
@@ -71,23 +76,9 @@ function totalsOf(read: Read) {
  * Reads `cpu.stat` for this process's cgroup, under cgroup v1 or v2. A container sees its own group
  * as the root.
  */
-function groupStatistics(read: Read): string {
-  const groups = read('/proc/self/cgroup') ?? ''
-  const first = /^\d+:(?:[^:]*,)?cpu(?:,[^:]*)?:(.*)$/m.exec(groups)?.[1]
+function groupStatistics(read: ReadKernel): string {
+  const first = controlGroupOf(read, 'cpu')
   const root = first === undefined ? '/sys/fs/cgroup' : '/sys/fs/cgroup/cpu'
-  const path = first ?? /^0::(.*)$/m.exec(groups)?.[1] ?? ''
+  const path = first ?? controlGroupOf(read) ?? ''
   return read(`${root}${path}/cpu.stat`) ?? read(`${root}/cpu.stat`) ?? ''
-}
-
-function numbersIn(text = ''): number[] {
-  return (text.match(/\d+/g) ?? []).map(Number)
-}
-
-/** Reads a file if possible. A sandbox may deny access to these files. */
-function optionalText(path: string): string | undefined {
-  try {
-    return readFileSync(path, 'utf8')
-  } catch {
-    return undefined
-  }
 }

@@ -1,5 +1,6 @@
-import { readFileSync } from 'node:fs'
 import { availableParallelism, cpus, freemem, totalmem } from 'node:os'
+import { controlGroupOf, type ReadKernel } from '@ringset/control/config/proc.ts'
+import { textOf } from '@ringset/control/config/text-of.ts'
 
 export interface HostReading {
   /** The number of CPUs that this process may use. */
@@ -41,17 +42,10 @@ export function readHost(): HostReading {
  * The lowest memory limit of the control groups above this process, such as a systemd slice. Node
  * reads only its own group's limit.
  */
-export function inheritedLimitBytes(read = (path: string) => readFileSync(path, 'utf8')): number {
-  const optional = (path: string): string => {
-    try {
-      return read(path)
-    } catch {
-      return ''
-    }
-  }
-  const names = /^0::(.*)$/m.exec(optional('/proc/self/cgroup'))?.[1]?.split('/') ?? []
+export function inheritedLimitBytes(read: ReadKernel = textOf): number {
+  const names = controlGroupOf(read)?.split('/') ?? []
   const limits = names.map((_, i) => {
-    const text = optional(`/sys/fs/cgroup${names.slice(0, i + 1).join('/')}/memory.max`)
+    const text = read(`/sys/fs/cgroup${names.slice(0, i + 1).join('/')}/memory.max`)
     return Number(text) || Number.POSITIVE_INFINITY
   })
   return Math.min(...limits)

@@ -3,6 +3,7 @@ import { linkSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { waitUntil } from '@ringset/base/wait.ts'
 import type { DataFolder } from '@ringset/control/config/data-folder.ts'
+import { bootId, statOf } from '@ringset/control/config/proc.ts'
 import { textOf } from '@ringset/control/config/text-of.ts'
 
 const waitMs = 30_000
@@ -97,9 +98,8 @@ export function holderLives(text: string): boolean {
  * same pid. Returns an empty string if the system does not provide them.
  */
 function birthOf(pid: number): string {
-  const boot = textOf('/proc/sys/kernel/random/boot_id')?.trim()
-  // The start time is the twentieth field after the program name, which may contain any character.
-  const since = textOf(`/proc/${pid}/stat`)?.split(') ').at(-1)?.split(' ')[19]
+  const boot = bootId()
+  const since = statOf(pid)?.startTicks
   return boot === undefined || since === undefined ? '' : `${boot} ${since}`
 }
 

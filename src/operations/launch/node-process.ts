@@ -1,8 +1,14 @@
 import { execFileSync, spawn } from 'node:child_process'
-import { closeSync, mkdirSync, openSync, readFileSync, readSync, statSync } from 'node:fs'
+import { closeSync, mkdirSync, openSync, readSync, statSync } from 'node:fs'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { waitUntil } from '@ringset/base/wait.ts'
 import { type DataFolder, dataFolder } from '@ringset/control/config/data-folder.ts'
+import {
+  allPids,
+  commandLineOf,
+  isRunning as hasThreads,
+  statOf
+} from '@ringset/control/config/proc.ts'
 import { launchedVariable } from './supervised.ts'
 
 export interface NodeProcess {
@@ -162,12 +168,10 @@ function exists(pid: number): boolean {
  */
 function commandLine(pid: number): string[] | undefined {
   if (process.platform === 'linux') {
-    try {
-      const line = readFileSync(`/proc/${pid}/cmdline`, 'utf8')
-      return line === '' && hasResources(pid) ? undefined : line.split('\0')
-    } catch (error) {
-      return (error as NodeJS.ErrnoException).code === 'EACCES' ? undefined : []
-    }
+    const words = commandLineOf(pid)
+    // The mount option `hidepid` lists other users' processes, but denies their files.
+    if (words === undefined) return allPids().includes(pid) ? undefined : []
+    return words.join('') === '' && hasResources(pid) ? undefined : words
   }
   try {
     const line = execFileSync('ps', ['-ww', '-o', 'command=', '-p', String(pid)], {
@@ -185,7 +189,6 @@ function commandLine(pid: number): string[] | undefined {
  * it is in the middle of exec, or some of its threads have not exited yet. See proc_pid_stat(5).
  */
 function hasResources(pid: number): boolean {
-  const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ').at(-1)!.split(' ')
-  const [state, flags, threads] = [fields[0], Number(fields[6]), Number(fields[17])]
-  return (flags & kernelThreadFlag) === 0 && (state !== 'Z' || threads > 1)
+  const stat = statOf(pid)
+  return hasThreads(stat) && (stat!.flags & kernelThreadFlag) === 0
 }

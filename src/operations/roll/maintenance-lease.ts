@@ -1,11 +1,10 @@
 /* The holder's side of the arbiters' maintenance lease (ADR 473). */
 
 import { randomUUID } from 'node:crypto'
-import { existsSync, readlinkSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { pause } from '@ringset/base/wait.ts'
-import { textOf } from '@ringset/control/config/text-of.ts'
+import { bootId, pidNamespace } from '@ringset/control/config/proc.ts'
 import {
   ArbiterCalls,
   operatorTimeoutMs,
@@ -195,9 +194,7 @@ const isOutage = (error: unknown): error is RingsetError =>
 
 /** Identifies the PID namespace: equal for processes that see the same pids. */
 function pidScope(): string {
-  const namespace = '/proc/self/ns/pid'
-  const bootId = textOf('/proc/sys/kernel/random/boot_id')?.trim()
-  return [hostname(), bootId, existsSync(namespace) ? readlinkSync(namespace) : ''].join(' ')
+  return [hostname(), bootId(), pidNamespace()].join(' ')
 }
 
 /**

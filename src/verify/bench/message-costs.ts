@@ -1,5 +1,4 @@
-import { existsSync, readdirSync } from 'node:fs'
-import { textOf } from '@ringset/control/config/text-of.ts'
+import { counterOf, threadsOf } from '@ringset/control/config/proc.ts'
 import { rounded } from './bench.ts'
 import type { BenchCluster } from './bench-cluster.ts'
 
@@ -52,14 +51,12 @@ function addMetrics(counters: Counters, text: string): void {
 }
 
 function addKernelCounters(counters: Counters, pid: number): void {
-  const folder = `/proc/${pid}`
-  if (!existsSync(`${folder}/io`)) return
-  const field = (file: string, name: string): number =>
-    Number(new RegExp(`^${name}:\\s+(\\d+)`, 'm').exec(textOf(`${folder}/${file}`) ?? '')?.[1] ?? 0)
-  add(counters, 'writeCalls', field('io', 'syscw'))
-  for (const thread of readdirSync(`${folder}/task`)) {
-    const name = thread === `${pid}` ? 'wakeUpsOfMainThreads' : 'wakeUpsOfOtherThreads'
-    add(counters, name, field(`task/${thread}/status`, 'voluntary_ctxt_switches'))
+  const writeCalls = counterOf(pid, 'io', 'syscw')
+  if (writeCalls === undefined) return
+  add(counters, 'writeCalls', writeCalls)
+  for (const thread of threadsOf(pid)) {
+    const name = thread === pid ? 'wakeUpsOfMainThreads' : 'wakeUpsOfOtherThreads'
+    add(counters, name, counterOf(pid, `task/${thread}/status`, 'voluntary_ctxt_switches') ?? 0)
   }
 }
 

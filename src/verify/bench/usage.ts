@@ -1,4 +1,4 @@
-import { textOf } from '@ringset/control/config/text-of.ts'
+import { counterOf } from '@ringset/control/config/proc.ts'
 import type { ClusterControl, ClusterSample } from '@ringset/control/interface/cluster-control.ts'
 import { clusterStatus } from '@ringset/control/interface/cluster-status.ts'
 import type { NodeStatus } from '@ringset/control/interface/control-source.ts'
@@ -130,17 +130,13 @@ export class UsageMeter {
       node.cpuMicros += cpuMicros
       node.syncs += status.process.syncs - (before?.syncs ?? 0)
       node.rssBytes = Math.max(node.rssBytes, status.process.rssBytes)
-      node.anonymousBytes = Math.max(node.anonymousBytes, anonymousBytesOf(status.pid))
+      const anonymousKiB = counterOf(status.pid, 'status', 'RssAnon') ?? 0
+      node.anonymousBytes = Math.max(node.anonymousBytes, anonymousKiB * 1_024)
       node.last = status
       node.lastAtMs = atMs
     }
     this.#busiestPercent = Math.max(this.#busiestPercent, percent)
   }
-}
-
-function anonymousBytesOf(pid: number): number {
-  const line = /^RssAnon:\s+(\d+) kB/m.exec(textOf(`/proc/${pid}/status`) ?? '')
-  return Number(line?.[1] ?? 0) * 1_024
 }
 
 function sum<T>(items: readonly T[], amountOf: (item: T) => number): number {

@@ -2,9 +2,8 @@ import { silentLog } from '@ringset/base/ports.ts'
 import { Patience, waitUntil } from '@ringset/base/wait.ts'
 import { eraMessages } from '@ringset/protocol/eras.ts'
 import { isGroup, parseSession } from '@ringset/protocol/session.ts'
-import { createClient } from '@ringset/sdk/client'
+import type { createClient } from '@ringset/sdk/client'
 import type { BasicClient, ClientSettings, Message } from '@ringset/sdk/client/api.ts'
-import { createWebClient } from '@ringset/sdk/client/node/web-client.ts'
 import { MemoryStore } from '@ringset/sdk/client/store/store.ts'
 import { contentOf, numberIn } from './api-values.ts'
 import { ConnectionLog } from './connection-log.ts'
@@ -26,13 +25,12 @@ interface DevicesOptions {
   readonly gateways: ReadonlyMap<string, string>
   /** Where devices connect first: at an entry point, or at gateways. */
   readonly start: Pick<ClientSettings, 'entry' | 'addresses'>
-  /** Whether devices use only WebSocket. */
-  readonly webSocket: boolean
+  readonly createClient: typeof createClient
   readonly token: NonNullable<WorkloadOptions['token']>
   /** Whether a retention policy can explain a gap. Any other gap is a loss. */
   readonly mayHaveExpired: () => boolean
   /** @param number the message number, taken from its body. */
-  readonly onReceived: (device: Device, number: number) => void
+  readonly onReceived: (device: Device, number: number, message: Message) => void
 }
 
 /** A user may have one `mobile` and one `desktop` connection, and any number of others. */
@@ -190,9 +188,8 @@ export class Devices {
   }
 
   #client(uid: string, deviceId: string, store: MemoryStore): BasicClient {
-    const { token, start, webSocket } = this.#options
-    const create = webSocket ? createWebClient : createClient
-    return create({
+    const { token, start } = this.#options
+    return this.#options.createClient({
       uid,
       token: token(uid),
       ...start,
@@ -252,6 +249,6 @@ export class Devices {
     this.#options.history.add(`${uid}/${deviceId}`, 'ok', 'receive', session, value)
     held.set(session, Math.max(held.get(session) ?? 0, msgid))
     this.raise(session, msgid)
-    this.#options.onReceived(device, clientMsgId)
+    this.#options.onReceived(device, clientMsgId, message)
   }
 }

@@ -2,7 +2,9 @@ import { RingsetError } from '@ringset/base/errors.ts'
 import { Prng } from '@ringset/base/prng.ts'
 import { pause, within } from '@ringset/base/wait.ts'
 import type { TableView } from '@ringset/routing-table/table-view.ts'
+import { createClient } from '@ringset/sdk/client'
 import type { RetentionPolicy } from '@ringset/sdk/client/message-api.ts'
+import { createWebClient } from '@ringset/sdk/client/node/web-client.ts'
 import { gatewayAddresses, routerAddresses } from './addresses.ts'
 import { contentOf } from './api-values.ts'
 import { Backends } from './backends.ts'
@@ -110,7 +112,7 @@ export class Workload {
       start: entry
         ? { entry }
         : { addresses: [...gatewayAddresses(config, plan.webSocket).keys()] },
-      webSocket: plan.webSocket === true,
+      createClient: plan.webSocket ? createWebClient : createClient,
       token: uid => {
         onName('user', uid)
         return token(uid)

@@ -4,6 +4,13 @@
  */
 
 import type { DiskOutlook, Finding } from '@ringset/control/health/finding.ts'
+import type {
+  LogicView,
+  NodeView,
+  RaftGroupView,
+  SetView,
+  TransferView
+} from '@ringset/control/interface/cluster-status.ts'
 import type { TraceEvent } from '@ringset/control/interface/control-source.ts'
 import type {
   HandlerView,
@@ -63,10 +70,7 @@ export interface Replica {
   readonly lag: number | null
 }
 
-export interface Gateway {
-  readonly id: string
-  readonly state: string
-  readonly connections: number
+export interface Gateway extends Pick<TransferView, 'id' | 'state' | 'connections'> {
   /** The URL schemes on which the gateway listens. */
   readonly protocols: readonly string[]
 }
@@ -76,31 +80,22 @@ export interface Member {
   readonly node: string
   readonly replica: Replica | null
   readonly gateways: readonly Gateway[]
-  readonly logics: readonly { readonly id: string; readonly state: string }[]
+  readonly logics: readonly Pick<LogicView, 'id' | 'state'>[]
 }
 
-export interface RaftGroup {
-  /** The set id, or an empty string for the arbiter group. */
-  readonly id: string
-  readonly state: string
-  readonly leader: string | null
-  readonly term: number
+/** A set, or the arbiter group, whose `id` is empty. */
+export interface RaftGroup
+  extends Pick<SetView, 'id' | 'state' | 'slots' | 'users'>,
+    Pick<RaftGroupView, 'leader' | 'term'> {
   /** How many more voters may fail; negative if the quorum is lost. */
   readonly spare: number
-  readonly slots: number
-  readonly users: number
   readonly acksPerSecond: number
   readonly members: readonly Member[]
 }
 
-export interface ClusterNode {
-  readonly id: string
-  readonly state: string
-  readonly zone: string
-  /** Whether the node's zone is drained. */
+export interface ClusterNode
+  extends Pick<NodeView, 'id' | 'state' | 'zone' | 'version' | 'epoch' | 'rssBytes'> {
   readonly isDrained: boolean
-  readonly version: string
-  readonly epoch: number
   /**
    * When the node adopted that epoch's table, by its own clock; 0 if that was before it started.
    */
@@ -108,7 +103,6 @@ export interface ClusterNode {
   /** The node's roles that belong to no set, such as `entry e1`. */
   readonly services: readonly string[]
   readonly cores: number
-  readonly rssBytes: number
   /** Utilization from 0 to 1, of the machine's resources and of the gateways' connection limits. */
   readonly usage: Readonly<Record<Resource, number>>
 }

@@ -1,7 +1,14 @@
-import { lstatSync, mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync } from 'node:fs'
+import { lstatSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { basename, join } from 'node:path'
+import { join } from 'node:path'
 import { waitUntil } from '@ringset/base/wait.ts'
+import {
+  allPids,
+  commandLineOf,
+  isRunning,
+  pidNamespace,
+  statOf
+} from '@ringset/control/config/proc.ts'
 import { detachDisks } from './node-disks.ts'
 
 const folderPrefix = 'ringset-chaos-'
@@ -23,7 +30,7 @@ export function drillFolder(): string {
  * system does not report it.
  */
 export function ownerStem(pid: number): string {
-  return `${pid}-${startOf(pid) ?? 0}`
+  return `${pid}-${statOf(pid)?.startTicks ?? 0}`
 }
 
 /** @param stem a result of `ownerStem` from this machine and this pid namespace. */
@@ -39,13 +46,13 @@ export function isOwnerDead(stem: string): boolean {
 export async function sweepFolders(): Promise<void> {
   const space = processSpace()
   if (space === undefined) return
-  const names = entriesOf(tmpdir()).filter(name => {
+  const names = readdirSync(tmpdir()).filter(name => {
     const [, there, stem] = /^ringset-chaos-(\d+)-(\d+-\d+)-\w+$/.exec(name) ?? []
     return stem !== undefined && there === space && isOwnerDead(stem)
   })
   const folders = names.map(name => join(tmpdir(), name)).filter(isOwnFolder)
   if (folders.length === 0) return
-  await killAll(pids().filter(pid => folders.includes(dataFolderOf(pid) ?? '')))
+  await killAll(allPids().filter(pid => folders.includes(dataFolderOf(pid) ?? '')))
   for (const folder of folders) {
     await detachDisks(folder)
     try {
@@ -68,7 +75,10 @@ export async function killAll(pids: readonly number[]): Promise<void> {
       // The process has exited, or belongs to another user.
     }
   }
-  await waitUntil(() => !pids.some(runs), { timeoutMs: killedWithinMs, intervalMs: 20 })
+  await waitUntil(() => !pids.map(statOf).some(isRunning), {
+    timeoutMs: killedWithinMs,
+    intervalMs: 20
+  })
 }
 
 function isOwnFolder(path: string): boolean {
@@ -76,65 +86,9 @@ function isOwnFolder(path: string): boolean {
   return stat?.isDirectory() === true && stat.uid === process.getuid?.()
 }
 
-function pids(): number[] {
-  return entriesOf('/proc')
-    .filter(name => /^\d+$/.test(name))
-    .map(Number)
-}
-
 /** The value of `--data` on the command line of a process. */
 function dataFolderOf(pid: number): string | undefined {
-  try {
-    const words = readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0')
-    const at = words.indexOf('--data')
-    return at < 0 ? undefined : words[at + 1]
-  } catch {
-    return undefined
-  }
+  return commandLineOf(pid)?.find((_, i, words) => words[i - 1] === '--data')
 }
 
-/** The pid namespace of this process; undefined if the system does not report it. */
-function processSpace(): string | undefined {
-  try {
-    return /\d+/.exec(basename(readlinkSync('/proc/self/ns/pid')))?.[0]
-  } catch {
-    return undefined
-  }
-}
-
-/** Start time of a process by the system clock; undefined if it does not exist. */
-function startOf(pid: number): string | undefined {
-  return statOf(pid)?.[19]
-}
-
-/** Whether the process exists and is not a zombie. Its main thread may exit before the others. */
-function runs(pid: number): boolean {
-  const state = statOf(pid)?.[0]
-  return state !== undefined && (state !== 'Z' || threadsOf(pid) > 1)
-}
-
-function threadsOf(pid: number): number {
-  return entriesOf(`/proc/${pid}/task`).length
-}
-
-/** Lists a folder's entries, or returns none if it is unreadable. */
-function entriesOf(folder: string): string[] {
-  try {
-    return readdirSync(folder)
-  } catch {
-    return []
-  }
-}
-
-/**
- * Returns the `/proc/PID/stat` fields starting at the state, or undefined if there is no process.
- */
-function statOf(pid: number): string[] | undefined {
-  try {
-    // The program name is in parentheses and may contain any character, including parentheses.
-    const text = readFileSync(`/proc/${pid}/stat`, 'utf8')
-    return text.slice(text.lastIndexOf(')') + 2).split(' ')
-  } catch {
-    return undefined
-  }
-}
+const processSpace = (): string | undefined => pidNamespace()?.match(/\d+/)?.[0]

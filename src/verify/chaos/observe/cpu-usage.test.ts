@@ -6,9 +6,9 @@ const processor = (user: number, idle: number) => ({ times: { user, sys: 0, idle
 describe('CPU usage', () => {
   it('has the share of busy time, and of time in which processes waited', () => {
     let processors = [processor(500, 100), processor(0, 600)]
-    const times = new Map<number | 'self', string>([
-      ['self', '1000 500 3'],
-      [7, '100 0 1']
+    const times = new Map<number | 'self', { ranNs: number; waitedNs: number }>([
+      ['self', { ranNs: 1000, waitedNs: 500 }],
+      [7, { ranNs: 100, waitedNs: 0 }]
     ])
     const meter = new CpuMeter({
       nodes: () => [7, 8],
@@ -16,12 +16,12 @@ describe('CPU usage', () => {
       read: pid => times.get(pid)
     })
     processors = [processor(600, 100), processor(70, 630)]
-    times.set('self', '1400 600 9')
-    times.set(7, '300 100 2')
+    times.set('self', { ranNs: 1400, waitedNs: 600 })
+    times.set(7, { ranNs: 300, waitedNs: 100 })
     meter.look()
     // The node's process exits, and a new process starts.
     times.delete(7)
-    times.set(8, '100 100 2')
+    times.set(8, { ranNs: 100, waitedNs: 100 })
     const use = meter.use()!
     expect(use.count).toBe(2)
     expect(use.busyShare).toBeCloseTo(0.85)

@@ -1,6 +1,6 @@
 import { cpus, totalmem } from 'node:os'
 import { counted } from '@ringset/base/counted.ts'
-import { textOf } from '@ringset/control/config/text-of.ts'
+import { type RunTimes, runTimesOf } from '@ringset/control/config/proc.ts'
 import { type CpuTimes, cpuTimes } from '../../traffic/calibration.ts'
 
 /** CPU usage of the machine that runs the drill. */
@@ -41,11 +41,7 @@ export interface CpuMeterOptions {
   processors?(): CpuTimes
   /** The clock. Default: `performance.now`. */
   nowMs?(): number
-  /**
-   * Content of `/proc/PID/schedstat` for the main thread: nanoseconds on a CPU, and nanoseconds
-   * runnable but waiting for one.
-   */
-  read?(pid: number | 'self'): string | undefined
+  read?(pid: number | 'self'): RunTimes | undefined
 }
 
 /** The `look` interval, short enough to measure a recovery of a few hundred milliseconds. */
@@ -102,9 +98,9 @@ export class CpuMeter {
    * lost.
    */
   look(): void {
-    const { nodes, read = pid => textOf(`/proc/${pid}/schedstat`) } = this.#options
+    const { nodes, read = runTimesOf } = this.#options
     for (const pid of ['self' as const, ...nodes()]) {
-      const [ranNs = 0, waitedNs = 0] = (read(pid) ?? '').split(' ').map(Number)
+      const { ranNs = 0, waitedNs = 0 } = read(pid) ?? {}
       const [ranBefore, waitedBefore] = this.#last.get(pid) ?? [0, 0]
       if (ranNs < ranBefore || ranNs === 0) continue
       this.#last.set(pid, [ranNs, waitedNs])
