@@ -62,6 +62,7 @@ export type {
   Difference,
   Pass
 } from './comparison/comparison-api.ts'
+export { passesKey } from './comparison/comparison-codec.ts'
 
 /** The comparison of logs after a rollback, for recovery tools. */
 

@@ -80,6 +80,9 @@ it('finds and repairs wrong rows on a follower and on a leader, under traffic', 
     await eventually('another replica leads', 60_000, async () => {
       return (await cluster.leader('s1')) !== wrong
     })
+    const replica = (await groupOf()).replicas.find(({ node }) => node === wrong)!.id
+    const refused = await run('set', 'replica', 'hand-over', 's1', `--replica=${replica}`)
+    expect(refused.stderr).toContain('REPLICA_OUTVOTED')
     await eventually(`${wrong} is rebuilt`, 180_000, async () => {
       return (await groupOf()).comparison!.last!.differingRows === 0
     })

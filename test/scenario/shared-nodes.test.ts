@@ -37,4 +37,26 @@ describe('three nodes with three sets', () => {
     expect(returned).toEqual({ leads: [1, 1, 1], terms: failed!.terms + 1 })
     expect(later).toEqual(returned)
   })
+
+  it('keep the leaders that an operator has chosen while the replicas disagree', () => {
+    const seen: ReturnType<typeof leadership>[] = []
+    play({ seed: 1, seconds: 22, world: { ...world, compareMs: 2_000 } }, world => {
+      const groups = world.topology.groups.filter(group => group !== 'arbiter')
+      world.invariants.falsified.add('group/wrong')
+      world.kernel.schedule(2_000, () => {
+        for (const [i, { disk }] of ['m1', 'm2', 'm3'].map(id => world.node(id)).entries()) {
+          const added = new Map([['group/wrong', Buffer.of(i)]])
+          for (const group of groups) disk.group(group).write({ added, sync: true }, () => {})
+        }
+      })
+      world.kernel.schedule(10_000, () => {
+        for (const { group, api } of world.nodes.flatMap(({ replicas }) => replicas))
+          if (group !== 'arbiter' && api.leading()) api.handOverLeadership(1)
+      })
+      for (const atMs of [10_500, 21_000])
+        world.kernel.schedule(atMs, () => seen.push(leadership(world)))
+    })
+    expect(seen[0]!.leads).toEqual([3, 0, 0])
+    expect(seen[1]).toEqual(seen[0])
+  })
 })

@@ -46,7 +46,10 @@ export class ChatWorkload {
       start: {},
       token: uid => cluster.token(uid),
       createClient: settings => {
-        const { uid, deviceId, store } = settings as Pick<Device, 'uid' | 'deviceId' | 'store'>
+        const { uid, deviceId, store } = settings as unknown as Pick<
+          Device,
+          'uid' | 'deviceId' | 'store'
+        >
         return cluster.client(uid, {
           deviceId,
           addresses: options.addresses?.(uid) ?? cluster.gateways(),

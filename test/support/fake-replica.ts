@@ -113,7 +113,7 @@ export class FakeReplica implements ReplicaApi {
   }
 
   comparison() {
-    return { isOutvoted: false, isOverdue: false }
+    return { isOutvoted: false, isDiffering: false, isOverdue: false }
   }
 
   compare(): undefined {}

@@ -1,9 +1,11 @@
 import { RingsetError } from '@ringset/base/errors.ts'
+import { healthOf } from '@ringset/control/health/health.ts'
 import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
 import type { BackupOptions } from '@ringset/operations/backup/create-backup.ts'
 import { type ClusterOptions, wholeNumber } from '@ringset/operations/cli/options.ts'
 import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
 import { withControl } from '@ringset/operations/cli/target.ts'
+import { note } from '@ringset/operations/cli/terminal.ts'
 import type { Command } from 'commander'
 
 /** The code that `backup create` and `backup run` share. */
@@ -36,13 +38,21 @@ export function withBackup<T>(
     cancelled.abort(new RingsetError('CANCELLED', 'the backup was cancelled'))
   })
   const bytesPerSecond = options.maxRate && options.maxRate * mebibyte
-  return withControl(options, control =>
-    work(control, {
+  return withControl(options, async control => {
+    await noteDisputes(control)
+    return work(control, {
       bytesPerSecond,
       withoutArchive: !options.archive,
       withoutFiles: !options.files,
       acceptsLoss: options.acceptLoss,
       signal: cancelled.signal
     })
-  ).finally(() => signals.release())
+  }).finally(() => signals.release())
+}
+
+async function noteDisputes(control: ClusterControl): Promise<void> {
+  for (const { code, text } of healthOf(await control.sample()).findings) {
+    if (code === 'ReplicasDisagree')
+      note(`${text}. This backup gets the leader's rows, which may be wrong`)
+  }
 }

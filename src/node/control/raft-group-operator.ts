@@ -47,12 +47,13 @@ export class RaftGroupOperator {
     this.#ports = ports
   }
 
-  /** Throws the errors of `successorOf`, and HAND_OVER_FAILED. */
+  /** Throws the errors of `successorOf`, REPLICA_OUTVOTED and HAND_OVER_FAILED. */
   async handOver(to: ReplicaId | undefined): Promise<HandOver> {
     const before = this.#replica.status()
     const target = successorOf(before, to)
     const { id: from, term } = before
     if (target === from) return { from, to: from, term, gapMs: 0 }
+    if (to !== undefined) this.#mustNotBeOutvoted(to)
     const startMs = this.#ports.nowMs()
     this.#started(this.#replica.handOverLeadership(target))
     for (;;) {
@@ -98,6 +99,18 @@ export class RaftGroupOperator {
       }
       await this.#ports.pause()
     }
+  }
+
+  /** An outvoted replica would give leadership away at once, unless every voter is outvoted. */
+  #mustNotBeOutvoted(to: ReplicaId): void {
+    const outvoted = this.#replica.comparison().last?.outvoted.map(({ id }) => id) ?? []
+    const hasSoundVoter = this.#replica
+      .status()
+      .membership.voters.some(id => !outvoted.includes(id))
+    if (!outvoted.includes(to) || !hasSoundVoter) return
+    throw new RingsetError('REPLICA_OUTVOTED', `a majority contradicts replica ${to}`, {
+      replica: to
+    })
   }
 
   #started(refusal: Refusal | undefined): void {

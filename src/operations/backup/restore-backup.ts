@@ -15,7 +15,7 @@ import {
 } from '@ringset/control/config/schema/schema.ts'
 import { replaceFile, syncFolder } from '@ringset/control/config/whole-file.ts'
 import { arbiterGroup, routerGroup } from '@ringset/node/sole-groups.ts'
-import { storedRow } from '@ringset/raft'
+import { passesKey, storedRow } from '@ringset/raft'
 import { ChunkWriter, type Database, openDatabase } from '@ringset/raft/storage'
 import { encodeEra, eraKey } from '@ringset/router/rows'
 import { clusterVersionOf } from '@ringset/routing-table/feature-level.ts'
@@ -188,7 +188,9 @@ async function install({ backup, table }: Restore, database: Database, set: stri
   }
   const replaced = replacedRows(table, set)
   for await (const chunk of reader.chunks(set)) {
-    await add(reader.rows(groupFileName(set), chunk).filter(([key]) => !replaced.has(key)))
+    const rows = reader.rows(groupFileName(set), chunk)
+    // The results of comparisons describe the replicas of the old cluster.
+    await add(rows.filter(([key]) => !replaced.has(key) && key !== passesKey))
   }
   await add(replaced)
   await new Promise<void>(done => store.finishInstall({ term, vote: 0, commit: index }, done))

@@ -72,6 +72,8 @@ export interface Passes {
 export interface ComparisonStatus extends Passes {
   /** Whether a majority contradicts this replica, which then avoids leading and sends no rows. */
   readonly isOutvoted: boolean
+  /** Whether a difference is open. The leader then stays, because new replicas copy its rows. */
+  readonly isDiffering: boolean
   /** Whether no pass has ended for two periods, although this replica has run for a while. */
   readonly isOverdue: boolean
 }

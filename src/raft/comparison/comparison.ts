@@ -108,7 +108,9 @@ export class Comparison {
   }
 
   status(): ComparisonStatus {
-    return { ...this.#passes, isOutvoted: this.isOutvoted, isOverdue: this.#isOverdue }
+    const { running, last } = this.#passes
+    const isDiffering = Boolean(running?.differingRows || last?.differingRows)
+    return { ...this.#passes, isOutvoted: this.isOutvoted, isDiffering, isOverdue: this.#isOverdue }
   }
 
   get #isOverdue(): boolean {

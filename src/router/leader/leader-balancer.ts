@@ -57,7 +57,8 @@ export class LeaderBalancer {
     const nowMs = env.nowMs()
     if (options === undefined || options.afterMs === 0 || nowMs < this.#checkAtMs) return
     this.#checkAtMs = nowMs + checkEveryMs
-    const target = this.#choose(options)
+    const better = this.#choose(options)
+    const target = better === undefined || replica.comparison().isDiffering ? undefined : better
     if (target !== this.#target) this.#targetSinceMs = nowMs
     this.#target = target
     if (nowMs > this.#handedOverAtMs + forgetAfter * options.afterMs) this.#backoff = 1

@@ -169,6 +169,11 @@ export const operationErrors = {
     "A new replica's number must be higher than any number previously used in its Raft group.",
     'Give the new replica a higher number in the configuration and restart its node.'
   ),
+  REPLICA_OUTVOTED: refusal(
+    189,
+    'The last comparison found wrong rows on the replica, so it may not lead.',
+    'Wait until it is rebuilt, or specify another replica.'
+  ),
   NOT_VOTER: refusal(
     133,
     'The replica is not a voting member of its Raft group.',

@@ -80,8 +80,9 @@ export function comparedText(
   )
   if (passes.length === 0) return ''
   const ended = passes.filter(pass => pass !== null).sort((a, b) => a.endedAtMs - b.endedAtMs)
-  if (ended.length < passes.length) return 'the first comparison of the replicas has not ended yet'
-  const missed = [...new Set(ended.flatMap(pass => pass.missed))]
-  const absent = missed.length > 0 ? `, without ${missed.join(', ')}` : ''
-  return `the replicas were last compared at ${endText(ended[0]!)}${absent}`
+  if (ended.length < passes.length) return 'the replicas of some groups have not been compared yet'
+  const partial = ended.filter(pass => pass.missed.length > 0)
+  const missed = [...new Set(partial.flatMap(pass => pass.missed))].join(', ')
+  const absent = missed && `, in ${counted(partial.length, 'group')} without ${missed}`
+  return `the replicas were last compared at ${endText(ended[0]!)} or later${absent}`
 }

@@ -1,6 +1,7 @@
 import type { Random } from '@ringset/base/ports.ts'
 import { replacedRows } from '@ringset/operations/backup/restore-backup.ts'
 import { withNodesOf } from '@ringset/operations/backup/restored-table.ts'
+import { passesKey } from '@ringset/raft'
 import { ChunkWriter, type MemoryDisk } from '@ringset/raft/storage'
 import { decodeEra, isEraKey } from '@ringset/router/rows'
 import type { RoutingTable } from '@ringset/routing-table/table.ts'
@@ -41,6 +42,7 @@ export function restore(world: World, backup: SimBackup, random: Random): void {
     const set = table.sets.find(({ id }) => id === group)
     const replicas = set?.routers ?? table.arbiters
     const restored = new Map([...rows, ...replacedRows(table, set?.id ?? '')])
+    restored.delete(passesKey)
     const voters = replicas.map(({ replicaId }) => replicaId)
     for (const { nodeId } of replicas) {
       install(world.node(nodeId).disk, group, restored, { index, term, voters })
