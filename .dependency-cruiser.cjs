@@ -159,7 +159,7 @@ const layers = {
   'services/adapters/hooks': ['base', 'protocol', 'net', 'control/config'],
   'services/adapters/handlers': ['base', 'protocol', 'net', 'control/config', 'sdk/backend'],
   'services/relay': ['base', 'protocol', 'net', 'control/config'],
-  'node/observe': ['base', 'protocol'],
+  'node/observe': ['base', 'protocol', 'control/config'],
   'node/host': [
     'control/health',
     'base',

@@ -84,7 +84,7 @@ const encoder = new TextEncoder()
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
 const strictDecoder = new TextDecoder('utf-8', { fatal: true })
 
-/** In browsers, `Buffer` is an alias of `Uint8Array`: see tsconfig.browser.json. */
+/** In browsers, `Buffer` is an alias of `Uint8Array`. */
 export const webBytes: PlatformBytes = {
   allocate: size => new Uint8Array(size) as Buffer,
   copy: bytes => new Uint8Array(bytes) as Buffer,

@@ -27,7 +27,10 @@ import {
 } from './histories.ts'
 import { type ComparisonView, comparisonView } from './views/comparison-view.ts'
 import { handlerStatsViews, handlerViews } from './views/handler-views.ts'
+import type { LogicView, NodeView, ScrubView, TransferView } from './views/node-views.ts'
 import type { HandlerStatsView, HandlerView, RelayView, SinkView } from './views/service-views.ts'
+
+export type { LogicView, NodeView, TransferView }
 
 /**
  * A replica missing more entries than this is lagging. The arbiters' limit is lower, because they
@@ -77,30 +80,6 @@ export interface ReplicaView {
   readonly isBehind?: true
   /** Set on an arbiter leader that refuses changes because some nodes have a newer table. */
   readonly stateLost?: true
-}
-
-export interface TransferView {
-  readonly id: string
-  readonly node: string
-  readonly state: string
-  readonly connections: number
-  readonly addresses: readonly string[]
-  readonly sends: number
-  readonly acks: number
-  readonly pushes: number
-  /** Set if the gateway is turning clients away because it cannot reach its set. */
-  readonly isCutOff?: true
-  /** Set if the gateway is running and should be serving, but the routing table marks it down. */
-  readonly downInTable?: true
-}
-
-export interface LogicView {
-  readonly id: string
-  readonly node: string
-  readonly state: string
-  readonly requests: number
-  /** Set if the logic is running and should be serving, but the routing table marks it down. */
-  readonly downInTable?: true
 }
 
 /** An HTTP entry point. */
@@ -154,47 +133,6 @@ export interface MoveView {
   readonly to: string
   /** Epoch of the table that started the move. */
   readonly epoch: number
-}
-
-/** Progress of the node's scrubber, which periodically verifies all database file checksums. */
-export interface ScrubView {
-  /** Progress of the current pass, 0 to 1. */
-  readonly share: number
-  /** End of the last full pass, in ms since 1970; 0 if none yet. */
-  readonly finishedAtMs: number
-  /** Number of damaged files since the data directory was created. */
-  readonly damagedFiles: number
-  /** Whether the last damaged file is still awaiting repair. */
-  readonly repairPending: boolean
-}
-
-export interface NodeView {
-  readonly id: string
-  /** Failure domain. Empty if no responsive node knows it. */
-  readonly zone: string
-  /** Set if the node or its zone is drained. */
-  readonly isDrained?: true
-  /**
-   * `starting`, `running`, `stopping`, `unreachable`, or `WRONG_NODE` when another process uses the
-   * port.
-   */
-  readonly state: string
-  readonly pid: number
-  /** The node's software version; empty if it is not responding. */
-  readonly version: string
-  /** The highest feature level that the node supports; 0 while it does not respond. */
-  readonly knownLevel: number
-  readonly epoch: number
-  readonly uptimeMs: number
-  readonly rssBytes: number
-  readonly cpuMicros: number
-  readonly eventLoopP99Ms: number
-  readonly roles: readonly string[]
-  readonly controlAddress: string
-  /** Null for a node that is not responding or does not scrub. */
-  readonly scrub: ScrubView | null
-  /** Disk utilization of the data directory, from 0 to 1, if known. */
-  readonly diskShare?: number | undefined
 }
 
 /** The whole cluster as `ringset status --json` prints it; field names are stable. */

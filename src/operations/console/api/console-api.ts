@@ -4,14 +4,12 @@
  */
 
 import type { DiskOutlook, Finding } from '@ringset/control/health/finding.ts'
+import type { TraceEvent } from '@ringset/control/interface/control-source.ts'
 import type {
   LogicView,
   NodeView,
-  RaftGroupView,
-  SetView,
   TransferView
-} from '@ringset/control/interface/cluster-status.ts'
-import type { TraceEvent } from '@ringset/control/interface/control-source.ts'
+} from '@ringset/control/interface/views/node-views.ts'
 import type {
   HandlerView,
   RelayView,
@@ -84,9 +82,13 @@ export interface Member {
 }
 
 /** A set, or the arbiter group, whose `id` is empty. */
-export interface RaftGroup
-  extends Pick<SetView, 'id' | 'state' | 'slots' | 'users'>,
-    Pick<RaftGroupView, 'leader' | 'term'> {
+export interface RaftGroup {
+  readonly id: string
+  readonly state: string
+  readonly leader: string | null
+  readonly term: number
+  readonly slots: number
+  readonly users: number
   /** How many more voters may fail; negative if the quorum is lost. */
   readonly spare: number
   readonly acksPerSecond: number
