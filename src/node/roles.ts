@@ -16,7 +16,7 @@ import { type ClientScheme, hostPort, isTranslated, schemeOf } from '@ringset/ba
 import { logWith, type Metrics } from '@ringset/base/ports.ts'
 import { Prng } from '@ringset/base/prng.ts'
 import { version } from '@ringset/base/version.ts'
-import { shareDescriptors } from '@ringset/control/config/descriptors.ts'
+import { shareDescriptors } from '@ringset/control/config/machine/descriptors.ts'
 import {
   announcedAddresses,
   clientPorts,

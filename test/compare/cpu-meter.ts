@@ -1,5 +1,5 @@
 import { cpus } from 'node:os'
-import { allPids, machineTicks, statOf } from '@ringset/control/config/proc.ts'
+import { allPids, machineTicks, statOf } from '@ringset/control/config/machine/proc.ts'
 
 /** CPU usage, where 100 is one core. */
 export interface CpuUsage {

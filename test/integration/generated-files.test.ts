@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { compacted } from '../../cmd/packaging/compacted.ts'
+import { compacted } from '../../cmd/packaging/proto/compacted.ts'
 import { openApiProblems } from '../support/openapi-lint.ts'
 import { readText, root } from '../tidy/files.ts'
 

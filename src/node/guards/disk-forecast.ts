@@ -5,7 +5,7 @@ import { emptyHash, extendHash, hashValue } from '@ringset/base/text-hash.ts'
 import { timeUnits } from '@ringset/base/units/units.ts'
 import type { DataFolder } from '@ringset/control/config/data-folder.ts'
 import { type DiskHistory, diskHistory } from '@ringset/control/config/disk-history.ts'
-import { bootId } from '@ringset/control/config/proc.ts'
+import { bootId } from '@ringset/control/config/machine/proc.ts'
 import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
 import { dayOf } from '@ringset/protocol/statistics/set-stats.ts'
 import {

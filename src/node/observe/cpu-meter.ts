@@ -3,7 +3,7 @@ import {
   machineTicks,
   type ReadKernel,
   runTimesOf
-} from '@ringset/control/config/proc.ts'
+} from '@ringset/control/config/machine/proc.ts'
 import { textOf } from '@ringset/control/config/text-of.ts'
 
 /**

@@ -1,5 +1,5 @@
 import { availableParallelism, cpus, freemem, totalmem } from 'node:os'
-import { controlGroupOf, type ReadKernel } from '@ringset/control/config/proc.ts'
+import { controlGroupOf, type ReadKernel } from '@ringset/control/config/machine/proc.ts'
 import { textOf } from '@ringset/control/config/text-of.ts'
 
 export interface HostReading {

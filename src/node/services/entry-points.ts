@@ -1,5 +1,5 @@
 import { version } from '@ringset/base/version.ts'
-import { shareDescriptors } from '@ringset/control/config/descriptors.ts'
+import { shareDescriptors } from '@ringset/control/config/machine/descriptors.ts'
 import { listenHostOf } from '@ringset/control/config/node-ports.ts'
 import { packagePath } from '@ringset/control/config/package-path.ts'
 import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'

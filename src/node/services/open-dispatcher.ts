@@ -1,4 +1,4 @@
-import { shareDescriptors } from '@ringset/control/config/descriptors.ts'
+import { shareDescriptors } from '@ringset/control/config/machine/descriptors.ts'
 import { Dispatcher } from '@ringset/services/api/dispatcher.ts'
 import type { ApiFiles, ApiPorts } from '@ringset/services/api/method.ts'
 import type { MethodTable } from '@ringset/services/api/methods/methods.ts'

@@ -3,7 +3,7 @@ import { linkSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { waitUntil } from '@ringset/base/wait.ts'
 import type { DataFolder } from '@ringset/control/config/data-folder.ts'
-import { bootId, statOf } from '@ringset/control/config/proc.ts'
+import { bootId, statOf } from '@ringset/control/config/machine/proc.ts'
 import { textOf } from '@ringset/control/config/text-of.ts'
 
 const waitMs = 30_000

@@ -8,7 +8,7 @@ import {
   commandLineOf,
   isRunning as hasThreads,
   statOf
-} from '@ringset/control/config/proc.ts'
+} from '@ringset/control/config/machine/proc.ts'
 import { launchedVariable } from './supervised.ts'
 
 export interface NodeProcess {

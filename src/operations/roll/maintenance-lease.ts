@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto'
 import { hostname } from 'node:os'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { pause } from '@ringset/base/wait.ts'
-import { bootId, pidNamespace } from '@ringset/control/config/proc.ts'
+import { bootId, pidNamespace } from '@ringset/control/config/machine/proc.ts'
 import {
   ArbiterCalls,
   operatorTimeoutMs,

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { RingsetError } from '@ringset/base/errors.ts'
 import type { Instruments } from '@ringset/base/ports.ts'
-import { shareDescriptors } from '@ringset/control/config/descriptors.ts'
+import { shareDescriptors } from '@ringset/control/config/machine/descriptors.ts'
 import { loadRelayFile, type RelayFile, relayFiles } from '@ringset/control/config/relay-file.ts'
 import { Certificate } from '@ringset/net/certificate.ts'
 import { encodeDirectory } from '@ringset/net/relay/link-protocol.ts'

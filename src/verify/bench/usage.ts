@@ -1,4 +1,4 @@
-import { counterOf } from '@ringset/control/config/proc.ts'
+import { counterOf } from '@ringset/control/config/machine/proc.ts'
 import type { ClusterControl, ClusterSample } from '@ringset/control/interface/cluster-control.ts'
 import { clusterStatus } from '@ringset/control/interface/cluster-status.ts'
 import type { NodeStatus } from '@ringset/control/interface/control-source.ts'

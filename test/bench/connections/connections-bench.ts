@@ -1,7 +1,7 @@
 import { grouped } from '@ringset/base/counted.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { pause } from '@ringset/base/wait.ts'
-import { descriptorLimit, shareDescriptors } from '@ringset/control/config/descriptors.ts'
+import { descriptorLimit, shareDescriptors } from '@ringset/control/config/machine/descriptors.ts'
 import type {
   ClusterConfigInput,
   NodeInput,

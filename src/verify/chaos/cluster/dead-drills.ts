@@ -8,7 +8,7 @@ import {
   isRunning,
   pidNamespace,
   statOf
-} from '@ringset/control/config/proc.ts'
+} from '@ringset/control/config/machine/proc.ts'
 import { detachDisks } from './node-disks.ts'
 
 const folderPrefix = 'ringset-chaos-'

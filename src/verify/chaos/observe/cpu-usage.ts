@@ -1,6 +1,6 @@
 import { cpus, totalmem } from 'node:os'
 import { counted } from '@ringset/base/counted.ts'
-import { type RunTimes, runTimesOf } from '@ringset/control/config/proc.ts'
+import { type RunTimes, runTimesOf } from '@ringset/control/config/machine/proc.ts'
 import { type CpuTimes, cpuTimes } from '../../traffic/calibration.ts'
 
 /** CPU usage of the machine that runs the drill. */

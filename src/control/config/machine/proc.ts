@@ -4,7 +4,7 @@
  */
 
 import { readdirSync, readlinkSync } from 'node:fs'
-import { textOf } from './text-of.ts'
+import { textOf } from '../text-of.ts'
 
 type Pid = number | 'self'
 /** Reads a file of the kernel. Tests replace it. */

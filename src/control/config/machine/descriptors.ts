@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import { textOf } from './text-of.ts'
+import { textOf } from '../text-of.ts'
 
 /**
  * This process's file descriptor limit. Node.js raises the soft limit to the hard limit.
