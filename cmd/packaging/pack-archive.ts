@@ -1,6 +1,6 @@
 /**
  * Builds the release archive for this platform, with the Node.js that runs this script:
- * `npm run pack:archive [FOLDER]` (ADR 216). Needs the output of `npm run build`. Prints its path.
+ * `npm run pack:archive [FOLDER]` (ADR 91). Needs the output of `npm run build`. Prints its path.
  */
 
 import { execFileSync } from 'node:child_process'

@@ -10,7 +10,7 @@ import { Timeline } from '../fuzz/clients/timeline.ts'
 import { isLongRun } from '../support/sample.ts'
 import { testSeed } from '../support/seed.ts'
 
-/* "Fuzzing the clients" in docs/internals/testing.md describes these variables. */
+/* RINGSET_SEED sets the first seed, and RINGSET_FUZZ_ROUNDS the number of rounds. */
 const firstSeed = testSeed()
 const rounds = Number(process.env.RINGSET_FUZZ_ROUNDS ?? (isLongRun ? 50 : 3))
 

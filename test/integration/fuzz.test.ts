@@ -10,7 +10,10 @@ import { testSeed } from '../support/seed.ts'
 import { builtProgram } from '../support/test-cluster.ts'
 import { readText } from '../tidy/files.ts'
 
-/* "Fuzzing" in docs/internals/testing.md describes these variables. */
+/*
+ * RINGSET_FUZZ_SECONDS sets the duration, RINGSET_SEED the cases, RINGSET_FUZZ_BUILD the folder of
+ * another build, and RINGSET_FUZZ_REPLAY a file of saved cases.
+ */
 const { RINGSET_FUZZ_BUILD: build, RINGSET_FUZZ_REPLAY: replayFile } = process.env
 const durationMs = Number(process.env.RINGSET_FUZZ_SECONDS ?? 0) * 1_000
 const seed = testSeed()

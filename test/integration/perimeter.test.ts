@@ -19,7 +19,10 @@ import { DeployedNginx, deployments } from '../support/perimeter/deployed-nginx.
 import { isLongRun } from '../support/sample.ts'
 import { builtProgram } from '../support/test-cluster.ts'
 
-/* "Floods through the proxy" in docs/internals/testing.md describes this test. */
+/*
+ * Floods each generated nginx configuration in front of a real node. nginx must write no temporary
+ * file, pass on no more than its limits allow, and still serve a visitor from another address.
+ */
 const build = process.env.RINGSET_FUZZ_BUILD
 const program = build === undefined ? builtProgram : resolve(build, 'dist/bin/ringset.js')
 

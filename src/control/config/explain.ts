@@ -98,18 +98,23 @@ const pageHead = `# Configuration
 
 One YAML file describes the whole cluster, and every node reads the same file. \`ringset config check FILE\` checks a file,
 and \`ringset config explain [FIELD]\` also explains the trade-off of each value. An invalid file is rejected with file, line, field and
-rule. Unknown fields are errors. Durations and sizes may have [units](../operate/settings.md#units), such as \`90d\` or \`16MiB\`. Fields that are marked *live* can be [changed for the whole cluster](../operate/settings.md) without a restart. This page is generated from the schema (\`ringset config explain --markdown\`).
+rule. Unknown fields are errors. Defaults are in **bold**, and a field is optional unless it is marked as required. Durations and sizes may have [units](../operate/settings.md#units), such as \`90d\` or \`16MiB\`. Fields that are marked *live* can be [changed for the whole cluster](../operate/settings.md) without a restart. This page is generated from the schema (\`ringset config explain --markdown\`).
 `
 
-const tableHead = `| field | meaning | unit | default | allowed |
-|---|---|---|---|---|`
+const tableHead = `| field | meaning | values |
+|---|---|---|`
+
+/** The units that the meaning, the default or the range of a field already makes clear. */
+const obviousUnits = new Set(['text', 'count', 'port'])
 
 function row(doc: FieldDoc): string {
-  const absent = doc.optional ? 'none' : 'required'
-  const initial = doc.initial === undefined ? absent : `\`${doc.initial}\``
+  const absent = doc.optional ? '' : 'required'
+  const initial = doc.initial === undefined ? absent : `**\`${doc.initial}\`**`
+  const allowed = doc.unit === 'port' ? '' : doc.allowed
+  const isObvious = obviousUnits.has(doc.unit) || typeof doc.initial === 'boolean'
+  const range = `${allowed} ${isObvious ? '' : doc.unit}`.trim()
   const name = `\`${doc.field}\`${doc.settable ? ' *live*' : ''}`
-  const cells = [name, doc.about, doc.unit, initial, doc.allowed]
-  return `| ${cells.join(' | ')} |`
+  return `| ${name} | ${doc.about} | ${[initial, range].filter(Boolean).join('; ')} |`
 }
 
 function collect(field: string, schema: JsonSchema, docs: FieldDoc[]): void {

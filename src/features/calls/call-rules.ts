@@ -17,7 +17,7 @@ import {
 
 /*
  * The rules of a call, as a pure state machine. The home set's log orders its events, by
- * compare-and-set on one record. Each event may be duplicated or arrive late (ADR 202).
+ * compare-and-set on one record. Each event may be duplicated or arrive late (ADR 113).
  */
 
 /** The interval between runs of a call's task, and between stored device heartbeats. */

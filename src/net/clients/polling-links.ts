@@ -1,5 +1,5 @@
 /*
- * Carries long-polling requests to the gateway that owns their connection (ADR 299). One link
+ * Carries long-polling requests to the gateway that owns their connection (ADR 126). One link
  * between two gateways carries all their requests. A frame is the length of its data (32 bits), the
  * id of its request (32 bits), a code (16 bits), and the data.
  */

@@ -1,5 +1,5 @@
 /*
- * The protocol between a relay and a gateway, or a second relay: HTTP/2 over mutual TLS (ADR 127).
+ * The protocol between a relay and a gateway, or a second relay: HTTP/2 over mutual TLS (ADR 126).
  *
  *   POST /client     one stream for each client. Both bodies are its frames, unchanged.
  *   HEAD /directory  the heartbeat. The response names the version of the directory.

@@ -9,7 +9,7 @@ import { z } from 'zod'
 import { removeAtExit } from '#launch/at-exit.ts'
 import { type Shell, send } from './shell.ts'
 
-/** The `archive.json` file, which `npm run pack:archive` writes (ADR 216). */
+/** The `archive.json` file, which `npm run pack:archive` writes (ADR 91). */
 const manifestSchema = z.object({
   version: z.string(),
   /** The platform, as printed by `uname -sm`. */

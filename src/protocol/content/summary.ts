@@ -6,7 +6,7 @@ import { isContent, isSummary, messageKinds, plainHeader } from '../packets/mess
 
 /**
  * The body of a `summary` message, which stands for the messages after its `clientMsgId`, up to its
- * own msgid. Only passive devices get one (ADR 244).
+ * own msgid. Only passive devices get one (ADR 238).
  *
  * - `covers`: `activity`: only joins, leaves and reactions of other users. `listed`: any messages.
  *   `unlisted`: the same, but both lists are empty, and the read state follows with PONG.

@@ -1,5 +1,5 @@
 /*
- * The requests that a guest may make (ADR 370). A packet kind without a rule in this file is
+ * The requests that a guest may make (ADR 209). A packet kind without a rule in this file is
  * refused, so guests cannot use a new request until a rule is added for it.
  *
  * Gateways and services apply the rules in two steps. `scopeQuestion` lists the conversations that

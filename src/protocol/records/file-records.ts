@@ -40,7 +40,7 @@ export const isStored = ({ state }: Pick<FileRecord, 'state'>): boolean =>
   state === 'ready' || state === 'attached'
 
 /**
- * The file collections. Router commands also modify the first four (ADR 119). Their owner is the
+ * The file collections. Router commands also modify the first four (ADR 113). Their owner is the
  * routing key of the conversation, so they are in its home slot.
  */
 export const fileRecords = {

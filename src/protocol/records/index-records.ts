@@ -1,7 +1,7 @@
 import * as z from 'zod'
 import { collection } from './declaration.ts'
 
-/** The collections that keep indexes usable while a set is down (ADR 176). */
+/** The collections that keep indexes usable while a set is down (ADR 113). */
 export const indexRecords = {
   /** The user's copy of an index entry, keyed by the entry's collection, owner and key. */
   copy: collection({

@@ -7,7 +7,7 @@ import { kind } from '../packets/kind.ts'
 const marksKept = 8
 
 /**
- * Proves that a set has committed an entry of its log (ADR 320).
+ * Proves that a set has committed an entry of its log (ADR 246).
  * - `branch`, `index`: the entry; see `Branches`.
  * - `messages`: the number of content messages that the set had accepted up to that entry.
  * - `uncopied`: how many of those messages are not copied to any other set.

@@ -133,7 +133,7 @@ export interface UserRule {
   readonly ownField: 'from' | 'uid' | 'owner' | ''
   /**
    * Whether guests may call the method. The conversation that a request names must then be within
-   * the scope of the guest, and the method must show no other names (ADR 370).
+   * the scope of the guest, and the method must show no other names (ADR 209).
    */
   readonly admitsGuests?: boolean
 }

@@ -30,7 +30,7 @@ export interface CatalogOptions {
 const ownerOf = (session: string): string => parseSession(session).routingKey
 
 /**
- * The records of files, and their deletion (ADR 119). A record exists from before its file is
+ * The records of files, and their deletion (ADR 113). A record exists from before its file is
  * written until after the file is removed. It has a due time unless the file is attached to a
  * message.
  */

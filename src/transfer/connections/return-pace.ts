@@ -9,7 +9,7 @@ const usedShare = 0.7
 const absorbedMs = 1_000
 
 /**
- * Computes the window over which idle devices reconnect after their gateway fails (ADR 248). The
+ * Computes the window over which idle devices reconnect after their gateway fails (ADR 310). The
  * sign-in queue cannot throttle the work that precedes it: accepting a connection, its handshake
  * and token validation. The window therefore spreads their arrival to match the rate at which they
  * can be admitted.

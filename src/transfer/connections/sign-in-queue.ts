@@ -49,7 +49,7 @@ export interface SignInPorts {
 /**
  * The single queue in which sign-ins wait for the `SignInWindow`. A client that understands QUEUED
  * keeps its place while the set is available, because a refusal costs almost as much as a success
- * (ADR 248).
+ * (ADR 310).
  */
 export class SignInQueue {
   readonly #env: RoleEnv

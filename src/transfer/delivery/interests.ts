@@ -13,7 +13,7 @@ const reportsMax = 65_536
 /**
  * Corrects the leader's assumptions about each connection's interest in a large group, which only
  * the gateway knows. Each page carries the assumed interest, and the gateway reports any mismatch
- * (ADR 244).
+ * (ADR 238).
  */
 export class Interests {
   readonly #env: RoleEnv

@@ -26,7 +26,7 @@ interface Held {
 
 /**
  * Holds each guest request until the guest's set has checked it against the guest's scope (ADR
- * 370). The gateway does not cache the response, so a removal, an expiry or a promotion takes
+ * 209). The gateway does not cache the response, so a removal, an expiry or a promotion takes
  * effect from the next request on. The requests of a connection keep their order.
  */
 export class GuestGate {

@@ -7,7 +7,7 @@ import { sameTenant } from '@ringset/routing-table/tenants.ts'
  * What a gateway does for `cluster.isolateTenants`: it refuses the requests with which a user would
  * act in another tenant. The names in a request are enough to decide this, so no hook, quota or
  * other set is involved. What a user may read depends on the data, and the routers decide it (ADR
- * 305).
+ * 209).
  */
 
 /** These requests act in a conversation or a room, or ask about its current state. */

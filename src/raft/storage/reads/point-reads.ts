@@ -35,7 +35,7 @@ export interface PointReadsOptions {
 const scratch = Buffer.allocUnsafeSlow(16 * 1024)
 
 /**
- * Reads single keys from the tables of LevelDB, without LevelDB (ADR 260). LevelDB's own `Get`
+ * Reads single keys from the tables of LevelDB, without LevelDB (ADR 3). LevelDB's own `Get`
  * causes a compaction after about 100 reads, so that each flush of the write buffer would rewrite
  * the database. This class writes nothing.
  *

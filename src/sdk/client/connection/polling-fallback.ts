@@ -48,7 +48,7 @@ const pauseGrowth = 4
 
 /**
  * Selects between WebSocket and long polling for the connections of one client, and returns to
- * WebSocket when that works again (ADR 299).
+ * WebSocket when that works again (ADR 126).
  */
 export class PollingFallback {
   readonly #sockets: ClientTransports

@@ -13,7 +13,7 @@ import { foreignFrom, type Owner, readOwner, timelineOf } from './owner.ts'
  * 1. Fence: the restored cluster becomes the archive's owner.
  * 2. Sweep: rows that the former owner has added since the backup are deleted or moved to another
  * table.
- * 3. Finish: the positions are deleted, so that the routers refill the archive (ADR 128).
+ * 3. Finish: the positions are deleted, so that the routers refill the archive (ADR 103).
  */
 
 /** The number of conversations per `sweep` step. */

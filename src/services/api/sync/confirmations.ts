@@ -6,7 +6,7 @@ import type { Revision, SyncPosition } from './position.ts'
 /*
  * A position has only the cursors that one answer has moved, so it is valid only together with the
  * state of the stored session on which that answer was based. The *revision* of a session names
- * this state: it is a hash over all positions that were confirmed (ADR 222).
+ * this state: it is a hash over all positions that were confirmed (ADR 126).
  */
 
 /** The position that a call presents. It is `unknown` if this stored session has not signed it. */

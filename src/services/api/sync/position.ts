@@ -7,7 +7,7 @@ import { markOf, markText, type StoredMark } from '@ringset/sdk/client/receiving
 /** The maximum size of a position's cursors, which must fit in an HTTP header. */
 export const cursorsBytesMax = 1_350
 
-/** What a client has received beyond its stored session (ADR 222). */
+/** What a client has received beyond its stored session (ADR 126). */
 export interface SyncPosition {
   /** Identifies the `SyncDevice` that issued this position. */
   readonly issuer: number

@@ -93,7 +93,7 @@ interface Step {
  * and its cursor enters `#given` and the next `position`. When a later call presents that position,
  * the cursor is acknowledged, and moves into the stored session. The device returns each event
  * once, so a client that has lost a response needs a new device, which begins at the stored session
- * again (ADR 222).
+ * again (ADR 126).
  */
 export class SyncDevice {
   /** Why the device has no connection; undefined while it has one. */

@@ -21,7 +21,7 @@ interface Batch {
 
 /**
  * Asks a guest's set what the guest may see, for services that read with the permissions of a back
- * end (ADR 370). The methods also reject with the errors of that set, so that an outage leaks
+ * end (ADR 209). The methods also reject with the errors of that set, so that an outage leaks
  * nothing.
  */
 export class GuestScopes {

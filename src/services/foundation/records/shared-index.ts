@@ -26,7 +26,7 @@ export interface IndexEntry<T> {
 /**
  * An index that maps to users, and whose record owners may be in any set. Each user has a copy of
  * their own entries. While an owner's set is down, the other sets serve lookups from these copies
- * (ADR 176).
+ * (ADR 113).
  */
 export class SharedIndex<T> {
   readonly entries: Collection<T>
