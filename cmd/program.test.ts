@@ -4,15 +4,9 @@ import { join } from 'node:path'
 import { ServerApi } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import type { Command } from 'commander'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { beginsWith, commandWords, guessedCommands } from './command-words.ts'
 import { bodyOf } from './commands/users/api.ts'
 import { completions } from './completion.ts'
-import {
-  beginsWith,
-  currentWords,
-  movedCommands,
-  removedCommands,
-  renamedOptions
-} from './former-commands.ts'
 import { createProgram, leavesOf } from './program.ts'
 
 // Examples are longest with `npx ringset`.
@@ -134,43 +128,13 @@ describe('conventions', () => {
   })
 })
 
-describe('a command of version 3.0', () => {
-  const translated = (line: string) => currentWords(line.split(' '), () => {}).join(' ')
-
-  it.each([
-    ['deploy relay run /etc/ringset-relay', 'deploy relay run /etc/ringset-relay'],
-    ['backup run --to=/mnt', 'backup run --repository=/mnt'],
-    ['search --from ann -- --from', 'chat search --sender ann -- --from'],
-    ['chat download 1', 'chat download 1'],
-    ['node run m1', 'node run m1'],
-    ['deploy renew', 'deploy renew']
-  ])('`%s` still runs', (line, expected) => {
-    expect(translated(line)).toBe(expected)
-  })
-
-  it('names its replacement if it is gone', () => {
-    expect(() => translated('arbiter recover')).toThrow('`ringset recover`')
-    expect(() => translated('message edit 1 a')).toThrow('`ringset api edit-message`')
-    expect(() => translated('conversation retention')).toThrow('`ringset api update-retention`')
-  })
-
-  it('has a replacement that exists', () => {
-    const below = (name: string) => leaves.filter(([leaf]) => beginsWith(leaf.split(' '), name))
-    for (const name of [movedCommands, removedCommands].flatMap(Object.values).flat()) {
-      expect(below(name.replace(/^api .*/, 'api')), name).not.toEqual([])
-      const [program, method, ...pairs] = name.split(' ')
-      if (program !== 'api') continue
-      const found = ServerApi.methods.find(
-        one => one.name.toLowerCase() === method!.replaceAll('-', '')
-      )
-      expect(() => bodyOf(found!.input, pairs), name).not.toThrow()
-    }
-    for (const [name, options] of Object.entries(renamedOptions)) {
-      const exists = (option: string) => below(name).some(([, command]) => has(command, option))
-      expect(Object.keys(options).filter(exists), name).toEqual([])
-      expect(Object.values(options).every(exists), name).toBe(true)
-    }
-  })
+it('a guessed command names the commands that exist', () => {
+  expect(() => commandWords(['stop'])).toThrow('`ringset down` or `ringset node stop`')
+  for (const name of Object.values(guessedCommands).flat())
+    expect(
+      leaves.some(([leaf]) => beginsWith(name.split(' '), leaf)),
+      name
+    ).toBe(true)
 })
 
 it('`api` types its fields by the schema', () => {

@@ -1,11 +1,11 @@
 import { RingsetError } from '@ringset/base/errors.ts'
 import { version } from '@ringset/base/version.ts'
 import { program as programName, registerCommandNames } from '@ringset/operations/cli/invocation.ts'
-import { note, print, tableLines } from '@ringset/operations/cli/terminal.ts'
+import { print, tableLines } from '@ringset/operations/cli/terminal.ts'
 import { columnsOf } from '@ringset/operations/cli/wrap.ts'
 import { Command, Help } from 'commander'
 import { commandTable } from './command-table.ts'
-import { beginsWith, currentWords } from './former-commands.ts'
+import { beginsWith, commandWords } from './command-words.ts'
 import { resolveHandles } from './handles.ts'
 
 /**
@@ -86,7 +86,7 @@ async function registerFeatureSettings(): Promise<void> {
 
 /** Throws USAGE for an unknown command. */
 async function showHelp(given: readonly string[]): Promise<void> {
-  const names = currentWords(given, note)
+  const names = commandWords(given)
   let command = await createProgram(names)
   for (const name of names) {
     const next = command.commands.find(each => each.name() === name)

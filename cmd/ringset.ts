@@ -1,25 +1,20 @@
 import { requireDecoded } from '@ringset/operations/cli/decoded-input.ts'
 import { reportFailure } from '@ringset/operations/cli/failure.ts'
-import { note, noteJson, outliveTerminal } from '@ringset/operations/cli/terminal.ts'
-import { currentWords } from './former-commands.ts'
+import { outliveTerminal } from '@ringset/operations/cli/terminal.ts'
+import { commandWords } from './command-words.ts'
 import { createProgram } from './program.ts'
 
 /** A command that runs a server must not resolve until the server stops. */
 async function main(words: readonly string[]): Promise<void> {
   const isCompletion = words[0] === '__complete'
   if (!isCompletion) words.forEach(requireDecoded)
-  const given = isCompletion ? words.slice(1) : currentWords(words, warn)
+  const given = isCompletion ? words.slice(1) : commandWords(words)
   const program = await createProgram(given)
   if (isCompletion) {
     const { completions } = await import('./completion.ts')
     for (const line of await completions(program, given)) process.stdout.write(`${line}\n`)
   } else if (words.length === 0) program.outputHelp()
   else await program.parseAsync(given, { from: 'user' })
-}
-
-function warn(warning: string): void {
-  if (words.includes('--json')) noteJson({ warning })
-  else note(`warning: ${warning}`)
 }
 
 /**

@@ -39,10 +39,10 @@ import type { ProposeOutcome, RaftMessage, ReplicaApi, StateMachine } from '@rin
 import { decodeRaftMessage, encodeRaftMessage, mayOvertake, refoundingIndex } from '@ringset/raft'
 import {
   clusterVersionOf,
-  featureLevels,
   hasLevel,
   highestLevel,
-  oldestLevel
+  oldestLevel,
+  servingLevel
 } from '@ringset/routing-table/feature-level.ts'
 import { resumptionOf } from '@ringset/routing-table/lineage.ts'
 import type { ReplicaEntry, RoutingTable } from '@ringset/routing-table/table.ts'
@@ -114,8 +114,8 @@ export interface ArbiterOptions {
   /** The highest feature level the node supports. Defaults to this release's level. */
   readonly knownLevel?: number | undefined
   /**
-   * If true, the feature level is raised only after `permitLevel` is called. By default it is
-   * raised as soon as all nodes support it.
+   * If true, the feature level is raised beyond `servingLevel` only after `permitLevel` is called.
+   * By default it is raised as soon as all nodes support it.
    */
   readonly holdsLevel?: boolean | undefined
   /** Nodes outside the table that must also support a level before the cluster adopts it. */
@@ -580,7 +580,7 @@ export class Arbiter implements Role {
   #commandsOf({ command, accessChanges }: Change): Change['command'][] {
     const table = this.#table()!
     const changes = accessChanges?.(table) ?? []
-    if (changes.length === 0 || !hasLevel(table, featureLevels.revocationLog)) return [command]
+    if (changes.length === 0) return [command]
     const stamp = { atMs: Math.floor(this.#env.wallMs()), branch: this.#env.random.id48() }
     return [command, { type: 'logRevocations', logged: stamped(changes, stamp, this.#getRow) }]
   }
@@ -610,7 +610,7 @@ export class Arbiter implements Role {
     if (table === undefined || table.epoch === this.#publishedEpoch) return
     // A table with too old a feature level stops the node. A follower may just be replaying the log
     // from before an upgrade, so only a leader, whose table is the latest, publishes it.
-    if (table.level < oldestLevel && !this.#replica.leading()) return
+    if (table.level < servingLevel && !this.#replica.leading()) return
     this.#publishedEpoch = table.epoch
     this.#env.metrics.gauge('arbiter_epoch', table.epoch)
     const adoption = this.#options.keeper.adopt(storedTable(this.#getRow)!)

@@ -1,12 +1,13 @@
 import { type EndpointId, observerEndpoint } from '@ringset/protocol/endpoint.ts'
 import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
 import type { RoleEnv } from '@ringset/protocol/role.ts'
+import { servingLevel } from '@ringset/routing-table/feature-level.ts'
 import { nodesInUse, type RoutingTable } from '@ringset/routing-table/table.ts'
 
 interface LevelPollOptions {
   /** The highest feature level that this process supports. */
   readonly knownLevel: number
-  /** Whether the level increases only as far as `permit` allows. */
+  /** Whether the level increases beyond `servingLevel` only as far as `permit` allows. */
   readonly holdsLevel: boolean
   /** The nodes listed in the configuration. */
   readonly nodes: readonly string[]
@@ -61,10 +62,15 @@ export class LevelPoll {
   poll(table: RoutingTable, nowMs: number): number | undefined {
     const { knownLevel, holdsLevel, roundMs } = this.#options
     if (nowMs > this.#permittedUntilMs) this.#permittedLevel = 0
-    const wantedLevel = holdsLevel ? Math.min(knownLevel, this.#permittedLevel) : knownLevel
+    const permittedLevel = Math.max(servingLevel, this.#permittedLevel)
+    const wantedLevel = holdsLevel ? Math.min(knownLevel, permittedLevel) : knownLevel
     if (table.level >= wantedLevel) return undefined
     const nodes = [...new Set([...this.#options.nodes, ...nodesInUse(table).keys()])]
-    const levelOf = (node: string): number => this.#levels.get(observerEndpoint(node)) ?? 0
+    const levelOf = (node: string): number => {
+      const level = this.#levels.get(observerEndpoint(node)) ?? 0
+      // Without a permission, a node of the previous release must keep its way back.
+      return holdsLevel && level <= servingLevel ? 0 : level
+    }
     const level = Math.min(wantedLevel, ...nodes.map(levelOf))
     if (level > table.level) {
       this.#levels.clear()

@@ -60,7 +60,6 @@ describe('live settings', () => {
   it.each([
     [{ 'limits.bodyByte': 1 }, 'did you mean limits.bodyBytes?'],
     [{ 'raft.heartbeatMs': 50 }, 'only in the configuration file'],
-    [{ 'log.files': 5 }, 'log.files was removed'],
     [{ '__proto__.x': 1 }, 'there is no setting'],
     [{ 'devices.web': 0 }, 'devices.web must be at least 1'],
     [{ 'devices.web': null }, 'devices.web must be'],

@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { reasonOf } from '@ringset/base/errors.ts'
 import type { Log, Metrics } from '@ringset/base/ports.ts'
-import { removedSettings } from '@ringset/control/config/schema/removed-settings.ts'
 import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
 import { settableFields, withOverrides } from '@ringset/control/config/settings.ts'
 import type { Settings } from '@ringset/routing-table/table.ts'
@@ -71,8 +70,6 @@ export class LiveSettings {
     update(this.config, next)
     for (const listener of this.#listeners) listener()
     const unknown = values.filter(value => !known.includes(value)).map(({ name }) => name)
-    for (const name of unknown.filter(name => removedSettings.has(name)))
-      log.warn('removed_setting_ignored', { name, reason: removedSettings.get(name) })
     log.info('settings_applied', { version, ...(unknown.length > 0 && { unknown }) })
     return true
   }

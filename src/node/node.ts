@@ -28,15 +28,9 @@ import type { EndpointId } from '@ringset/protocol/endpoint.ts'
 import type { Packet } from '@ringset/protocol/packets/packet.ts'
 import type { Database } from '@ringset/raft/storage'
 import { createTableKeeper } from '@ringset/routing-table/create-table-keeper.ts'
-import {
-  hasLevel,
-  highestLevel,
-  levelFault,
-  oldestLevel
-} from '@ringset/routing-table/feature-level.ts'
+import { hasLevel, highestLevel, oldestLevel } from '@ringset/routing-table/feature-level.ts'
 import { tenantOf } from '@ringset/routing-table/slot-of.ts'
 import type { TableKeeper } from '@ringset/routing-table/table-keeper.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
 import { AddressBook } from './address-book.ts'
 import { BackupHandler } from './backup/backup-handler.ts'
 import { auditCalls } from './control/audited-calls.ts'
@@ -54,6 +48,7 @@ import { DiskGuard } from './guards/disk-guard.ts'
 import { IsolationGuard } from './guards/isolation-guard.ts'
 import { KeptRows } from './guards/kept-rows.ts'
 import { LagGuard, lagGuardOptions, type ProcessLoad } from './guards/lag-guard.ts'
+import { guardLevel, LevelChanged, pullTable } from './guards/level-guard.ts'
 import { RepairGuard } from './guards/repair-guard.ts'
 import { retainedBytes } from './guards/retained-bytes.ts'
 import { ShortageGuard } from './guards/shortage-guard.ts'
@@ -390,21 +385,6 @@ export class Node implements RunningNode {
     this.#addresses?.onDial(address, failure !== undefined)
   }
 
-  /**
-   * Throws the `levelFault` of the cached table, before the database is opened. The node stops when
-   * it adopts such a table, which is before it handles the packet that carried it (E-8).
-   */
-  #guardLevel(): void {
-    const faultOf = ({ table }: TableView) =>
-      table && levelFault(table.level, this.#parts.knownLevel)
-    const cached = faultOf(this.#keeper.view())
-    if (cached !== undefined) throw cached
-    this.#keeper.onAdopted(view => {
-      const fault = faultOf(view)
-      if (fault !== undefined) this.#fatal(fault)
-    })
-  }
-
   #followSettings(): void {
     const { config, settings, keeper, log, metrics } = this.#parts
     // Publish the effective values for `status` and `doctor`, because they may differ from the
@@ -435,7 +415,7 @@ export class Node implements RunningNode {
     const { config, node, log } = this.#parts
     try {
       await refuseHiddenLoopback(node)
-      this.#guardLevel()
+      const isWaiting = guardLevel(this.#parts, reason => this.#fatal(reason))
       this.#followSettings()
       this.#monitor = await this.#openMonitor()
       const memory = shareMemory(config, node)
@@ -453,15 +433,18 @@ export class Node implements RunningNode {
         onFatal: error => this.#fatal(error)
       })
       await this.#placement.establish(this.#network, this.#keeper.view().table)
-      const roles = await buildRoles(this.#parts, this.#database)
+      const roles = await buildRoles(this.#parts, this.#database, isWaiting)
       this.#roles = roles
       this.#addresses = new AddressBook(config, this.#network, this.#keeper, this.#placement)
       this.#keeper.onAdopted(() => this.#runner.tableAdopted())
       await this.#parts.disk.check()
       const history = new History(this.#parts, roles)
-      this.#guards = this.#startGuards(roles, history)
+      this.#guards = isWaiting
+        ? new Periodic(guardMs, () => pullTable(this.#parts))
+        : this.#startGuards(roles, history)
       await this.#network.listen()
       this.#runner.start()
+      if (isWaiting) return
       const routes = new RouteHandler(this.#parts)
       const context = openNodeContext(this.#parts, routes, roles.forwarder)
       await roles.listen(context)
@@ -667,7 +650,7 @@ export class Node implements RunningNode {
 
   /** Stops without flushing or sending anything, because a crash is better than wrong data. */
   #fatal(error: unknown): void {
-    this.#log.error('node_failed', { error })
+    if (!(error instanceof LevelChanged)) this.#log.error('node_failed', { error })
     this.#runner.stop()
     this.#settle.reject(error)
   }

@@ -158,10 +158,18 @@ export interface NodeRoles {
   close(): Promise<void>
 }
 
-/** Creates the configured roles of a node, recovers their stores, and passes them to the runner. */
-export async function buildRoles(parts: NodeParts, database: Database): Promise<NodeRoles> {
+/**
+ * Creates the configured roles of a node, recovers their stores, and passes them to the runner.
+ * @param isWaiting if true, creates only the arbiter: see level-guard.ts.
+ */
+export async function buildRoles(
+  parts: NodeParts,
+  database: Database,
+  isWaiting: boolean
+): Promise<NodeRoles> {
   const builder = new RoleBuilder(parts, database)
   for (const role of parts.node.roles) {
+    if (isWaiting && role.role !== 'arbiter') continue
     if (role.role === 'router') await builder.router(role)
     else if (role.role === 'arbiter') await builder.arbiter(role)
     else if (role.role === 'transfer') await builder.transfer(role)

@@ -2,6 +2,7 @@ import { RingsetError } from '@ringset/base/errors.ts'
 import { dataFolder } from '@ringset/control/config/data-folder.ts'
 import { prepareSecrets } from '@ringset/control/pki/prepare-secrets.ts'
 import { stayDown } from './faults/process-faults.ts'
+import { LevelChanged } from './guards/level-guard.ts'
 import { Node, type NodeOptions, type RunningNode } from './node.ts'
 import { createLog } from './observe/log.ts'
 import { foundingOnce } from './sole-groups.ts'
@@ -18,7 +19,8 @@ const closeMs = 10_000
 /**
  * Starts one node of a cluster in this process. Throws before any port is opened when the
  * configuration or data of the node is invalid. If the database is damaged, the node restarts
- * within the process, and the other replicas restore the data.
+ * within the process, and the other replicas restore the data. It also restarts when it begins or
+ * ends its wait for an upgrade.
  */
 export async function runNode(options: NodeOptions): Promise<RunningNode> {
   const { config, nodeId, dataDirectory } = options
@@ -71,12 +73,14 @@ class RestartingNode implements RunningNode {
     const nowMs = performance.now()
     const recent = this.#restartsMs.filter(atMs => nowMs - atMs < hourMs)
     const damaged = error instanceof RingsetError && error.code === 'DATA_DAMAGED'
-    if (!damaged || this.#stopping || recent.length >= restartsMax) throw error
+    const restarts = damaged || error instanceof LevelChanged
+    if (!restarts || this.#stopping || recent.length >= restartsMax) throw error
     this.#restartsMs.push(nowMs)
     const giveUp = setTimeout(() => this.#settle.reject(error), closeMs)
     await this.#node.close()
     clearTimeout(giveUp)
-    if (this.#stopping) throw error
+    if (this.#stopping && damaged) throw error
+    if (this.#stopping) return this.#settle.resolve()
     this.#node = new Node(this.#options)
     await this.start()
   }

@@ -3,8 +3,6 @@
  * file: see "Add a group setting" in docs/internals/extending.md.
  */
 
-import { oldestLevel } from '@ringset/routing-table/feature-level.ts'
-
 export interface GroupSettings {
   /** The title, at most 128 bytes. If empty (the default), display the group name instead. */
   readonly title: string
@@ -63,8 +61,8 @@ export const slowModeSeconds: Readonly<Record<GroupSettings['slowMode'], number>
   '1h': 3_600
 }
 
-/** Metadata the SDK does not need: `--help` text, and feature levels of post-3.0.0 choices. */
-export const groupChoiceFacts: Record<GroupChoice, { level?: number; help: string }> = {
+/** Metadata the SDK does not need: `--help` text. */
+export const groupChoiceFacts: Record<GroupChoice, { help: string }> = {
   joining: { help: 'how users join without an invitation' },
   history: { help: 'what new members may read' },
   reading: { help: 'who may read an open group without joining' },
@@ -102,11 +100,8 @@ export function readersOf(
   return history === 'all' && reading === 'anyone' ? 'anyone' : 'anyone who joins'
 }
 
-/** Returns the feature level that a value requires, or Infinity if the value is unknown. */
-export function levelOfSetting(name: string, value: string): number {
-  if (name === 'title' || name === 'description') return oldestLevel
+export function isKnownSetting(name: string, value: string): boolean {
+  if (name === 'title' || name === 'description') return true
   const choice = name as GroupChoice
-  const isKnown =
-    Object.hasOwn(groupChoices, name) && groupChoices[choice].some(one => one === value)
-  return isKnown ? (groupChoiceFacts[choice].level ?? oldestLevel) : Number.POSITIVE_INFINITY
+  return Object.hasOwn(groupChoices, name) && groupChoices[choice].some(one => one === value)
 }

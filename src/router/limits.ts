@@ -76,7 +76,7 @@ export interface RouterLimits {
   readonly channelWindow: number
   /**
    * The changes that the write log of a moving slot keeps. Beyond them, the copy starts over. With
-   * 0, slots move as they do before cluster version 4.1.
+   * 0, slots move without a write log.
    */
   readonly movedChanges: number
   /** The first leader after a start waits at most this long for its witnesses: see `Fence`. */

@@ -1,8 +1,11 @@
 import { RingsetError } from '@ringset/base/errors.ts'
 import type { RoutingTable } from './table.ts'
 
-/** The feature level of a finalized 3.0.0 cluster, the oldest that this program supports. */
+/** The feature level of a finalized 3.0.0 cluster, the oldest whose data this program opens. */
 export const oldestLevel = 8
+
+/** The level of the previous release, and the lowest at which this program serves (ADR 407). */
+export const servingLevel = 10
 
 /**
  * The levels at which earlier releases changed the routing table. The log of the arbiters may begin
@@ -13,20 +16,17 @@ export const tableLevels = { '1.1.0': 3, '2.1.0': 5, '2.2.0': 7, '3.0.0': 8 } as
 /**
  * The feature level from which each feature may be used. A level stands for commands, rows, packets
  * and sections of the routing table that older programs cannot process. A released entry never
- * changes. docs/internals/extending.md describes how to add one.
+ * changes, and is removed once no command or stored format names it.
+ * docs/internals/extending.md describes how to add one.
  */
 export const featureLevels = {
   // Version 4.0.0.
   /** Sets drop the copies that conflict with the chosen history of a resumed set. */
   chosenHistory: 9,
-  /** Nodes forward detours and echo LINK_PROBE. */
-  detours: 9,
   /** The log marks background writes of records, and a second arbiter skips epochs. */
   housekeeping: 9,
   /** Routers keep message idempotency keys for a set time, instead of only the last 255. */
   keptKeys: 9,
-  /** An upload URL is bound to the API key that created it, and is revoked with that key. */
-  keyedUploads: 9,
   /** The arbiters hold the maintenance lease. */
   maintenanceLease: 9,
   /** The routing table distinguishes a set from an earlier one with the same name. */
@@ -41,12 +41,8 @@ export const featureLevels = {
   boundedRevocationLog: 10,
   /** A moving slot has a write log, so that all of it is copied before the seal. */
   streamedMoves: 10,
-  /** A router leader tells the other replicas which gateway leases are overdue. */
-  overdueLeases: 10,
   /** What an API key creates names that key, and stops working if the key is declared leaked. */
   leakedKeys: 10,
-  /** A bot's key records the last sign-out before it, so that any later one revokes it. */
-  botSignOuts: 10,
 
   // Version 5.0.0.
   /** The replicas of a group compare hashes of their rows. */
@@ -92,4 +88,14 @@ export function levelFault(level: number, knownLevel: number): RingsetError | un
   if (level <= knownLevel) return undefined
   const text = `the cluster version is ${clusterVersionOf(level)}, which this program does not support`
   return new RingsetError('VERSION_TOO_OLD', text, { level, knownLevel })
+}
+
+/** Throws FEATURE_DISABLED if a running cluster is too old for this program to operate it. */
+export function mustBeCurrent({ level }: Pick<RoutingTable, 'level'>): void {
+  if (level >= servingLevel) return
+  const text = `the cluster version is ${clusterVersionOf(level)}, and this command needs ${clusterVersionOf(servingLevel)}`
+  throw new RingsetError('FEATURE_DISABLED', text, {
+    remedy:
+      'Upgrade with a stop: run `ringset upgrade --offline`. For anything else, use the version that the nodes run.'
+  })
 }

@@ -78,10 +78,10 @@ it('a cluster starts, chats, survives the kill of a leader and stops', async () 
   )
   expect([late.code, late.err]).toEqual([3, expect.stringContaining('error TIMEOUT')])
 
-  const history = await json('history', '--as', 'ann', '--with', 'bob', '--limit', '2')
+  const history = await json('chat', 'history', '--as', 'ann', '--with', 'bob', '--limit', '2')
   expect(history.map(({ body }: { body: string }) => body)).toEqual(['two', 'three'])
 
-  const stranger = ['history', '--as', 'eve', '--with', 'ann', '--data', data]
+  const stranger = ['chat', 'history', '--as', 'eve', '--with', 'ann', '--data', data]
   expect((await ringset(...stranger)).code).toBe(0)
   expect((await json('down')).stopped).toHaveLength(3)
   expect((await ringset('down', '--data', data)).code).toBe(3)

@@ -1,4 +1,6 @@
+import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
+import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseConfig } from '@ringset/control/config/config.ts'
@@ -9,10 +11,11 @@ import { nodeFeatures } from '@ringset/features/node-features.ts'
 import { runNode } from '@ringset/node/run-node.ts'
 import { freePorts } from '@ringset/operations/launch/free-ports.ts'
 import { finalizeUpgrade } from '@ringset/operations/roll/upgrade.ts'
-import { highestLevel } from '@ringset/routing-table/feature-level.ts'
+import { highestLevel, servingLevel } from '@ringset/routing-table/feature-level.ts'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import type { RunningNode } from '../../src/node/node.ts'
 import { LineWriter } from '../../src/node/observe/line-writer.ts'
+import { releaseConfig, releaseFolder } from '../releases/release-cluster.ts'
 import { eventually } from '../support/eventually.ts'
 
 it('the level rises with the last upgraded node, which then cannot be downgraded', async () => {
@@ -90,4 +93,43 @@ it('the level rises with the last upgraded node, which then cannot be downgraded
   const log = vi.spyOn(LineWriter.prototype, 'write').mockImplementation(console.log)
   await expect((await run('n2', highestLevel)).stopped).rejects.toMatchObject(tooOld)
   expect(log).toHaveBeenCalledWith(expect.stringContaining(tooOld.code))
+})
+
+it('the nodes of an old cluster serve only when all of them run this version', async () => {
+  const { config: recorded } = await releaseConfig()
+  const [peerPort, controlPort] = await freePorts(2)
+  const n2 = { id: 'n2', peerPort, controlPort, roles: [{ role: 'logic', id: 'l2', set: 's1' }] }
+  const input = { ...recorded, nodes: [...recorded.nodes, n2] } as typeof recorded
+  const config = parseConfig(input)
+  const dataDirectory = await releaseFolder(input, '4.0.0')
+  const running: RunningNode[] = []
+  onTestFinished(async () => {
+    for (const node of running) await node.stop(false)
+    rmSync(dataDirectory, { recursive: true, force: true })
+  })
+  const run = async (nodeId: string, knownLevel: number) =>
+    running.push(
+      await runNode({ config, features: nodeFeatures, nodeId, dataDirectory, knownLevel })
+    )
+  const log = vi.spyOn(LineWriter.prototype, 'write').mockImplementation(() => {})
+  const hasLogged = (pattern: RegExp) => () => pattern.test(log.mock.calls.join('\n'))
+
+  await run('n1', highestLevel)
+  await run('n2', servingLevel)
+  await eventually('n2 waits', 20_000, hasLogged(/^(?=.*node_awaits_upgrade).*"node":"n2"/m))
+  await eventually('n1 waits for n2', 20_000, hasLogged(/^(?=.*finalization_waits).*"n2"/m))
+  const n1 = config.nodes[0]!
+  const gateways = n1.roles.flatMap(role => (role.role === 'transfer' ? role.tcpPort! : []))
+  for (const port of [n1.controlPort, ...gateways])
+    await expect(once(connect(port, '127.0.0.1'), 'connect')).rejects.toThrow('ECONNREFUSED')
+
+  await running.pop()!.stop(false)
+  await run('n2', highestLevel)
+  const { credential } = readSecrets(dataDirectory)
+  await eventually('both nodes serve', 20_000, async () => {
+    const address = `127.0.0.1:${controlPort}`
+    const control = await ClusterControl.discover(address, credential).catch(() => undefined)
+    const sample = await control?.sample().finally(() => control.close())
+    return sample?.table?.level === servingLevel && sample.nodes.every(({ status }) => status)
+  })
 })

@@ -43,7 +43,6 @@ it('a proxy learns which nodes are drained', async () => {
   const zone = 'default'
   const { epoch } = await control.any(({ calls }) => calls.drainZone({ zone, nodes: ['n1'] }))
   await expect.poll(() => get('/drained')).toMatch(/^200 \d+ n1\n$/)
-  expect(await get('/drained?features')).toMatch(/^200 \d+ n1 \+proxy-protocol\n$/)
   expect(Number((await get('/drained')).split(' ')[1])).toBeGreaterThanOrEqual(epoch)
   await control.any(({ calls }) => calls.undrainZone({ zone }))
   await expect.poll(() => get('/drained')).toMatch(/^200 \d+\n$/)

@@ -192,7 +192,7 @@ async function entryRoutes(): Promise<string[]> {
 async function restartWithProvider(): Promise<void> {
   const { configFile } = dataFolder(cluster.directory)
   const config = parse(readFileSync(configFile, 'utf8'))
-  const oidc = { issuer: originOf('api'), clientId: 'ringset' }
+  const oidc = { issuer: originOf('api'), clientId: 'ringset', admission: { values: ['*'] } }
   Object.assign(config.entry, { signIn: 'oidc', oidc, publicUrl: originOf('entry') })
   await cluster.killAll()
   writeFileSync(configFile, JSON.stringify(config))

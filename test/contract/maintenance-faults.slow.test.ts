@@ -12,6 +12,7 @@ import type { ClusterControl } from '@ringset/control/interface/cluster-control.
 import { applyStep } from '@ringset/operations/autoscale/apply-step.ts'
 import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
 import { withMaintenanceLease } from '@ringset/operations/roll/maintenance-lease.ts'
+import { planOfflineUpgrade } from '@ringset/operations/roll/offline-upgrade.ts'
 import { Roll, type RollOptions } from '@ringset/operations/roll/roll.ts'
 import { retireMachine, Stops } from '@ringset/operations/roll/stops.ts'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
@@ -56,7 +57,6 @@ const local = {
 
 interface Command {
   run(control: ClusterControl): Promise<void>
-  prepare?(): void
   /** The nodes that it stops. */
   readonly stops: readonly string[]
   /** The faults take this node away, after which the command must not stop the others. */
@@ -73,21 +73,6 @@ const commands: Record<string, Command> = {
     ...rolled,
     hasGap: true,
     run: control => restart(control, rolled.stops, { command: 'restart' })
-  },
-  'upgrade from 4.0': {
-    ...rolled,
-    hasGap: true,
-    prepare() {
-      for (const node of Object.values(world.nodes)) node.isOld = true
-    },
-    run: control => restart(control, rolled.stops)
-  },
-  'rollback to 4.0': {
-    ...rolled,
-    prepare() {
-      world.startsOld = world.nodes.m3!.isOld = true
-    },
-    run: control => restart(control, rolled.stops)
   },
   'deploy machine remove': {
     stops: ['g'],
@@ -156,7 +141,6 @@ async function settled<T>(work: Promise<T>): Promise<T> {
 async function runWith(command: Command, fault?: (typeof faults)[keyof typeof faults], at = -1) {
   vi.clearAllTimers()
   world = new MaintenanceWorld()
-  command.prepare?.()
   const steps: string[] = []
   const stopped: string[] = []
   const violations: string[] = []
@@ -165,13 +149,10 @@ async function runWith(command: Command, fault?: (typeof faults)[keyof typeof fa
   world.onStop = id => {
     const isOwn = id !== command.victim
     if (isOwn) stopped.push(id)
-    // Nobody can react to a fault after the last response that precedes a separate stop. For a
-    // suspension, the gap is only the unfenced request to an old node.
+    // Nobody can react to a fault after the last response that precedes a separate stop.
     const since = steps.slice(at).filter(step => !step.includes('MaintenanceLease'))
-    const gap = fault?.suspends
-      ? /^stop request$/
-      : /^((checkStop|sample) response)?,?(stop request)?$/
-    if (isOwn && command.hasGap && gap.test(since.join()) && since[0] === steps[at]) return
+    const isInGap = !fault?.suspends && /^(checkStop response)?$/.test(since.join())
+    if (isOwn && command.hasGap && isInGap && since[0] === steps[at]) return
     if (!world.survivesWithout(id)) violations.push(`the stop of ${id} caused an outage`)
     if (!world.holder?.description.startsWith(isOwn ? 'the first' : 'the second')) {
       violations.push(`${id} was stopped without the lease`)
@@ -250,4 +231,22 @@ it('a node whose link to the leader is broken can still be restarted', async () 
   const error = operate('the first', world.connect(), control => restart(control, ['m2']))
   expect(await settled(error)).toBeUndefined()
   expect(world.nodes.m2!.bootId).toBe(2)
+})
+
+describe('a cluster below the version of the previous release', () => {
+  beforeEach(() => void world.level--)
+
+  it('refuses a rolling restart before any node stops, and names the way to upgrade', async () => {
+    const onStop = vi.spyOn(world, 'onStop')
+    const error = await settled(operate('a roll', world.connect(), commands['node restart']!.run))
+    expect(error?.facts.remedy).toContain('ringset upgrade --offline')
+    expect([onStop.mock.calls, world.holder]).toEqual([[], undefined])
+  })
+
+  it('is not stopped for an upgrade that would wait for a missing node', async () => {
+    crash('m3')
+    const control = world.connect()
+    const sample = await control.sample()
+    expect(() => planOfflineUpgrade(control, sample, { timeoutMs: 3_000 })).toThrow('from m3')
+  })
 })

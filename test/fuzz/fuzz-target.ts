@@ -249,7 +249,7 @@ export class FuzzTarget implements Access, CorpusContext {
     )
     this.#startRelay([...program, 'relay', 'run', folder])
     await this.#issueCertificates()
-    const options = ['--scope', Object.keys(apiScopes).join(), '--rate', '100000']
+    const options = ['--scope', Object.keys(apiScopes).join(), '--rate-limit', '100000']
     const { key } = await cli.json<{ key: string }>('app', 'key', 'create', 'fuzzer', ...options)
     const ofConsole = this.isEncrypted
       ? await this.#createAccounts(key)

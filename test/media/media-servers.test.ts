@@ -38,7 +38,7 @@ beforeAll(async () => {
   }
   writeFileSync(phone.passwordFile, 'the password of the trunk')
   test = await TestCluster.startSmall({
-    calls: { mediaServers: servers.map(server => server.config), phone }
+    calls: { mediaServers: servers.map(server => server.config), streamers: ['*'], phone }
   })
   cli = new CommandLine(test.directory, test.directory)
   browser = await launchBrowser(...fakeDevices)

@@ -14,6 +14,7 @@ import {
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join, relative } from 'node:path'
+import { fileURLToPath } from 'node:url'
 import { gzipSync } from 'node:zlib'
 import { version } from '@ringset/base/version.ts'
 import { storedFilePath } from '@ringset/control/config/data-folder.ts'
@@ -28,6 +29,7 @@ import { allowLoopback, PushEndpoint } from '../support/push-endpoint.ts'
 import { Postgres, WebhookReceiver } from '../support/receivers.ts'
 import { teamPassword } from '../support/team.ts'
 import { TestCluster } from '../support/test-cluster.ts'
+import { recordDeployment } from './record-deployment.ts'
 import {
   fileOf,
   keptMessages,
@@ -256,6 +258,7 @@ try {
   const files = {
     ...seen,
     'data.json.gz': packFolder(),
+    'deployment.json.gz': recordDeployment(fileURLToPath(new URL('../..', import.meta.url))),
     // Older versions of psql do not know these commands.
     'archive.sql.gz': gzipSync(`${postgres.dumpArchive()}`.replace(/^\\(un)?restrict .*/gm, ''))
   }

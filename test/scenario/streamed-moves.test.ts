@@ -1,7 +1,6 @@
 import { errorCodeOf } from '@ringset/base/error-codes/error-codes.ts'
 import type { Packet } from '@ringset/protocol/packets/packet.ts'
 import { p2pSession } from '@ringset/protocol/session.ts'
-import { compileTable } from '@ringset/routing-table/compile-table.ts'
 import { describe, expect, it } from 'vitest'
 import { progressOf } from '../../src/router/state/moves/arrival-progress.ts'
 import { handoverFault } from '../../src/verify/sim/invariants/handover-check.ts'
@@ -61,14 +60,6 @@ describe('what is copied while a slot is sealed', () => {
     const few = moveBusyShop(new MovingShop(10))
     expect(few).toBeGreaterThan(writtenBySeal + 3)
     expect(moveBusyShop(new MovingShop(400))).toBe(few)
-  })
-
-  it('did so before cluster version 4.1, and such a move is still complete', () => {
-    const move = new MovingShop(100)
-    move.world.adopt(compileTable({ ...move.world.view.table!, level: 9 }))
-    expect(moveBusyShop(move)).toBeGreaterThan(100)
-    const keys = [...move.rowsOf(move.from).keys(), ...move.rowsOf(move.to).keys()]
-    expect(keys.filter(key => /write-log|tracked-slots/.test(key))).toEqual([])
   })
 
   it.each(['from', 'to'] as const)(

@@ -15,7 +15,7 @@ import {
 import { tokenFor } from '@ringset/control/interface/fencing.ts'
 import { DrainClaims } from '@ringset/node/control/drain-handler.ts'
 import { MaintenanceGuard } from '@ringset/node/control/maintenance-guard.ts'
-import { featureLevels } from '@ringset/routing-table/feature-level.ts'
+import { servingLevel } from '@ringset/routing-table/feature-level.ts'
 import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import { leading } from './arbiter-node.ts'
 import { statusWith } from './control-messages.ts'
@@ -62,8 +62,6 @@ export interface ModelNode {
   isRunning: boolean
   isDraining: boolean
   claims: DrainClaims
-  /** Whether it runs version 4.0, which has neither the new calls nor fencing. */
-  isOld: boolean
   /** If true, it does not come back after a restart. */
   isBroken: boolean
   bootId: number
@@ -79,8 +77,8 @@ export class MaintenanceWorld {
   readonly nodes: Readonly<Record<string, ModelNode>>
   /** Called before a command stops a node. */
   onStop: (id: string) => void = () => {}
-  /** The version that a restarted node runs. */
-  startsOld = false
+  /** The feature level of the cluster. */
+  level = servingLevel
   readonly #arbiter = leading().node
 
   constructor() {
@@ -117,7 +115,7 @@ export class MaintenanceWorld {
     if (node.isBroken) return
     node.bootId++
     node.claims = new DrainClaims()
-    Object.assign(node, { isRunning: true, isDraining: false, isOld: this.startsOld })
+    Object.assign(node, { isRunning: true, isDraining: false })
   }
 
   /** @param from the node that connects. Default: an operator's machine. */
@@ -135,10 +133,10 @@ export class MaintenanceWorld {
         const token = tokenFor(name)
         return exchange(name, async () => {
           if (!this.#reaches(from, id)) throw new RingsetError('UNREACHABLE')
-          const { isOld, guard } = this.nodes[id]!
+          const { guard } = this.nodes[id]!
           const call = this.#calls(id)[name]
           if (call === undefined) throw new RingsetError('UNSUPPORTED')
-          if (token !== undefined && !isOld) await guard.confirmLease(token)
+          if (token !== undefined) await guard.confirmLease(token)
           return await call(request)
         })
       })
@@ -163,7 +161,7 @@ export class MaintenanceWorld {
         this.#atLeader(id, done => this.#arbiter.arbiter.changes.renewLease(holder, done)),
       stop: (_graceful, restart) => this.stop(id, restart)
     })
-    const flags = { isRunning: true, isDraining: false, isOld: false, isBroken: false }
+    const flags = { isRunning: true, isDraining: false, isBroken: false }
     return { ...flags, claims: new DrainClaims(), bootId: 1, guard }
   }
 
@@ -173,19 +171,13 @@ export class MaintenanceWorld {
       node.isDraining = isDraining
       return { changed: true, moved: 0, connections: 0 }
     }
-    const old: Partial<ControlCalls> = {
+    return {
       status: async () => this.#status(id),
       stop: async ({ restart }) => this.stop(id, restart) ?? {},
-      drainTransfer: () => setDraining(true),
-      undrainTransfer: () => setDraining(false),
       changeMaintenanceLease: ({ holder, isRelease }) =>
         this.#atLeader(id, done =>
           this.#arbiter.arbiter.changes.changeLease({ holder: holder!, isRelease }, done)
-        )
-    }
-    if (node.isOld) return old
-    return {
-      ...old,
+        ),
       drainTransfer({ claim }) {
         node.claims.add(claim)
         return setDraining(true)
@@ -253,7 +245,7 @@ export class MaintenanceWorld {
     })
     const replicas = voters.map(entry)
     const sets = [{ id: 's1', state: 'active', routers: replicas, logics: replicas, transfers }]
-    const level = featureLevels.maintenanceLease
+    const { level } = this
     const table = { epoch: 1, level, runs: [], moves: [], arbiters: replicas, sets }
     return table as unknown as RoutingTable
   }

@@ -54,7 +54,12 @@ export class TestProvider {
   settings(folder: string) {
     const clientSecretFile = join(folder, 'oidc-secret')
     writeFileSync(clientSecretFile, this.#secret, { mode: 0o600 })
-    return { issuer: this.issuer, clientId: 'ringset', clientSecretFile }
+    return {
+      issuer: this.issuer,
+      clientId: 'ringset',
+      clientSecretFile,
+      admission: { values: ['*'] }
+    }
   }
 
   /** Does what a browser does from `url` on, and resolves with the redirect to the entry point. */

@@ -28,7 +28,7 @@ export async function startProviderCluster(
   const url = `http://127.0.0.1:${first.httpPort}`
   const directory = mkdtempSync(join(tmpdir(), 'ringset-provider-'))
   const provider = await TestProvider.start(url, users)
-  const oidc = { ...config.entry?.oidc, ...provider.settings(directory) }
+  const oidc = { ...provider.settings(directory), ...config.entry?.oidc }
   const entry = { ...config.entry, signIn: 'oidc', publicUrl: url, oidc } as const
   const test = await TestCluster.startIn(directory, { ...config, entry }, spawning).catch(
     async error => {

@@ -28,7 +28,7 @@ type Listing = readonly [words?: string, printed?: string]
 
 const listings: Readonly<Record<string, Listing>> = {
   'node arbiter list': [],
-  'backup list': ['--to "$PWD"'],
+  'backup list': ['--repository "$PWD"'],
   'app bot list': [],
   'chat call list': [],
   'chaos list': [],

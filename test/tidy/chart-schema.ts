@@ -1,5 +1,4 @@
 import { configSchema } from '@ringset/control/config/feature-settings.ts'
-import { removedSettings } from '@ringset/control/config/schema/removed-settings.ts'
 import { parse } from 'yaml'
 import { z } from 'zod'
 import { readText } from './files.ts'
@@ -51,19 +50,9 @@ function fromConfiguration(schema: Schema, isMerged: boolean): Schema {
   return result
 }
 
-/** Accepts removed settings too, so that they do not fail `helm upgrade`. */
 function configurationSchema(): Schema {
   const current = z.toJSONSchema(configSchema(), { io: 'input', unrepresentable: 'any' })
-  const schema = fromConfiguration(current, true)
-  const fieldsOf = (section: Schema) => section.properties as Record<string, Schema>
-  for (const name of removedSettings.keys()) {
-    const path = name.split('.')
-    const section = path
-      .slice(0, -1)
-      .reduce((parent, key) => parent && fieldsOf(parent)[key]!, schema)
-    if (section) fieldsOf(section)[path.at(-1)!] = {}
-  }
-  return schema
+  return fromConfiguration(current, true)
 }
 
 /** Maps without defaults, and the resources of containers, belong to Kubernetes. */

@@ -19,11 +19,10 @@ const examples = writtenFiles()
   )
 
 /** These files name the commands of earlier versions, or give a grammar. */
-const exempt =
-  /^(CHANGELOG|docs.adr|docs.reference.cli|cmd.former-commands|test)|\.(test|fixture)\.ts$/
+const exempt = /^(CHANGELOG|docs.adr|docs.reference.cli|test)|\.(test|fixture)\.ts$/
 
-/** The downgrade runs commands of version 3.0.0, and a token's signature covers the last text. */
-const notCurrent = /^(deploy restore NAME --downgrade|open --no-newer|token rs1)/
+/** A token's signature covers this text. */
+const notCurrent = /^token rs1/
 const names = program.commands.map(command => command.name())
 
 /** The commands that pages and messages mention. A value that a message fills in becomes ` $ `. */

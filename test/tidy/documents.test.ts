@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
 import { version } from '@ringset/base/version.ts'
-import { checkConfigText, loadConfig } from '@ringset/control/config/config.ts'
+import { loadConfig } from '@ringset/control/config/config.ts'
 import { configurationPage } from '@ringset/control/config/explain.ts'
 import { withProgram } from '@ringset/operations/cli/invocation.ts'
 import type { Command } from 'commander'
@@ -30,13 +30,6 @@ describe('what is listed twice agrees', () => {
       expect(summary).toMatch(/\.$/)
       expect(remedy).toMatch(/[.)]$/)
     }
-  })
-
-  it('a removed setting causes a warning, and the file still loads', () => {
-    const text = `${read('cluster-configs/single.yaml')}\narbiter: { finalizesUpgrades: true }\n`
-    const { config, warnings } = checkConfigText(text)
-    expect(config?.arbiter).not.toHaveProperty('finalizesUpgrades')
-    expect(warnings).toMatchObject([{ field: 'arbiter.finalizesUpgrades', rule: 'removed' }])
   })
 
   it('every example configuration is valid and in the README beside it', () => {

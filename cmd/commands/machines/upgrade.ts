@@ -3,6 +3,7 @@ import { version } from '@ringset/base/version.ts'
 import { installed } from '@ringset/control/config/data-folder.ts'
 import { stopFault } from '@ringset/control/health/stop-safety.ts'
 import { type ClusterStatus, clusterStatus } from '@ringset/control/interface/cluster-status.ts'
+import { mustConfirm } from '@ringset/operations/cli/confirm.ts'
 import { inMaintenance } from '@ringset/operations/cli/maintenance.ts'
 import { withCluster } from '@ringset/operations/cli/options.ts'
 import { sampleOf } from '@ringset/operations/cli/target.ts'
@@ -22,6 +23,7 @@ import {
   mustBeUnfinalized,
   permanentDamage
 } from '@ringset/operations/roll/forced-rollback.ts'
+import { planOfflineUpgrade } from '@ringset/operations/roll/offline-upgrade.ts'
 import {
   finalizeUpgrade,
   finalLevel,
@@ -31,8 +33,9 @@ import {
   runsRelease,
   runsThisProgram
 } from '@ringset/operations/roll/upgrade.ts'
-import { clusterVersionOf } from '@ringset/routing-table/feature-level.ts'
+import { clusterVersionOf, servingLevel } from '@ringset/routing-table/feature-level.ts'
 import { type Command, Option } from 'commander'
+import { upgradeLines } from '../../output/status-lines.ts'
 import {
   atTarget,
   type RestartOptions,
@@ -45,6 +48,7 @@ import { accessTo, atSite, type SiteOptions, withProgramChoice } from './site-op
 interface UpgradeOptions extends RestartOptions, SiteOptions {
   readonly rollback?: string
   readonly finalize?: true
+  readonly offline?: true
 }
 
 /** How long to wait after an installation, while nodes reconnect or catch up. */
@@ -68,12 +72,18 @@ export function configureUpgrade(command: Command): void {
       'enable the new features; no rollback is possible afterwards'
     ).conflicts(['set', 'hosts', 'rollback', 'exec', 'archive', 'force'])
   )
+  command.addOption(
+    new Option(
+      '--offline',
+      'for a cluster version below 4.1: restart all nodes at once; no rollback is possible afterwards'
+    ).conflicts(['set', 'hosts', 'rollback', 'finalize'])
+  )
   withCluster(
     withProgramChoice(withRestartOptions(command)),
     'ringset upgrade --dry-run',
     'ringset upgrade --hosts a.example.com',
     'ringset upgrade',
-    'ringset upgrade --rollback ringset-3.0.0-linux-x64',
+    'ringset upgrade --rollback ringset-4.1.0-linux-x64',
     'ringset upgrade --finalize'
   )
   command.action((options: UpgradeOptions) =>
@@ -94,8 +104,12 @@ export function configureUpgrade(command: Command): void {
         return rollBack({ ...target, local }, options, previous).finally(() => local?.close())
       }
       const step = options.finalize ? finalize : upgrade
-      const act = (site?: Site) =>
-        inMaintenance(target.control, 'an upgrade', options, () => step(target, options, site))
+      const act = async (site?: Site) => {
+        if (options.offline && (await upgradeOffline(target, options, site))) return
+        await inMaintenance(target.control, 'an upgrade', options, () =>
+          step(target, options, site)
+        )
+      }
       return target.isDeployment ? atSite(data, options, act) : target.exclusively(act)
     })
   )
@@ -123,6 +137,42 @@ async function upgrade(target: Target, options: UpgradeOptions, site?: Site): Pr
     // rejects.
     await roll.check(settleMs)
   })
+}
+
+/**
+ * Upgrades with a stop. Resolves with false if the cluster needs none. It holds no maintenance
+ * lease, because the arbiters stop too.
+ */
+async function upgradeOffline(
+  { control, local }: Target,
+  options: UpgradeOptions,
+  site?: Site
+): Promise<boolean> {
+  const { exec, archive, force, json, dryRun } = options
+  const sample = await sampleOf(control)
+  const status = clusterStatus(sample)
+  mustAllowUpgrade(status)
+  if (status.level >= servingLevel) return false
+  const timeoutMs = options.timeout * 1_000
+  const restart = planOfflineUpgrade(control, sample, { local, command: exec, timeoutMs, force })
+  const installation =
+    site && !exec ? await planInstallation(site, undefined, !!archive) : undefined
+  const [from, to] = [status.clusterVersion, clusterVersionOf(servingLevel)]
+  const changes = [
+    ...(installation?.changes ?? []),
+    `all nodes stop, and start with version ${version}`,
+    `the cluster version rises from ${from} to ${to} ${backupText(site)}; no rollback is possible afterwards`
+  ]
+  if (!json) changes.map(clean).forEach(dryRun ? print : note)
+  if (!dryRun) {
+    await mustConfirm(options, 'This interrupts the service.')
+    if (site) await backUpForUpgrade(site)
+    await installation?.run([])
+    await restart()
+  }
+  if (json) printJson({ changes, clusterVersionBefore: from, clusterVersion: to })
+  else if (!dryRun) upgradeLines(clusterStatus(await control.sample())).forEach(print)
+  return true
 }
 
 async function rollBack(

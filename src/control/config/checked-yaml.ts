@@ -30,8 +30,6 @@ export interface ConfigProblem {
 /** The schema and rules for a YAML file. */
 export interface YamlRules<T> {
   readonly schema: z.ZodType<T>
-  /** Unknown fields that are accepted and dropped, such as `a.b`. */
-  readonly ignored?: readonly string[]
   /**
    * Rules that involve several fields.
    * @param written the value as written in the file, with unknown fields removed and no defaults
@@ -99,7 +97,7 @@ export function checkYaml<T>(text: string, rules: YamlRules<T>): CheckedYaml<T> 
 /** Validates a parsed value. Problems have a source location only if `locate` provides one. */
 export function checkValue<T>(
   raw: unknown,
-  { schema, violations, ignored = [] }: YamlRules<T>,
+  { schema, violations }: YamlRules<T>,
   locate: Locate = () => [0, 0]
 ): CheckedYaml<T> {
   const parsed = schema.safeParse(raw, { jitless: true })
@@ -111,7 +109,7 @@ export function checkValue<T>(
     issue.code === 'unrecognized_keys' ? unknownFields(issue, schema, raw, locate) : []
   )
   const problems = [
-    ...unknown.filter(({ field }) => !ignored.includes(field)),
+    ...unknown,
     ...(rest.error?.issues ?? []).map(issue => issueProblem(issue, written, locate)),
     ...violations(written, rest.data).map(violation => problem(locate(violation.path), violation))
   ]

@@ -6,7 +6,7 @@ import { defaultRouterLimits } from '@ringset/router'
 import { defaultTransferLimits, defaultTransferTimes } from '@ringset/transfer'
 import fc from 'fast-check'
 import { afterAll, describe, expect, it } from 'vitest'
-import { emptiedAllowLists } from './allow-lists.ts'
+import { allowsEveryone } from './allow-lists.ts'
 import { describeProblem, readYaml } from './checked-yaml.ts'
 import { checkConfigText, loadConfig, parseConfig } from './config.ts'
 import { explainField, fieldDocs } from './explain.ts'
@@ -322,7 +322,12 @@ describe('each cross-field rule', () => {
     'jwks-for-one-application': c =>
       Object.assign(c.entry!.jwt!, { jwksUrl: 'https://id.example', issuer: 'id' }),
     'webhook-complete': c => Object.assign(c.entry!, { signIn: 'webhook' }),
-    'oidc-complete': c => Object.assign(c.entry!, { signIn: 'oidc' }),
+    'oidc-complete': c =>
+      Object.assign(c.entry!, { signIn: 'oidc', oidc: { admission: { values: ['*'] } } }),
+    'admission-is-explicit': c => {
+      const oidc = { issuer: 'https://id.test', clientId: 'ringset' }
+      Object.assign(c.entry!, { signIn: 'oidc', publicUrl: 'https://chat.test', oidc })
+    },
     'second-factor-has-accounts': c =>
       Object.assign(c.entry!, { accounts: { secondFactor: 'all' } }),
     'rule-id-unique': c => c.entry!.rules!.push({ id: 'r' }, { id: 'r' }),
@@ -424,17 +429,13 @@ describe('an allow list', () => {
     return checkConfigText(`${single}entry: ${JSON.stringify(entry)}`)
   }
 
-  it('gets a warning if it allows everyone without saying so', () => {
-    const warning = { field: 'entry.oidc.admission.values' }
-    const warnings = [undefined, [], ['*'], ['staff']].map(values => admitting(values).warnings)
-    expect(warnings).toMatchObject([[warning], [warning], [], []])
+  it('allows everyone only if it says so', () => {
+    expect([[], ['staff'], ['*']].map(allowsEveryone)).toEqual([false, false, true])
   })
 
-  it('cannot be opened by removing its last entry', () => {
-    const change = (before: string[], after?: string[]) =>
-      emptiedAllowLists(admitting(before).config!, admitting(after).config!).join()
-    expect(change(['staff'], [])).toContain('allows everyone')
-    expect(change(['staff'])).toContain('allows everyone')
-    expect([change(['staff'], ['*']), change([], [])]).toEqual(['', ''])
+  it('cannot lock out all users by being empty', () => {
+    const problem = { field: 'entry.oidc.admission.values', line: single.split('\n').length }
+    const problems = [undefined, [], ['*'], ['staff']].map(values => admitting(values).problems)
+    expect(problems).toMatchObject([[problem], [problem], [], []])
   })
 })

@@ -1,4 +1,4 @@
-import { allowListWarnings, guestWarnings } from './allow-lists.ts'
+import { guestWarnings } from './allow-lists.ts'
 import {
   accepted,
   type CheckedYaml,
@@ -14,7 +14,6 @@ import { parsedCopyOf } from './parsed-copy.ts'
 import { fileWarnings } from './rules/file-rules.ts'
 import { violations } from './rules/rules.ts'
 import { zoneWarnings } from './rules/zone-rules.ts'
-import { removedSettings } from './schema/removed-settings.ts'
 import type { ClusterConfig } from './schema/schema.ts'
 
 export interface ConfigVerdict {
@@ -28,17 +27,8 @@ export interface ConfigVerdict {
   readonly raw?: unknown
 }
 
-function removalWarnings(raw: unknown) {
-  return [...removedSettings].flatMap(([field, reason]) => {
-    const path = field.split('.')
-    const isSet = path.reduce((value, name) => Object(value)[name], raw) !== undefined
-    return isSet ? { path, rule: 'removed', text: `was removed and is ignored: ${reason}` } : []
-  })
-}
-
 const rules = (): YamlRules<ClusterConfig> => ({
   schema: configSchema(),
-  ignored: [...removedSettings.keys()],
   violations: (_, config) => (config === undefined ? [] : violations(config))
 })
 
@@ -72,13 +62,7 @@ export function checkConfigText(text: string): ConfigVerdict {
   const warnings =
     config === undefined
       ? []
-      : [
-          ...removalWarnings(raw),
-          ...zoneWarnings(config),
-          ...fileWarnings(config),
-          ...allowListWarnings(config),
-          ...guestWarnings(config)
-        ]
+      : [...zoneWarnings(config), ...fileWarnings(config), ...guestWarnings(config)]
   return {
     config,
     raw,

@@ -18,13 +18,6 @@ export interface Prerequisite {
   missing(config: ClusterConfig): string | false | undefined
 }
 
-/** A setting that lists who may do something: see allow-lists.ts. */
-export interface AllowList {
-  readonly field: string
-  /** Returns the value of the field, or undefined if the configuration does not use it. */
-  entries(config: ClusterConfig): readonly string[] | undefined
-}
-
 /** What one feature adds to the configuration. */
 export interface FeatureSettings {
   /** Top-level sections by name. Each must accept `{}`. Add their types to `FeatureSections`. */
@@ -35,7 +28,6 @@ export interface FeatureSettings {
   /** Cross-field validation rules, keyed by the name shown in errors. */
   readonly rules?: Readonly<Record<string, Rule>>
   readonly prerequisites?: readonly Prerequisite[]
-  readonly allowLists?: readonly AllowList[]
   /** The console's label for each `isSettable` field, keyed by the field's full name. */
   readonly titles?: Readonly<Record<string, string>>
 }

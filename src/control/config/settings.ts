@@ -8,7 +8,6 @@ import { checkValue, fieldName } from './checked-yaml.ts'
 import { configSchema, fromFeatureSettings } from './feature-settings.ts'
 import { nearest } from './nearest.ts'
 import { violations } from './rules/rules.ts'
-import { removedSettings } from './schema/removed-settings.ts'
 import type { ClusterConfig } from './schema/schema.ts'
 
 type Section = Record<string, unknown>
@@ -53,8 +52,6 @@ export const settableFields = fromFeatureSettings((): readonly string[] =>
 export function checkSettable(name: string): void {
   const field = fields().get(name)
   if (field?.isSettable) return
-  const reason = removedSettings.get(name)
-  if (reason) throw new RingsetError('SETTING_INVALID', `${name} was removed: ${reason}`)
   const near = nearest(name, settableFields())
   const text =
     field === undefined

@@ -52,21 +52,11 @@ export function tokenFor(name: CallName): string | undefined {
 export type LeaseState = ResponseOf<'renewMaintenanceLease'>
 
 /** Renews a lease at the arbiter leader, if `id` still holds it. Throws the arbiters' errors. */
-export async function renewAtLeader(
-  { calls }: Callable<'renewMaintenanceLease' | 'changeMaintenanceLease'>,
+export function renewAtLeader(
+  { calls }: Callable<'renewMaintenanceLease'>,
   id: string
 ): Promise<LeaseState> {
-  try {
-    return await calls.renewMaintenanceLease({ id, mayForward: false })
-  } catch (error) {
-    if (!(error instanceof RingsetError) || error.code !== 'UNSUPPORTED') throw error
-  }
-  // Version 4.0 cannot renew without acquiring. So first read the holder, with a release that
-  // matches nobody.
-  const nobody = { id: 'nobody', description: '', process: '' }
-  const { holder } = await calls.changeMaintenanceLease({ holder: nobody, isRelease: true })
-  if (holder?.id !== id) return { holder }
-  return await calls.changeMaintenanceLease({ holder, isRelease: false })
+  return calls.renewMaintenanceLease({ id, mayForward: false })
 }
 
 /** Returns MAINTENANCE_LEASE_LOST unless `id` holds the lease. */

@@ -1,4 +1,3 @@
-import { featureLevels } from '@ringset/routing-table/feature-level.ts'
 import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
 import { MemoryRecords } from '@ringset/test/support/memory-records.ts'
 import { describe, expect, it } from 'vitest'
@@ -10,7 +9,7 @@ const uid = 'deploy:bot'
 /** A bot whose key is from before cluster version 4.1. Its uid was signed out before it existed. */
 async function start() {
   const memory = new MemoryRecords()
-  const table = { level: featureLevels.botSignOuts as number }
+  const table = {}
   const access = { bannedSinceMs: 0, notBeforeMs: 5 }
   const context = {
     records: memory.records,
@@ -20,7 +19,6 @@ async function start() {
   const bots = memory.records.collection(botRecords.bot)
   await bots.put(uid, uid, { keyHash: 'hash', createdAtMs: 7 })
   return {
-    table,
     works: async () => (await botKeys(context).hashOf(uid)) === 'hash',
     // A logic client changes only the routers' state, and knows nothing of the key.
     ban: () => Object.assign(access, { bannedSinceMs: 9, notBeforeMs: 9 }),
@@ -42,14 +40,5 @@ describe('a bot key from before cluster version 4.1', () => {
     ban()
     unban()
     expect(await works()).toBe(false)
-  })
-
-  it('outlasts a ban while a renewed key would not record its age either', async () => {
-    const { table, works, ban, unban } = await start()
-    table.level--
-    ban()
-    expect(await works()).toBe(false)
-    unban()
-    expect(await works()).toBe(true)
   })
 })

@@ -6,7 +6,6 @@ import type { RecordChange } from '@ringset/protocol/packets/record-kinds.ts'
 import { botSuffix, isBotUid, isUid, p2pSession, parseSession } from '@ringset/protocol/session.ts'
 import { requireOpen } from '@ringset/routing-table/access/credentials.ts'
 import { isLeaked, type KeyStamp } from '@ringset/routing-table/access/leaked-keys.ts'
-import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
 import type { UserKeys } from '@ringset/services/foundation/callers/user-keys.ts'
 import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
 import type { UserCalls } from '@ringset/services/foundation/context/user-calls.ts'
@@ -61,8 +60,7 @@ export class Bots {
     if (bannedSinceMs > 0) return undefined
     const { table } = this.#context.table()
     // A key from before cluster version 4.1 records no age, so it counts as old as its bot.
-    const assumedMs = hasLevel(table, featureLevels.botSignOuts) ? bot.value.createdAtMs : Infinity
-    const { keyHash, keyStamp, keyNotBeforeMs = assumedMs, webhook } = bot.value
+    const { keyHash, keyStamp, keyNotBeforeMs = bot.value.createdAtMs, webhook } = bot.value
     return {
       ...bot.value,
       keyHash: isLeaked(table, keyStamp) || keyNotBeforeMs < notBeforeMs ? '' : keyHash,
@@ -210,8 +208,7 @@ export class Bots {
     const keyParts = [Buffer.from(uid), randomBytes(32)].map(part => part.toString('base64url'))
     const key = newKey ? botKeyPrefix + keyParts.join('.') : undefined
     if (key !== undefined) {
-      const isBound = hasLevel(this.#context.table().table, featureLevels.botSignOuts)
-      const keyNotBeforeMs = isBound ? (await this.#accessOf(uid)).notBeforeMs : undefined
+      const keyNotBeforeMs = (await this.#accessOf(uid)).notBeforeMs
       Object.assign(bot, { keyHash: hashOfApiKey(key), keyStamp, keyNotBeforeMs })
     }
     const secret = `whsec_${randomBytes(32).toString('base64')}`

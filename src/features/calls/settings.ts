@@ -100,7 +100,7 @@ export const calls = z.strictObject({
   streamers: listOf(uid, 1_000, {
     about:
       'The uid of a user who may publish live streams, even in read-only rooms. `"*"` lets all users publish in the rooms that they may write to.',
-    tradeOff: 'An empty list is a deprecated form of `"*"`.',
+    tradeOff: 'With an empty list, nobody may publish.',
     isSettable: true
   }),
   turn: turn.prefault({}),
@@ -133,12 +133,6 @@ export const settings: FeatureSettings = {
       }
     }
   },
-  allowLists: [
-    {
-      field: 'calls.streamers',
-      entries: ({ calls }) => (calls.mediaServers.length > 0 ? calls.streamers : undefined)
-    }
-  ],
   prerequisites: [
     {
       field: 'calls.streamers',

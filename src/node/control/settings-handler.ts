@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { commentBytes, type SettingsRevision } from '@ringset/arbiter'
 import { RingsetError } from '@ringset/base/errors.ts'
-import { emptiedAllowLists } from '@ringset/control/config/allow-lists.ts'
 import { changedFields, idleChanges } from '@ringset/control/config/guarantees/configuration.ts'
 import { isDeployment } from '@ringset/control/config/guarantees/guarantees.ts'
 import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
@@ -123,7 +122,6 @@ const proxyLimits = ['limits.connectionsPerAddress', 'presence.heartbeatMaxMs']
 function mustTakeEffect({ settings, keeper }: NodeParts, next: ClusterConfig): void {
   const { config, file } = settings
   const faults = idleChanges(config, next, keeper.view().table)
-  faults.push(...emptiedAllowLists(config, next))
   const lockout = isDeployment(file) && proxyLockout(config, next)
   if (lockout) faults.push(lockout)
   for (const name of isDeployment(file) ? changedFields(config, next) : []) {

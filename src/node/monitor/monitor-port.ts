@@ -52,7 +52,7 @@ export async function openMonitorPort(options: MonitorPortOptions): Promise<Moni
     else if (path === '/readyz') {
       const reasons = options.unreadiness(new URLSearchParams(query).get('gateway') ?? undefined)
       send(response, reasons.length === 0 ? 200 : 503, `${reasons.join('\n') || 'ok'}\n`)
-    } else if (path === '/drained') sendDrained(response, options, query)
+    } else if (path === '/drained') sendDrained(response, options)
     else if (path === '/unreachable') sendUnreachable(response, options)
     else
       send(response, 404, 'the paths are /metrics, /healthz, /readyz, /drained and /unreachable\n')
@@ -77,21 +77,12 @@ export async function openMonitorPort(options: MonitorPortOptions): Promise<Moni
   return { ...(await listenOn(http.server, at, log)), close: () => http.close(0) }
 }
 
-/**
- * Sends one space-separated line for the proxy's shell script: the epoch, and the drained nodes.
- * @param query if `features`, adds the word that a 3.0.0 proxy needs before it sends a PROXY
- * header.
- */
-function sendDrained(
-  response: ServerResponse,
-  options: MonitorPortOptions,
-  query: string | undefined
-): void {
-  const features = query === 'features' ? ['+proxy-protocol'] : []
+/** Sends one space-separated line for the proxy's script: the epoch, and the drained nodes. */
+function sendDrained(response: ServerResponse, options: MonitorPortOptions): void {
   const table = options.table?.()
   const nodes = table?.drainedZones?.flatMap(zone => zone.nodes) ?? []
   if (table === undefined) send(response, 503, 'there is no routing table\n')
-  else send(response, 200, `${[table.epoch, ...nodes, ...features].join(' ')}\n`)
+  else send(response, 200, `${[table.epoch, ...nodes].join(' ')}\n`)
 }
 
 /**

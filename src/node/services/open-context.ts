@@ -72,7 +72,7 @@ export function openContext(
       return await (await files).copy(uid, file, file.session)
     },
     signal,
-    enabledFeatures: () => enabledFeatures(config, keeper.view(), features),
+    enabledFeatures: () => enabledFeatures(config, features),
     async userKeys() {
       userKeys ??= features.find(feature => feature.userKeys)?.userKeys?.(context)
       return await userKeys

@@ -2,7 +2,6 @@ import { RingsetError } from '@ringset/base/errors.ts'
 import { entriesOf } from '@ringset/control/config/node-ports.ts'
 import { decodeValue, keyIn } from '@ringset/protocol/records/declaration.ts'
 import { fileRecords } from '@ringset/protocol/records/file-records.ts'
-import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
 import type { ApiFiles } from '@ringset/services/api/method.ts'
 import type { FileRef } from '@ringset/services/files/file-catalog.ts'
 import { Files } from '@ringset/services/files/files.ts'
@@ -51,8 +50,7 @@ export function apiFiles(
     },
     async beginUpload(uid, file, caller) {
       const bot = caller.bot ? asUser(uid) : undefined
-      const isKeyed = bot || hasLevel(parts.keeper.view().table, featureLevels.keyedUploads)
-      const keyHash = isKeyed ? caller.key?.hash : undefined
+      const keyHash = caller.key?.hash
       await bot?.check(file.session)
       const id = await files.reserveForAnyone(uid, file, bot && (shown => bot.examine(shown)))
       const query = new URLSearchParams({

@@ -5,7 +5,7 @@ import { RingsetError } from '@ringset/base/errors.ts'
 import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
 import { arbiterFounders, bootstrapPlan } from '@ringset/node/founders.ts'
 import { clusterTagOf } from '@ringset/routing-table/compile-table.ts'
-import { featureLevels } from '@ringset/routing-table/feature-level.ts'
+import { servingLevel } from '@ringset/routing-table/feature-level.ts'
 import { familyOf, withAncestorsReplaced } from '@ringset/routing-table/lineage.ts'
 import { declaredTenants } from '@ringset/routing-table/slot-of.ts'
 import type { RoutingTable } from '@ringset/routing-table/table.ts'
@@ -55,9 +55,8 @@ export function restoredTable(
   const restored = withAncestorsReplaced(withNodesOf(fresh, table, { era, backupAtMs }), backupAtMs)
   // A backup of a closed cluster is missing the same revocations as that cluster.
   const sinceMs = table.closure === undefined ? backupAtMs : table.closure.sinceMs
-  // Revocation replay needs this feature level. Raising it is safe, because only this version runs
-  // the new cluster.
-  const level = Math.max(table.level, featureLevels.revocationLog)
+  // Raising the level is safe, because only this version runs the new cluster.
+  const level = Math.max(table.level, servingLevel)
   return { ...restored, level, closure: { sinceMs, epoch: restored.epoch } }
 }
 

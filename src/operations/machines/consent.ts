@@ -1,8 +1,6 @@
 import { existsSync } from 'node:fs'
 import { isDeepStrictEqual } from 'node:util'
 import { RingsetError } from '@ringset/base/errors.ts'
-import { emptiedAllowLists } from '@ringset/control/config/allow-lists.ts'
-import { checkConfigText } from '@ringset/control/config/config.ts'
 import { installed } from '@ringset/control/config/data-folder.ts'
 import {
   changedFields,
@@ -23,6 +21,7 @@ import { readDeployment } from '../deploy/deploy.ts'
 import { parseSetup, pathsOf } from '../deploy/deploy-folder.ts'
 import { withPublicAddresses } from '../deploy/edits.ts'
 import { parseSources, type Sources } from '../deploy/revisions.ts'
+import { earlierConfig } from '../launch/earlier-config.ts'
 import { type Site, withNodes } from './site.ts'
 import type { Survey } from './survey.ts'
 
@@ -58,7 +57,7 @@ export async function mustKeepGuarantees(
 ): Promise<void> {
   if (former === undefined || existsSync(pathsOf(site.directory).change)) return
   const textOf = (name: string) => `${Buffer.from(former.sources[name] ?? '', 'base64')}`
-  const before = checkConfigText(withPublicAddresses(textOf('cluster.yaml'))).config
+  const before = earlierConfig(withPublicAddresses(textOf('cluster.yaml')))
   if (before === undefined) return
   const { config, setup } = readDeployment(site.directory)
   const { seaweedfs } = textOf('setup.yaml') === '' ? setup : parseSetup(textOf('setup.yaml'))
@@ -84,7 +83,6 @@ export async function mustKeepGuarantees(
     const foundation = table ?? (former.hasData ? foundationOf(before) : undefined)
     const faults = idleEdits(before, config, foundation, table?.settings)
     if (faults.length > 0) throw new RingsetError('CHANGE_WITHOUT_EFFECT', faults.join('\n'))
-    risks.push(...emptiedAllowLists(before, config))
     if (foundation) risks.push(...abandonedFiles(before, config), ...renumbered(before, config))
   }
   mustConsent(site, risks)

@@ -3,7 +3,6 @@ import { existsSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:f
 import { join, posix, resolve } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { RingsetError } from '@ringset/base/errors.ts'
-import { checkConfigText } from '@ringset/control/config/config.ts'
 import { installed } from '@ringset/control/config/data-folder.ts'
 import { textOf } from '@ringset/control/config/text-of.ts'
 import { type Deployment, updateDeployment } from '../deploy/deploy.ts'
@@ -16,6 +15,7 @@ import {
   recordDifferences,
   type Sources
 } from '../deploy/revisions.ts'
+import { earlierConfig } from '../launch/earlier-config.ts'
 import type { Access } from './site.ts'
 import { type Survey, survey } from './survey.ts'
 
@@ -168,7 +168,7 @@ function doubtAbout(copies: readonly Copy[], own: Sources | undefined): string |
 }
 
 function configIn(sources: Sources) {
-  return checkConfigText(`${Buffer.from(sources['cluster.yaml'] ?? '', 'base64')}`).config
+  return earlierConfig(`${Buffer.from(sources['cluster.yaml'] ?? '', 'base64')}`)
 }
 
 function hostsIn(sources: Sources): string[] {

@@ -3,7 +3,6 @@ import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { compareVersions, version } from '@ringset/base/version.ts'
-import { checkConfigText } from '@ringset/control/config/config.ts'
 import { dataFolder, installed } from '@ringset/control/config/data-folder.ts'
 import { portsOf } from '@ringset/control/config/node-ports.ts'
 import type { ClusterConfig, NodeConfig } from '@ringset/control/config/schema/schema.ts'
@@ -17,6 +16,7 @@ import { listenPorts, proxyFiles } from '../deploy/nginx.ts'
 import { coresWarning } from '../deploy/processes.ts'
 import { differences, parseSources, readRevisions, readSources } from '../deploy/revisions.ts'
 import { storePorts } from '../deploy/seaweedfs.ts'
+import { earlierConfig } from '../launch/earlier-config.ts'
 import { type Archive, commandOf } from './archive.ts'
 import type { Shell } from './shell.ts'
 import type { Site } from './site.ts'
@@ -102,7 +102,7 @@ export function conflictOf(directory: string, found: Survey): string | undefined
   }
   if (!isRelated) return `${host} belongs to a different deployment than ${directory}`
   const older = `${directory} is older than the deployment on ${host}`
-  const present = checkConfigText(found.config).config
+  const present = earlierConfig(found.config)
   const { config, setup } = readDeployment(directory)
   const lacking = present
     ? hostsOf(present).filter(name => !hostsOf(config, setup).includes(name))
@@ -122,7 +122,7 @@ export function mustKeepDomain({ directory }: Site, surveys: readonly Survey[]):
   if (existsSync(pathsOf(directory).change)) return
   const wanted = readDeployment(directory).config.entry.publicUrl
   const inUse = surveys.filter(({ data }) => data !== '')
-  const urls = inUse.flatMap(({ config }) => checkConfigText(config).config?.entry.publicUrl ?? [])
+  const urls = inUse.flatMap(({ config }) => earlierConfig(config)?.entry.publicUrl ?? [])
   if (urls.length === 0 || urls.includes(wanted!)) return
   throw new RingsetError(
     'USAGE',
@@ -134,7 +134,7 @@ export function mustKeepDomain({ directory }: Site, surveys: readonly Survey[]):
 /** Throws MACHINE_UNFIT if the nodes would start without their previous data. */
 export function mustKeepData({ directory, onWarning }: Site, surveys: readonly Survey[]): void {
   const { config } = readDeployment(directory)
-  const present = surveys.flatMap(found => checkConfigText(found.config).config ?? [])[0]
+  const present = surveys.flatMap(found => earlierConfig(found.config) ?? [])[0]
   if (present === undefined) return
   const withData = surveys.flatMap(({ nodes }) => nodes.split('\n').filter(Boolean))
   const replicasOf = ({ roles }: NodeConfig) =>

@@ -17,7 +17,7 @@ import { ArbiterCalls } from '@ringset/control/interface/arbiter-calls.ts'
 import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
 import { clusterStatus, listedSets } from '@ringset/control/interface/cluster-status.ts'
 import { nodesWith } from '@ringset/control/interface/histories.ts'
-import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
+import { mustBeCurrent } from '@ringset/routing-table/feature-level.ts'
 import { SetOperator, type SetWork } from '#operators/set-operator.ts'
 import { promoteArbiters, recoverArbiters } from './arbiter-recovery.ts'
 import {
@@ -80,11 +80,7 @@ export class Recovery {
       found = await this.#diagnose()
     }
     if (!isDamaged(found)) this.#mustHaveLeaders(found)
-    else if (!hasLevel(found.table, featureLevels.chosenHistory)) {
-      const text =
-        'the upgrade is not finalized: run `ringset upgrade --rollback PROGRAM --force`, and repair the cluster with the previous version'
-      throw new RingsetError('FEATURE_DISABLED', text)
-    }
+    else mustBeCurrent(found.table)
     const undecided = found.resumed.flatMap(({ group, chosen }) => (chosen ? [] : group.set))
     const newestAtMs = new Map<string, number>()
     if (undecided.length > 0) return { ...found, undecided, dropped: [], newestAtMs }
@@ -175,7 +171,7 @@ export class Recovery {
       await this.#control
         .node(node.nodeId)
         .calls.recordExport({ set })
-        .catch(ignoring('UNSUPPORTED', 'UNREACHABLE', 'TIMEOUT'))
+        .catch(ignoring('UNREACHABLE', 'TIMEOUT'))
     }
     await operator.drainGateways(set, this.#work)
     await operator.remove(set, this.#work)

@@ -9,7 +9,7 @@ import { existsSync, readFileSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { readYaml } from '@ringset/control/config/checked-yaml.ts'
-import { checkConfigText, loadConfig } from '@ringset/control/config/config.ts'
+import { loadConfig } from '@ringset/control/config/config.ts'
 import { dataFolder } from '@ringset/control/config/data-folder.ts'
 import { readCredential } from '@ringset/control/config/secrets.ts'
 import { textOf } from '@ringset/control/config/text-of.ts'
@@ -29,6 +29,7 @@ import { differences, type Sources } from '#deploy/revisions.ts'
 import { storeKeyName } from '#deploy/seaweedfs.ts'
 import { installSigningKeys, retirementLines, type SigningKey } from '#deploy/signing-keys.ts'
 import { addStore } from '#deploy/store-choice.ts'
+import { earlierConfig, modernized } from '../launch/earlier-config.ts'
 import type { StoredBundle } from './backup-source.ts'
 
 /** The operator's options for a restore. */
@@ -87,6 +88,11 @@ export async function writeDraft(
     if (revisions !== '') write(pathsOf(folder).revisions, revisions)
   }
   const notes: PlanNotes = { steps: [], warnings: [] }
+  if (sources['cluster.yaml'] === stored?.sources['cluster.yaml']) {
+    const { text, changes } = modernized(readYaml(pathsOf(draft).config))
+    for (const folder of [draft, originalOf(draft)]) write(pathsOf(folder).config, text)
+    notes.warnings.push(...changes)
+  }
   if (revisions !== '') await moveHosts(draft, request.hosts, notes)
   else if (request.hosts) throw new RingsetError('USAGE', '--hosts is only valid for deployments')
   if (request.isBreakIn) {
@@ -124,7 +130,7 @@ function bundleWarnings(
   })
   if (taken.includes('cluster.yaml')) {
     const text = `${contentOf('cluster.yaml')}`
-    const { config } = checkConfigText(isDeployment(draft) ? withPublicAddresses(text) : text)
+    const config = earlierConfig(isDeployment(draft) ? withPublicAddresses(text) : text)
     const fields = config && {
       'hook.module': config.hook.module,
       'hook.url': config.hook.url,

@@ -19,7 +19,7 @@ import {
   leaseFault,
   renewAtLeader
 } from '@ringset/control/interface/fencing.ts'
-import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
+import { mustBeCurrent } from '@ringset/routing-table/feature-level.ts'
 import { maintenanceLeaseMs } from '@ringset/routing-table/table-rules.ts'
 import { holderLives, ownHolder } from '../launch/launch-lock.ts'
 
@@ -45,9 +45,9 @@ const purposeCharactersMax = 80
 export const leaseVariable = 'RINGSET_MAINTENANCE_LEASE'
 
 /**
- * Runs `work` while this process holds the maintenance lease. Clusters older than version 4.0 have
- * no such lease. The control calls of `work` are fenced. Throws ALREADY_RUNNING with the name of
- * the holder, MAINTENANCE_LEASE_LOST, and NO_LEADER if the arbiters are down.
+ * Runs `work` while this process holds the maintenance lease. The control calls of `work` are
+ * fenced. Throws ALREADY_RUNNING with the name of the holder, MAINTENANCE_LEASE_LOST, NO_LEADER if
+ * the arbiters are down, and the error of `mustBeCurrent`.
  */
 export async function withMaintenanceLease<T>(
   control: ClusterControl,
@@ -55,7 +55,7 @@ export async function withMaintenanceLease<T>(
   work: () => Promise<T>
 ): Promise<T> {
   const lease = new MaintenanceLease(control, options)
-  if (!(await lease.begin())) return await work()
+  await lease.begin()
   if (options.inherited !== undefined) return await heldLease.run(lease, work)
   const finished = new AbortController()
   const renewals = lease.renewUntil(finished.signal)
@@ -115,12 +115,11 @@ class MaintenanceLease implements HeldLease {
     return isFenced ? this.#holder.id : undefined
   }
 
-  /** Acquires the lease. Resolves with false if the cluster is too old to have one. */
-  async begin(): Promise<boolean> {
+  /** Acquires the lease. */
+  async begin(): Promise<void> {
     const table = await this.#arbiters.table().catch(error => this.#onFailure(error))
-    if (table !== undefined && !hasLevel(table, featureLevels.maintenanceLease)) return false
+    if (table !== undefined) mustBeCurrent(table)
     await this.confirm()
-    return true
   }
 
   async confirm(): Promise<void> {

@@ -3,7 +3,7 @@
 import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { waitUntil } from '@ringset/base/wait.ts'
-import { type StopScope, stopFault } from '@ringset/control/health/stop-safety.ts'
+import type { StopScope } from '@ringset/control/health/stop-safety.ts'
 import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
 import type { ControlClient } from '@ringset/control/interface/control-client.ts'
 import type { NodeStatus } from '@ringset/control/interface/control-source.ts'
@@ -49,16 +49,11 @@ export class Stops {
     const { calls } = this.#control.node(node.nodeId)
     const send = (request: Promise<unknown>) =>
       request.catch(error => this.#mustBeStopping(node, error))
-    const stopNow = async (decide: () => Promise<void>) => {
-      await this.#recently(decide)
-      await send(calls.stop(how))
-    }
-    if (this.#force) return await untilPermitted(() => stopNow(confirmMaintenanceLease))
-    await untilPermitted(() =>
-      send(calls.stopIfSafe({ ...how, ...this.#scope })).catch(
-        on('UNSUPPORTED', () => stopNow(() => this.#decideHere([node.nodeId])))
-      )
-    )
+    await untilPermitted(async () => {
+      if (!this.#force) return await send(calls.stopIfSafe({ ...how, ...this.#scope }))
+      await this.#recently(confirmMaintenanceLease)
+      return await send(calls.stop(how))
+    })
   }
 
   /**
@@ -70,9 +65,7 @@ export class Stops {
     // Any node can decide, which matters if the one in question is already down.
     const check = ({ calls }: ControlClient) => calls.checkStop(request)
     const ask = () =>
-      check(this.#control.node(nodes[0]!))
-        .catch(on('UNREACHABLE', () => this.#control.any(check)))
-        .catch(on('UNSUPPORTED', () => this.#decideHere(nodes)))
+      check(this.#control.node(nodes[0]!)).catch(on('UNREACHABLE', () => this.#control.any(check)))
     await untilPermitted(() => this.#recently(this.#force ? confirmMaintenanceLease : ask))
   }
 
@@ -103,14 +96,6 @@ export class Stops {
       await operator.withdrawDrains()
       throw error
     }
-  }
-
-  /** Decides for a node older than version 4.1, which can neither decide nor check the lease. */
-  async #decideHere(nodes: readonly string[]): Promise<void> {
-    await confirmMaintenanceLease()
-    const sample = await this.#control.sample({ isFresh: true, isBrief: true })
-    const fault = stopFault(sample, nodes, this.#scope)
-    if (fault !== undefined) throw fault
   }
 
   /** Runs a check whose result this process acts on. Throws OVERLOADED if the result is stale. */

@@ -1,6 +1,5 @@
 /* The machines of a cluster, as inferred from the routing table. Each host is one machine. */
 
-import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
 import { nodesInUse, type RoutingTable } from '@ringset/routing-table/table.ts'
 import type { PathState } from './path-selector.ts'
 
@@ -34,10 +33,9 @@ export function onOtherMachines<T extends Place>(own: Place, places: readonly T[
   return far.length > 0 ? far : others
 }
 
-/** Whether all nodes support detours, and there are enough nodes for one to be possible. */
+/** Whether there are enough nodes for a detour to be possible. */
 export function allowsDetours(table: RoutingTable | undefined): table is RoutingTable {
-  if (table === undefined || !hasLevel(table, featureLevels.detours)) return false
-  return peerAddresses(table).size > 1
+  return table !== undefined && peerAddresses(table).size > 1
 }
 
 /**

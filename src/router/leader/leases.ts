@@ -18,7 +18,6 @@ import { routerEndpoint, transferEndpoint } from '@ringset/protocol/endpoint.ts'
 import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
 import type { GatewayReport } from '@ringset/protocol/statistics/set-stats.ts'
 import { stallMs } from '@ringset/protocol/tick-plan.ts'
-import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
 import { writeCommand } from '../state/commands.ts'
 import { instanceId, instancesMax } from '../state/users/transfers.ts'
 import { Evictions } from './evictions.ts'
@@ -196,7 +195,6 @@ export class Leases {
       return silentMs < overdueMs ? [] : { transferId, transferBootId, silentMs }
     })
     if (leases.length === 0 && !this.#hasReported) return
-    if (!hasLevel(env.table().table, featureLevels.overdueLeases)) return
     this.#hasReported = leases.length > 0
     for (const { replicaId } of env.table().set(setId)?.routers ?? []) {
       if (replicaId === replica.leader()) continue

@@ -10,7 +10,6 @@ import {
 } from '@ringset/routing-table/access/credentials.ts'
 import { type KeyStamp, keyIdOf, keyStampOf } from '@ringset/routing-table/access/leaked-keys.ts'
 import { type ApiKey, rolesScope } from '@ringset/routing-table/api-keys.ts'
-import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
 import type { RoutingTable, Tenant } from '@ringset/routing-table/table.ts'
 import { LRUCache } from 'lru-cache'
 import type { InputMeter } from '../foundation/budgets/budgets.ts'
@@ -67,10 +66,9 @@ export function operatorCaller(operator: ApiOperator): Caller {
   return { ...operator, owns: () => true, hasScope: () => true, charge: () => {} }
 }
 
-/** The stamp for a key that is used now. Undefined before cluster version 4.1. */
-export function newKeyStamp({ table, clock }: ServiceContext, id: string): KeyStamp | undefined {
-  const isSupported = hasLevel(table().table, featureLevels.leakedKeys)
-  return isSupported ? keyStampOf(id, clock.wallMs()) : undefined
+/** The stamp for a key that is used now. */
+export function newKeyStamp({ clock }: ServiceContext, id: string): KeyStamp {
+  return keyStampOf(id, clock.wallMs())
 }
 
 /** Classifies calls by the limits that apply to them. */

@@ -26,7 +26,6 @@ import type { InputMeter } from '../foundation/budgets/budgets.ts'
 import type { CallWork } from '../foundation/budgets/call-work.ts'
 import { consoleIsOff } from '../foundation/callers/callers.ts'
 import type { EntryCall } from '../foundation/routes/service.ts'
-import { hasTenantBans } from '../foundation/users/tenant-bans.ts'
 import { type AnswerFormat, encodeAnswer } from './answers/answer-pieces.ts'
 import {
   BotCallers,
@@ -397,7 +396,6 @@ export class Dispatcher {
   }
 
   async #refuseBanned(authors: readonly string[]): Promise<void> {
-    if (!hasTenantBans(this.#ports)) return
     for (const uid of new Set(authors.filter(isUid))) {
       if (await this.#userCallers.hasOperatorBan(uid)) {
         throw new RingsetError('BANNED_BY_OPERATOR', `the operator has banned ${uid}`)

@@ -68,7 +68,7 @@ afterAll(async () => {
 it('the holder excludes other maintenance, but neither a recovery nor its own children', async () => {
   await leased(async () => {
     for (const words of [
-      ['roll', '--without-arbiters', ...connect],
+      ['node', 'restart', '--without-arbiters', ...connect],
       ['upgrade', ...connect],
       ['set', 'add', 's2', '--config', configFile],
       ['set', 'replica', 'remove', '--yes', 's1', '3', '--accept-risk', ...connect],

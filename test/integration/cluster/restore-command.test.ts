@@ -22,7 +22,7 @@ import { builtProgram } from '../../support/test-cluster.ts'
 const folder = mkdtempSync(join(tmpdir(), 'ringset-restore-'))
 const data = join(folder, 'data')
 const cli = new CommandLine(folder, data)
-const fromRepository = ['--from', 'repository', '--recovery-key', 'key']
+const fromRepository = ['--repository', 'repository', '--recovery-key', 'key']
 let unsigned: string
 let advice: string
 let first: string

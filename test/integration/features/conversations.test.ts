@@ -71,7 +71,7 @@ describe('on two sets', () => {
     await run(`group remove team ${cid} --as ${ann}`)
     const [refused, history, shown] = await Promise.all([
       cli.run('send', '--as', cid, '--group', 'team', 'late'),
-      run(`history --as ${ann} --group team`),
+      run(`chat history --as ${ann} --group team`),
       run(`group show team --as ${bob}`)
     ])
     expect([refused.code, refused.stderr]).toEqual([1, expect.stringContaining('NOT_MEMBER')])

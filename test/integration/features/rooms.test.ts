@@ -53,7 +53,10 @@ describe('a room', () => {
   })
 
   it('is used from the command line', async () => {
-    expect(await ringset('set', 'hall', '--keep', '5')).toMatchObject({ keep: 5, readOnly: false })
+    expect(await ringset('set', 'hall', '--backlog', '5')).toMatchObject({
+      keep: 5,
+      readOnly: false
+    })
     await ringset('send', 'hall', 'hello', '--as', 'ann')
     const heard = await ringset('listen', 'hall', '--as', 'bob', '--count', '1')
     expect(heard).toMatchObject({ room: 'hall', from: 'ann', body: 'hello' })

@@ -55,6 +55,13 @@ export const entryRules: Readonly<Record<string, Rule>> = {
       report(['entry', 'oidc', 'scopes'], 'must contain openid')
     }
   },
+  'admission-is-explicit': ({ entry: { signIn, oidc } }, report) => {
+    if (signIn !== 'oidc' || oidc.admission.values.length > 0) return
+    report(
+      ['entry', 'oidc', 'admission', 'values'],
+      'is empty, so nobody could sign in: list who may, or write ["*"] for everyone'
+    )
+  },
   'second-factor-has-accounts': ({ entry: { signIn, accounts } }, report) => {
     if (signIn === 'accounts' || accounts.secondFactor === 'optional') return
     report(

@@ -79,7 +79,7 @@ export const oidc = z.strictObject({
         about:
           'A user must have one of these claim values to sign in. `"*"` admits all users of ' +
           'the provider.',
-        tradeOff: 'An empty list is a deprecated form of `"*"`.'
+        tradeOff: 'Required with `signIn: oidc`.'
       })
     })
     .prefault({}),

@@ -3,17 +3,16 @@
  * number of accounts, groups and bans, so only an operator's command may ask for them.
  */
 
-import { RingsetError } from '@ringset/base/errors.ts'
 import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
-import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
+import { mustBeCurrent } from '@ringset/routing-table/feature-level.ts'
 import { bansIn } from './history.ts'
 import { type HistoryWithRows, readRunning } from './sources.ts'
 
-/** Rejects with FEATURE_DISABLED before cluster version 4.1, whose nodes return fewer rows. */
+/** Rejects as `mustBeCurrent` does, because older nodes return fewer rows. */
 export async function readAccess(control: ClusterControl): Promise<HistoryWithRows> {
   const read = await readRunning(control)
-  if (hasLevel(read[0].table, featureLevels.leakedKeys)) return read
-  throw new RingsetError('FEATURE_DISABLED', 'this command requires cluster version 4.1')
+  mustBeCurrent(read[0].table)
+  return read
 }
 
 /**

@@ -52,7 +52,7 @@ const invitationsPerCall = 50
 /** A key's creation time comes from the operator's clock, and its stamps from the nodes'. */
 const clockErrorMs = 24 * 3_600_000
 
-/** Revokes leaked API keys. The methods reject with FEATURE_DISABLED before cluster version 4.1. */
+/** Revokes leaked API keys. */
 export class LeakOperator {
   readonly #control: ClusterControl
   readonly #arbiters: ArbiterCalls<ControlClient>

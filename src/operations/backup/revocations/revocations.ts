@@ -15,7 +15,6 @@ import { ArbiterCalls } from '@ringset/control/interface/arbiter-calls.ts'
 import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
 import { type AccessChange, permissionOf } from '@ringset/protocol/revocations/revocations.ts'
 import { hasSlot, isClosed, isClosedTo } from '@ringset/routing-table/access/access-rules.ts'
-import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
 import { familyOf, modeOf } from '@ringset/routing-table/lineage.ts'
 import { ownersOf } from '@ringset/routing-table/runs.ts'
 import { slotOfKey } from '@ringset/routing-table/slot-of.ts'
@@ -217,12 +216,6 @@ export class RevocationReplay {
     const present = await readClosedSlots(control, this.chosen.backupAtMs, onProgress)
     const { settings } = await new SettingsOperator(control).get()
     const plan = this.#planFor(present, [], new Map(settings.map(one => [one.name, one.value])))
-    if (plan.copies.length > 0 && !hasLevel(present.table, featureLevels.revocationLog)) {
-      throw new RingsetError(
-        'FEATURE_DISABLED',
-        'replaying revocations requires a finalized upgrade'
-      )
-    }
     await hooks.onPlan?.(plan)
     const isSkipped = (change: AccessChange): boolean =>
       isDeletion(change) && this.choices.deletions !== 'replay'

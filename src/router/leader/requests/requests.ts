@@ -272,7 +272,7 @@ export class Requests {
       isToDeactivated,
       statesLifetime: true,
       editWindowMs,
-      keysMax: keepsKey(this.#with.parts, payload) ? idempotencyKeys : undefined,
+      keysMax: keepsKey(payload) ? idempotencyKeys : undefined,
       archived
     }
     const header = withheld ? { ...(payload.header ?? plainHeader), withheld } : payload.header

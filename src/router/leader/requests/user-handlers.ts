@@ -3,7 +3,6 @@ import { RingsetError } from '@ringset/base/errors.ts'
 import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import type { Packet } from '@ringset/protocol/packets/packet.ts'
 import { checkUid } from '@ringset/protocol/session.ts'
-import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
 import { unbanRefusal } from '../../messaging/erasure/leader/retired-uids.ts'
 import { writeCommand } from '../../state/commands.ts'
 import { accountIdOf } from '../../state/users/account-id.ts'
@@ -132,10 +131,7 @@ function changeUser(
   { parts }: Ports,
   { slot, slotEpoch, payload }: Packet<'USER_CHANGE'>
 ): Command {
-  const isTooNew =
-    payload.change.startsWith('tenant-') &&
-    !hasLevel(parts.env.table().table, featureLevels.tenantControl)
-  const refusal = isTooNew ? 'FEATURE_DISABLED' : unbanRefusal(parts, payload)
+  const refusal = unbanRefusal(parts, payload)
   if (refusal) throw new RingsetError(refusal)
   const revokes = ['sign-out', 'ban', 'tenant-ban'].includes(payload.change)
   return writer =>

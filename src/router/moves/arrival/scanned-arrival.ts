@@ -1,5 +1,5 @@
 /*
- * Copies a slot without a write log: from a lost set, before cluster version 4.1, or if a small
+ * Copies a slot without a write log: from a lost set, or if a small
  * slot gets its first session just before the seal. Each pass scans all sessions for new messages.
  * The session states and all other rows are copied by the final pass.
  *

@@ -20,7 +20,6 @@
 import { assert } from '@ringset/base/errors.ts'
 import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import { batchShare } from '@ringset/protocol/work/batch-sizes.ts'
-import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
 import type { SetCall } from '../../leader/set-calls.ts'
 import { writeCommand } from '../../state/commands.ts'
 import { progressOf } from '../../state/moves/arrival-progress.ts'
@@ -97,8 +96,7 @@ export class SlotBatch {
     if (origin.lost) this.#phase = 'finishing'
     else this.#phase = isSealed ? 'sealing' : 'copying'
     const { env, rows } = ports.parts
-    const mayStream =
-      ports.limits.movedChanges > 0 && hasLevel(env.table().table, featureLevels.streamedMoves)
+    const mayStream = ports.limits.movedChanges > 0
     for (const { slot, isPlain, isSealed, sizeBytes } of slots) {
       // Only the write log can say which of the rows that have arrived were deleted since.
       const progress = origin.isResumed ? progressOf(rows, slot, origin.move) : undefined

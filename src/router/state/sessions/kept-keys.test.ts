@@ -1,9 +1,6 @@
 import { firstKeyId } from '@ringset/protocol/message-key.ts'
 import { blankChange } from '@ringset/protocol/packets/group-layouts.ts'
 import { parseSession } from '@ringset/protocol/session.ts'
-import { compileTable } from '@ringset/routing-table/compile-table.ts'
-import { oldestLevel } from '@ringset/routing-table/feature-level.ts'
-import { twoSetTable } from '@ringset/test/support/router-table.ts'
 import { UserWorld } from '@ringset/test/support/user-world.ts'
 import { expect, it } from 'vitest'
 import { defaultRouterLimits } from '../../limits.ts'
@@ -89,12 +86,9 @@ it('refuses only the new keys of a sender at the limit, until old ones expire', 
   expect(sendAll([3, 4])).toEqual([6, 'TOO_MANY_KEYS'])
 })
 
-it.each([
-  ['generated ids', twoSetTable(), undefined],
-  ['a cluster of version 3.0', compileTable({ ...twoSetTable().table!, level: oldestLevel }), true]
-])('stores no more rows for %s', (_, view, hasKey) => {
-  const { world, sendAll, rowsOf } = setUp({}, {}, view)
-  expect(sendAll([1, 2, 1], { hasKey })).toEqual([1, 2, 1])
+it('stores no more rows for generated ids', () => {
+  const { world, sendAll, rowsOf } = setUp()
+  expect(sendAll([1, 2, 1], { hasKey: undefined })).toEqual([1, 2, 1])
   world.pass(1_000)
   expect(rowsOf('s1')).toEqual([])
 })

@@ -1,15 +1,7 @@
 import { ServerApi } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
-import { oldestLevel } from '@ringset/routing-table/feature-level.ts'
 import { expect, it } from 'vitest'
 import type { Call } from '../method.ts'
 import { MethodTable } from './methods.ts'
-
-it('refuses a batch whose keys a cluster of version 3.0 could forget before a retry', async () => {
-  const messages = Array(101).fill({ from: 'shop', to: 'uma', text: 'x', key: 'k' })
-  const call = { table: () => ({ table: { level: oldestLevel } }) } as unknown as Call
-  const method = new MethodTable([]).get(ServerApi.method.sendMessages)
-  await expect(method.run({ messages }, call, undefined)).rejects.toThrow('at most 100')
-})
 
 const place = { uid: 'ann', group: 'team' }
 

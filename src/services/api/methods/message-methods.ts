@@ -7,7 +7,6 @@ import { firstKeyId } from '@ringset/protocol/message-key.ts'
 import { isContent } from '@ringset/protocol/packets/message-header.ts'
 import { searchLimits } from '@ringset/protocol/packets/user-data-kinds.ts'
 import { checkUid, namesOfSession } from '@ringset/protocol/session.ts'
-import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
 import { emojiRule } from '@ringset/sdk/client/conversations/amendments.ts'
 import type { ReadPage } from '@ringset/sdk/client/conversations/page-before.ts'
 import { type ReadResults, searchResults } from '@ringset/sdk/client/conversations/search.ts'
@@ -49,32 +48,6 @@ async function send(request: SendRequest, { actor, caller }: Call, callKey: stri
     return await actor.append({ ...message, deviceId: 'api', clientMsgId, hasKey })
   }
   return await actor.append(key === undefined ? message : { ...message, key })
-}
-
-/**
- * The maximum number of messages from one sender to one conversation in a batch with keys, before
- * cluster version 4.0. Routers then remember only that sender's last 255 keys. The remainder leaves
- * room for other calls made before a retry.
- */
-const keyedBatchItems = 100
-
-/** Throws BAD_REQUEST if a retry of the batch could store its messages again. */
-function checkRepeatable(messages: readonly SendRequest[]): void {
-  const counts = new Map<string, number>()
-  for (const message of messages) {
-    const session = sessionAt(message.from, message)
-    const sender = JSON.stringify([message.from, session])
-    const count = (counts.get(sender) ?? 0) + 1
-    counts.set(sender, count)
-    if (count > keyedBatchItems) {
-      throw new RingsetError(
-        'BAD_REQUEST',
-        'until the upgrade is finalized, a batch with idempotency keys can contain at most ' +
-          `${keyedBatchItems} messages from one sender to ${session}; split the batch and send ` +
-          'the parts one at a time'
-      )
-    }
-  }
 }
 
 const names = (request: Pick<SendRequest, 'from' | 'to' | 'group' | 'session'>) => {
@@ -141,10 +114,6 @@ export const messageMethods = {
     names: ({ messages }) => messages.flatMap(names),
     authors: ({ messages }) => messages.map(({ from }) => from),
     async run({ messages }, call) {
-      const hasKeys =
-        call.idempotency !== undefined || messages.some(one => one.clientId ?? one.key)
-      if (hasKeys && !hasLevel(call.table().table, featureLevels.keptKeys))
-        checkRepeatable(messages)
       const results = await Promise.all(
         messages.map((message, i) =>
           send(message, call, call.idempotency && `${call.idempotency.id}/${i}`).then(

@@ -11,7 +11,7 @@ import { noKey } from '@ringset/routing-table/access/leaked-keys.ts'
 import { Deactivations } from '../../foundation/users/deactivations.ts'
 import { Guests } from '../../foundation/users/guests.ts'
 import { isRetired, refuseRetired } from '../../foundation/users/retired-uids.ts'
-import { byTenant, hasTenantBans } from '../../foundation/users/tenant-bans.ts'
+import { byTenant } from '../../foundation/users/tenant-bans.ts'
 import { KeyCaller, newKeyStamp } from '../callers.ts'
 import { keepAnAdministrator } from '../lock-out.ts'
 import { type Call, inRange, type Methods, ownsItem, requireIsolation } from '../method.ts'
@@ -39,7 +39,7 @@ async function protectOperator(call: Call, uid: string): Promise<void> {
  * user name for a new account. An erasure imposes such a ban itself, and can still be repeated.
  */
 async function protectOperatorBan(call: Call, uid: string): Promise<void> {
-  if (!call.caller.key?.tenant || !hasTenantBans(call)) return
+  if (!call.caller.key?.tenant) return
   const { users } = await call.asBackend().request(uid, 'LOOKUP', { uids: [uid] })
   if (hasOperatorBan(users[0]!) && !(await isRetired(call, uid))) {
     throw new RingsetError('BANNED_BY_OPERATOR', `only the operator can erase ${uid}`)
@@ -78,7 +78,7 @@ function changing(change: UserChange, verb: string, effect: string): Methods['ba
         await deactivations.keepBanned(uid)
       }
       if (change === 'sign-out' && isBotUid(uid)) await (await call.userKeys())?.revoke(uid)
-      const permitted = call.caller.key?.tenant ? byTenant(call, change) : change
+      const permitted = call.caller.key?.tenant ? byTenant(change) : change
       const answer = await call.asBackend().changeUser(uid, permitted)
       if (change === 'ban') await revokeBotKey(call, uid)
       return answer

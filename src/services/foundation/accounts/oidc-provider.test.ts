@@ -19,7 +19,8 @@ it('signs in with client_secret_basic and without UserInfo, but admits no one by
     const url = await provider.start(key, 'secret', `${page}/v1/oidc/callback`)
     return provider.finish([key], 'secret', await server.signIn(url, 'ann'))
   }
-  expect((await signIn([])).provider.subject).toBe('ann')
+  expect((await signIn(['*'])).provider.subject).toBe('ann')
+  await expect(signIn([])).rejects.toMatchObject({ code: 'NOT_ADMITTED' })
   await expect(signIn(['staff'])).rejects.toMatchObject({ code: 'NOT_ADMITTED' })
 })
 
@@ -29,5 +30,7 @@ it.each([
   [{ given_name: 'Ann', name: 'A. Lee' }, 'A. Lee'],
   [{ given_name: 1 }, undefined]
 ])('the name for %o is %s', (claims, name) => {
-  expect(providerUser(entry.parse({}).oidc, claims).claims?.name).toBe(name)
+  expect(
+    providerUser(entry.parse({ oidc: { admission: { values: ['*'] } } }).oidc, claims).claims?.name
+  ).toBe(name)
 })

@@ -1,9 +1,6 @@
 import { parseConfig } from '@ringset/control/config/config.ts'
 import { nodeFeatures } from '@ringset/features/node-features.ts'
-import { compileTable } from '@ringset/routing-table/compile-table.ts'
-import { featureLevels, highestLevel } from '@ringset/routing-table/feature-level.ts'
-import { sampleTable } from '@ringset/test/support/sample-table.ts'
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it } from 'vitest'
 import { enabledFeatures } from './enabled-features.ts'
 
 const set = 's1'
@@ -15,9 +12,9 @@ const roles = [
 ]
 const nodes = [{ id: 'n1', peerPort: 7000, controlPort: 7001, roles }]
 
-function featuresOf(settings: object, level = highestLevel) {
+function featuresOf(settings: object) {
   const config = parseConfig({ cluster: { name: 'a' }, sets: [{ id: set }], nodes, ...settings })
-  return enabledFeatures(config, compileTable({ ...sampleTable(1), level }), nodeFeatures)
+  return enabledFeatures(config, nodeFeatures)
 }
 
 it.each([
@@ -30,11 +27,4 @@ it.each([
 ])('a setting switches off only %s', (name, settings) => {
   const remaining = featuresOf(settings)
   expect(featuresOf({}).filter(one => !remaining.includes(one))).toEqual([name])
-})
-
-it('a feature of a new version is off until the upgrade is finalized', () => {
-  Object.assign(featureLevels, { calls: highestLevel })
-  onTestFinished(() => void Reflect.deleteProperty(featureLevels, 'calls'))
-  expect(featuresOf({}, highestLevel - 1)).not.toContain('calls')
-  expect(featuresOf({})).toContain('calls')
 })

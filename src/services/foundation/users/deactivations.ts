@@ -10,7 +10,7 @@ import { taskRetryMs } from '../records/records.ts'
 import { ignoreUnavailable, readAvailable, type Sets } from '../records/sets.ts'
 import { conversationsOf } from './known-users.ts'
 import { isRetired } from './retired-uids.ts'
-import { byTenant, hasTenantBans } from './tenant-bans.ts'
+import { byTenant } from './tenant-bans.ts'
 
 const informedOwner = '#deactivations'
 /** The number of members whose state is read concurrently. */
@@ -74,7 +74,7 @@ export class Deactivations {
       const before = stored?.value ?? {
         sinceMs: this.#context.records.wallMs(),
         staysBanned,
-        hasTenantBan: hasTenantBans(this.#context) || undefined
+        hasTenantBan: true
       }
       const isWritten = changed || (stored.value.isExpiry && !isExpiry)
       const version = stored?.version ?? 0
@@ -104,10 +104,7 @@ export class Deactivations {
       }
       if (!stored.value.staysBanned && !(await isRetired(this.#context, uid))) {
         const isLimited = cause === 'tenant' || (cause === 'expiry' && stored.value.hasTenantBan)
-        const unban = asBackend().changeUser(
-          uid,
-          isLimited ? byTenant(this.#context, 'unban') : 'unban'
-        )
+        const unban = asBackend().changeUser(uid, isLimited ? byTenant('unban') : 'unban')
         await (cause === 'expiry' ? unban.catch(ignoring('BANNED_BY_OPERATOR')) : unban)
       }
       const outcome = await this.#change(uid, [this.#states.deleting(uid, stored.version)])
@@ -138,7 +135,7 @@ export class Deactivations {
       const sets = this.#context.records.requireSets()
       const isDeactivated = await this.has(uid)
       if (isDeactivated && !(await this.#context.asBackend().isBanned(uid)))
-        await asBackend().changeUser(uid, byTenant(this.#context, 'ban'))
+        await asBackend().changeUser(uid, byTenant('ban'))
       await directory.label(uid, 'isDeactivated', isDeactivated)
       const { hasGaps } = await readAvailable(sets.ids(), setId =>
         notices.put(sets.ownerIn(setId), uid, { isDeactivated }, { dueAtMs: records.wallMs() })

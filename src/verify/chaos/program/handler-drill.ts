@@ -166,8 +166,7 @@ export class HandlerDrill {
     await Promise.all(this.#instances.map(({ process }) => process.end(endMs, signal)))
     rmSync(this.#folder, { recursive: true, force: true })
     if (!arena.lasting || command !== undefined || this.#handler === undefined) return
-    // Unregister the handler, or the cluster would report it as missing. An older cluster has no
-    // record of it.
+    // Unregister the handler, or the cluster would report it as missing.
     const entry = { tenant: '', name: this.#handler.name, version: '' }
     await new CanaryOperator(arena.cluster.control).setStable([entry]).catch(() => {})
   }

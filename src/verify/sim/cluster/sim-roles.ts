@@ -188,7 +188,7 @@ function addRouter(process: NodeProcess, plan: PlanOf<'router'>, identity: Ident
     },
     limits: {
       ...(tiny && tinyLimits),
-      // During an upgrade from 4.0, slots move without a write log.
+      // Some runs move slots without a write log, as a recovery does.
       ...(process.world.swarm.mixed && { movedChanges: 0 }),
       ...(largeGroups && { largeGroupAbove: 2 }),
       ...((amendments || retention) && amendmentLimits),

@@ -7,7 +7,6 @@ import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import type { Message } from '@ringset/protocol/packets/layouts.ts'
 import { isAmendment, messageKinds } from '@ringset/protocol/packets/message-header.ts'
 import { isGroup } from '@ringset/protocol/session.ts'
-import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
 import type { RouterParts } from '#leader/admission.ts'
 import type { SessionRoute } from '#leader/session-routes.ts'
 import { rulesOf } from '#state/participants/session-rules.ts'
@@ -45,10 +44,9 @@ export function hasDeactivated({ machine, rows }: RouterParts, uids: readonly st
   return uids.some(uid => machine.records.deactivated.includes(rows, uid))
 }
 
-/** Whether a message's id belongs in `KeptKeys`. Always false before cluster version 4.0. */
-export function keepsKey({ env }: RouterParts, { hasKey, clientMsgId }: Sent): boolean {
-  if (hasKey !== true || clientMsgId < firstKeyId) return false
-  return hasLevel(env.table().table, featureLevels.keptKeys)
+/** Whether a message's id belongs in `KeptKeys`. */
+export function keepsKey({ hasKey, clientMsgId }: Sent): boolean {
+  return hasKey === true && clientMsgId >= firstKeyId
 }
 
 /** Dry-runs the `append` command for a user's message, skipping the ordering check. */
@@ -64,7 +62,7 @@ export function checkAppend(
   const row = machine.sessions.get(rows, route.slot, session)
   const earlier =
     machine.dedup.find(machine.dedup.get(rows, row, senderOf(sent)), clientMsgId) ??
-    (keepsKey(parts, sent) ? machine.keptKeys.find(rows, row, uid, clientMsgId) : undefined)
+    (keepsKey(sent) ? machine.keptKeys.find(rows, row, uid, clientMsgId) : undefined)
   if (earlier === 'expired') return 'DUPLICATE_EXPIRED'
   if (earlier !== undefined) return retry(earlier, readMessage(rows, row, earlier), sent)
 

@@ -1,12 +1,11 @@
 import { RingsetError } from '@ringset/base/errors.ts'
-import { levelOfSetting } from '@ringset/protocol/group-settings.ts'
+import { isKnownSetting } from '@ringset/protocol/group-settings.ts'
 import type { GroupChange, SettingsPatch } from '@ringset/protocol/packets/group-layouts.ts'
 import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
 import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import type { Packet } from '@ringset/protocol/packets/packet.ts'
 import { checkUid, isGroup, parseSession } from '@ringset/protocol/session.ts'
 import { isClosedTo } from '@ringset/routing-table/access/access-rules.ts'
-import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
 import type { RouterParts } from '#leader/admission.ts'
 import type { Proposals } from '#leader/proposals.ts'
 import type { SessionRoutes } from '#leader/session-routes.ts'
@@ -154,8 +153,7 @@ export class GroupRequests {
     const routing = { slot, slotEpoch, targetSets, ...this.#placement(slots) }
     const sizes = { membersMax: groupLimits.members, largeAbove: this.#limits.largeGroupAbove }
     const fields = { ...routing, ...payload, ...sizes, keysMax: this.#limits.idempotencyKeys }
-    const keepsKeys = hasLevel(env.table().table, featureLevels.keptKeys)
-    writeCommand(writer, keepsKeys ? 'keyedGroupChange' : 'largeGroupChange', fields)
+    writeCommand(writer, 'keyedGroupChange', fields)
     this.#proposals.own(result => {
       this.#end(session, unapplied)
       const changed = !isCommandError(result) && (result as { changed: boolean }).changed
@@ -249,10 +247,10 @@ export function checkChange({ uid, change }: PayloadOf<'GROUP_CHANGE'>): void {
   }
 }
 
-/** Throws FEATURE_DISABLED for a setting that some nodes do not support yet. */
-export function checkSettingLevels({ env }: RouterParts, settings: SettingsPatch): void {
+/** Throws FEATURE_DISABLED for a setting that only a later version knows. */
+export function checkSettings(settings: SettingsPatch): void {
   for (const [name, value] of Object.entries(settings)) {
-    if (value !== undefined && !hasLevel(env.table().table, levelOfSetting(name, value))) {
+    if (value !== undefined && !isKnownSetting(name, value)) {
       throw new RingsetError('FEATURE_DISABLED')
     }
   }

@@ -6,7 +6,6 @@ import { recordFields } from '@ringset/protocol/records/declaration.ts'
 import { groupNameOwner, teamRecords } from '@ringset/protocol/records/team-records.ts'
 import { isBotUid, parseSession } from '@ringset/protocol/session.ts'
 import type { UserAccess } from '@ringset/routing-table/access/credentials.ts'
-import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
 import type { RouterParts } from '#leader/admission.ts'
 import type { Wait } from '#leader/requests/handler.ts'
 import type { CallKind, CallResult } from '#leader/set-calls.ts'
@@ -42,11 +41,7 @@ export function* prepareChange(
   }
   if (change.action === 'add') return (yield* approvalRefusal(parts, at, payload)) ?? change
   const isTransfer = change.action === 'role' && change.role === 'owner'
-  if (isTransfer && uid === '' && change.uids[0] === noOwner) {
-    return hasLevel(parts.env.table().table, featureLevels.revocationLog)
-      ? change
-      : 'FEATURE_DISABLED'
-  }
+  if (isTransfer && uid === '' && change.uids[0] === noOwner) return change
   // A bot must not become the owner: it cannot manage a group, and cannot transfer it back.
   if (isTransfer && change.uids.some(isBotUid)) return 'FORBIDDEN'
   // A guest must not become the owner either. Only the owner gets this refusal, because it reveals

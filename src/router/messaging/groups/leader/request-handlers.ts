@@ -12,7 +12,7 @@ import { GroupReads } from './group-reads.ts'
 import {
   checkChange,
   checkDeactivated,
-  checkSettingLevels,
+  checkSettings,
   type GroupRequests
 } from './group-requests.ts'
 
@@ -86,7 +86,7 @@ function changeGroup(
   settle: (result: unknown) => void
 ): void {
   const { payload } = request
-  checkSettingLevels(parts, payload.change.settings)
+  checkSettings(payload.change.settings)
   const refusal = admission.isBanned(from, payload.uid) ? 'BANNED' : admission.room()
   const isUser = !isBackEnd(from)
   checkDeactivated(parts, payload.change, isUser)

@@ -16,7 +16,6 @@ import { scheduleRecords } from '@ringset/protocol/records/schedule-records.ts'
 import { teamRecords } from '@ringset/protocol/records/team-records.ts'
 import { workOfValue } from '@ringset/protocol/work/work.ts'
 import type { RowPage } from '@ringset/raft'
-import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
 import { isDrainedService } from '@ringset/routing-table/zones.ts'
 import type { Fence } from '#leader/fence/fence.ts'
 import type { SharedPorts } from '#leader/shared-ports.ts'
@@ -128,8 +127,7 @@ export class RecordRequests {
       from,
       request,
       writer => {
-        if (payload.isHousekeeping && hasLevel(parts.env.table().table, featureLevels.housekeeping))
-          writeCommand(writer, 'maintainRecords', { ...write, quotas })
+        if (payload.isHousekeeping) writeCommand(writer, 'maintainRecords', { ...write, quotas })
         else if (quotas.some(Boolean))
           writeCommand(writer, 'writeCountedRecords', { ...write, quotas })
         else writeCommand(writer, 'writeRecords', write)

@@ -30,14 +30,12 @@ export class RevocationStart {
     const { parts, proposals } = this.#ports
     const { env, machine, rows, replica } = parts
     if (!this.#isDue || this.#isProposed) return restMs
-    if (!hasLevel(env.table().table, featureLevels.revocationLog)) return restMs
+    if (env.table().table === undefined) return restMs
     const logged = machine.revocations.secrets(rows)
     const added = secretFields.filter(
       field => !logged.some(one => one.collection === field.collection && one.path === field.path)
     )
-    const needsBound =
-      hasLevel(env.table().table, featureLevels.boundedRevocationLog) &&
-      !machine.revocations.isBounded(rows)
+    const needsBound = !machine.revocations.isBounded(rows)
     const needsEdits =
       hasLevel(env.table().table, featureLevels.loggedEdits) && !machine.revocations.logsEdits(rows)
     this.#isDue = added.length > 0 || needsBound || needsEdits
