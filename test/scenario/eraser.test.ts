@@ -148,3 +148,28 @@ test('the erasures of a tenant do not keep those of others waiting', () => {
   world.pass(10_000)
   expect([isRunning('acme-0'), isRunning(ann)]).toEqual([true, false])
 })
+
+test('a leader looks for rooms once, and notices each room that keeps a message later', () => {
+  const world = new GroupWorld()
+  let reads = 0
+  for (const { replica } of world.nodes.values()) {
+    const readRows = replica.readRows.bind(replica)
+    replica.readRows = (range, done) => {
+      if (range.after.includes('/room-range/') || range.maxBytes > 1_024) reads++
+      readRows(range, done)
+    }
+  }
+  erase(world, ann)
+  reads = 0
+  erase(world, cid)
+  // Each set reads only the slot that it is asked about.
+  expect(reads).toBe(2)
+
+  for (const room of [cid, dan]) {
+    world.get(room, 'ROOM_CHANGE', { room, nonce: 1, keep: 5, ban: [], unban: [] })
+    world.get(room, 'ROOM_PUBLISH', { room, uid: bob, nonce: 1, type: 0, body: Buffer.from('hi') })
+    expect(world.get(room, 'ROOM_READ', { room }).messages).toHaveLength(1)
+  }
+  erase(world, bob)
+  for (const room of [cid, dan]) expect(world.get(room, 'ROOM_READ', { room }).messages).toEqual([])
+})

@@ -17,15 +17,14 @@ import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import type { Packet } from '@ringset/protocol/packets/packet.ts'
 import { checkUid, isGroup } from '@ringset/protocol/session.ts'
 import type { SharedPorts } from '#leader/shared-ports.ts'
-import { scanAhead } from '#moves/batches/slot-scan.ts'
 import { isCommandError } from '#state/commands/command.ts'
 import { writeCommand } from '#state/commands.ts'
-import { slotRowKey, slotRowName } from '#state/rows/row-keys.ts'
+import { slotRowName } from '#state/rows/row-keys.ts'
 import type { GroupRequests } from '../../groups/leader/group-requests.ts'
 import { memberRefusal } from '../../groups/state/group-rules.ts'
 import type { SenderPage } from '../../retention/leader/archive.ts'
-import { keepingRoomRows } from '../../rooms/state/rooms.ts'
 import type { Eraser } from './eraser.ts'
+import { RoomSlots, roomsRange } from './room-slots.ts'
 
 type Request = Packet<'ERASE'> | Packet<'USER_ROOMS'>
 type Scanned = PayloadOf<'USER_ROOMS_OK'>['scanned']
@@ -50,13 +49,16 @@ function modeOf({ session, inArchive }: PayloadOf<'ERASE'>): EraseMode {
 /** Answers ERASE and USER_ROOMS, on the leader. */
 export class ErasureRequests {
   readonly #ports: Ports
+  readonly #roomSlots: RoomSlots
 
   constructor(ports: Ports) {
     this.#ports = ports
+    this.#roomSlots = new RoomSlots(ports.parts)
   }
 
-  /** Does nothing, because no state outlives a request. */
-  onLeadership(): void {}
+  onLeadership(): void {
+    this.#roomSlots.onLeadership()
+  }
 
   /** Throws RingsetError for malformed input. */
   onErase(from: EndpointId, request: Packet<'ERASE'>): void {
@@ -79,7 +81,7 @@ export class ErasureRequests {
       const read = (scanned?: Scanned): void => this.#readRooms(from, request, scanned)
       if (!confirmed) proposer.refuse(from, request, 'NO_LEADER')
       else if (!request.payload.scansAhead) read()
-      else scanAhead(parts, request.payload.slot, [keepingRoomRows], read)
+      else this.#roomSlots.ahead(request.payload.slot, read)
     })
     if (refusal !== undefined)
       proposer.refuse(from, request, admission.leadership() ?? 'OVERLOADED')
@@ -189,10 +191,7 @@ export class ErasureRequests {
 
   #readRooms(from: EndpointId, request: Packet<'USER_ROOMS'>, scanned: Scanned): void {
     const { slot, after } = request.payload
-    const prefix = slotRowKey(slot, keepingRoomRows, '')
-    // `0` is the character after `/`, so the range covers all keys with the prefix.
-    const range = { after: prefix + after, before: `${prefix.slice(0, -1)}0`, maxBytes: 1_024 }
-    this.#ports.parts.readRows(range, ({ rows, more }) => {
+    this.#ports.parts.readRows(roomsRange(slot, after, 1_024), ({ rows, more }) => {
       const rooms = rows.map(([key]) => slotRowName(key).id)
       if (this.#admit(from, request, slot))
         this.#answerRooms(from, request, rooms, { more, scanned })

@@ -82,6 +82,7 @@ export class Rooms {
   readonly #ranges: SlotTable<RangeRow>
   readonly #messages: SlotTable<MessageRow>
 
+  readonly #starts = new Map<number, number>()
   readonly #divisions: Divisions
   readonly #tenantBytes: TenantBytes
 
@@ -194,11 +195,17 @@ export class Rooms {
     const { keep } = this.settings(rows, slot, room)
     if (keep === 0) return
     const range = this.#trim(rows, slot, room, keep - 1)
+    if (range.end === 0) this.#starts.set(slot, this.startsIn(slot) + 1)
     const row = this.#messageRow(rows, slot, room, range.end++)
     // The body is copied, because it is a view that would keep the whole log entry in memory.
     row.message = { ...message, body: Buffer.from(message.body) }
     this.#messages.touch(row)
     this.#count(rows, slot, message, 1)
+  }
+
+  /** How often a room of the slot has kept its first message, since this process started. */
+  startsIn(slot: number): number {
+    return this.#starts.get(slot) ?? 0
   }
 
   /** The kept messages with an id above `after`, oldest first. */
