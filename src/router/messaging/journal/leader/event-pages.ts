@@ -143,22 +143,23 @@ export function mergedEvents(
   limit: number
 ): { events: JournalEvent[]; more: boolean } {
   const { machine, rows } = state
-  const found: (PlacedItem & { readonly slot: number })[] = []
-  /** Up to this time, all events have been found. */
-  let horizonMs = Number.POSITIVE_INFINITY
+  /** Each slot's next events, with the slot whose first one is oldest at the end. */
+  const heads: { readonly slot: number; items: PlacedItem[] }[] = []
+  const timeOf = ({ items }: (typeof heads)[number]): number => items[0]!.item.atMs
   for (const { slot, position } of after) {
     const from = position || machine.journal.positionBefore(rows, slot, fromMs)
     const items = nextItems(state, slot, from)
-    const last = items.at(-1)
-    if (last === undefined) continue
-    for (const placed of items) found.push({ slot, ...placed })
-    const isLast = last.position === machine.journal.head(rows, slot).latest
-    if (!isLast) horizonMs = Math.min(horizonMs, last.item.atMs)
+    if (items.length > 0) heads.push({ slot, items: [...items] })
   }
+  heads.sort((a, b) => timeOf(a) - timeOf(b)).reverse()
   const page = new EventPage(state, limit)
-  for (const placed of found.sort((a, b) => a.item.atMs - b.item.atMs)) {
-    if (page.isFull || placed.item.atMs > horizonMs) break
-    page.add(placed.slot, placed)
+  while (heads.length > 0 && !page.isFull) {
+    const head = heads.pop()!
+    const placed = head.items.shift()!
+    page.add(head.slot, placed)
+    if (head.items.length === 0) head.items = [...nextItems(state, head.slot, placed.position)]
+    if (head.items.length === 0) continue
+    heads.splice(heads.findLastIndex(other => timeOf(other) >= timeOf(head)) + 1, 0, head)
   }
-  return { events: page.events, more: page.events.length < found.length || horizonMs < Infinity }
+  return { events: page.events, more: heads.length > 0 }
 }

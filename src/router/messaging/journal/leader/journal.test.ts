@@ -53,6 +53,36 @@ const upTo = (last: number, first = 1) =>
   Array.from({ length: last - first + 1 }, (_, i) => first + i)
 
 describe('the journal', () => {
+  it('fills each page of the feed from all slots, in the order of time', () => {
+    const { world } = worldWith([feed], 1e6)
+    const slotOf = (peer: string) => view.slotOf(parseSession(p2pSession('ann', peer)).routingKey)
+    const peers = upTo(40)
+      .map(i => `u${i}`)
+      .filter(peer => view.owner(slotOf(peer))!.setId === setId)
+    const { endpoint } = world.leader(setId)
+    const sent = upTo(250).map(i => {
+      const peer = peers[i % 5 === 0 ? i % peers.length : 0]!
+      world.append(endpoint, 'ann', peer, i)
+      world.pass(1)
+      return p2pSession('ann', peer)
+    })
+    const positions = new Map(peers.map(peer => [slotOf(peer), 0]))
+    const pages = upTo(3).map(() => {
+      const after = [...positions].map(([slot, position]) => ({ slot, position }))
+      const page = world.ask(endpoint, 'EVENTS_READ', { after, fromMs: 0, limit: 100 })
+        .payload as PayloadOf<'EVENTS_READ_OK'>
+      for (const { slot, position } of page.events) positions.set(slot, position)
+      return page
+    })
+    expect(pages.map(({ events, more }) => [events.length, more])).toEqual([
+      [100, true],
+      [100, true],
+      [50, false]
+    ])
+    const facts = pages.flatMap(({ events }) => events.map(({ item }) => item.fact))
+    expect(facts).toMatchObject(sent.map(session => ({ session })))
+  })
+
   it('takes the lease from an exporter in a drained zone, unless that is the only one', () => {
     const { world } = worldWith([feed])
     const asks = (node: string): unknown => {

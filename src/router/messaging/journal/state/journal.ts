@@ -155,6 +155,7 @@ export class Journal {
   /** The position of the last event before a time, even if that event is deleted. */
   positionBefore(rows: RowReader, slot: number, timeMs: number): number {
     const { deleted, latest, newestMs } = this.head(rows, slot)
+    if (timeMs === 0) return deleted
     if (newestMs < timeMs) return latest
     let low = deleted
     let high = latest
