@@ -34,6 +34,8 @@ interface Term {
   /** Reads and commands in progress. */
   open: number
   pausedUntilMs: number
+  /** When the schedule was last read. */
+  readAtMs: number
 }
 
 const pageBytes = 32 * 1024
@@ -41,6 +43,8 @@ const pageBytes = 32 * 1024
 const roundSessions = 128
 /** The interval between schedule reads. Each read flushes all dirty rows, so it is expensive. */
 const readEveryMs = 200
+/** How long sessions continue without another read, which may delay other sessions by as much. */
+const continueMs = 1_000
 const noPlan: ExpiryPlan = {
   first: 0,
   outcome: 'deleted',
@@ -49,7 +53,7 @@ const noPlan: ExpiryPlan = {
   sizeBytes: 0
 }
 
-const newTerm = (): Term => ({ nextMs: 0, queue: [], open: 0, pausedUntilMs: 0 })
+const newTerm = (): Term => ({ nextMs: 0, queue: [], open: 0, pausedUntilMs: 0, readAtMs: 0 })
 
 /**
  * Deletes expired messages of the sessions whose home is here. It works through the expiry
@@ -117,6 +121,7 @@ export class Expiry {
       term.queue = found.filter(({ dueMs }) => dueMs <= wallMs).reverse()
       const next = found[term.queue.length] ?? (more ? found.at(-1) : undefined)
       term.nextMs = Math.min(term.nextMs, next?.dueMs ?? term.nextMs)
+      term.readAtMs = env.nowMs()
       if (!more) term.pausedUntilMs = env.nowMs() + readEveryMs
     })
   }
@@ -248,9 +253,21 @@ export class Expiry {
     this.#ports.proposals.own(result => {
       term.open--
       if (isCommandError(result)) this.#retry(term, step)
-      else if (first > 0) env.metrics.count('router_expired_messages_total', plan.messages)
+      else if (first > 0) {
+        env.metrics.count('router_expired_messages_total', plan.messages)
+        this.#continueIfDue(term, step)
+      }
     })
     env.flushIn(0)
+  }
+
+  /** Queues a session that has more to delete behind the others, instead of awaiting a read. */
+  #continueIfDue(term: Term, step: Omit<Step, 'plan'>): void {
+    const { env, machine, rows } = this.#ports.parts
+    // Sessions that become due meanwhile are found only once the queue is empty.
+    if (env.nowMs() >= term.readAtMs + continueMs) return
+    const { dueMs } = machine.retention.ofSession(rows, step)
+    if (dueMs > 0 && dueMs <= env.wallMs()) term.queue.unshift({ dueMs, session: step.session })
   }
 
   /** Scans the session's deduplication rows, one page at a time. */

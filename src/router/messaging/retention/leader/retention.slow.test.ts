@@ -235,3 +235,21 @@ it.each([[[]], [['past']]])('deletes stubs only if no content precedes them: %j'
   expect(world.state(bob, session).unread).toBe(past.length)
   expect(world.rowsWith('s2', '/timeline/').length > 300).toBe(past.length > 0)
 })
+
+it('deletes a long history step after step, without a read of the schedule for each', () => {
+  const { world, retention } = worldWith({})
+  const { ann, session } = world.pair('s1')
+  for (let i = 0; i < 6_000; i++) world.send(ann, session, 'old')
+  const { replica } = world.leader('s1')
+  const readRows = replica.readRows.bind(replica)
+  let reads = 0
+  replica.readRows = (range, done) => {
+    if (range.after.includes('expiry/')) reads++
+    readRows(range, done)
+  }
+  retention.maxCount = 1
+  world.pass(5_000)
+  expect(texts(world, ann, session)).toHaveLength(1)
+  expect(reads).toBeGreaterThan(0)
+  expect(reads).toBeLessThan(5)
+})
