@@ -16,7 +16,6 @@ import type { NodePlace } from '@ringset/control/interface/cluster-control.ts'
 import { prepareSecrets } from '@ringset/control/pki/prepare-secrets.ts'
 import { atExit } from './at-exit.ts'
 import { readRecord, removeRecord } from './cluster-record.ts'
-import { earlierConfig } from './earlier-config.ts'
 import { withLaunchLock } from './launch-lock.ts'
 import { isRunning, refuseOtherOwner, signalNode } from './node-process.ts'
 import { placesOf, RunningCluster, type SpawnOptions, type WaitOptions } from './running-cluster.ts'
@@ -155,7 +154,7 @@ function refuseIfRunning(folder: DataFolder): void {
  */
 function refuseToForget(folder: DataFolder, text: string): void {
   if (!existsSync(folder.configFile)) return
-  const before = earlierConfig(readYaml(folder.configFile))
+  const before = checkConfigText(readYaml(folder.configFile)).config
   const after = checkConfigText(text).config
   if (before === undefined || before.cluster.name !== after?.cluster.name) {
     if (!existsSync(folder.nodesFolder)) return

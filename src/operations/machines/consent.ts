@@ -21,7 +21,7 @@ import { readDeployment } from '../deploy/deploy.ts'
 import { parseSetup, pathsOf } from '../deploy/deploy-folder.ts'
 import { withPublicAddresses } from '../deploy/edits.ts'
 import { parseSources, type Sources } from '../deploy/revisions.ts'
-import { earlierConfig } from '../launch/earlier-config.ts'
+import { earlierConfig } from './earlier-config.ts'
 import { type Site, withNodes } from './site.ts'
 import type { Survey } from './survey.ts'
 

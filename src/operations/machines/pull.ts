@@ -15,7 +15,7 @@ import {
   recordDifferences,
   type Sources
 } from '../deploy/revisions.ts'
-import { earlierConfig } from '../launch/earlier-config.ts'
+import { earlierConfig } from './earlier-config.ts'
 import type { Access } from './site.ts'
 import { type Survey, survey } from './survey.ts'
 

@@ -239,7 +239,7 @@ describe('OpenID Connect', () => {
     const { url, secret } = await new Onboarding(bases[0]!).startOidc()
     const { pathname, search } = await provider.signIn(url, subject)
     const { headers } = await fetch(bases[0] + pathname + search, { redirect: 'manual' })
-    const response = decodeURIComponent(headers.get('location')!.replace('../..#oidc=', ''))
+    const response = decodeURIComponent(headers.get('location')!.replace('../../#oidc=', ''))
     const finish = (given = secret, text = response) =>
       new Onboarding(bases[1]!).finishOidc(given, text)
     return { secret, response, finish }
