@@ -29,7 +29,7 @@ import { differences, type Sources } from '#deploy/revisions.ts'
 import { storeKeyName } from '#deploy/seaweedfs.ts'
 import { installSigningKeys, retirementLines, type SigningKey } from '#deploy/signing-keys.ts'
 import { addStore } from '#deploy/store-choice.ts'
-import { earlierConfig, modernized } from '../machines/earlier-config.ts'
+import { earlierConfig, modernized } from '#machines/earlier-config.ts'
 import type { StoredBundle } from './backup-source.ts'
 
 /** The operator's options for a restore. */
