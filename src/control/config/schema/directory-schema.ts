@@ -1,14 +1,14 @@
 import { z } from 'zod'
-import { line, listOf, word, yesOrNo } from './fields.ts'
+import { line, listOf, word, yesNoOrAuto } from './fields.ts'
 
 export const directory = z.strictObject({
   teamName: line(64, {
     about: 'The name of the team, which the chat page shows to users who are signed in.',
     tradeOff: 'All tenants see the same name.'
   }),
-  search: yesOrNo(true, {
+  search: yesNoOrAuto({
     about:
-      'Whether users can find each other by name or handle prefix, and browse the open groups.',
+      'Whether users can find each other by name or handle prefix, and browse the open groups. `auto` allows it, except with `entry.signIn: none`, where the users are the customers of an application.',
     tradeOff: 'Any user can list everyone in their tenant. Lookup by exact handle always works.'
   }),
   presence: word(['auto', 'contacts', 'team'], 'auto', {
@@ -29,16 +29,23 @@ export const directory = z.strictObject({
   })
 })
 
+interface DirectoryConfig {
+  readonly directory: z.output<typeof directory>
+  readonly entry: { readonly signIn: string }
+}
+
+/** Whether users may list and search people and open groups: see `directory.search`. */
+export function allowsDirectorySearch({ directory, entry }: DirectoryConfig): boolean {
+  return directory.search === 'auto' ? entry.signIn !== 'none' : directory.search
+}
+
 /** The sign-in methods under which a user may hold a token without having a profile. */
 const openMethods = ['none', 'demo', 'jwt', 'webhook']
 
 /**
  * Whether unknown users are refused, according to `directory.unknownUsers` and the sign-in method.
  */
-export function refusesUnknownUsers(config: {
-  readonly directory: z.output<typeof directory>
-  readonly entry: { readonly signIn: string }
-}): boolean {
+export function refusesUnknownUsers(config: DirectoryConfig): boolean {
   const { unknownUsers } = config.directory
   if (unknownUsers === 'auto') return !openMethods.includes(config.entry.signIn)
   return unknownUsers === 'refuse'

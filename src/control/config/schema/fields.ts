@@ -68,6 +68,9 @@ export const count = (note: NumberNote) =>
 export const yesOrNo = (initial: boolean, note: FieldNote) =>
   z.boolean().default(initial).meta(meta('yes or no', note))
 
+export const yesNoOrAuto = (note: FieldNote) =>
+  z.literal([true, false, 'auto']).default('auto').meta(meta('yes or no', note))
+
 export const word = <const T extends readonly [string, ...string[]]>(
   words: T,
   initial: T[number],

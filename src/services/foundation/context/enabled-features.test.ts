@@ -13,13 +13,20 @@ const roles = [
 const nodes = [{ id: 'n1', peerPort: 7000, controlPort: 7001, roles }]
 
 function featuresOf(settings: object) {
-  const config = parseConfig({ cluster: { name: 'a' }, sets: [{ id: set }], nodes, ...settings })
+  const config = parseConfig({
+    cluster: { name: 'a' },
+    sets: [{ id: set }],
+    nodes,
+    entry: { signIn: 'demo' },
+    ...settings
+  })
   return enabledFeatures(config, nodeFeatures)
 }
 
 it.each([
   ['calls', { calls: { enabled: false } }],
   ['directorySearch', { directory: { search: false } }],
+  ['directorySearch', { entry: { signIn: 'none' } }],
   ['disappearingMessages', { retention: { usersMaySet: false } }],
   ['files', { files: { enabled: false } }],
   ['linkPreviews', { linkPreviews: { enabled: false } }],
@@ -27,4 +34,9 @@ it.each([
 ])('a setting switches off only %s', (name, settings) => {
   const remaining = featuresOf(settings)
   expect(featuresOf({}).filter(one => !remaining.includes(one))).toEqual([name])
+})
+
+it("lets an application's customers search the directory only on request", () => {
+  const settings = { entry: { signIn: 'none' }, directory: { search: true } }
+  expect(featuresOf(settings)).toContain('directorySearch')
 })

@@ -1,4 +1,5 @@
 import { missingFileStore } from '@ringset/control/config/rules/file-rules.ts'
+import { allowsDirectorySearch } from '@ringset/control/config/schema/directory-schema.ts'
 import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
 import type { Feature } from '@ringset/protocol/records/profile.ts'
 
@@ -10,7 +11,7 @@ export function enabledFeatures(
   features: readonly { offers?(config: ClusterConfig): Switches }[]
 ): Feature[] {
   const isConfigured: Switches = {
-    directorySearch: config.directory.search,
+    directorySearch: allowsDirectorySearch(config),
     disappearingMessages: config.retention.usersMaySet,
     files: config.files.enabled && missingFileStore(config) === undefined
   }

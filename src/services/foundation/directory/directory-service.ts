@@ -2,7 +2,10 @@ import { createHash } from 'node:crypto'
 import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
 import type { Clock, Log } from '@ringset/base/ports.ts'
 import { within } from '@ringset/base/wait.ts'
-import { refusesUnknownUsers } from '@ringset/control/config/schema/directory-schema.ts'
+import {
+  allowsDirectorySearch,
+  refusesUnknownUsers
+} from '@ringset/control/config/schema/directory-schema.ts'
 import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
 import { Limiter } from '@ringset/limits'
 import { FailureLog } from '@ringset/net/failure-log.ts'
@@ -102,7 +105,7 @@ function addOwnProfile(context: EntryContext, options: DirectoryServiceOptions):
     }),
     ...(config.directory.teamName && { teamName: config.directory.teamName }),
     features: options.features(),
-    canSearch: config.directory.search && !(await callers.isGuest(caller)),
+    canSearch: allowsDirectorySearch(config) && !(await callers.isGuest(caller)),
     refusesUnknownUsers: refusesUnknownUsers(config),
     namePrefix: config.cluster.isolateTenants ? directory.prefixOf(full.uid) : ''
   })
@@ -165,7 +168,7 @@ function profileReads(
         if (typeof request.handle === 'string') return request
         if (await callers.isGuest(caller))
           throw new RingsetError('FORBIDDEN', 'a guest cannot search the directory')
-        if (!config.directory.search) throw new RingsetError('DIRECTORY_SEARCH_OFF')
+        if (!allowsDirectorySearch(config)) throw new RingsetError('DIRECTORY_SEARCH_OFF')
         return request
       }
     }

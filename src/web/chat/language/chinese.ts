@@ -404,7 +404,7 @@ export const chinese: Texts = {
     onlyFiles: '仅文件',
     files: '文件',
     found: (n, hasMore) =>
-      n === 0 ? '没有找到消息。' : `${hasMore ? '目前 ' : ''}${number(n)} 条消息`,
+      n === 0 && !hasMore ? '没有找到消息。' : `${hasMore ? '目前 ' : ''}${number(n)} 条消息`,
     partial: '部分消息暂时无法搜索。',
     older: '搜索更早的消息',
     date: '跳转到日期',

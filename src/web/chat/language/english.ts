@@ -440,7 +440,9 @@ export const english = {
     onlyFiles: 'Files only',
     files: 'Files',
     found: (n: number, hasMore: boolean) =>
-      n === 0 ? 'No messages found.' : `${count(n, 'message')}${hasMore ? ' so far' : ''}`,
+      n === 0 && !hasMore
+        ? 'No messages found.'
+        : `${count(n, 'message')}${hasMore ? ' so far' : ''}`,
     partial: 'Some messages cannot be searched at the moment.',
     older: 'Search older messages',
     date: 'Jump to date',
