@@ -187,3 +187,12 @@ it('never replaces a valid certificate by an expired one, and renews in the last
   ])
   expect(isDue(fresh, 'other.example.com', Date.now())).toBe(true)
 })
+
+it('a refused init leaves the folder empty, so that the corrected one works', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'ringset-deploy-'))
+  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const options = { directory, hosts: ['10.0.0.1'], publicUrl: 'https://chat.example.com', sets: 1 }
+  await expect(initDeployment({ ...options, name: 'not a name!' })).rejects.toThrow()
+  expect(readdirSync(directory)).toEqual([])
+  await initDeployment({ ...options, name: 'c' })
+})

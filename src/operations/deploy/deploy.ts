@@ -76,12 +76,24 @@ type Files = Record<string, string | Buffer>
  * machine. Throws USAGE if the folder is not empty, and CONFIG_INVALID.
  */
 export async function initDeployment(options: InitOptions): Promise<Deployment> {
-  const { directory, certificate, acme, store, publicUrl } = options
-  const paths = pathsOf(directory)
-  if (existsSync(directory) && readdirSync(directory).length > 0) {
+  const { directory } = options
+  const entries = (): string[] => (existsSync(directory) ? readdirSync(directory) : [])
+  if (entries().length > 0) {
     const text = `${directory} is not empty; for an existing cluster, use \`ringset deploy update\`. If it was never installed, delete the folder and retry`
     throw new RingsetError('USAGE', text)
   }
+  try {
+    return await fillFolder(options)
+  } catch (error) {
+    // The corrected command needs an empty folder.
+    for (const name of entries()) rmSync(join(directory, name), { recursive: true })
+    throw error
+  }
+}
+
+async function fillFolder(options: InitOptions): Promise<Deployment> {
+  const { directory, certificate, acme, store, publicUrl } = options
+  const paths = pathsOf(directory)
   const publicHost = await publicHostOf(options)
   const hosts = options.hosts.map(host => (host === hostOfUrl(publicUrl) && publicHost) || host)
   const resolved = options.proxies ? [] : await Promise.all(hosts.map(addressesOf))
