@@ -192,7 +192,9 @@ it('a refused init leaves the folder empty, so that the corrected one works', as
   const directory = mkdtempSync(join(tmpdir(), 'ringset-deploy-'))
   onTestFinished(() => rmSync(directory, { recursive: true }))
   const options = { directory, hosts: ['10.0.0.1'], publicUrl: 'https://chat.example.com', sets: 1 }
-  await expect(initDeployment({ ...options, name: 'not a name!' })).rejects.toThrow()
+  await expect(
+    initDeployment({ ...options, name: 'c', store: { kind: 'folder', path: '/tmp/x' } })
+  ).rejects.toMatchObject({ code: 'CONFIG_INVALID' })
   expect(readdirSync(directory)).toEqual([])
   await initDeployment({ ...options, name: 'c' })
 })

@@ -8,6 +8,7 @@ import type { Attempt } from '@ringset/raft'
 import { type SlotSpace, slotOfKey } from '@ringset/routing-table/slot-of.ts'
 import { shardOf } from '../../messaging/groups/state/groups.ts'
 import { isLimited } from '../../messaging/retention/state/retention.ts'
+import { readLogged } from '../../messaging/revocations/state/session-revocations.ts'
 import type { RouterState } from '../router-state.ts'
 import type { RowReader } from '../rows/row-table.ts'
 import { hasSenderRows } from '../sessions/recent-senders.ts'
@@ -77,6 +78,11 @@ function planTarget(
   if (isAmendment(header.kind)) {
     attempt(() => amendments.ofMessage(rows, message, header.target))
     attempt(() => amendments.ofSession(rows, message))
+  }
+  const isEdit = header.kind === messageKinds.edit
+  if (earlier && message.senders && (isEdit || header.kind === messageKinds.recall)) {
+    const kind = isEdit ? 'edit' : 'recall'
+    attempt(() => readLogged(state, rows, message, { kind, message: earlier }))
   }
   if (header.thread === undefined && header.kind !== messageKinds.recall) return
   const from = message.from()

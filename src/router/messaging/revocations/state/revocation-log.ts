@@ -2,7 +2,8 @@ import { list, struct, text } from '@ringset/base/fields.ts'
 import {
   parseRecordKey,
   type RecordChange,
-  recordLimits
+  recordLimits,
+  type StoredRecord
 } from '@ringset/protocol/packets/record-kinds.ts'
 import { encodeValue, keyIn, recordFields } from '@ringset/protocol/records/declaration.ts'
 import {
@@ -119,6 +120,12 @@ export class RevocationLog {
     )
   }
 
+  /** The stored form of a permission's newest record. */
+  newest(rows: RowReader, slot: number, change: AccessChange): StoredRecord | undefined {
+    const at = { slot, owner: change.name }
+    return this.#tables.records.get(rows, at, keyIn(log, newestKeyOf(change)))
+  }
+
   /**
    * Logs a change in the entry that makes it. A grant is logged only if the permission was revoked
    * earlier.
@@ -129,7 +136,7 @@ export class RevocationLog {
     if (change.from === change.to || this.secrets(rows).length === 0) return
     const { records, branches } = this.#tables
     const at = { slot, owner: change.name }
-    const stored = records.get(rows, at, keyIn(log, newestKeyOf(change)))
+    const stored = this.newest(rows, slot, change)
     const previous = stored && recordIn(stored)
     if (previous === undefined && change.to > change.from) return
     const record = {
