@@ -8,6 +8,8 @@ import {
   conversationSettings,
   messageStatus,
   privacy,
+  replySummary,
+  threadLink,
   userLevel
 } from '../../src/protocol/packets/conversation-layouts.ts'
 import {
@@ -46,6 +48,8 @@ export const layouts = {
   message,
   messageHeader,
   messageStatus,
+  threadLink,
+  replySummary,
   conversationSettings,
   conversationPatch,
   userLevel,
