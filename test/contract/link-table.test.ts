@@ -56,7 +56,7 @@ describe('the routing table', () => {
     const options = { clock, table: fakeTable(3), limits: { pingMs: 10 } }
     const [a, b] = await pair(options, options)
     const separateSets = ({ keeper }: typeof a) =>
-      Object.assign(keeper.view(), { table: { sets: [] } })
+      Object.assign(keeper.view(), { table: { sets: [], arbiters: [] } })
     const pings = () =>
       [a, b].map(({ counts }) => counts.get('packets_to_peers_link_pong_total') ?? 0)
     const passUntil = (what: string, holds: () => boolean) =>

@@ -66,7 +66,8 @@ it.each([
 /** Runs a program that writes heap snapshots to the files `0`, `1` and `2`, and compares them. */
 function seriesOfProgram(program: string): Series[] {
   const cwd = mkdtempSync(join(tmpdir(), 'ringset-heaps-'))
-  execFileSync(process.execPath, ['--eval', program], { cwd })
+  // An optimized frame that takes the snapshot would hold the objects itself, under no name.
+  execFileSync(process.execPath, ['--no-opt', '--eval', program], { cwd })
   const sizes = ['0', '1', '2'].map(name => ({
     ...takeCensus(JSON.parse(readFileSync(join(cwd, name), 'utf8'))),
     descriptors: 20

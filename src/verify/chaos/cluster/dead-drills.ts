@@ -1,4 +1,5 @@
-import { lstatSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { lstatSync, mkdtempSync, rmSync } from 'node:fs'
+import { readdir } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { waitUntil } from '@ringset/base/wait.ts'
@@ -46,7 +47,8 @@ export function isOwnerDead(stem: string): boolean {
 export async function sweepFolders(): Promise<void> {
   const space = processSpace()
   if (space === undefined) return
-  const names = readdirSync(tmpdir()).filter(name => {
+  const entries = await readdir(tmpdir()).catch(() => [])
+  const names = entries.filter(name => {
     const [, there, stem] = /^ringset-chaos-(\d+)-(\d+-\d+)-\w+$/.exec(name) ?? []
     return stem !== undefined && there === space && isOwnerDead(stem)
   })
