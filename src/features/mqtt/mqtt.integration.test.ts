@@ -216,7 +216,8 @@ it('the entry point names the gateways, and a drain names the remaining ones', a
   const clients = [await open(own, ports.far), await open(foreign, ports.far)]
   await promisify(execFile)(process.execPath, [
     builtProgram,
-    'transfer',
+    'node',
+    'gateway',
     'drain',
     'far',
     '--data',

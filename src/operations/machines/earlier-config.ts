@@ -4,10 +4,10 @@
  * this way.
  */
 
-import { parseDocument } from 'yaml'
 import { checkConfigText } from '@ringset/control/config/config.ts'
 import { everyone } from '@ringset/control/config/schema/fields.ts'
 import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
+import { parseDocument } from 'yaml'
 
 /** Rewrites the text for this release, and describes each change. */
 export function modernized(text: string): { text: string; changes: string[] } {

@@ -32,7 +32,7 @@ it('two of three machines go back in time, halt, and resume with one history', a
   const { nodeFolder } = dataFolder(test.directory)
   const older = ['m1', 'm2']
   const createKey = async (name: string) =>
-    expect(await ringset(test, 'key', 'create', name, '--scope', 'all')).toMatchObject({
+    expect(await ringset(test, 'app', 'key', 'create', name, '--scope', 'all')).toMatchObject({
       isOk: true
     })
   await say('common')

@@ -368,10 +368,9 @@ describe.each(outages)('while %s is down, users of %s', (down, up) => {
     })
     for (let i = 0, signedIn = 0; signedIn < 3; i++) {
       const subject = `${up}-${i}`
-      const { uid } = providerUser(test.cluster.config.entry.oidc, {
-        iss: provider.issuer,
-        sub: subject
-      })
+      const { oidc } = test.cluster.config.entry
+      const admitting = { ...oidc, admission: { ...oidc.admission, values: ['*'] } }
+      const { uid } = providerUser(admitting, { iss: provider.issuer, sub: subject })
       const email = `${subject}@example.org`
       if (setOf(uid) !== up || setOf(email) !== up) continue
       provider.users[subject] = { email, email_verified: true }

@@ -26,7 +26,7 @@ describe('a room', () => {
     eventually(what, withinMs, async () => isTrue() || undefined)
 
   async function ringset(...words: string[]): Promise<unknown> {
-    const all = [builtProgram, 'room', ...words, '--data', cluster.directory, '--json']
+    const all = [builtProgram, 'group', 'room', ...words, '--data', cluster.directory, '--json']
     return JSON.parse((await promisify(execFile)(process.execPath, all)).stdout)
   }
 
