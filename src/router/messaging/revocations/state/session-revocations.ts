@@ -11,10 +11,10 @@ import {
 import { parseSession } from '@ringset/protocol/session.ts'
 import type { AppliedEntry } from '#state/commands/command.ts'
 import type { RouterState } from '#state/router-state.ts'
-import type { RowReader } from '#state/rows/row-table.ts'
 import { exclusionOf } from '../../groups/state/group-rules.ts'
 import type { GroupRef } from '../../groups/state/groups.ts'
 import { isPresent } from '../../groups/state/member.ts'
+import { textOf } from './logged-text.ts'
 
 /**
  * Logs a recall as a revocation.
@@ -41,20 +41,6 @@ export function logEdit(
   if (!revocations.logsEdits(entry.rows)) return
   const levels = { from: 0, to: -entry.wallMs }
   revocations.add(entry, slot, { kind: 'edit', ...textOf(session, message), ...levels })
-}
-
-/** Reads the row that `logEdit` or `logRecall` needs, for a `ReadPlan`. */
-export function readLogged(
-  { revocations }: RouterState,
-  rows: RowReader,
-  { slot, session }: GroupRef,
-  { kind, message }: { readonly kind: 'edit' | 'recall'; readonly message: Message }
-): void {
-  revocations.newest(rows, slot, { kind, ...textOf(session, message), ...revoked })
-}
-
-function textOf(session: string, { msgid, atMs: createdAtMs }: Message) {
-  return { name: parseSession(session).routingKey, subject: `${session}#${msgid}`, createdAtMs }
 }
 
 /**
