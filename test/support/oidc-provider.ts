@@ -1,4 +1,4 @@
-import { generateKeyPairSync, randomBytes } from 'node:crypto'
+import { createPrivateKey, generateKeyPairSync, randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
@@ -21,7 +21,13 @@ export class TestProvider {
   /** Accepts only `client_secret_basic`, and refuses UserInfo, as AD FS may. */
   isStrict = false
   readonly #server = createServer()
-  readonly #key = generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey
+  /** A copy, because Node 20 can deadlock if it exports a generated key as JWK. */
+  readonly #key = createPrivateKey(
+    generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey.export({
+      type: 'pkcs8',
+      format: 'pem'
+    })
+  )
   readonly #secret = randomBytes(24).toString('base64url')
 
   private constructor(users: Record<string, Claims>) {
