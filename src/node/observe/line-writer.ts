@@ -75,9 +75,9 @@ export class LineWriter {
 }
 
 /**
- * Node.js makes writes to a terminal block, and has no public switch for that. The mode is set
- * before each write, because another process that shares a pipe can change it at any time. It also
- * covers stderr, which gets warnings and the error that ends the process.
+ * Makes stdout and stderr non-blocking. Node.js blocks on writes to a terminal, and has no public
+ * option to change that. Call this before each write, because another process that shares a pipe
+ * can change the mode. Stderr is included because Node.js writes warnings and fatal errors to it.
  */
 function unblockOutput(): void {
   for (const stream of [process.stdout, process.stderr]) {
