@@ -33,10 +33,19 @@ export interface GroupSettings {
   readonly slowMode: 'off' | '10s' | '30s' | '1m' | '5m' | '15m' | '1h'
   /** An archived group can be read, but accepts no new messages or members. Default: `active`. */
   readonly status: 'active' | 'archived'
+  /**
+   * The application's data, such as the state of an order: a JSON object of at most 1,024 bytes.
+   * Only a back end can set it, and a new value replaces the whole object. Erasing a user does not
+   * change it, so keep personal data out of it.
+   */
+  readonly data?: GroupData | undefined
 }
 
+/** A JSON object: see `GroupSettings.data`. */
+export type GroupData = Readonly<Record<string, unknown>>
+
 /** An enum-valued setting. */
-export type GroupChoice = Exclude<keyof GroupSettings, 'title' | 'description'>
+export type GroupChoice = Exclude<keyof GroupSettings, 'title' | 'description' | 'data'>
 
 /** The allowed values of each choice, with the default first. Released values never change. */
 export const groupChoices: { readonly [K in GroupChoice]: readonly GroupSettings[K][] } = {

@@ -59,6 +59,8 @@ export interface RouterLimits {
   readonly indexedChanges: number
   /** If a user has at most this many conversations, list requests and new devices scan them all. */
   readonly scannedSessions: number
+  /** The conversations that one request for an inbox examines. The next request continues. */
+  readonly inboxSteps: number
   /**
    * A user with more conversations than this gets a persistent sort index. The value is at least 1.
    */
@@ -141,6 +143,7 @@ export const defaultRouterLimits: RouterLimits = {
    * leader caches their ordering, and new devices start from a timestamp.
    */
   scannedSessions: 32,
+  inboxSteps: 5_000,
   /**
    * Conversations per user without a stored ordering. At the limit: each direct message also
    * updates the user's time index.

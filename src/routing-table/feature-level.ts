@@ -49,6 +49,12 @@ export const featureLevels = {
   comparedReplicas: 11,
   /** A message can go to more than 255 other sets. */
   wideAppends: 11,
+  /** A group records who created it, and has application data. */
+  applicationGroups: 11,
+  /** Routers send the read receipts of small groups. */
+  groupReceipts: 11,
+  /** A sink can lag behind on purpose, to report the messages that remain unread. */
+  unreadReminders: 11,
   /** Routers log edits as revocations of the earlier text. */
   loggedEdits: 11
 } as const
@@ -77,6 +83,17 @@ export function clusterVersionOf(level: number): string {
 /** Whether all nodes support the features introduced at `level`. */
 export function hasLevel(table: Pick<RoutingTable, 'level'> | undefined, level: number): boolean {
   return level <= (table?.level ?? oldestLevel)
+}
+
+/** Throws FEATURE_DISABLED unless all nodes support `level`. @param what names the feature. */
+export function requireLevel(
+  table: Pick<RoutingTable, 'level'> | undefined,
+  level: number,
+  what: string
+): void {
+  if (hasLevel(table, level)) return
+  const text = `${what} needs cluster version ${clusterVersionOf(level)}: finalize the upgrade`
+  throw new RingsetError('FEATURE_DISABLED', text)
 }
 
 /** Returns a fatal error if a node that supports up to `knownLevel` cannot run at `level`. */

@@ -957,6 +957,23 @@ function expectBytes(file: string, machine: StateMachine, entries: [string, Buff
   return [...keys]
 }
 
+routerScript.push(
+  step('attributedGroupChange', {
+    ...ofRevoked,
+    session: `group/${unseen}`,
+    epoch: 7,
+    owners: [],
+    targetSets: [],
+    uid: '',
+    id: 4,
+    change: { ...blankChange, action: 'update', settings: { data: { state: 'paid' } } },
+    membersMax: 9,
+    largeAbove: 8,
+    keysMax: 300,
+    caller: 'backend'
+  })
+)
+
 describe('the bytes of all commands and rows are fixed', () => {
   it('for routers', () => {
     const ignore = () => {}

@@ -6,10 +6,12 @@ import { summary } from '../../src/protocol/content/summary.ts'
 import {
   conversationPatch,
   conversationSettings,
+  inboxFilter,
   messageStatus,
   privacy,
   replySummary,
   threadLink,
+  unreadTotals,
   userLevel
 } from '../../src/protocol/packets/conversation-layouts.ts'
 import {
@@ -53,6 +55,8 @@ export const layouts = {
   conversationSettings,
   conversationPatch,
   userLevel,
+  inboxFilter,
+  unreadTotals,
   privacy,
   route,
   cursor,

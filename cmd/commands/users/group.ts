@@ -42,7 +42,10 @@ import type { Patch } from '@ringset/sdk/client/message-api.ts'
 import { Argument, type Command, Option } from 'commander'
 import { operatorGroup } from '../../operator-group.ts'
 
-interface GroupOptions extends ClusterOptions, Patch<GroupSettings> {
+/** The settings that have an option. `--data` names the cluster's folder. */
+type Settings = Patch<Omit<GroupSettings, 'data'>>
+
+interface GroupOptions extends ClusterOptions, Settings {
   readonly as?: string
   readonly members?: string[]
   readonly invitation?: string
@@ -201,8 +204,8 @@ function withSettings(command: Command): Command {
   return command
 }
 
-function settingsOf(source: Patch<GroupSettings>): Patch<GroupSettings> {
-  const names = Object.keys(defaultGroupSettings) as (keyof GroupSettings)[]
+function settingsOf(source: Settings): Settings {
+  const names = Object.keys(defaultGroupSettings) as (keyof Settings)[]
   return Object.fromEntries(names.map(name => [name, source[name]]))
 }
 

@@ -8,6 +8,11 @@ export const groupErrors = {
     'This group name is already taken.',
     'Choose another name. Names are case-insensitive, and the name of a dissolved group cannot be reused.'
   ),
+  GROUP_NAME_TAKEN: refusal(
+    317,
+    'A group that a user created, or a group with another spelling, has this name.',
+    'Do not use that group as your own: choose another name. Reserve a prefix for the back end in `permissions.namespaces`.'
+  ),
   GROUP_DISSOLVED: refusal(
     302,
     'The group was dissolved.',

@@ -174,7 +174,8 @@ class Preparation {
       } as const
       const isOurs = dryRun
         ? (await group.info().catch(ignoring('GROUP_NOT_FOUND'))) === undefined
-        : (await group.create(settings).catch(ignoring('GROUP_EXISTS')))?.changed
+        : (await group.create(settings).catch(ignoring('GROUP_EXISTS', 'GROUP_NAME_TAKEN')))
+            ?.changed
       if (!isOurs) continue
       const releaseAs = request.archived || part > 0 ? 'archived' : 'active'
       return { session: group.session, isComplete: false, part: part || undefined, releaseAs }

@@ -42,7 +42,10 @@ export async function ensureDemoGroup(routes: RouteHandler): Promise<void> {
     // An earlier attempt may have stopped after creating the group, which uses the first msgid.
     if (msgid > 1) return
   } catch (error) {
-    if (error instanceof RingsetError && ['GROUP_EXISTS', 'GROUP_DISSOLVED'].includes(error.code))
+    if (
+      error instanceof RingsetError &&
+      ['GROUP_EXISTS', 'GROUP_NAME_TAKEN', 'GROUP_DISSOLVED'].includes(error.code)
+    )
       return
     throw error
   }

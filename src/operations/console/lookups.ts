@@ -155,7 +155,7 @@ export async function groupFacts(
   const { routingKey } = parseSession(session)
   const info = await routes.call(routingKey, 'GROUP_INFO', { uid: '', session, invite: '' })
   const { owner, createdAtMs, dissolved, memberCount } = info
-  const { title, description: _, ...choices } = info.settings
+  const { title, description: _, data: _data, ...choices } = info.settings
   const view = parts.keeper.view()
   return {
     name,

@@ -124,6 +124,28 @@ export const replySummary = record(
 )
 export type ReplySummary = ValueOf<typeof replySummary>
 
+/**
+ * Selects a user's conversations.
+ * - `prefix`: only the groups whose names begin with it. Empty selects direct conversations too.
+ * - `tenantPrefix`: only the conversations in which all names begin with it.
+ * - `unreadOnly`: only the conversations that count in `unreadTotals.conversations`.
+ */
+export const inboxFilter = record(
+  { prefix: uid, tenantPrefix: uid, unreadOnly: bool() },
+  'inboxFilter'
+)
+export type InboxFilter = ValueOf<typeof inboxFilter>
+
+/**
+ * What a user has not read. `conversations` have unread messages or are marked as unread. `notified`
+ * counts the `messages` that the notification levels select, except in requests.
+ */
+export const unreadTotals = record(
+  { conversations: uint(), messages: uint(), notified: uint() },
+  'unreadTotals'
+)
+export type UnreadTotals = ValueOf<typeof unreadTotals>
+
 export const notifyLevel = oneOf(notifyLevels)
 
 /** The user's default notification level. `version` increases with each change. */

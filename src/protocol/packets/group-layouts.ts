@@ -1,4 +1,5 @@
 import { ByteReader, ByteWriter } from '@ringset/base/bytes.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import {
   added,
   bool,
@@ -13,7 +14,9 @@ import {
   uint,
   type ValueOf
 } from '@ringset/base/fields.ts'
-import type { GroupChoice, GroupSettings } from '../group-settings.ts'
+import { parseJson } from '@ringset/base/parse-json.ts'
+import { platformBytes } from '@ringset/base/platform-bytes.ts'
+import type { GroupChoice, GroupData, GroupSettings } from '../group-settings.ts'
 import { defaultGroupSettings, groupChoices } from '../group-settings.ts'
 
 /** Limits on groups. */
@@ -34,6 +37,8 @@ export const groupLimits = {
   titleBytes: 128,
   /** @limit Groups and rooms: size of a description (bytes) → `BAD_PACKET` */
   descriptionBytes: 1_024,
+  /** @limit Groups and rooms: size of a group's data as JSON (bytes) → `INVALID_ARGUMENT` */
+  dataBytes: 1_024,
   inviteBytes: 64,
   /** The minimum invitation code length. Shorter codes could be guessed. */
   inviteMinBytes: 16,
@@ -59,6 +64,13 @@ export const groupLimits = {
    * @limit Groups and rooms: largest group that forwards signals → signals are dropped
    */
   signalMembers: 50,
+  /**
+   * The cost of receipts grows with the square of a group's size.
+   * @limit Groups and rooms: largest group with live read receipts and presence → they are not sent
+   */
+  receiptMembers: 10,
+  /** @limit Groups and rooms: groups whose members a connection watches → `INVALID_ARGUMENT` */
+  watchedGroups: 50,
   /**
    * Maximum groups that a passive device displays at once.
    * @limit Groups and rooms: groups that a passive device can display → `BAD_PACKET`; the SDK
@@ -113,19 +125,55 @@ const positional = {
 
 export const isPositional = (name: string): boolean => Object.hasOwn(positional, name)
 
-const namedList = added(list(struct({ name: text(32), value: text(32) }), 32), [])
-/** An empty list encodes to zero bytes, so groups without named settings match across versions. */
-const named: typeof namedList = {
-  ...namedList,
-  write: (writer, items) => items.length > 0 && namedList.write(writer, items)
+/**
+ * Whether a value can be a group's data. The size is that of the value's own encoding, which is
+ * what gets stored, and may be longer than the text from which the value was parsed.
+ */
+export function isGroupData(value: unknown): value is GroupData {
+  try {
+    const json = JSON.stringify(value)
+    return json.startsWith('{') && platformBytes.encodedLength(json) <= groupLimits.dataBytes
+  } catch {
+    // JSON has no form for undefined, a cycle or a BigInt.
+    return false
+  }
 }
 
-function namedIn(settings: SettingsPatch, defaults: SettingsPatch = {}): ValueOf<typeof named> {
-  return Object.entries(settings).flatMap(([name, value]) =>
+const groupData = converted(
+  text(groupLimits.dataBytes),
+  (data: GroupData) => JSON.stringify(data),
+  json => {
+    const data = parseJson(json)
+    if (isGroupData(data)) return data
+    throw new RingsetError('BAD_PACKET', "a group's data must be a JSON object")
+  }
+)
+
+/**
+ * A trailing field that takes no bytes if it is undefined, so that the settings of a group that
+ * does not use it have the same bytes in all versions.
+ */
+function omittable<T>(field: Field<T>): Field<T | undefined> {
+  return {
+    ...added<T | undefined>(field as Field<T | undefined>, undefined),
+    write: (writer, value) => value !== undefined && field.write(writer, value)
+  }
+}
+
+const namedList = list(struct({ name: text(32), value: text(32) }), 32)
+const laterFields = { named: omittable(namedList), data: omittable(groupData) }
+
+/** The list is omitted only if it is empty, and no data follows it. */
+function namedIn(
+  { data, ...settings }: SettingsPatch,
+  defaults: SettingsPatch
+): ValueOf<typeof namedList> | undefined {
+  const named = Object.entries(settings).flatMap(([name, value]) =>
     isPositional(name) || value === undefined || value === defaults[name as GroupChoice]
       ? []
       : { name, value }
   )
+  return named.length > 0 || data !== undefined ? named : undefined
 }
 
 /**
@@ -138,12 +186,13 @@ function settingsRecord<T extends SettingsPatch>(
   defaults: T
 ): Field<T> {
   return converted(
-    record({ ...fields, named }, name),
+    record({ ...fields, ...laterFields }, name),
     (settings: T) => ({ ...settings, named: namedIn(settings, defaults) }),
-    ({ named, ...rest }) => ({
+    ({ named = [], data, ...rest }) => ({
       ...defaults,
       ...Object.fromEntries(named.map(({ name, value }) => [name, value])),
-      ...rest
+      ...rest,
+      ...(data && { data })
     })
   )
 }
@@ -300,8 +349,8 @@ export const anyMember: MemberFilter = { prefix: '', uids: [], only: 'all' }
 
 /**
  * A group as one user sees it. `version` is the msgid of its newest event. Users who are not
- * members get only the settings and the number of members. `requests` are only for admins, and
- * `invite` only for those who may add users.
+ * members get only the settings without `data`, and the number of members. `requests` are only for
+ * admins, and `invite` only for those who may add users.
  */
 export const groupInfo = record(
   {
@@ -323,8 +372,8 @@ export const groupInfo = record(
 export type GroupInfo = ValueOf<typeof groupInfo>
 
 /**
- * A group in the conversation list. A former member gets the last title, but not the member count
- * or `joining`.
+ * A group in the conversation list. A former member gets the last title, but not the member
+ * count, `joining` or `data`.
  */
 export const groupSummary = record(
   {
@@ -333,7 +382,8 @@ export const groupSummary = record(
     dissolved: bool(),
     state: memberState,
     role: groupRole,
-    joining: added(optional(oneOf(groupChoices.joining, 'closed')), undefined)
+    joining: added(optional(oneOf(groupChoices.joining, 'closed')), undefined),
+    data: omittable(groupData)
   },
   'groupSummary'
 )

@@ -24,7 +24,7 @@ import {
 import { guestStatus } from '../guests/guest-kinds.ts'
 import { appendOrder } from '../message-order.ts'
 import { shareMax } from '../share.ts'
-import { conversationLimits } from './conversation-layouts.ts'
+import { conversationLimits, inboxFilter, unreadTotals } from './conversation-layouts.ts'
 import { request } from './kind.ts'
 import {
   allUserChanges,
@@ -188,6 +188,10 @@ export const requestKinds = {
    *
    * If `sessions` is given, returns only those that are in the user's list, in the order given.
    * `next` is then the first session that did not fit, and `total` is 0.
+   *
+   * With `inbox`, the list is filtered, and the response has `totals`. If it has `isCounting`
+   * instead, it is empty: the set is still examining the user's sessions, and the same request
+   * continues that work.
    */
   ...request(
     'CONVERSATIONS',
@@ -196,9 +200,16 @@ export const requestKinds = {
       uid,
       limit: uint(),
       after: place,
-      sessions: added(optional(list(session, conversationLimits.listedAtOnce)), undefined)
+      sessions: added(optional(list(session, conversationLimits.listedAtOnce)), undefined),
+      inbox: added(optional(inboxFilter), undefined)
     }),
-    struct({ conversations: list(conversation, hardLimits.listItems), next: place, total: uint() }),
+    struct({
+      conversations: list(conversation, hardLimits.listItems),
+      next: place,
+      total: uint(),
+      totals: added(optional(unreadTotals), undefined),
+      isCounting: added(optional(bool()), undefined)
+    }),
     { ...fromUsers, effect: 'none', routing: 'user' }
   ),
   /**

@@ -53,10 +53,13 @@ export const teamRecords = {
     erasure: 'kept',
     export: 'derived'
   }),
-  /** The only spelling that a new group with this `groupNameOwner` may have. */
+  /**
+   * The only spelling that a new group with this `groupNameOwner` may have. The record under a
+   * group's exact name also says who created the group, from cluster version 5.0 on.
+   */
   groupName: collection({
     name: 'group-name',
-    schema: z.object({ name: z.string() }),
+    schema: z.object({ name: z.string(), creator: z.enum(['user', 'backend']).optional() }),
     erasure: 'kept',
     export: 'derived'
   }),

@@ -2,6 +2,7 @@ import { TickList } from '@ringset/base/collections/tick-list.ts'
 import type { Background, WorkKind } from '@ringset/base/collections/turn-budget.ts'
 import type { EndpointId } from '@ringset/protocol/endpoint.ts'
 import type { RouterLimits } from '../limits.ts'
+import { InboxCache } from '../messaging/conversations/leader/inbox-cache.ts'
 import { OrderBuilder } from '../messaging/conversations/leader/order-builder.ts'
 import { OrderCache } from '../messaging/conversations/leader/order-cache.ts'
 import { Quotas } from '../messaging/conversations/leader/quotas.ts'
@@ -257,5 +258,7 @@ function createIndexes(shared: SharedPorts) {
   const orderBuilder = new OrderBuilder(shared)
   const changes = new ChangeIndex(parts, limits.indexedChanges)
   const orders = new OrderCache(parts, limits, changes, leftGroups)
-  return { changes, orders, orderBuilder, leftGroups, startTimes: new StartTimes(parts, clock) }
+  const inboxes = new InboxCache(parts, limits, orders)
+  const startTimes = new StartTimes(parts, clock)
+  return { changes, orders, inboxes, orderBuilder, leftGroups, startTimes }
 }

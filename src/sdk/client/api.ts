@@ -11,6 +11,7 @@ import type {
   AckableDelivery,
   CallOptions,
   ConversationId,
+  ConversationRange,
   ConversationSettings,
   Delivery,
   Disappearance,
@@ -22,7 +23,8 @@ import type {
   OutgoingStatus,
   Recipient,
   SendOptions,
-  Sent
+  Sent,
+  UnreadTotals
 } from './message-api.ts'
 import type { Room } from './rooms/room-api.ts'
 import type { ClientStore } from './store/store.ts'
@@ -234,16 +236,11 @@ export interface History {
   readonly stale: boolean
 }
 
-export interface ConversationRange {
-  /** Default 50, at most 200. */
-  readonly limit?: number | undefined
-  /** The `next` cursor from the previous page. */
-  readonly after?: string | undefined
-}
-
 /** A page of conversations. Pinned conversations come first, then the most recently active. */
 export interface ConversationPage {
   readonly items: readonly Conversation[]
+  /** What is unread in all conversations that match `prefix`, not only on this page. */
+  readonly totals?: UnreadTotals
   /** The cursor for the next page; undefined on the last page. */
   readonly next: string | undefined
 }

@@ -165,7 +165,10 @@ const rangeFields = fields({
 
 export const conversationRange = fields({
   limit: optional(integer(1, 200), 50),
-  after: optional(text(hardLimits.sessionBytes + 20), '')
+  after: optional(text(hardLimits.sessionBytes + 20), ''),
+  prefix: optional(text(hardLimits.uidBytes)),
+  unreadOnly: optional(rules.flag, false),
+  withTotals: optional(rules.flag, false)
 })
 
 /** Validates the range of `history`. `before` is infinite for the newest messages. */

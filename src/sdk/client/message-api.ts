@@ -309,3 +309,26 @@ export interface StorageUsage {
   readonly usedBytes: number
   readonly quotaBytes: number
 }
+
+export interface ConversationRange {
+  /** Default 50, at most 200. */
+  readonly limit?: number | undefined
+  /** The `next` cursor from the previous page. */
+  readonly after?: string | undefined
+  /** Lists only the groups whose names begin with this, such as `order-`. */
+  readonly prefix?: string | undefined
+  /** Lists only the conversations that have unread messages, or are marked as unread. */
+  readonly unreadOnly?: boolean | undefined
+  /** Adds `totals` to the page. `prefix` and `unreadOnly` do that too. */
+  readonly withTotals?: boolean | undefined
+}
+
+/** What the user has not read. Replies that only a thread shows do not count. */
+export interface UnreadTotals {
+  /** The conversations that have unread messages, or are marked as unread. */
+  readonly conversations: number
+  /** The sum of their `unread`. */
+  readonly messages: number
+  /** The number for a badge: `messages` without requests, and without what the user has muted. */
+  readonly notified: number
+}

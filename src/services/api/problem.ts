@@ -53,6 +53,7 @@ export const statusCodes: Readonly<Record<number, readonly ErrorCode[]>> = {
     'FEATURE_DISABLED',
     'ACCOUNT_EXISTS',
     'GROUP_EXISTS',
+    'GROUP_NAME_TAKEN',
     'GROUP_DISSOLVED',
     'MESSAGE_RECALLED'
   ],

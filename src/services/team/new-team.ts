@@ -39,7 +39,7 @@ export async function prepareNewTeam(
   const created = await asBackend()
     .group(firstGroup)
     .create({ members: [uid], joining: 'open', history: 'all', adding: 'members' })
-    .catch(ignoring('GROUP_EXISTS', 'GROUP_DISSOLVED'))
+    .catch(ignoring('GROUP_EXISTS', 'GROUP_NAME_TAKEN', 'GROUP_DISSOLVED'))
   return {
     ...namingOf(context, name),
     ...(created && { 'directory.defaultGroups': [firstGroup] })

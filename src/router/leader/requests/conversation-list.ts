@@ -1,10 +1,14 @@
 import { assert, RingsetError } from '@ringset/base/errors.ts'
 import { decodeMessage } from '@ringset/protocol/content/stored-message.ts'
-import { conversationLimits } from '@ringset/protocol/packets/conversation-layouts.ts'
+import {
+  conversationLimits,
+  type InboxFilter
+} from '@ringset/protocol/packets/conversation-layouts.ts'
 import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import type { Message } from '@ringset/protocol/packets/layouts.ts'
 import { messageBytes } from '@ringset/protocol/packets/message-header.ts'
 import type { RouterLimits } from '../../limits.ts'
+import type { InboxCache } from '../../messaging/conversations/leader/inbox-cache.ts'
 import type { OrderBuilder } from '../../messaging/conversations/leader/order-builder.ts'
 import type { OrderCache } from '../../messaging/conversations/leader/order-cache.ts'
 import {
@@ -36,15 +40,29 @@ export class ConversationList {
   readonly #limits: RouterLimits
   readonly #orders: OrderCache
   readonly #builder: OrderBuilder
+  readonly #inboxes: InboxCache
 
-  constructor(parts: RouterParts, limits: RouterLimits, orders: OrderCache, builder: OrderBuilder) {
+  constructor(
+    parts: RouterParts,
+    limits: RouterLimits,
+    orders: OrderCache,
+    builder: OrderBuilder,
+    inboxes: InboxCache
+  ) {
+    this.#inboxes = inboxes
     this.#builder = builder
     this.#orders = orders
     this.#parts = parts
     this.#limits = limits
   }
 
-  *page({ uid, limit, after, sessions }: PayloadOf<'CONVERSATIONS'>): Generator<unknown, Answer> {
+  *page({
+    uid,
+    limit,
+    after,
+    sessions,
+    inbox
+  }: PayloadOf<'CONVERSATIONS'>): Generator<unknown, Answer> {
     if (sessions !== undefined) {
       const { conversations, passed } = yield* this.#read(uid, sessions, () => {})
       return { conversations, next: sessions[passed] ?? '', total: 0 }
@@ -53,6 +71,7 @@ export class ConversationList {
     const user = userOf(this.#parts, uid)
     const begin = placeOf(after)
     const size = Math.min(Math.max(limit, 1), conversationLimits.listedAtOnce)
+    if (inbox !== undefined) return yield* this.#inboxPage(user, inbox, begin, size)
     const isStored = this.#builder.examine(user)
     let order = yield* this.#orders.of(user, isStored)
     let following = order.after(begin, size + 1)
@@ -62,14 +81,39 @@ export class ConversationList {
       order = yield* this.#orders.of(user, isStored)
       following = merged([...following, ...stored, ...order.after(begin, size + 1)])
     }
+    const page = yield* this.#readFirst(uid, following, size, one => order.set(one, undefined))
+    return { ...page, total: order.size + (isStored ? machine.orders.of(rows, user).size : 0) }
+  }
+
+  *#inboxPage(
+    user: UserRef,
+    filter: InboxFilter,
+    begin: ListPosition | undefined,
+    size: number
+  ): Generator<void, Answer> {
+    const inbox = yield* this.#inboxes.of(user, filter)
+    if (inbox === undefined) return { conversations: [], next: '', total: 0, isCounting: true }
+    const order = filter.unreadOnly ? inbox.unread : inbox.list.order
+    const following = order.after(begin, size + 1)
+    const page = yield* this.#readFirst(user.uid, following, size, one => inbox.forget(one))
+    return { ...page, total: order.size, totals: inbox.totals }
+  }
+
+  /**
+   * Reads a page of at most `size` of these positions.
+   * @param forget corrects the cached order if a group has evicted this former member from its
+   *   roster, which the change log does not report.
+   */
+  *#readFirst(
+    uid: string,
+    following: readonly ListPosition[],
+    size: number,
+    forget: (session: string) => void
+  ): Generator<void, Pick<Answer, 'conversations' | 'next'>> {
     const wanted = following.slice(0, size).map(({ session }) => session)
-    // The group may have evicted this former member from its roster. The change log does not report
-    // that, so the order is corrected here.
-    const forget = (session: string): void => order.set(session, undefined)
     const { conversations, passed } = yield* this.#read(uid, wanted, forget)
     const last = passed < following.length ? following[passed - 1] : undefined
-    const total = order.size + (isStored ? machine.orders.of(rows, user).size : 0)
-    return { conversations, next: last ? `${last.atMs}/${last.session}` : '', total }
+    return { conversations, next: last ? `${last.atMs}/${last.session}` : '' }
   }
 
   /** Reads sessions until a page is full. `passed` is the number of sessions processed. */

@@ -7,6 +7,7 @@ import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
 import { checkUid, isGroup, memberIndexOf } from '@ringset/protocol/session.ts'
 import { workOfValue } from '@ringset/protocol/work/work.ts'
 import { blocksAtHome } from '../../messaging/conversations/leader/append-check.ts'
+import type { InboxCache } from '../../messaging/conversations/leader/inbox-cache.ts'
 import type { OrderBuilder } from '../../messaging/conversations/leader/order-builder.ts'
 import type { OrderCache } from '../../messaging/conversations/leader/order-cache.ts'
 import { blocks, readStateFor } from '../../messaging/conversations/leader/user-views.ts'
@@ -34,6 +35,7 @@ interface Ports extends SyncPorts {
   readonly groups: GroupRequests
   readonly orderBuilder: OrderBuilder
   readonly orders: OrderCache
+  readonly inboxes: InboxCache
   readonly sequences: SequenceAllocator
   readonly tenantQuota: TenantQuota
 }
@@ -132,7 +134,8 @@ function historyHandler(ports: Ports, pages: MessagePages): LongRead<'HISTORY_RE
 }
 
 function conversationListHandler(ports: Ports): LongRead<'CONVERSATIONS'> {
-  const list = new ConversationList(ports.parts, ports.limits, ports.orders, ports.orderBuilder)
+  const { parts, limits, orders, orderBuilder, inboxes } = ports
+  const list = new ConversationList(parts, limits, orders, orderBuilder, inboxes)
   const admit = (request: Packet<'CONVERSATIONS'>): Verdict => {
     placeOf(request.payload.after)
     return atUser(ports, request)

@@ -1,7 +1,7 @@
 import { getOrInsert } from '@ringset/base/collections/lookup.ts'
 import type { Clock } from '@ringset/base/ports.ts'
 import { summaryIn } from '@ringset/protocol/content/summary.ts'
-import { chosenLevel } from '@ringset/protocol/packets/conversation-layouts.ts'
+import { chosenLevel, type InboxFilter } from '@ringset/protocol/packets/conversation-layouts.ts'
 import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import type { Message as ProtocolMessage, ReadState } from '@ringset/protocol/packets/layouts.ts'
 import { isContent, isThreadOnly, messageKinds } from '@ringset/protocol/packets/message-header.ts'
@@ -23,6 +23,7 @@ import { groupEventOf, summaryAfter } from '../groups/group-state.ts'
 import type { ShownGroups } from '../groups/shown-groups.ts'
 import type { SavedState } from '../store/saved-state.ts'
 import type { StoredValues } from '../store/store.ts'
+import { inboxFilterOf, readListPage } from './inbox-page.ts'
 import { KnownConversation } from './known-conversation.ts'
 import { Preferences } from './preferences.ts'
 import { ReadCursorUpdates, retryDelayMs } from './read-cursor-updates.ts'
@@ -225,9 +226,10 @@ export class Conversations {
 
   /** See `Client.conversations`. */
   async list(range: ConversationRange, options: CallOptions): Promise<ConversationPage> {
-    const { limit, after } = conversationRange(range, 'conversations.range')
+    const { limit, after, ...filter } = conversationRange(range, 'conversations.range')
     const request = ++this.#requests
-    const { conversations, next } = await this.#page(limit, after, options)
+    const page = await this.#page(limit, after, options, inboxFilterOf(filter))
+    const { conversations, next, totals } = page
     this.preferences.learnLevel(conversations[0]?.state.userLevel)
     const items = conversations.map(listed => {
       const isNew = !this.#entries.has(listed.state.session)
@@ -244,7 +246,7 @@ export class Conversations {
       entry.isShown = true
       return conversation
     })
-    return { items, next: next === '' ? undefined : next }
+    return { items, next: next === '' ? undefined : next, ...(totals && { totals }) }
   }
 
   /** What this device knows about a session. It may lack the newest message and the group. */
@@ -418,8 +420,9 @@ export class Conversations {
     return getOrInsert(this.#entries, session, newEntry)
   }
 
-  #page(limit: number, after: string, options: CallOptions) {
-    return this.#options.call('CONVERSATIONS', { uid: this.#options.uid(), limit, after }, options)
+  #page(limit: number, after: string, options: CallOptions, inbox?: InboxFilter) {
+    const request = { uid: this.#options.uid(), limit, after, inbox }
+    return readListPage(inbox, () => this.#options.call('CONVERSATIONS', request, options))
   }
 
   #markOutdated(session: string): void {

@@ -1,4 +1,4 @@
-import type { GroupSettings } from '@ringset/protocol/group-settings.ts'
+import type { GroupData, GroupSettings } from '@ringset/protocol/group-settings.ts'
 import type { CallOptions, Patch } from '../message-api.ts'
 
 /** A group has exactly one owner. */
@@ -7,7 +7,7 @@ export type GroupRole = 'member' | 'admin' | 'owner'
 /** The relation of a user to a group. `requested`: a request to join waits for approval. */
 export type MemberState = 'none' | 'member' | 'left' | 'removed' | 'requested'
 
-export type { GroupSettings }
+export type { GroupData, GroupSettings }
 
 /** A group as one user sees it. Users who are not members get only settings and `memberCount`. */
 export interface GroupInfo extends GroupSettings {
@@ -43,6 +43,8 @@ export type GroupSummary = Pick<
 > & {
   /** The `joining` setting of the group; undefined for a former member. */
   readonly joining?: GroupInfo['joining'] | undefined
+  /** The data that a back end has set; undefined for a former member. */
+  readonly data?: GroupData | undefined
 }
 
 export interface GroupMember {
@@ -137,7 +139,8 @@ export interface Group {
   /**
    * Creates the group. The caller becomes the owner or, if the caller is a back end, the first of
    * `members` does.
-   * @throws GROUP_EXISTS, TOO_MANY_NEW_GROUPS, USER_UNKNOWN, MESSAGE_REFUSED
+   * @throws GROUP_EXISTS, TOO_MANY_NEW_GROUPS, USER_UNKNOWN, MESSAGE_REFUSED. A back end gets
+   * GROUP_NAME_TAKEN instead of GROUP_EXISTS if a user has created the group.
    */
   create(
     group?: Patch<GroupSettings> & { readonly members?: readonly string[] | undefined },

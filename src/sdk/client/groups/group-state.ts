@@ -70,9 +70,12 @@ export function sortedMembers(members: Iterable<GroupMember>): GroupMember[] {
 export function summaryAfter<T extends GroupSummary>(group: T, event: GroupEvent, uid: string): T {
   const { action, uids, title } = event
   const state = statesAfter[action]
+  const hasLeft = uids.includes(uid) && (state === 'left' || state === 'removed')
   return {
     ...group,
     ...(event.settings.joining && { joining: event.settings.joining }),
+    ...(event.settings.data && { data: event.settings.data }),
+    ...(group.data && hasLeft && { data: undefined }),
     title,
     memberCount: Math.max(group.memberCount + memberCountChange(event), 0),
     dissolved: group.dissolved || action === 'dissolve',

@@ -1,6 +1,7 @@
 import * as rules from '@ringset/protocol/arguments.ts'
 import {
   type GroupChoice,
+  type GroupData,
   type GroupSettings,
   mapChoices
 } from '@ringset/protocol/group-settings.ts'
@@ -9,6 +10,7 @@ import {
   blankChange,
   type GroupChange,
   groupLimits,
+  isGroupData,
   memberClasses
 } from '@ringset/protocol/packets/group-layouts.ts'
 import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
@@ -45,7 +47,12 @@ const textOrEmpty =
   (limitBytes: number): rules.Rule<string> =>
   (value, name) =>
     value === '' ? value : rules.text(limitBytes)(value, name)
+const groupData: rules.Rule<GroupData> = (value, name) => {
+  if (isGroupData(value)) return value
+  throw rules.invalid(name, `a JSON object of at most ${groupLimits.dataBytes} bytes`, value)
+}
 const settingFields = {
+  data: optional(groupData),
   title: optional(textOrEmpty(groupLimits.titleBytes)),
   description: optional(textOrEmpty(groupLimits.descriptionBytes)),
   ...(mapChoices(values => optional(oneOf(values))) as {

@@ -36,6 +36,7 @@ export function shownConversation(uid: string, listed: Listed): Plain<Conversati
     peer: peerOf(parts, uid),
     group: isGroup(session) ? parts.routingKey : undefined,
     title: group?.title,
+    data: group?.data as Plain<Conversation>['data'],
     latest: isContent(message) ? shownMessage(session, message) : undefined,
     latestMsgid: state.latest,
     atMs: Math.floor(message.atMs),

@@ -1,6 +1,12 @@
-import { conversationLimits } from '@ringset/protocol/packets/conversation-layouts.ts'
+import {
+  conversationLimits,
+  type UnreadTotals
+} from '@ringset/protocol/packets/conversation-layouts.ts'
+import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import { hardLimits } from '@ringset/protocol/packets/layouts.ts'
 import { messageBytes } from '@ringset/protocol/packets/message-header.ts'
 import { checkUid } from '@ringset/protocol/session.ts'
+import { inboxFilterOf, readListPage } from '@ringset/sdk/client/conversations/inbox-page.ts'
 import { settingsPatch, storeSettings } from '@ringset/sdk/client/conversations/preferences.ts'
 import { typingSignals } from '@ringset/sdk/client/live/typing.ts'
 import { currentWork } from '../../foundation/budgets/call-work.ts'
@@ -24,15 +30,16 @@ const listLimits = {
 
 async function readList(
   { actor }: Call,
-  { uid, limit, after }: { uid: string; limit: number; after: string }
-): Promise<{ listed: Listed[]; next: string }> {
+  { uid, limit, after, inbox }: Omit<PayloadOf<'CONVERSATIONS'>, 'sessions'>
+): Promise<{ listed: Listed[]; next: string; totals: UnreadTotals | undefined }> {
   // Deduplicate, because a conversation can appear in two pages while its user is moving to another
   // set.
   const found = new Map<string, Listed>()
   let next = after
   for (let bytes = 0; ; ) {
     const size = Math.min(limit - found.size, conversationLimits.listedAtOnce)
-    const page = await actor.request(uid, 'CONVERSATIONS', { uid, limit: size, after: next })
+    const request = { uid, limit: size, after: next, inbox }
+    const page = await readListPage(inbox, () => actor.request(uid, 'CONVERSATIONS', request))
     for (const listed of page.conversations) {
       found.set(listed.state.session, listed)
       bytes += messageBytes(listed.message)
@@ -43,7 +50,7 @@ async function readList(
       found.size >= limit ||
       bytes >= listLimits.previewBytes ||
       (currentWork()?.spentBytes ?? 0) >= listLimits.workBytes
-    if (next === '' || isFull) return { listed: [...found.values()], next }
+    if (next === '' || isFull) return { listed: [...found.values()], next, totals: page.totals }
   }
 }
 
@@ -51,17 +58,20 @@ async function readList(
 export const conversationMethods = {
   listConversations: {
     names: ({ uid }) => [uid],
-    async run({ uid, limit = listLimits.initial, pageToken, knownChecksum }, call) {
+    async run({ uid, limit = listLimits.initial, pageToken, knownChecksum, ...filter }, call) {
       checkUid(uid)
       inRange('limit', limit, 1, listLimits.max)
       const after = pageCursorOf(call, pageToken)
-      const { listed, next } = await readList(call, { uid, limit, after })
+      inRange('the size of prefix', Buffer.byteLength(filter.prefix ?? ''), 0, hardLimits.uidBytes)
+      // The totals must leave out the conversations that `ownsSession` hides from a tenant's key.
+      const inbox = inboxFilterOf(filter, call.caller.key?.tenant && call.directory.prefixOf(uid))
+      const { listed, next, totals } = await readList(call, { uid, limit, after, inbox })
       const visible = listed.filter(({ state }) => ownsSession(call, state.session))
       const conversations = await mapPaced(visible, one => shownConversation(uid, one))
       const nextPageToken = next === '' ? undefined : pageTokenOf(call, next)
       const sum = conversations.reduce((sum, { checksum }) => sum + checksum, 0)
-      if (sum !== knownChecksum) return { conversations, nextPageToken }
-      return { conversations: [], nextPageToken, isUnchanged: true }
+      if (sum !== knownChecksum) return { conversations, nextPageToken, totals }
+      return { conversations: [], nextPageToken, totals, isUnchanged: true }
     }
   },
   updateConversation: {

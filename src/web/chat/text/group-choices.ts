@@ -1,7 +1,7 @@
 import type { GroupSettings } from '@ringset/sdk/client'
 import { t } from '../language/language.ts'
 
-type Choice = Exclude<keyof GroupSettings, 'title' | 'description'>
+type Choice = Exclude<keyof GroupSettings, 'title' | 'description' | 'data'>
 
 interface ChoiceTexts<Value extends string> {
   readonly label: string

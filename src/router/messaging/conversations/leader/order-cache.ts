@@ -3,6 +3,7 @@ import { LRUCache } from 'lru-cache'
 import type { RouterParts } from '#leader/admission.ts'
 import type { ChangeIndex } from '#leader/sync/change-index.ts'
 import type { RouterLimits } from '#limits.ts'
+import type { Participant } from '#state/participants/participant.ts'
 import { listTimeOf } from '#state/users/stored-orders.ts'
 import type { LeftGroups } from '../../groups/leader/left-groups.ts'
 import type { UserRef } from '../state/user-settings.ts'
@@ -19,7 +20,7 @@ const orderedSessionsMax = 250_000
  * One user's sorted conversation list. The user's requests share the work of building it, so a
  * request continues where a timed-out request stopped.
  */
-interface CachedOrder {
+export interface CachedOrder {
   readonly order: ConversationOrder
   readonly slotEpoch: number
   readonly onlyPresentGroups: boolean
@@ -28,6 +29,14 @@ interface CachedOrder {
   readonly outdated: Set<string>
   /** How much of the user's index was examined. */
   readonly examined: { pairs: number; groups: number }
+}
+
+/** Restricts a list to some conversations, and follows its changes. */
+interface Selection {
+  /** Decides by the name alone, so that the rows of other conversations are not read. */
+  includes(session: string): boolean
+  /** @param atMs the conversation's time in the list; undefined if it is not listed. */
+  placed(session: string, participant: Participant | undefined, atMs: number | undefined): void
 }
 
 /**
@@ -66,7 +75,48 @@ export class OrderCache {
   *of(user: UserRef, onlyPresentGroups: boolean): Generator<void, ConversationOrder> {
     const { machine, rows } = this.#parts
     const { slot, uid } = user
-    const { order, outdated, examined } = yield* this.#withChanges(user, onlyPresentGroups)
+    const cached = yield* this.withChanges(user, this.#cached.get(uid), onlyPresentGroups)
+    const { sessionCount, groupCount } = machine.users.counts(rows, slot, uid)
+    const size = Math.min((onlyPresentGroups ? 0 : sessionCount) + groupCount, orderedSessionsMax)
+    // Delete the entry first, because the cache ignores a new size for the same value.
+    this.#cached.delete(uid)
+    if (size > this.#limits.scannedSessions) this.#cached.set(uid, cached, { size })
+    yield* this.update(user, cached)
+    return cached.order
+  }
+
+  /**
+   * Notes in a list which conversations have changed since its last request. Returns a new, empty
+   * list if that is not known.
+   */
+  *withChanges(
+    user: UserRef,
+    cached: CachedOrder | undefined,
+    onlyPresentGroups: boolean
+  ): Generator<void, CachedOrder> {
+    const { machine, replica, rows } = this.#parts
+    const slotEpoch = machine.ownership.slotEpoch(rows, user.slot)
+    const isUsable =
+      cached?.slotEpoch === slotEpoch && cached.onlyPresentGroups === onlyPresentGroups
+    if (isUsable && (yield* this.#addChanges(user, cached))) return cached
+    return {
+      order: new ConversationOrder(),
+      slotEpoch,
+      onlyPresentGroups,
+      index: replica.status().applied,
+      outdated: new Set(),
+      examined: { pairs: 0, groups: 0 }
+    }
+  }
+
+  /**
+   * Places the conversations that are new or outdated. Each step examines one conversation, and the
+   * caller may stop after any step.
+   */
+  *update(user: UserRef, cached: CachedOrder, selection?: Selection): Generator<void, void> {
+    const { machine, rows } = this.#parts
+    const { slot, uid } = user
+    const { order, outdated, examined, onlyPresentGroups } = cached
     for (const type of ['pairs', 'groups'] as const) {
       while (type === 'groups' || !onlyPresentGroups) {
         if (onlyPresentGroups)
@@ -75,48 +125,15 @@ export class OrderCache {
         if (session === undefined) break
         examined[type]++
         outdated.delete(session)
-        order.set(session, this.#timeOf(user, session, onlyPresentGroups))
+        this.#place(user, cached, session, selection)
         yield
       }
     }
     for (const session of outdated) {
       outdated.delete(session)
-      if (order.has(session) || isGroup(session))
-        order.set(session, this.#timeOf(user, session, onlyPresentGroups))
+      if (order.has(session) || isGroup(session)) this.#place(user, cached, session, selection)
       yield
     }
-    return order
-  }
-
-  /**
-   * Returns a user's cached conversation order, updated from the change log. It is rebuilt if the
-   * changes since the last request are not known.
-   */
-  *#withChanges(user: UserRef, onlyPresentGroups: boolean): Generator<void, CachedOrder> {
-    const { machine, replica, rows } = this.#parts
-    const { slot, uid } = user
-    const slotEpoch = machine.ownership.slotEpoch(rows, slot)
-    let cached = this.#cached.get(uid)
-    if (
-      cached?.slotEpoch !== slotEpoch ||
-      cached.onlyPresentGroups !== onlyPresentGroups ||
-      !(yield* this.#addChanges(user, cached))
-    ) {
-      cached = {
-        order: new ConversationOrder(),
-        slotEpoch,
-        onlyPresentGroups,
-        index: replica.status().applied,
-        outdated: new Set(),
-        examined: { pairs: 0, groups: 0 }
-      }
-    }
-    const { sessionCount, groupCount } = machine.users.counts(rows, slot, uid)
-    const size = Math.min((onlyPresentGroups ? 0 : sessionCount) + groupCount, orderedSessionsMax)
-    // Delete the entry first, because the cache ignores a new size for the same value.
-    this.#cached.delete(uid)
-    if (size > this.#limits.scannedSessions) this.#cached.set(uid, cached, { size })
-    return cached
   }
 
   *#addChanges({ slot, uid }: UserRef, cached: CachedOrder): Generator<void, boolean> {
@@ -134,11 +151,15 @@ export class OrderCache {
     return true
   }
 
-  #timeOf(user: UserRef, session: string, onlyPresent: boolean): number | undefined {
+  #place(user: UserRef, cached: CachedOrder, session: string, selection?: Selection): void {
+    if (selection?.includes(session) === false) return
     const { machine, rows } = this.#parts
     const participant = listedParticipant(this.#parts, user.uid, session)
     if (!participant?.isPresent) this.#leftGroups.note(user.uid, session)
-    if (participant === undefined || (onlyPresent && !participant.isPresent)) return undefined
-    return listTimeOf(machine, rows, user, participant)
+    const isShown =
+      participant !== undefined && (participant.isPresent || !cached.onlyPresentGroups)
+    const atMs = isShown ? listTimeOf(machine, rows, user, participant) : undefined
+    cached.order.set(session, atMs)
+    selection?.placed(session, participant, atMs)
   }
 }

@@ -125,7 +125,7 @@ export class ErasureRequests {
     if (!isGroup(session) || memberRefusal(at, uid) !== undefined) return false
     const change = { ...blankChange, action: 'leave' } as const
     const payload = { uid, session, id: parts.env.random.id48(), change }
-    groups.propose({ ...request, kind: 'GROUP_CHANGE', payload }, result => {
+    groups.propose({ ...request, kind: 'GROUP_CHANGE', payload }, 'backend', result => {
       const answer = { next: request.payload.from, latest: row.latest }
       if (isCommandError(result)) this.#ports.proposer.refuse(from, request, result.error)
       else replies.ok(from, request, 'ERASE_OK', answer)

@@ -47,7 +47,7 @@ export class GroupReads {
     const home =
       isInside && !isGuest && mayAdd(settings, role) ? groups.home(rows, group) : undefined
     return {
-      settings,
+      settings: isInside ? settings : { ...settings, data: undefined },
       memberCount,
       createdAtMs,
       dissolved,

@@ -6,6 +6,7 @@ import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import type { Packet } from '@ringset/protocol/packets/packet.ts'
 import { checkUid, isGroup, parseSession } from '@ringset/protocol/session.ts'
 import { isClosedTo } from '@ringset/routing-table/access/access-rules.ts'
+import { featureLevels, hasLevel, requireLevel } from '@ringset/routing-table/feature-level.ts'
 import type { RouterParts } from '#leader/admission.ts'
 import type { Proposals } from '#leader/proposals.ts'
 import type { SessionRoutes } from '#leader/session-routes.ts'
@@ -15,6 +16,7 @@ import { commandError, isCommandError } from '#state/commands/command.ts'
 import { type CommandOf, writeCommand } from '#state/commands.ts'
 import { hasDeactivated } from '../../conversations/leader/append-check.ts'
 import type { SlotPlace } from '../state/group-commands.ts'
+import type { Creator } from '../state/group-records.ts'
 import type { GroupRef } from '../state/groups.ts'
 import { MemberSlots } from './member-slots.ts'
 import { prepareChange } from './prepare-change.ts'
@@ -105,7 +107,7 @@ export class GroupRequests {
    * @param settle receives the result of the command, or a refusal. It is not called if the term
    *   ends first.
    */
-  propose(request: Packet<'GROUP_CHANGE'>, settle: Settle): void {
+  propose(request: Packet<'GROUP_CHANGE'>, caller: Creator, settle: Settle): void {
     const { session, change } = request.payload
     const { table } = this.#parts.env.table()
     // After a recovery, the group may still hold an invitation that was revoked.
@@ -113,7 +115,7 @@ export class GroupRequests {
       settle(commandError('SET_UNAVAILABLE'), false)
       return
     }
-    const steps = prepareChange(this.#parts, request, later => {
+    const steps = prepareChange(this.#parts, request, caller, later => {
       this.#paused.push(later)
       this.hasWork = true
       this.#parts.env.flushIn(0)
@@ -126,8 +128,9 @@ export class GroupRequests {
       const { done, value } = steps.next()
       if (!done) value(resume)
       else if (typeof value === 'string') settle(commandError(value), false)
-      else if (!this.#log({ ...request, payload: { ...request.payload, change: value } }, settle)) {
-        settle(commandError('OVERLOADED'), false)
+      else {
+        const prepared = { ...request, payload: { ...request.payload, change: value } }
+        if (!this.#log(prepared, caller, settle)) settle(commandError('OVERLOADED'), false)
       }
     }
     proceed()
@@ -137,7 +140,7 @@ export class GroupRequests {
    * Adds the command of a prepared change to the next entry.
    * @returns false if the log has no room.
    */
-  #log(request: Packet<'GROUP_CHANGE'>, settle: Settle): boolean {
+  #log(request: Packet<'GROUP_CHANGE'>, caller: Creator, settle: Settle): boolean {
     const { env } = this.#parts
     const { slot, slotEpoch, payload } = request
     const { session } = payload
@@ -153,7 +156,9 @@ export class GroupRequests {
     const routing = { slot, slotEpoch, targetSets, ...this.#placement(slots) }
     const sizes = { membersMax: groupLimits.members, largeAbove: this.#limits.largeGroupAbove }
     const fields = { ...routing, ...payload, ...sizes, keysMax: this.#limits.idempotencyKeys }
-    writeCommand(writer, 'keyedGroupChange', fields)
+    if (hasLevel(env.table().table, featureLevels.applicationGroups)) {
+      writeCommand(writer, 'attributedGroupChange', { ...fields, caller })
+    } else writeCommand(writer, 'keyedGroupChange', fields)
     this.#proposals.own(result => {
       this.#end(session, unapplied)
       const changed = !isCommandError(result) && (result as { changed: boolean }).changed
@@ -247,8 +252,19 @@ export function checkChange({ uid, change }: PayloadOf<'GROUP_CHANGE'>): void {
   }
 }
 
-/** Throws FEATURE_DISABLED for a setting that only a later version knows. */
-export function checkSettings(settings: SettingsPatch): void {
+/**
+ * Throws FEATURE_DISABLED for a setting that only a later version knows, and FORBIDDEN if a user
+ * sets `data`.
+ */
+export function checkSettings(
+  { env }: RouterParts,
+  { data, ...settings }: SettingsPatch,
+  isUser: boolean
+): void {
+  if (data !== undefined) {
+    if (isUser) throw new RingsetError('FORBIDDEN', "only a back end can set a group's data")
+    requireLevel(env.table().table, featureLevels.applicationGroups, "a group's data")
+  }
   for (const [name, value] of Object.entries(settings)) {
     if (value !== undefined && !isKnownSetting(name, value)) {
       throw new RingsetError('FEATURE_DISABLED')

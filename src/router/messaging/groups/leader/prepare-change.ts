@@ -10,7 +10,12 @@ import type { RouterParts } from '#leader/admission.ts'
 import type { Wait } from '#leader/requests/handler.ts'
 import type { CallKind, CallResult } from '#leader/set-calls.ts'
 import type { GroupRows } from '../state/group-events.ts'
-import { groupNameKey, permanentContent } from '../state/group-records.ts'
+import {
+  type Creator,
+  groupNameKey,
+  otherSpellingRefusal,
+  permanentContent
+} from '../state/group-records.ts'
 import { bySuccession, mayAdd, memberRefusal, retryLater } from '../state/group-rules.ts'
 import { isPresent, type Member } from '../state/member.ts'
 
@@ -30,6 +35,7 @@ const membersPerTurn = 2_048
 export function* prepareChange(
   parts: RouterParts,
   { slot, payload }: Packet<'GROUP_CHANGE'>,
+  caller: Creator,
   nextTurn: Wait
 ): Steps {
   const { machine, rows } = parts
@@ -37,7 +43,7 @@ export function* prepareChange(
   const at = { groups: machine.groups, rows, group: { slot, session } }
   const { owner, version } = at.groups.info(rows, at.group)
   if (change.action === 'create' && version === 0) {
-    return (yield* nameRefusal(parts, parseSession(session).routingKey)) ?? change
+    return (yield* nameRefusal(parts, parseSession(session).routingKey, caller)) ?? change
   }
   if (change.action === 'add') return (yield* approvalRefusal(parts, at, payload)) ?? change
   const isTransfer = change.action === 'role' && change.role === 'owner'
@@ -99,7 +105,11 @@ function* accessOf(parts: RouterParts, uid: string): Steps<UserAccess | undefine
  * Reserves a name in the home set of its lowercase form. A name that is already lowercase is
  * reserved by the command itself.
  */
-function* nameRefusal(parts: RouterParts, name: string): Steps<ErrorCode | undefined> {
+function* nameRefusal(
+  parts: RouterParts,
+  name: string,
+  caller: Creator
+): Steps<ErrorCode | undefined> {
   const owner = groupNameOwner(name, parts.env.table().table!.tenants)
   if (owner === name) return undefined
   const changes = [{ key: groupNameKey, version: 0, content: permanentContent({ name }) }]
@@ -114,7 +124,7 @@ function* nameRefusal(parts: RouterParts, name: string): Steps<ErrorCode | undef
   if (found === undefined) return retryLater
   return recordFields(teamRecords.groupName, found.value)?.name === name
     ? undefined
-    : 'GROUP_EXISTS'
+    : otherSpellingRefusal(caller)
 }
 
 /**

@@ -86,9 +86,9 @@ function changeGroup(
   settle: (result: unknown) => void
 ): void {
   const { payload } = request
-  checkSettings(payload.change.settings)
-  const refusal = admission.isBanned(from, payload.uid) ? 'BANNED' : admission.room()
   const isUser = !isBackEnd(from)
+  checkSettings(parts, payload.change.settings, isUser)
+  const refusal = admission.isBanned(from, payload.uid) ? 'BANNED' : admission.room()
   checkDeactivated(parts, payload.change, isUser)
   const charge =
     refusal ??
@@ -98,7 +98,7 @@ function changeGroup(
     replies.error(from, request, charge)
     return
   }
-  groups.propose(request, (result, changed) => {
+  groups.propose(request, isUser ? 'user' : 'backend', (result, changed) => {
     if (!changed) charge?.giveBack()
     settle(result)
   })

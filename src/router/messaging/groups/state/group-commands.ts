@@ -2,6 +2,7 @@ import {
   bool,
   id48,
   list,
+  oneOf,
   optional,
   struct,
   u16,
@@ -45,7 +46,13 @@ import { ChangeIds } from './change-ids.ts'
 import { introductionId } from './group-copies.ts'
 import { type GroupRows, restatedPart } from './group-events.ts'
 import { GroupParticipant } from './group-participant.ts'
-import { reserveName, updateListing } from './group-records.ts'
+import {
+  creators,
+  isCreatedByUser,
+  otherSpellingRefusal,
+  reserveName,
+  updateListing
+} from './group-records.ts'
 import { decide, isBeingRestated, retryLater, updateOutsiders } from './group-rules.ts'
 import { isPresent, type Member, mayRead } from './member.ts'
 import { unpack } from './packed-members.ts'
@@ -74,11 +81,8 @@ const changeFields = {
 }
 const changeLayout = struct(changeFields)
 const largeChangeFields = { ...changeFields, membersMax: uint(), largeAbove: uint() }
-const keyedChangeLayout = struct({
-  ...largeChangeFields,
-  digest: optional(id48()),
-  keysMax: uint()
-})
+const keyedChangeFields = { ...largeChangeFields, digest: optional(id48()), keysMax: uint() }
+const attributedChangeLayout = struct({ ...keyedChangeFields, caller: oneOf(creators) })
 
 /** The number of members whose slots one command examines. */
 const introducedPerEntry = 1_024
@@ -116,7 +120,19 @@ export const groupCommands = {
     number: 155,
     level: featureLevels.keptKeys,
     names: namesIn.session,
-    layout: keyedChangeLayout,
+    layout: struct(keyedChangeFields),
+    apply: changeGroup
+  }),
+
+  /**
+   * Like `keyedGroupChange`, but it knows whether a user or a back end asks. A back end then cannot
+   * mistake a user's group for one that it has created itself.
+   */
+  attributedGroupChange: ownerCommand({
+    number: 165,
+    level: featureLevels.applicationGroups,
+    names: namesIn.session,
+    layout: attributedChangeLayout,
     apply: changeGroup
   }),
 
@@ -270,23 +286,17 @@ export const groupCommands = {
 
 function changeGroup(
   state: RouterState,
-  fields: ValueOf<typeof changeLayout> & Partial<ValueOf<typeof keyedChangeLayout>>,
+  fields: ValueOf<typeof changeLayout> & Partial<ValueOf<typeof attributedChangeLayout>>,
   entry: AppliedEntry
 ): ChangeResult | CommandError {
-  const {
-    slot,
-    epoch,
-    owners,
-    targetSets,
-    session,
-    uid,
-    id,
-    change,
-    largeAbove = Infinity
-  } = fields
+  const { slot, epoch, owners, targetSets, session, uid, id, change } = fields
+  const { largeAbove = Infinity, caller } = fields
   const { groups, copies, sessions } = state
   const { rows, wallMs } = entry
   const row = sessions.get(rows, slot, session)
+  const isBackEndCreation = caller === 'backend' && change.action === 'create'
+  const exists = isBackEndCreation && groups.info(rows, row).version > 0
+  if (exists && isCreatedByUser(state, entry, row, uid)) return commandError('GROUP_NAME_TAKEN')
   const clientMsgId = firstKeyId + id
   const ids = new ChangeIds(state, rows, row, fields)
   const before = ids.find()
@@ -301,8 +311,8 @@ function changeGroup(
     beginEra(state, entry, row, targetSets)
     if (isBeingRestated(at)) return commandError(retryLater)
   }
-  if (event?.action === 'create' && !reserveName(state, entry, row)) {
-    return commandError('GROUP_EXISTS')
+  if (event?.action === 'create' && !reserveName(state, entry, row, caller)) {
+    return commandError(otherSpellingRefusal(caller))
   }
   const joins = event !== undefined && ['create', 'add', 'join'].includes(event.action)
   if (joins && !introduce(state, entry, row, event.uids, owners)) {

@@ -137,7 +137,8 @@ export class GroupParticipant implements Participant {
     const own = { state: stateOf(this.member), role: this.member.role }
     if (this.isPresent) {
       const { settings, memberCount, dissolved } = this.#tables.groups.info(this.#rows, this.row)
-      return { title: settings.title, joining: settings.joining, memberCount, dissolved, ...own }
+      const { title, joining, data } = settings
+      return { title, joining, memberCount, dissolved, ...own, ...(data && { data }) }
     }
     const isEvent = preview.header?.kind === messageKinds.membership
     const event = isEvent ? decodeGroupEvent(preview.body) : undefined

@@ -1,11 +1,17 @@
+import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
+import { decodeMessage } from '@ringset/protocol/content/stored-message.ts'
 import { encodeValue, keyIn, recordFields } from '@ringset/protocol/records/declaration.ts'
 import { teamRecords } from '@ringset/protocol/records/team-records.ts'
 import { parseSession } from '@ringset/protocol/session.ts'
 import type { AppliedEntry } from '#state/commands/command.ts'
 import type { RouterState } from '#state/router-state.ts'
+import { getMessage } from '#state/sessions/timelines.ts'
 import type { GroupRef } from './groups.ts'
 
 /* The records that a group's home set writes when the group changes. */
+
+export const creators = ['user', 'backend'] as const
+export type Creator = (typeof creators)[number]
 
 export const groupNameKey = keyIn(teamRecords.groupName)
 /**
@@ -24,18 +30,44 @@ const ownerOf = ({ slot, session }: GroupRef) => ({ slot, owner: parseSession(se
 
 /**
  * Reserves the name of a new group.
+ * @param creator undefined for a command that does not tell.
  * @returns false if a group with another spelling has reserved it.
  */
 export function reserveName(
   { records }: RouterState,
   entry: AppliedEntry,
-  group: GroupRef
+  group: GroupRef,
+  creator: Creator | undefined
 ): boolean {
   const at = ownerOf(group)
   const found = records.get(entry.rows, at, groupNameKey)
-  if (found) return recordFields(teamRecords.groupName, found.value)?.name === at.owner
-  records.put(entry, at, groupNameKey, permanentContent({ name: at.owner }))
+  if (found && recordFields(teamRecords.groupName, found.value)?.name !== at.owner) return false
+  if (found && creator === undefined) return true
+  const reservation = { name: at.owner, ...(creator && { creator }) }
+  records.put(entry, at, groupNameKey, permanentContent(reservation))
   return true
+}
+
+/** A back end takes GROUP_EXISTS for its own earlier success, so it must get another code. */
+export const otherSpellingRefusal = (caller: Creator | undefined): ErrorCode =>
+  caller === 'backend' ? 'GROUP_NAME_TAKEN' : 'GROUP_EXISTS'
+
+/**
+ * Whether a user created this group. If that is not recorded, the group's first event tells, as
+ * long as the routers keep it.
+ * @param actor the user in whose name the asking back end acts, or empty.
+ */
+export function isCreatedByUser(
+  { records }: RouterState,
+  { rows }: AppliedEntry,
+  group: GroupRef,
+  actor: string
+): boolean {
+  const found = records.get(rows, ownerOf(group), groupNameKey)
+  const creator = found && recordFields(teamRecords.groupName, found.value)?.creator
+  if (creator !== undefined) return creator === 'user'
+  const first = getMessage(rows, group.slot, group.session, 1)
+  return first !== undefined && !['', actor].includes(decodeMessage(first).from)
 }
 
 /** Syncs the group's entry in the open group directory. */

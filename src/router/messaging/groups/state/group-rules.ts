@@ -231,7 +231,9 @@ function create({ uid, uids: others, info, change, member }: Context): Draft {
 
 function changedSettings({ settings }: InfoRow, change: GroupChange): GroupEvent['settings'] {
   const changed = Object.entries(change.settings).filter(
-    ([name, value]) => value !== undefined && value !== settings[name as keyof GroupSettings]
+    ([name, value]) =>
+      value !== undefined &&
+      JSON.stringify(value) !== JSON.stringify(settings[name as keyof GroupSettings])
   )
   return Object.fromEntries(changed)
 }

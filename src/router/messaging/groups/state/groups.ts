@@ -175,7 +175,10 @@ export class Groups {
       move: 'derived',
       of: rowOwners.session,
       extraBytes: ({ settings, slots, requests }) =>
-        1_000 + settings.description.length + 8 * slots.length + 80 * requests.length,
+        (settings.data ? 3_000 : 1_000) +
+        settings.description.length +
+        8 * slots.length +
+        80 * requests.length,
       blank: key => ({ key, dirty: false, ...blankInfo(), ...noRoster() }),
       read: (row, reader) => {
         Object.assign(row, infoFields.read(reader), { shards: shardList.read(reader) })

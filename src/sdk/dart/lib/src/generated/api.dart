@@ -187,14 +187,24 @@ interface class Api {
   /// * [pageToken]: `nextPageToken` of the previous response.
   /// * [knownChecksum]: The sum of the `checksum` of the conversations that the caller has. If the
   /// page has the same sum, the response omits its conversations.
+  /// * [prefix]: Lists only the groups whose names begin with this, such as `order-`.
+  /// * [unreadOnly]: Lists only the conversations that have unread messages, or are marked as
+  /// unread.
+  /// * [withTotals]: Adds `totals` to the response. `prefix` and `unreadOnly` do that too.
   Future<ListConversationsResponse> listConversations({
     int? limit,
     String? pageToken,
     int? knownChecksum,
+    String? prefix,
+    bool? unreadOnly,
+    bool? withTotals,
   }) => _call('list-conversations', {
     if (limit case final value?) 'limit': value,
     if (pageToken case final value?) 'pageToken': value,
     if (knownChecksum case final value?) 'knownChecksum': value,
+    if (prefix case final value?) 'prefix': value,
+    if (unreadOnly case final value?) 'unreadOnly': value,
+    if (withTotals case final value?) 'withTotals': value,
   }, ListConversationsResponse.fromJson, hasEffects: false);
 
   /// Changes the settings that a user has for a conversation, on all devices of that user.
@@ -419,7 +429,8 @@ interface class Api {
     if (beforeMs case final value?) 'beforeMs': value,
   }, SearchMessagesResponse.fromJson, hasEffects: false);
 
-  /// Creates a group. Fails with GROUP_EXISTS if a different group has the name.
+  /// Creates a group. Fails with GROUP_EXISTS if a different group has the name. A back end gets
+  /// that code only if a back end created the group, and otherwise GROUP_NAME_TAKEN.
   ///
   /// * [group]: Its name, which is unique in the cluster and never changes.
   /// * [members]: The other members. A group has at most 100,000.

@@ -185,6 +185,9 @@ extension type const ErrorCode(String name) {
   /// This group name is already taken.
   static const groupExists = ErrorCode('GROUP_EXISTS');
 
+  /// A group that a user created, or a group with another spelling, has this name.
+  static const groupNameTaken = ErrorCode('GROUP_NAME_TAKEN');
+
   /// The group was dissolved.
   static const groupDissolved = ErrorCode('GROUP_DISSOLVED');
 

@@ -189,6 +189,7 @@ final class Conversation with Value {
     this.dissolved,
     required this.threadsVersion,
     required this.checksum,
+    this.data,
   });
 
   /// Reads the JSON form of the server API.
@@ -213,6 +214,7 @@ final class Conversation with Value {
     dissolved: json['dissolved'] == null ? null : json['dissolved'] as bool,
     threadsVersion: json['threadsVersion'] as int,
     checksum: json['checksum'] as int,
+    data: json['data'] == null ? null : Map.unmodifiable(json['data'] as Json),
   );
 
   /// Its id.
@@ -276,6 +278,9 @@ final class Conversation with Value {
   /// A hash of the other fields, below 2^40.
   final int checksum;
 
+  /// In a group: the `data` of its settings. Absent for a former member.
+  final Json? data;
+
   /// The JSON form of the server API.
   Json toJson() => {
     'session': session,
@@ -298,6 +303,7 @@ final class Conversation with Value {
     if (dissolved case final value?) 'dissolved': value,
     'threadsVersion': threadsVersion,
     'checksum': checksum,
+    if (data case final value?) 'data': value,
   };
 
   @override
@@ -678,7 +684,7 @@ final class Group with Value {
   /// The id of its conversation.
   final String session;
 
-  /// All fields are set.
+  /// All fields except `data` are set.
   final GroupSettings settings;
 
   /// Empty if the group is dissolved.
@@ -806,6 +812,7 @@ final class GroupSettings with Value {
     this.alerting,
     this.slowMode,
     this.reading,
+    this.data,
   });
 
   /// Reads the JSON form of the server API.
@@ -820,6 +827,7 @@ final class GroupSettings with Value {
     alerting: json['alerting'] == null ? null : json['alerting'] as String,
     slowMode: json['slowMode'] == null ? null : json['slowMode'] as String,
     reading: json['reading'] == null ? null : json['reading'] as String,
+    data: json['data'] == null ? null : Map.unmodifiable(json['data'] as Json),
   );
 
   /// At most 128 bytes.
@@ -858,6 +866,10 @@ final class GroupSettings with Value {
   /// `active` with the history `all`. Default: `members`. One of `members`, `anyone`.
   final String? reading;
 
+  /// The application's data, at most 1,024 bytes of JSON. Only a back end can set it, and a new
+  /// value replaces the whole object. Members see it. Erasing a user does not change it.
+  final Json? data;
+
   /// The JSON form of the server API.
   Json toJson() => {
     if (title case final value?) 'title': value,
@@ -870,6 +882,7 @@ final class GroupSettings with Value {
     if (alerting case final value?) 'alerting': value,
     if (slowMode case final value?) 'slowMode': value,
     if (reading case final value?) 'reading': value,
+    if (data case final value?) 'data': value,
   };
 
   @override
@@ -973,6 +986,7 @@ final class ListConversationsResponse with Value {
     this.conversations = const [],
     this.nextPageToken,
     this.isUnchanged,
+    this.totals,
   });
 
   /// Reads the JSON form of the server API.
@@ -980,6 +994,7 @@ final class ListConversationsResponse with Value {
     conversations: json['conversations'] == null ? const [] : List.unmodifiable((json['conversations'] as List<Object?>).map((e) => Conversation.fromJson(e as Json))),
     nextPageToken: json['nextPageToken'] == null ? null : json['nextPageToken'] as String,
     isUnchanged: json['isUnchanged'] == null ? null : json['isUnchanged'] as bool,
+    totals: json['totals'] == null ? null : UnreadTotals.fromJson(json['totals'] as Json),
   );
 
   /// The conversations.
@@ -991,11 +1006,15 @@ final class ListConversationsResponse with Value {
   /// True if the page has the sum `knownChecksum`.
   final bool? isUnchanged;
 
+  /// What is unread in all conversations that match `prefix`, not only on this page.
+  final UnreadTotals? totals;
+
   /// The JSON form of the server API.
   Json toJson() => {
     if (conversations.isNotEmpty) 'conversations': [for (final e in conversations) e.toJson()],
     if (nextPageToken case final value?) 'nextPageToken': value,
     if (isUnchanged case final value?) 'isUnchanged': value,
+    if (totals case final value?) 'totals': value.toJson(),
   };
 
   @override
@@ -1796,6 +1815,42 @@ final class Thumbnail with Value {
     if (sizeBytes case final value?) 'sizeBytes': value,
     'width': width,
     'height': height,
+  };
+
+  @override
+  Json get properties => toJson();
+}
+
+/// What a user has not read. Replies that only a thread shows do not count.
+final class UnreadTotals with Value {
+  /// Creates a value from its fields.
+  const UnreadTotals({
+    required this.conversations,
+    required this.messages,
+    required this.notified,
+  });
+
+  /// Reads the JSON form of the server API.
+  factory UnreadTotals.fromJson(Json json) => UnreadTotals(
+    conversations: json['conversations'] as int,
+    messages: json['messages'] as int,
+    notified: json['notified'] as int,
+  );
+
+  /// The conversations that have unread messages, or are marked as unread.
+  final int conversations;
+
+  /// The sum of their `unread`.
+  final int messages;
+
+  /// The number for a badge: `messages` without requests, and without what the user has muted.
+  final int notified;
+
+  /// The JSON form of the server API.
+  Json toJson() => {
+    'conversations': conversations,
+    'messages': messages,
+    'notified': notified,
   };
 
   @override

@@ -1,0 +1,38 @@
+import { RingsetError } from '@ringset/base/errors.ts'
+import type { InboxFilter } from '@ringset/protocol/packets/conversation-layouts.ts'
+import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+
+type Page = PayloadOf<'CONVERSATIONS_OK'>
+
+/** The requests that one call makes while the set is counting. Each examines 5,000 conversations. */
+const requestsMax = 100
+
+/** Returns the filter for these options of a list, or undefined if the plain list answers them. */
+export function inboxFilterOf(
+  options: { readonly prefix?: string | undefined; unreadOnly: boolean; withTotals: boolean },
+  tenantPrefix = ''
+): InboxFilter | undefined {
+  const { prefix = '', unreadOnly, withTotals } = options
+  return prefix !== '' || unreadOnly || withTotals
+    ? { prefix, tenantPrefix, unreadOnly }
+    : undefined
+}
+
+/**
+ * Reads a page of the conversation list, and waits while the set counts an inbox.
+ * @param ask sends CONVERSATIONS with `inbox`.
+ * @throws FEATURE_DISABLED if a node of an earlier version has ignored the filter.
+ */
+export async function readListPage(
+  inbox: InboxFilter | undefined,
+  ask: () => Promise<Page>
+): Promise<Page> {
+  for (let requests = 0; requests < requestsMax; requests++) {
+    const page = await ask()
+    if (inbox === undefined || page.totals !== undefined) return page
+    if (!page.isCounting) {
+      throw new RingsetError('FEATURE_DISABLED', 'filters and totals need version 5.0 on all nodes')
+    }
+  }
+  throw new RingsetError('OVERLOADED', 'the conversations are still being counted')
+}
