@@ -21,6 +21,7 @@ import { benchGroupSizes } from './fan-out/group-sizes-bench.ts'
 import { benchGroups } from './fan-out/groups-bench.ts'
 import { benchRooms } from './fan-out/rooms-bench.ts'
 import { benchRouter } from './router-bench.ts'
+import { configureWidth } from './width/width-bench.ts'
 
 function configureConnections(command: Command): void {
   const gateways = 'processes with a gateway (default: one for 17,000 connections)'
@@ -75,7 +76,8 @@ function configureFanOut(command: Command): void {
 }
 
 registerSettings(nodeFeatures)
-useProgram(fileURLToPath(new URL('../../dist/bin/ringset.js', import.meta.url)))
+const program = fileURLToPath(new URL('../../dist/bin/ringset.js', import.meta.url))
+useProgram(program)
 const command = new Command('npm run bench --')
 const router = addSuite(command, 'router', benchRouter)
   .description('Measures committed appends to one group of three replicas.')
@@ -83,6 +85,7 @@ const router = addSuite(command, 'router', benchRouter)
 withExample(router, 'npm run bench -- router', 'npm run bench -- router --in-flight 1')
 configureConnections(addSuite(command, 'connections', benchConnections))
 configureFanOut(command)
+configureWidth(command.command('width'), program)
 await command.parseAsync().catch(error => {
   process.exitCode = reportFailure(error, false)
 })

@@ -7,11 +7,15 @@ import { programPath } from './programs.ts'
 export const pythonPackage = join(root, 'src/sdk/python')
 export const pythonEnv = { ...process.env, PYTHONPATH: pythonPackage, PYTHONDONTWRITEBYTECODE: '1' }
 
-/** A process with the Python client as `logic`. */
-export function pythonConsole(credentialFile: string, addresses: readonly string[]) {
+/** A process with the Python client in `folder` as `logic`. */
+export function pythonConsole(
+  credentialFile: string,
+  addresses: readonly string[],
+  { folder, flags } = { folder: pythonPackage, flags: ['-X', 'dev'] }
+) {
   const script = join(root, 'test/integration/python/console.py')
-  const words = ['-X', 'dev', script, credentialFile, ...addresses]
-  const child = spawn(programPath('Python'), words, { env: pythonEnv })
+  const words = [...flags, script, credentialFile, ...addresses]
+  const child = spawn(programPath('Python'), words, { env: { ...pythonEnv, PYTHONPATH: folder } })
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]()
   let errors = ''
   child.stderr.on('data', data => {

@@ -1,0 +1,60 @@
+import type { World } from './world.ts'
+
+export const interfaces = ['SDK', 'LogicClient', 'Python', 'HTTP', 'gRPC', 'MQTT', 'CLI'] as const
+export type Interface = (typeof interfaces)[number]
+
+/** The measured part of an operation. It resolves with the number of units that it has handled. */
+export type Job = () => Promise<number>
+
+/** One row of the report. Operations with the same name do the same work, and are compared. */
+export interface Operation {
+  readonly name: string
+  readonly via: Interface
+  readonly unit: string
+  /** The user whose sends are timed meanwhile. By default, it is one who is not involved. */
+  readonly bystander?: string
+  /** Whether it deletes the team's history, so that later operations need a new cluster. */
+  readonly isDestructive?: boolean
+  /** Creates what the job needs. This is not measured. */
+  prepare(world: World): Promise<Job>
+}
+
+/** Stands in a table of methods for a method that has no row of its own, and says why. */
+export interface Excuse {
+  readonly excuse: string
+}
+
+export const measuredIn = (operation: string): Excuse => ({ excuse: `measured in: ${operation}` })
+export const needs = (what: string): Excuse => ({ excuse: `needs ${what}` })
+export const local: Excuse = { excuse: 'sends no request of its own' }
+
+/**
+ * An operation that makes the same call `world.calls` times, after a warm-up.
+ * @param callOf prepares one call. It gets a name that nothing in the cluster has yet.
+ */
+export function repeated(
+  name: string,
+  via: Interface,
+  callOf: (world: World, fresh: string) => Promise<() => unknown>
+): Operation {
+  async function prepare(world: World): Promise<Job> {
+    // Starting the CLI takes as long as a hundred calls through another interface.
+    const count = via === 'CLI' ? Math.ceil(world.calls / 20) : world.calls
+    for (let i = 0; i < count >> 2; i++) await (await callOf(world, world.freshName()))()
+    const calls: (() => unknown)[] = []
+    while (calls.length < count) calls.push(await callOf(world, world.freshName()))
+    return async () => {
+      for (const call of calls) await call()
+      return count
+    }
+  }
+  return { name, via, unit: 'call', prepare }
+}
+
+/** Fails the operation if it has not done all of its work. */
+export function exactly(expected: number, actual: number): number {
+  if (actual !== expected) throw new Error(`expected ${expected} units, but got ${actual}`)
+  return actual
+}
+
+export const range = (length: number): number[] => Array.from({ length }, (_, i) => i)

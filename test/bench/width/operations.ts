@@ -1,0 +1,18 @@
+import { apiOperations } from './api-methods.ts'
+import { bulkOperations } from './bulk-work.ts'
+import { clientOperations } from './client-methods.ts'
+import { deviceOperations } from './devices.ts'
+import { maintenanceOperations } from './maintenance.ts'
+import type { Operation } from './operation.ts'
+
+/** All operations, in the order in which they run on one cluster. */
+export const operations: readonly Operation[] = [
+  ...apiOperations,
+  ...clientOperations,
+  ...bulkOperations,
+  ...deviceOperations,
+  ...maintenanceOperations
+]
+
+export const labelOf = ({ name, via }: Pick<Operation, 'name' | 'via'>): string =>
+  `${name} (${via})`
