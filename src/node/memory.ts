@@ -17,6 +17,8 @@ export interface MemoryShares {
   }
   /** The memory for the decoded rows of each router. */
   readonly rowCacheBytes: number
+  /** The memory for the search index of each router. It is taken only as users search. */
+  readonly searchMemoryBytes: number
 }
 
 /** The share of the memory that the caches of all nodes on a machine get by default. */
@@ -71,7 +73,8 @@ export function shareMemory(
       ),
       tailLimitBytes: Math.floor(sixteenthBytes / routers)
     },
-    rowCacheBytes: Math.floor((10 * sixteenthBytes) / routers)
+    rowCacheBytes: Math.floor((10 * sixteenthBytes) / routers),
+    searchMemoryBytes: Math.floor((4 * sixteenthBytes) / routers)
   }
 }
 

@@ -47,6 +47,8 @@ export interface NodeParts {
   readonly tenantWork: TenantWork
   /** The attachment directory, unless the cluster keeps them in an S3 store. */
   readonly filesFolder: string
+  /** The directory for the files of the routers' search indexes. */
+  readonly searchFolder: string
   /** Defined if the client ports are encrypted. */
   readonly certificate: Certificate | undefined
   /** Defined only if `cluster.faultControl` is on. */

@@ -239,7 +239,7 @@ export class Node implements RunningNode {
       promises: this.#watchGuarantees(settings, node, clock),
       requestLog: this.#openRequestLog(config, node, bootId, clock),
       tenantWork: this.#limitTenants(config, clock),
-      filesFolder: config.files.folder ?? dataFolder(options.dataDirectory).filesFolder,
+      ...foldersOf(options, config),
       certificate,
       faults
     }
@@ -672,4 +672,9 @@ function createNodeFolder(dataDirectory: string, nodeId: string): string {
   const folder = dataFolder(dataDirectory).nodeFolder(nodeId)
   mkdirSync(folder, { recursive: true, mode: 0o700 })
   return folder
+}
+
+function foldersOf({ dataDirectory, nodeId }: NodeOptions, { files }: ClusterConfig) {
+  const { filesFolder, searchFolder } = dataFolder(dataDirectory)
+  return { filesFolder: files.folder ?? filesFolder, searchFolder: searchFolder(nodeId) }
 }

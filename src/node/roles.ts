@@ -10,6 +10,7 @@
 
 import { createHash } from 'node:crypto'
 import { availableParallelism } from 'node:os'
+import { join } from 'node:path'
 import type { Duplex } from 'node:stream'
 import type { Arbiter } from '@ringset/arbiter'
 import { type ClientScheme, hostPort, isTranslated, schemeOf } from '@ringset/base/host-port.ts'
@@ -92,6 +93,7 @@ import { shareMemory } from './memory.ts'
 import type { NodeParts } from './node-parts.ts'
 import { RoleMetrics } from './role-metrics.ts'
 import type { RoleRunner } from './role-runner.ts'
+import { SearchFolder } from './search-files.ts'
 import { balanceSettings } from './services/balance-settings.ts'
 import { allowedPages } from './services/entry-points.ts'
 import { HandlerEndpoints } from './services/handler-endpoints.ts'
@@ -107,7 +109,11 @@ const trailingEntries = 10_000
 /** The maximum number of unauthenticated client connections. */
 const greetingsMax = 1_000
 /** These counters are initialized to 0, because a rate needs a sample before the first event. */
-const routerCounters = ['groups_created_total', 'group_messages_total']
+const routerCounters = [
+  'groups_created_total',
+  'group_messages_total',
+  ...['indexed_messages', 'scans', 'file_failures'].map(name => `router_search_${name}_total`)
+]
 const gatewayCounters = ['sends', 'acks', 'pushed_messages', 'shed_messages'].map(
   name => `transfer_${name}_total`
 )
@@ -317,31 +323,18 @@ class RoleBuilder implements NodeRoles {
     const direct = this.#env(endpoint, counts)
     const gate = new OutputGate(set, direct.send)
     const env = { ...direct, send: gate.send }
-    const archive = await this.#openArchive(env, event => this.#parts.runner.run(role, event))
+    const run = (event: () => void): void => this.#parts.runner.run(role, event)
+    const { rowCacheBytes, searchMemoryBytes } = shareMemory(config, this.#parts.node)
     const role: Router = new Router(env, {
-      archive,
+      archive: await this.#openArchive(env, run),
+      searchFiles: new SearchFolder(join(this.#parts.searchFolder, set), run),
       identity: { nodeId, address, version },
       arbiters,
       setId: set,
       replicaId,
       announceMs: config.arbiter.announceMs,
       transferLeaseMs: config.presence.transferLeaseMs,
-      limits: settings.derive(() => ({
-        bodyBytes: config.limits.bodyBytes,
-        editWindowMs: config.limits.editWindowMs,
-        idempotencyWindowMs: config.limits.idempotencyWindowMs,
-        idempotencyKeys: config.limits.idempotencyKeys,
-        newConversationsPerHour: config.limits.newConversationsPerHour,
-        newGroupsPerHour: config.limits.newGroupsPerHour,
-        joinsPerHour: config.limits.joinsPerHour,
-        refusesUnknownUsers: refusesUnknownUsers(config),
-        hasTeamPresence: config.directory.presence === 'team',
-        isolatesTenants: config.cluster.isolateTenants,
-        storedBytesPerUser: config.limits.storedBytesPerUser,
-        retention: config.retention,
-        devices: config.devices,
-        ...drillLimits(config)?.router
-      })),
+      limits: settings.derive(() => ({ searchMemoryBytes, ...routerLimits(config) })),
       events: settings.derive(() => ({
         keepMs: config.events.keepMs,
         backlogMs: config.events.backlogMs,
@@ -353,7 +346,7 @@ class RoleBuilder implements NodeRoles {
         leaders: () => this.hints(),
         homeNodes: homeNodesOf(config, set)
       },
-      cacheBytes: shareMemory(config, this.#parts.node).rowCacheBytes,
+      cacheBytes: rowCacheBytes,
       diskLow: () => disk.low,
       replica: (machine, send, onLeadership) => {
         replica = this.#replica(
@@ -618,6 +611,26 @@ class RoleBuilder implements NodeRoles {
       spareBytes: () => disk.spareBytes,
       wake: () => runner.wake(self.role())
     })
+  }
+}
+
+function routerLimits(config: ClusterConfig) {
+  return {
+    bodyBytes: config.limits.bodyBytes,
+    editWindowMs: config.limits.editWindowMs,
+    idempotencyWindowMs: config.limits.idempotencyWindowMs,
+    idempotencyKeys: config.limits.idempotencyKeys,
+    newConversationsPerHour: config.limits.newConversationsPerHour,
+    newGroupsPerHour: config.limits.newGroupsPerHour,
+    joinsPerHour: config.limits.joinsPerHour,
+    refusesUnknownUsers: refusesUnknownUsers(config),
+    hasTeamPresence: config.directory.presence === 'team',
+    isolatesTenants: config.cluster.isolateTenants,
+    storedBytesPerUser: config.limits.storedBytesPerUser,
+    retention: config.retention,
+    devices: config.devices,
+    searchDiskBytes: config.storage.searchIndexBytes,
+    ...drillLimits(config)?.router
   }
 }
 

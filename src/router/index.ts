@@ -15,5 +15,6 @@ export type {
   SessionRange
 } from './messaging/retention/leader/archive.ts'
 export { type ArchivePosition, covers } from './messaging/retention/leader/archive-position.ts'
+export type { SearchFile, SearchFiles } from './messaging/search/leader/index/search-files.ts'
 export { Router } from './router.ts'
 export type { EventOptions } from './router-options.ts'

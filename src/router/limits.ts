@@ -81,6 +81,14 @@ export interface RouterLimits {
    * 0, slots move without a write log.
    */
   readonly movedChanges: number
+  /** The memory and the disk space for the segments of the search index. */
+  readonly searchMemoryBytes: number
+  readonly searchDiskBytes: number
+  /**
+   * The messages in a full segment of the search index, at most 65,536. A session with more than a
+   * quarter of this is indexed once for all its readers. Only tests choose a different value.
+   */
+  readonly searchSegmentMessages: number
   /** The first leader after a start waits at most this long for its witnesses: see `Fence`. */
   readonly witnessWaitMs: number
 }
@@ -171,6 +179,15 @@ export const defaultRouterLimits: RouterLimits = {
    * stays in service.
    */
   movedChanges: 256 * 1024,
+  /** Memory for the search index. At the limit: the least recently used parts move to files. */
+  searchMemoryBytes: 32 * 1024 * 1024,
+  /**
+   * Disk space for the search index. At the limit: idle accounts leave the index; if none is idle,
+   * searches scan the messages.
+   */
+  searchDiskBytes: 2 ** 30,
+  /** Messages in a segment of the search index. At the limit: a new segment begins. */
+  searchSegmentMessages: 16_384,
   /**
    * Time that a starting set waits for its witnesses. At the limit: the set starts serving, and is
    * fenced on first contact if its data is stale.

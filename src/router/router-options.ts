@@ -4,6 +4,7 @@ import type { NotificationOptions } from './leader/admission.ts'
 import type { BalanceOptions } from './leader/leader-balancer.ts'
 import type { RouterLimits } from './limits.ts'
 import type { Archive } from './messaging/retention/leader/archive.ts'
+import type { SearchFiles } from './messaging/search/leader/index/search-files.ts'
 import type { FenceFacts } from './state/fence/set-history.ts'
 
 /** What the process reports to the arbiters about this router. */
@@ -44,6 +45,8 @@ export interface RouterOptions {
   readonly notifications?: NotificationOptions | undefined
   /** Where expired messages go. By default they are deleted. */
   readonly archive?: Archive | undefined
+  /** Where the search index overflows to. By default it is limited to memory. */
+  readonly searchFiles?: SearchFiles | undefined
   /** The size of the cache of decoded rows. */
   readonly cacheBytes?: number
   /** Whether the disk is nearly full. Messages are then refused with DISK_NEARLY_FULL. */

@@ -103,10 +103,9 @@ export class Router implements Role {
         (piece, next) => replica.readRows(piece, next),
         done
       )
-    const hints = this.#hints
     const diskLow = (): boolean => options.diskLow?.() ?? false
-    const calls = new SetCalls(env, hints, options.identity.nodeId)
-    const { archive, notifications } = options
+    const calls = new SetCalls(env, this.#hints, options.identity.nodeId)
+    const { archive, notifications, searchFiles } = options
     const limits = withDefaults(defaultRouterLimits, options.limits)
     const lacksArchive = (): boolean => archive === undefined && !limits.retention.archiveRemoved
     const parts = {
@@ -118,11 +117,12 @@ export class Router implements Role {
       rows,
       readRows,
       work,
-      hints,
+      hints: this.#hints,
       calls,
       baseReaders: new BaseReaders(env),
       archive,
       lacksArchive,
+      searchFiles,
       notifications,
       diskLow,
       isolatesTenants: () => limits.isolatesTenants
@@ -188,7 +188,11 @@ export class Router implements Role {
       largeGroupChanged: () => this.#leader.online.request(),
       indexed: (slot, uid) => {
         if (this.#ledTerm !== 0) this.#leader.orderBuilder.examine({ slot, uid })
+        this.#leader.searchIndex.listed(uid)
       },
+      published: (row, message) => this.#leader.searchIndex.published(row.session, message),
+      rowDeleted: key => this.#leader.searchIndex.rowDeleted(key),
+      copyDropped: row => this.#leader.searchIndex.copyDropped(row.session),
       membersChanged: (row, uids) => {
         const { session } = row
         this.#leader.groups.memberSlots.membersChanged(row, uids)
@@ -418,6 +422,12 @@ export class Router implements Role {
   /** The health of the archive; undefined unless this replica leads, and the set has an archive. */
   archive(): ArchiveHealth | undefined {
     return this.#ledTerm === 0 ? undefined : this.#leader.archiveWatch.health()
+  }
+
+  /** The size of the search index's segments. */
+  searchIndex(): { memoryBytes: number; diskBytes: number } {
+    const { memoryBytes, diskBytes } = this.#leader.searchIndex.store
+    return { memoryBytes, diskBytes }
   }
 
   status(): RouterStatus {

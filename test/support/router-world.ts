@@ -3,7 +3,7 @@ import { type EndpointId, routerEndpoint } from '@ringset/protocol/endpoint.ts'
 import type { KindName, PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import { answer, type Packet, packet } from '@ringset/protocol/packets/packet.ts'
 import { p2pSession, parseSession } from '@ringset/protocol/session.ts'
-import { type EventOptions, Router } from '@ringset/router'
+import { type EventOptions, Router, type SearchFiles } from '@ringset/router'
 import { compileTable } from '@ringset/routing-table/compile-table.ts'
 import { assignRuns } from '@ringset/routing-table/runs.ts'
 import type { TableView } from '@ringset/routing-table/table-view.ts'
@@ -41,6 +41,7 @@ export interface WorldOptions {
   readonly notifications?: NotificationOptions
   /** Initial rows of every replica. */
   readonly rows?: ReadonlyMap<string, Buffer>
+  readonly searchFiles?: SearchFiles
   readonly diskLow?: (setId: string, replicaId: number) => boolean
 }
 
@@ -96,6 +97,7 @@ export class RouterWorld {
       limits: { witnessWaitMs: 0, ...limits },
       events: this.#options.events,
       notifications: this.#options.notifications,
+      searchFiles: this.#options.searchFiles,
       diskLow: () => this.#options.diskLow?.(setId, replicaId) ?? false,
       replica: (machine, _send, onLeadership) => {
         replica = this.groups.get(setId)!.join(replicaId, machine, onLeadership, disk)

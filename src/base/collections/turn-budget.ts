@@ -18,6 +18,7 @@ const workKinds = [
   'reads',
   'receipts',
   'scrub',
+  'search',
   'statistics',
   'sweep',
   'tick'

@@ -98,6 +98,8 @@ export interface DataFolder {
   /** One node's folder: database and log. */
   nodeFolder(nodeId: string): string
   nodeLogFile(nodeId: string): string
+  /** The part of the search index that does not fit in memory. */
+  searchFolder(nodeId: string): string
   /** Records where the node's data was last used. */
   placementFile(nodeId: string): string
   /** The first routing table of a restored cluster, in base64. */
@@ -144,6 +146,7 @@ export function dataFolder(directory: string): DataFolder {
     lastBackupFile: nodeId => join(nodeFolder(nodeId), 'last-backup'),
     upgradeFile: nodeId => join(nodeFolder(nodeId), 'upgrade'),
     diskHistoryFile: nodeId => join(nodeFolder(nodeId), 'disk-history.json'),
+    searchFolder: nodeId => join(nodeFolder(nodeId), 'search'),
     placementFile: nodeId => join(nodeFolder(nodeId), 'placement.json'),
     nodeLogFile: nodeId => join(nodeFolder(nodeId), 'node.log')
   }

@@ -57,6 +57,11 @@ const coreHelp: Readonly<Record<string, string>> = {
   set_users: 'Users of the set who have a conversation.',
   set_sessions: 'Conversations that the set stores.',
   set_messages_total: 'Messages that the replica has stored, including copies from other sets.',
+  search_index_memory_bytes: 'Size of the part of the search index that is in memory.',
+  search_index_disk_bytes: 'Size of the part of the search index that is in files.',
+  router_search_indexed_messages_total: 'Messages that were added to the search index.',
+  router_search_scans_total: 'Search requests that scanned messages, because the index was full.',
+  router_search_file_failures_total: 'Failed reads and writes of search index files.',
   set_outbox_age_ms:
     'On a leader: how long the oldest item for another set has waited at this leader.',
   set_outbox_items: 'On a leader: items queued for delivery to other sets.',

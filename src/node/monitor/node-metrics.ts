@@ -135,6 +135,8 @@ function addRoles(out: Exposition, roles: NodeRoles, table: RoutingTable | undef
     out.gauge('set_users', users, labels)
     out.gauge('set_sessions', sessions, labels)
     out.counter('set_messages_total', messages, labels)
+    out.gauge('search_index_memory_bytes', role.searchIndex().memoryBytes, labels)
+    out.gauge('search_index_disk_bytes', role.searchIndex().diskBytes, labels)
     const waiting = outboxes.reduce((sum, { items }) => sum + items, 0)
     const archive = role.archive()
     if (archive !== undefined) {

@@ -9,6 +9,7 @@ const counters: Record<LongTurn['cause'] | 'gc', string> = {
   receipts: 'long_turn_receipts_ms_total',
   requests: 'long_turn_requests_ms_total',
   scrub: 'long_turn_scrub_ms_total',
+  search: 'long_turn_search_ms_total',
   statistics: 'long_turn_statistics_ms_total',
   sweep: 'long_turn_sweep_ms_total',
   tick: 'long_turn_tick_ms_total'

@@ -13,6 +13,16 @@ export function compare(a: SearchPosition, b: SearchPosition): number {
   return a.session === b.session ? b.msgid - a.msgid : a.session < b.session ? -1 : 1
 }
 
+/** The latest time that a cursor can hold. */
+const placeMsMax = 1e14 - 1
+
+/** The position that is followed by exactly the messages before a time. No session follows `~`. */
+export const placeBefore = (atMs: number): SearchPosition => ({
+  atMs: Math.min(atMs, placeMsMax),
+  session: '~',
+  msgid: 0
+})
+
 export const placeText = ({ atMs, msgid, session }: SearchPosition): string =>
   `${atMs}/${msgid}/${session}`
 

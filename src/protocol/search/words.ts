@@ -20,6 +20,11 @@ const unspaced = `[${unspacedScripts.map(script => `\\p{sc=${script}}`).join('')
 const letter = '[\\p{L}\\p{N}\\p{M}]'
 const termPattern = new RegExp(`(?:(?=${letter})${unspaced})+|(?:(?!${unspaced})${letter})+`, 'gu')
 const runPattern = new RegExp(`^${unspaced}`, 'u')
+const letterPattern = new RegExp(`^${letter}`, 'u')
+/** Whether a character can be part of a term. */
+export const isLetter = (character: string): boolean => letterPattern.test(character)
+/** Whether a term is in an unspaced script. */
+export const isRun = (term: string): boolean => runPattern.test(term)
 const nonAscii = /[^\0-\x7f]/
 /**
  * Accents, optional vowel marks, variation selectors, and the stroke that stretches Arabic words.
@@ -34,6 +39,7 @@ const plainLetters = new Map(
 const specialLetters = new RegExp(`[${[...plainLetters.keys()].join('')}]`, 'g')
 /** The word prefix lengths that are indexed. A shorter query word matches only whole words. */
 const prefixLengths = [3, 4, 6, 8, 12, 16]
+export const prefixLengthMin = prefixLengths[0]!
 /**
  * The maximum length of a text after decomposition. A letter decomposes into at most four
  * characters, but some symbols expand to whole phrases.
@@ -41,7 +47,7 @@ const prefixLengths = [3, 4, 6, 8, 12, 16]
 const decomposedLength = 4 * searchLimits.textLength
 
 /** Folds case, accents and character width. */
-function folded(text: string): string {
+export function folded(text: string): string {
   if (!nonAscii.test(text)) return text.toLowerCase()
   const plain = normalized(text, 'NFKD')
     .slice(0, decomposedLength)
@@ -60,12 +66,12 @@ export function nameWords(name: string): string[] {
 }
 
 type Body = Pick<Message, 'type' | 'body'>
-type Searched = Body & Pick<Message, 'from'>
+export type Searched = Body & Pick<Message, 'from'>
 
 const decoded = (bytes: Uint8Array, bytesMax: number): string =>
   platformBytes.decode(platformBytes.view(bytes.subarray(0, bytesMax)))
 
-function fileNames({ type, body }: Body): string[] {
+export function fileNames({ type, body }: Body): string[] {
   if (type !== messageTypes.structured) return []
   const names = stringsInList(body, 'files', 'name', fileLimits.filesPerMessage)
   return names.map(name => decoded(name, fileLimits.nameBytes))
@@ -103,7 +109,7 @@ const keysOf = (tokens: readonly string[]): number[] => [
 /**
  * Returns the tokens for search filters. They contain a space, so they cannot collide with words.
  */
-const filterTokens = (from: string, hasFiles: boolean): string[] => [
+export const filterTokens = (from: string, hasFiles: boolean): string[] => [
   ...(from === '' ? [] : [`from ${from}`]),
   ...(hasFiles ? ['has files'] : [])
 ]
@@ -166,21 +172,21 @@ function phrasesOf(foldedWords: string): string[] {
  * of an unspaced script occurs in it. A quoted phrase must match whole, consecutive words.
  */
 export class SearchQuery {
-  readonly #terms: readonly string[]
+  readonly terms: readonly string[]
+  readonly from: string
+  readonly hasFiles: boolean
   readonly #words: readonly string[]
   readonly #phrases: readonly string[]
-  readonly #from: string
-  readonly #hasFiles: boolean
   #work = 0
 
   /** Parses a query. Throws BAD_SEARCH. */
   constructor(words: string, { from = '', hasFiles = false }: Filters = {}) {
-    this.#from = from
-    this.#hasFiles = hasFiles
-    this.#terms = [...new Set(termsOf(folded(words)))]
+    this.from = from
+    this.hasFiles = hasFiles
+    this.terms = [...new Set(termsOf(folded(words)))]
     const hasOnlyFilters = words === '' && (from !== '' || hasFiles)
-    if (this.#terms.length === 0 && !hasOnlyFilters) throw new RingsetError('BAD_SEARCH')
-    this.#words = this.#terms.filter(term => !runPattern.test(term))
+    if (this.terms.length === 0 && !hasOnlyFilters) throw new RingsetError('BAD_SEARCH')
+    this.#words = this.terms.filter(term => !runPattern.test(term))
     this.#phrases = phrasesOf(folded(words))
   }
 
@@ -189,18 +195,18 @@ export class SearchQuery {
    * possible.
    */
   keys(): number[] {
-    const tokens = this.#terms.flatMap(term => {
+    const tokens = this.terms.flatMap(term => {
       const pairs = runPattern.test(term) ? pairsOf(term) : []
       return pairs.length > 0 ? pairs : (prefixesOf(term).at(-1) ?? term)
     })
-    return keysOf([...tokens, ...filterTokens(this.#from, this.#hasFiles)])
+    return keysOf([...tokens, ...filterTokens(this.from, this.hasFiles)])
   }
 
   /** Whether a message passes the filters and its text matches the query. */
   finds(message: Searched): boolean {
-    if (this.#from !== '' && message.from !== this.#from) return false
+    if (this.from !== '' && message.from !== this.from) return false
     if (message.type === messageTypes.structured) this.#work += message.body.length * workOf.unpack
-    if (this.#hasFiles && fileNames(message).length === 0) return false
+    if (this.hasFiles && fileNames(message).length === 0) return false
     const text = searchedText(message)
     return text !== '' && this.matches(text)
   }
@@ -214,18 +220,18 @@ export class SearchQuery {
 
   matches(text: string): boolean {
     this.#work += text.length * workOf.scan
-    if (this.#terms.length === 0) return true
+    if (this.terms.length === 0) return true
     const isAscii = !nonAscii.test(text)
     const plain = folded(text)
     const length = Math.max(text.length, plain.length)
     if (!isAscii) this.#work += length * workOf.foldUnicode
-    if (!this.#terms.every(term => this.#includes(plain, term))) return false
+    if (!this.terms.every(term => this.#includes(plain, term))) return false
     if (this.#words.length + this.#phrases.length === 0) return true
     this.#work += length * (isAscii ? workOf.splitAscii : workOf.splitUnicode)
     const spaced = ` ${termsOf(plain).join(' ')} `
     if (!this.#phrases.every(phrase => this.#includes(spaced, phrase))) return false
     return this.#words.every(word =>
-      this.#includes(spaced, word.length < prefixLengths[0]! ? ` ${word} ` : ` ${word}`)
+      this.#includes(spaced, word.length < prefixLengthMin ? ` ${word} ` : ` ${word}`)
     )
   }
 

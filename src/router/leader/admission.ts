@@ -22,6 +22,7 @@ import type { RoleEnv } from '@ringset/protocol/role.ts'
 import type { ReplicaApi, RowPage, RowRange } from '@ringset/raft'
 import type { Archive } from '../messaging/retention/leader/archive.ts'
 import type { BaseReaders } from '../messaging/retention/leader/base-readers.ts'
+import type { SearchFiles } from '../messaging/search/leader/index/search-files.ts'
 import type { RouterState } from '../state/router-state.ts'
 import type { RowReader } from '../state/rows/row-table.ts'
 import type { RowWork } from '../state/rows/row-work.ts'
@@ -64,6 +65,7 @@ export interface RouterParts {
    * abandoned the messages in a previous archive.
    */
   lacksArchive(): boolean
+  readonly searchFiles?: SearchFiles | undefined
   readonly notifications?: NotificationOptions | undefined
   diskLow(): boolean
   /** The current value of `cluster.isolateTenants`. */

@@ -27,6 +27,7 @@ import { StorageQuota } from '../messaging/retention/leader/storage-quota.ts'
 import { TenantQuota } from '../messaging/retention/leader/tenant-quota.ts'
 import { RevocationStart } from '../messaging/revocations/leader/revocation-start.ts'
 import { RoomHome } from '../messaging/rooms/leader/room-home.ts'
+import { SearchIndex } from '../messaging/search/leader/index/search-index.ts'
 import { ActiveUsers } from '../messaging/statistics/leader/active-users.ts'
 import { CopyDropper } from '../moves/recovery/copy-dropper.ts'
 import { Relisting } from '../moves/recovery/relisting.ts'
@@ -159,6 +160,7 @@ export function createLeaderParts(ports: LeaderPorts) {
     activeUsers: new ActiveUsers(parts),
     rosters: new RosterMaintenance(shared, groups),
     ...indexes,
+    searchIndex: new SearchIndex(parts, limits),
     reads: new Reads(shared),
     // Comes before `notices`, so that messages are sent before the notices that refer to them.
     delivery: new Delivery(parts, routes, limits, online),

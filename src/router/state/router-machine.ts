@@ -33,6 +33,7 @@ export class RouterMachine extends RouterState implements StateMachine {
     const { work } = this.catalog
     if (this.#counted?.rows !== stored) this.#counted = new CountedRows(stored, work, this.keys)
     const rows = this.#counted
+    rows.onDelete = this.listener.rowDeleted
     this.index = index
     const reader = new ByteReader(data)
     const { wallMs, slotCount, count, tenants, splits } = readEntryHeader(reader)

@@ -82,6 +82,12 @@ export interface MachineListener extends RecordListener {
    * may have changed.
    */
   membersChanged?(row: SessionRow, uids: readonly string[] | undefined): void
+  /** Called when a message becomes the newest of its session, even without a local member. */
+  published?(row: SessionRow, message: Message): void
+  /** Called with the key of each row that is deleted, and of each message that is overwritten. */
+  readonly rowDeleted?: (key: string) => void
+  /** Called when this set deletes its copy of a session, or a part of it. */
+  copyDropped?(row: SessionRow): void
   /** Called when a large group receives a message. */
   largeGroupChanged?(): void
   /** Called for a change that only this user sees: new settings, or a group's read state. */

@@ -229,6 +229,13 @@ export const storage = z.strictObject({
     tradeOff:
       'A higher value keeps more active conversations in memory, about 300 per MiB, but lengthens garbage collection.'
   }).refine(sizeBytes => sizeBytes === 0 || sizeBytes >= 8 * mib, 'must be 0, or at least 8 MiB'),
+  searchIndexBytes: bytes({
+    range: { initial: 1024 * mib, min: 0, max: 1024 * 1024 * mib },
+    about:
+      'Disk space that each router may use for the [search index](../operate/search.md), which takes about 50 bytes per message. With 0, the index stays in memory.',
+    tradeOff: 'With a lower value, idle accounts leave the index sooner, and are indexed again.',
+    isSettable: true
+  }),
   reserveBytes: bytes({
     range: { initial: 256 * mib, min: 0, max: 1024 * 1024 * mib },
     about:

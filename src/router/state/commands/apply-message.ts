@@ -156,6 +156,7 @@ export function publishMessage(
   if (state.storedBytes.countsAny(entry.rows)) state.storedBytes.add(entry, row.slot, message)
   if (message.header?.kind !== messageKinds.expiry) scheduleNewest(state, entry, row)
   else deleteExpired(state, entry, row, expiryIn(message)!)
+  state.listener.published?.(row, message)
   if (row.localMembers !== 0) state.appended(row, msgid, message)
 }
 

@@ -451,6 +451,7 @@ export function dropMessage(
   if (isGroup(row.session)) state.groups.threads.remove(rows, row, message)
   else dropFromPairThreads({ groups: state.groups, rows, group: row }, message)
   state.amendments.drop(rows, row, msgid)
+  state.listener.copyDropped?.(row)
   rows.delete(timelineKey(row.slot, row.session, msgid))
 }
 
@@ -479,5 +480,6 @@ export function clearSession(state: RouterState, { rows }: AppliedEntry, row: Se
     state.groups.clear(rows, row)
     state.listener.membersChanged?.(row, undefined)
   } else if (mayHaveReplies(row)) forgetPairThreads({ groups: state.groups, rows, group: row })
+  state.listener.copyDropped?.(row)
   state.sessions.clear(row)
 }

@@ -59,6 +59,7 @@ export class CountedRows implements Rows {
   readonly rows: Rows
   /** Called with the key of each row that is written or deleted. */
   onWrite: ((key: string) => void) | undefined
+  onDelete: ((key: string) => void) | undefined
   readonly #work: RowWork
   readonly #keys: { of(key: string): string }
 
@@ -86,6 +87,7 @@ export class CountedRows implements Rows {
   delete(key: string): void {
     this.#work.bytes += prices.writtenRow
     this.onWrite?.(key)
+    this.onDelete?.(key)
     this.rows.delete(this.#keys.of(key))
   }
 }

@@ -6,7 +6,7 @@ import { type Message, message as messageField } from '@ringset/protocol/packets
 import { messageKinds } from '@ringset/protocol/packets/message-header.ts'
 import type { Rows } from '@ringset/raft'
 import { rowContent, storedRow } from '@ringset/raft'
-import { slotPrefix, sortable } from '../rows/row-keys.ts'
+import { numberOf, slotPrefix, sortable } from '../rows/row-keys.ts'
 import type { SlotRowKind } from '../rows/row-kind.ts'
 import { rowOwners } from '../rows/row-owners.ts'
 import type { RowReader } from '../rows/row-table.ts'
@@ -25,6 +25,15 @@ export const timelineRows: SlotRowKind = {
 
 export const timelineKey = (slot: number, session: string, msgid: number): string =>
   `${slotPrefix(slot)}/timeline/${session}/${sortable(msgid)}`
+
+const timelineInfix = '/timeline/'
+
+/** The inverse of `timelineKey`. Undefined for the key of another kind of row. */
+export function timelineKeyParts(key: string): { session: string; msgid: number } | undefined {
+  if (!key.startsWith(timelineInfix, 4)) return undefined
+  const end = key.lastIndexOf('/')
+  return { session: key.slice(4 + timelineInfix.length, end), msgid: numberOf(key.slice(end + 1)) }
+}
 
 /** The row for an encoded message, in a new buffer. */
 export const timelineRow = (message: Buffer): Buffer => storedRow(timelineRows, message)

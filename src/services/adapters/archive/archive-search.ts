@@ -22,17 +22,14 @@ export async function searchArchive(
   query: CandidateQuery
 ): Promise<Candidates> {
   const { sql, isOwn } = snapshot
-  const archived = query.ranges.filter(({ from, first }) => from < first)
-  await checkRanges(snapshot, archived.map(lastArchived))
-  const gaps = await gapsIn(sql, archived)
+  const { ranges } = query
+  await checkRanges(snapshot, ranges.map(lastArchived))
+  const gaps = await gapsIn(sql, ranges)
   const hasGaps = gaps.some(({ state }) => state !== 'deleted')
   const archivedTo = isOwn
-    ? await newestRows(snapshot, [...new Set(query.ranges.map(({ session }) => session))])
-    : new Map(archived.map(({ session, first }) => [session, first - 1]))
-  const ranges = isOwn
-    ? query.ranges
-    : archived.map(range => ({ ...range, to: Math.min(range.to, range.first - 1) }))
-  const found = await findCandidates(sql, { ...query, ranges })
+    ? await newestRows(snapshot, [...new Set(ranges.map(({ session }) => session))])
+    : new Map(ranges.map(({ session, first }) => [session, first - 1]))
+  const found = await findCandidates(sql, query)
   const rows = found.length === 0 ? [] : await readCandidates(sql, found)
   const candidates = found.slice(0, rows.at(-1)?.n ?? 0).map(row => ({
     session: row.conversation,

@@ -33,7 +33,7 @@ export interface CandidateQuery {
   readonly uid: string
   /** The keys of the words to find: see `SearchQuery.keys`. */
   readonly keys: readonly number[]
-  /** The ranges that the user may read. Edits after `horizon` are hidden from the user. */
+  /** The readable ranges below `first`. Edits after `horizon` are hidden from the user. */
   readonly ranges: readonly (SessionRange &
     Pick<ArchiveQuery, 'first'> & { readonly horizon: number })[]
   readonly after: SearchPosition | undefined

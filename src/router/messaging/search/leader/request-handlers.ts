@@ -2,17 +2,19 @@ import { checkUid } from '@ringset/protocol/session.ts'
 import { atSlot, atUser } from '#leader/requests/admit.ts'
 import type { HandlerTable } from '#leader/requests/handler.ts'
 import type { SharedPorts } from '#leader/shared-ports.ts'
+import type { SearchIndex } from './index/search-index.ts'
 import { checkOpenSearch, checkSearch, search, searchOpenGroups } from './search.ts'
 
-export function searchHandlers(ports: SharedPorts) {
-  const { parts, limits } = ports
+export function searchHandlers(ports: SharedPorts & { readonly searchIndex: SearchIndex }) {
+  const { parts, limits, searchIndex: index } = ports
+  const searchPorts = () => ({ parts, index, limitBytes: limits.pageBytes })
   return {
     SEARCH: {
       admit(request) {
         checkSearch(request.payload)
         return atUser(ports, request)
       },
-      steps: ({ payload }) => search(parts, payload, limits.pageBytes)
+      steps: ({ payload }) => search(searchPorts(), payload)
     },
     SEARCH_OPEN: {
       admit(request) {
@@ -20,7 +22,7 @@ export function searchHandlers(ports: SharedPorts) {
         checkOpenSearch(request.payload)
         return atSlot(ports, request, request.slot)
       },
-      steps: ({ payload }) => searchOpenGroups(parts, payload, limits.pageBytes)
+      steps: ({ payload }) => searchOpenGroups(searchPorts(), payload)
     }
   } satisfies Partial<HandlerTable>
 }

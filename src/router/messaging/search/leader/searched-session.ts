@@ -2,15 +2,18 @@ import { decodeMessage } from '@ringset/protocol/content/stored-message.ts'
 import type { MsgidRange } from '@ringset/protocol/packets/group-layouts.ts'
 import type { Message } from '@ringset/protocol/packets/layouts.ts'
 import { compare, type SearchPosition } from '@ringset/protocol/search/position.ts'
+import { routingKeyOf } from '@ringset/protocol/session.ts'
 import type { RouterParts } from '#leader/admission.ts'
 import type { Wait } from '#leader/requests/handler.ts'
+import type { RowReader } from '#state/rows/row-table.ts'
 import type { SessionRow } from '#state/sessions/sessions.ts'
-import { firstMessage, readMessage } from '#state/sessions/timelines.ts'
+import { firstMessage, readMessage, type SessionRef } from '#state/sessions/timelines.ts'
 import {
   messageViewOf,
   participantOf,
   sessionRowOf
 } from '../../conversations/leader/user-views.ts'
+import { viewerBit } from '../../conversations/state/amendments.ts'
 import type { MessageView } from '../../conversations/state/message-view.ts'
 import { type Member, readableRanges } from '../../groups/state/member.ts'
 import type { ArchivedPage } from '../../retention/leader/archive.ts'
@@ -19,6 +22,8 @@ import {
   mayLackAmendment,
   readOneArchived
 } from '../../retention/leader/archived-messages.ts'
+import type { Document } from './index/postings.ts'
+import type { ArchivedPart } from './index/scope.ts'
 
 /** A session as visible to the searching user. Messages are read newest first. */
 export class SearchedSession {
@@ -30,8 +35,8 @@ export class SearchedSession {
    */
   readonly ranges: readonly MsgidRange[]
   readonly #parts: RouterParts
-  /** The `first` of the session when the search began. */
-  readonly #first: number
+  /** The newest msgid when the session was opened. */
+  readonly #latest: number
 
   /**
    * Opens a session for a user.
@@ -40,7 +45,7 @@ export class SearchedSession {
   constructor(parts: RouterParts, uid: string, session: string, visitor?: Member) {
     this.#parts = parts
     this.row = sessionRowOf(parts, session)
-    this.#first = this.row.first
+    this.#latest = this.row.latest
     this.view = messageViewOf(parts, this.row, uid, visitor)
     const { clearedTo } = this.view.reader
     const { retention } = parts.machine
@@ -62,11 +67,48 @@ export class SearchedSession {
     return this.ranges.at(-1)?.to ?? 0
   }
 
-  /** Whether the user may read messages that only the archive has. */
-  get needsArchive(): boolean {
-    const { retention } = this.#parts.machine
-    const hasExpired = retention.hasBase(this.#parts.rows, this.row)
-    return hasExpired && this.ranges.some(({ from }) => from < this.row.first)
+  /** Whether the user has left, and so may see a text that an edit has replaced since. */
+  get hasLeft(): boolean {
+    return this.horizon < this.#latest
+  }
+
+  /** The readable messages that have left the routers, if there are any. */
+  archived(): ArchivedPart | undefined {
+    const { machine, rows } = this.#parts
+    const { session, first } = this.row
+    const ranges = this.ranges
+      .filter(({ from }) => from < first)
+      .map(({ from, to }) => ({ from, to: Math.min(to, first - 1) }))
+    if (ranges.length === 0 || !machine.retention.hasBase(rows, this.row)) return undefined
+    const newestMs = this.oldestMs() || Number.POSITIVE_INFINITY
+    return { session, ranges, first, horizon: this.horizon, newestMs }
+  }
+
+  /** The time of the oldest stored message; 0 for none. */
+  oldestMs(): number {
+    const { slot, session, first, latest } = this.row
+    const stored = firstMessage(this.#parts.rows, slot, session, first, latest)
+    return stored === undefined ? 0 : decodeMessage(stored.row).atMs
+  }
+
+  mayRead(msgid: number): boolean {
+    return this.ranges.some(({ from, to }) => from <= msgid && msgid <= to)
+  }
+
+  /** Whether a range of msgids can contain a readable message, or an edit that the user sees. */
+  mayNeed({ from, to }: MsgidRange): boolean {
+    return from <= this.#editsTo && to >= (this.ranges[0]?.from ?? Number.POSITIVE_INFINITY)
+  }
+
+  /** Whether the user may see an indexed text. */
+  maySee({ session, msgid, version, onlyFor }: Document): boolean {
+    if (onlyFor !== 0 && onlyFor !== viewerBit(session, this.view.reader.uid)) return false
+    return version <= this.#editsTo && this.mayRead(msgid)
+  }
+
+  /** A member also sees the edits that arrive during the search. */
+  get #editsTo(): number {
+    return this.hasLeft ? this.horizon : Number.POSITIVE_INFINITY
   }
 
   placeOf({ atMs, msgid }: Message): SearchPosition {
@@ -77,10 +119,13 @@ export class SearchedSession {
     return readMessage(this.#parts.rows, this.row, msgid)
   }
 
-  /** A candidate as the user sees it. Undefined if it must be fetched again. */
-  showArchived(candidate: Omit<ArchivedPage, 'isComplete'>): Message[] | undefined {
+  /**
+   * A candidate as the user sees it. Undefined if it must be fetched again.
+   * @param first the session's `first` from before the archive was asked.
+   */
+  showArchived(candidate: Omit<ArchivedPage, 'isComplete'>, first: number): Message[] | undefined {
     const row = sessionRowOf(this.#parts, this.row.session)
-    if (mayLackAmendment(this.#parts, row, this.#first)) return undefined
+    if (mayLackAmendment(this.#parts, row, first)) return undefined
     const page = { ...candidate, isComplete: true }
     return new ArchivedMessages(this.#parts, row, page).shownTo(this.view.reader)
   }
@@ -98,30 +143,48 @@ export class SearchedSession {
 
   /** The newest stored and readable message that follows `place` in the results. */
   following(place: SearchPosition | undefined): Message | undefined {
+    const { first } = this.row
     const isOwn = place?.session === this.row.session
     const follows = (message: Message): boolean =>
       place === undefined || isOwn || compare(place, this.placeOf(message)) < 0
     for (const { from, to } of this.ranges.toReversed()) {
       const last = isOwn ? Math.min(to, place.msgid - 1) : to
-      const found = this.#lastWith(Math.max(from, this.row.first), last, follows)
+      const found = lastMessageWith(
+        this.#parts.rows,
+        this.row,
+        Math.max(from, first),
+        last,
+        follows
+      )
       if (found !== undefined) return found
     }
     return undefined
   }
+}
 
-  /**
-   * Binary-searches a range for the last message that passes `test`. Timestamps increase with
-   * msgids, but msgids jump at a break.
-   */
-  #lastWith(from: number, to: number, test: (message: Message) => boolean): Message | undefined {
-    const { slot, session } = this.row
-    let last: Message | undefined
-    for (let low = from, high = to, at = to; low <= high; at = low + Math.floor((high - low) / 2)) {
-      const stored = firstMessage(this.#parts.rows, slot, session, at, high)
-      const message = stored && decodeMessage(stored.row)
-      if (message !== undefined && test(message)) [last, low] = [message, message.msgid + 1]
-      else high = at - 1
-    }
-    return last
+/** A session's row, which is not added to the cache. */
+export function peekSession({ env, machine, rows }: RouterParts, session: string): SessionRow {
+  const slot = env.table().slotOf(routingKeyOf(session)!)
+  return machine.sessions.ifCached(session) ?? machine.sessions.peek(rows, slot, session)
+}
+
+/**
+ * Binary-searches a range for the last message that passes `test`. Timestamps increase with msgids,
+ * but msgids jump at a break.
+ */
+export function lastMessageWith(
+  rows: RowReader,
+  { slot, session }: SessionRef,
+  from: number,
+  to: number,
+  test = (_: Message): boolean => true
+): Message | undefined {
+  let last: Message | undefined
+  for (let low = from, high = to, at = to; low <= high; at = low + Math.floor((high - low) / 2)) {
+    const stored = firstMessage(rows, slot, session, at, high)
+    const message = stored && decodeMessage(stored.row)
+    if (message !== undefined && test(message)) [last, low] = [message, message.msgid + 1]
+    else high = at - 1
   }
+  return last
 }

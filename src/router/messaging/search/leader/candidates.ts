@@ -1,0 +1,29 @@
+import type { Message } from '@ringset/protocol/packets/layouts.ts'
+import type { SearchPosition } from '@ringset/protocol/search/position.ts'
+import type { Steps } from './index/jobs.ts'
+import type { SearchedSession } from './searched-session.ts'
+
+/** A stored message that the user may read, and that may match. */
+export interface Candidate {
+  readonly place: SearchPosition
+  readonly source: SearchedSession
+  readonly stored: Message
+}
+
+/**
+ * Why no candidate follows:
+ * - `end`: there are no more.
+ * - `late`: the time is up. The next request continues.
+ * - `full`: the index has no room, so the messages must be scanned.
+ */
+export type Stop = 'end' | 'late' | 'full'
+
+/** Supplies the candidates of one request, newest first. */
+export interface CandidateSource {
+  /** No remaining candidate is newer than this time. Undefined if none remains. */
+  readonly remainingMs: number | undefined
+  next(): Steps<Candidate | Stop>
+}
+
+/** A position that precedes all messages of that time. */
+export const startOf = (atMs: number): SearchPosition => ({ atMs, session: '', msgid: 0 })

@@ -1,0 +1,190 @@
+import { decodeMessage } from '@ringset/protocol/content/stored-message.ts'
+import { eraMessages } from '@ringset/protocol/eras.ts'
+import type { Message } from '@ringset/protocol/packets/layouts.ts'
+import { isContent, messageKinds } from '@ringset/protocol/packets/message-header.ts'
+import { addMessageKeys, replacedKey } from '@ringset/protocol/search/index-keys.ts'
+import { type RowPage, rowContent } from '@ringset/raft'
+import type { RouterParts } from '#leader/admission.ts'
+import type { SessionRow } from '#state/sessions/sessions.ts'
+import { messagesOf, readMessage, timelineKey, timelineRows } from '#state/sessions/timelines.ts'
+import { participantOf } from '../../../conversations/leader/user-views.ts'
+import { viewerBit } from '../../../conversations/state/amendments.ts'
+import { lastMessageWith, peekSession } from '../searched-session.ts'
+import type { Steps } from './jobs.ts'
+import { encodePostings, type Layout, type NewDocument } from './postings.ts'
+import { type Entry, newestFirst, type Run } from './scope.ts'
+
+/** A build ends at this many keys, which bounds its memory to about 20 MB. */
+const keysMax = 1_000_000
+/** The messages and the bytes of one range read. */
+const pageMessages = 2_048
+const pageBytes = 1024 * 1024
+/** The work of one step, in bytes of text. Each message and each point read adds to it. */
+const stepBytes = 8 * 1024
+const [messageBytes, pointReadBytes] = [64, 512]
+
+export interface BuildOptions {
+  /** The messages in a full segment, and the most that this build takes. */
+  readonly segmentMessages: number
+  readonly messagesMax: number
+  /** Up to this many consecutive messages are read one by one, without waiting for the disk. */
+  readonly pointReadsMax: number
+  /** Called before an edit is indexed. */
+  noteEdit(entry: Entry, target: number, msgid: number): void
+}
+
+export interface Built {
+  /** The runs that were indexed, and those that did not fit. */
+  readonly runs: readonly Run[]
+  readonly rest: readonly Run[]
+  /** The share of a full segment that this one would take, by its messages or by its keys. */
+  readonly share: number
+  readonly layout: Layout
+  readonly bytes: Buffer
+}
+
+/** Reads messages from the timelines, newest first, and indexes them as one segment. */
+export class SegmentBuilder {
+  readonly #parts: RouterParts
+  readonly #options: BuildOptions
+  readonly #runs: Run[] = []
+  readonly #documents: NewDocument[] = []
+  readonly #keys: number[] = []
+  #messages = 0
+  #workBytes = 0
+  #pageMessages = pageMessages
+
+  constructor(parts: RouterParts, options: BuildOptions) {
+    this.#parts = parts
+    this.#options = options
+  }
+
+  *build(planned: readonly Run[]): Steps<Built> {
+    let taken = 0
+    let unread: Run | undefined
+    while (taken < planned.length && !this.#isFull())
+      unread = yield* this.#addRun(planned[taken++]!)
+    const rest = [unread ?? [], planned.slice(taken)].flat().sort(newestFirst)
+    const encoded = yield* encodePostings(this.#documents, this.#keys, this.#runs)
+    const { segmentMessages } = this.#options
+    const keyShare = Math.min(this.#keys.length / keysMax, 1)
+    const share = Math.max(this.#messages / segmentMessages, keyShare)
+    return { runs: this.#runs, rest, share, ...encoded }
+  }
+
+  #isFull(): boolean {
+    return this.#messages >= this.#options.messagesMax || this.#keys.length >= keysMax
+  }
+
+  /** Counts work. @returns true if the step is over. */
+  #spend(bytes: number): boolean {
+    this.#workBytes += bytes
+    if (this.#workBytes < stepBytes) return false
+    this.#workBytes = 0
+    return true
+  }
+
+  /** Indexes a run from its end. @returns the part that does not fit. */
+  *#addRun(run: Run): Steps<Run | undefined> {
+    const { rows } = this.#parts
+    if (this.#spend(pointReadBytes)) yield
+    const row = peekSession(this.#parts, run.session)
+    const from = Math.max(run.from, row.first)
+    if (from > run.to) return undefined
+    let to = run.to
+    while (to >= from && !this.#isFull()) {
+      // The msgids jump between eras.
+      if (from < eraStart(to)) to = lastMessageWith(rows, row, from, to)?.msgid ?? from
+      const wanted = Math.min(this.#pageMessages, this.#options.messagesMax - this.#messages)
+      const low = Math.max(from, eraStart(to), to - wanted + 1)
+      const page = yield* this.#read(row, low, to)
+      if (page !== undefined) to = (yield* this.#addPage(row, run.entry, page)) ?? low - 1
+    }
+    this.#runs.push({ ...run, from: Math.max(to + 1, from) })
+    const newest = lastMessageWith(rows, row, from, to)
+    return newest && { ...run, from, to, newestMs: newest.atMs }
+  }
+
+  /** Reads messages in ascending order. Undefined if they are too large for one page. */
+  *#read(row: SessionRow, from: number, to: number): Steps<(Message | Buffer)[] | undefined> {
+    const { env, rows, readRows } = this.#parts
+    if (to - from < this.#options.pointReadsMax) {
+      this.#workBytes += pointReadBytes * (to - from + 1)
+      return [...messagesOf(rows, row, from, to)]
+    }
+    const keyOf = (msgid: number): string => timelineKey(row.slot, row.session, msgid)
+    const range = { after: keyOf(from - 1), before: keyOf(to + 1), maxBytes: pageBytes }
+    let page!: RowPage
+    yield resume => {
+      readRows(range, read => {
+        page = read
+        resume()
+      })
+      // The replica may have to write rows first.
+      env.flushIn(0)
+    }
+    const fitting = page.more ? page.rows.length >> 1 : 2 * this.#pageMessages
+    this.#pageMessages = Math.min(Math.max(fitting, 1), pageMessages)
+    return page.more ? undefined : page.rows.map(([, value]) => value)
+  }
+
+  /** @returns the newest msgid that was left out, if the segment is full. */
+  *#addPage(row: SessionRow, entry: Entry, page: (Message | Buffer)[]): Steps<number | undefined> {
+    for (let stored = page.pop(); stored !== undefined; stored = page.pop()) {
+      const message = Buffer.isBuffer(stored)
+        ? decodeMessage(rowContent(timelineRows, stored))
+        : stored
+      if (this.#isFull()) return message.msgid
+      this.#messages++
+      this.#add(row, entry, message)
+      if (this.#spend(messageBytes + message.body.length)) yield
+    }
+    return undefined
+  }
+
+  #add(row: SessionRow, entry: Entry, text: Message): void {
+    const isEdit = text.header?.kind === messageKinds.edit
+    // The archive finds an edit whose target has expired.
+    const message = isEdit ? readMessage(this.#parts.rows, row, text.header!.target) : text
+    if (message === undefined || !isContent(message)) return
+    const { msgid, atMs, from } = message
+    if (isEdit) this.#options.noteEdit(entry, msgid, text.msgid)
+    const keys = this.#keys
+    const keysFrom = keys.length
+    if (!this.#isReplaced(row, entry, msgid, text.msgid)) {
+      addMessageKeys(isEdit ? { ...text, from } : text, keys)
+    } else if (entry.scope.user === undefined) keys.push(replacedKey)
+    if (keys.length === keysFrom) return
+    const isWithheld = text.header?.withheld === true || message.header?.withheld === true
+    this.#documents.push({
+      atMs,
+      session: entry.session,
+      msgid,
+      version: text.msgid,
+      onlyFor: isWithheld ? viewerBit(row.session, from) : 0,
+      range: this.#runs.length,
+      keysFrom,
+      keysTo: keys.length
+    })
+  }
+
+  /** Whether the scope has a later version that its user sees, or else that all members see. */
+  #isReplaced(row: SessionRow, entry: Entry, msgid: number, version: number): boolean {
+    if ((entry.edits?.get(msgid) ?? 0) <= version) return false
+    // The text is needed until the edit is planned too.
+    if (entry.edits!.get(msgid)! > entry.plannedTo) entry.scope.noteRemoved(entry, version)
+    const { machine, rows } = this.#parts
+    const uid = entry.scope.user?.uid
+    const viewers = uid === undefined ? 0b11 : viewerBit(row.session, uid)
+    const horizon =
+      uid === undefined ? entry.plannedTo : participantOf(this.#parts, row, uid)?.latest
+    const last = Math.min(entry.plannedTo, horizon ?? 0)
+    return machine.amendments
+      .ofMessage(rows, row, msgid)
+      .edits.some(
+        edit => edit.msgid > version && edit.msgid <= last && (edit.viewers & viewers) === viewers
+      )
+  }
+}
+
+const eraStart = (msgid: number): number => msgid - (msgid % eraMessages)
