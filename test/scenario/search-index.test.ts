@@ -68,7 +68,9 @@ test.each([8, 16_384])('drops the keys of removed texts, with segments of %i', s
 
   world.write(withBob, ann, 'final', messageKinds.edit, edited)
   world.write(withBob, ann, '', messageKinds.recall, recalled)
-  world.get(cid, 'ERASE', { uid: cid, start: true })
+  world.caller = 'client/a'
+  world.get(cid, 'ERASE', { uid: cid, session: '', from: 0, inArchive: false })
+  world.caller = 'logic/l1'
   world.pass(2_000)
   world.skip(297_000)
   expect(words.map(word => indexed(world, ann, word))).toEqual([0, 0, 0, 0, 1])

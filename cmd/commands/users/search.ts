@@ -10,7 +10,9 @@ import {
 } from '@ringset/operations/cli/user-options.ts'
 import { searchLimits } from '@ringset/protocol/packets/user-data-kinds.ts'
 import { parseSession, peerOf } from '@ringset/protocol/session.ts'
-import type { Message } from '@ringset/sdk/client/api.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { type ProgressLine, withProgress } from '@ringset/operations/cli/progress-line.ts'
+import type { BasicClient, Message, SearchPage } from '@ringset/sdk/client/api.ts'
 import { Team } from '@ringset/sdk/client/directory/team.ts'
 import { type Command, Option } from 'commander'
 
@@ -42,40 +44,61 @@ export function configureSearch(command: Command): void {
   command.action((words: string[], options: SearchOptions) => search(words.join(' '), options))
 }
 
+/** What a search has found, and how far it has come. */
+interface Found extends SearchPage {
+  readonly isCancelled?: boolean
+}
+
 async function search(words: string, options: SearchOptions): Promise<void> {
+  const found = await withClient(options, client =>
+    withProgress('Ctrl-C stops', (line, stop) => findAll(client, words, options, line, stop))
+  )
+  const { messages, next, isCancelled } = found
+  if (options.json) printJson(messages.map(messageJson))
+  else for (const message of messages) print(resultLine(message, options.as))
+  if (found.partial) note('the archive or a set is not available, so messages may be missing')
+  if (isCancelled) throw new RingsetError('CANCELLED', `the search was stopped: ${progressOf(found)}`)
+  const more = next === undefined ? '' : '; a higher --limit may find older ones'
+  if (!options.json) note(`${counted(messages.length, 'message')}${more}`)
+}
+
+async function findAll(
+  client: BasicClient,
+  words: string,
+  options: SearchOptions,
+  line: ProgressLine,
+  signal: AbortSignal
+): Promise<Found> {
   const session = (options.with ?? options.group) === undefined ? undefined : sessionOf(options)
   const { sender: from, files: hasFiles, since: sinceMs, before: beforeMs } = options
-  const messages: Message[] = []
-  let after: string | undefined
-  let isPartial = false
-  await withClient(options, async client => {
-    const open = options.openGroups ? await new Team(client).otherGroups() : undefined
-    isPartial = open?.isPartial ?? false
+  const open = options.openGroups ? await new Team(client).otherGroups() : undefined
+  const openGroups = open?.groups.map(({ name }) => name)
+  const filters = { in: session, openGroups, from, hasFiles, sinceMs, beforeMs }
+  let found: Found = { messages: [], next: undefined, partial: open?.isPartial ?? false }
+  try {
     do {
+      const { messages, next: after, partial } = found
+      const add = (page: SearchPage): void => {
+        const all = [...messages, ...page.messages]
+        found = { ...page, messages: all, partial: partial || page.partial }
+      }
+      const onProgress = (page: SearchPage): void => {
+        add(page)
+        line.show(progressOf(found))
+      }
       const limit = Math.min(options.limit - messages.length, searchLimits.results)
-      const page = await client.search(words, {
-        in: session,
-        openGroups: open?.groups.map(({ name }) => name),
-        from,
-        hasFiles,
-        sinceMs,
-        beforeMs,
-        limit,
-        after
-      })
-      messages.push(...page.messages)
-      isPartial ||= page.partial
-      after = page.next
-    } while (after !== undefined && messages.length < options.limit)
-  })
-  if (options.json) printJson(messages.map(messageJson))
-  else {
-    for (const message of messages) print(resultLine(message, options.as))
-    const more = after === undefined ? '' : '; a higher --limit may find older ones'
-    note(`${counted(messages.length, 'message')}${more}`)
+      add(await client.search(words, { ...filters, limit, after }, { signal, onProgress }))
+    } while (found.next !== undefined && found.messages.length < options.limit)
+  } catch (error) {
+    if (!signal.aborted) throw error
+    return { ...found, isCancelled: true }
   }
-  if (isPartial)
-    note('the archive, its index or a set is not available, so messages may be missing')
+  return found
+}
+
+function progressOf({ messages, searchedToMs = Number.POSITIVE_INFINITY }: SearchPage): string {
+  const day = new Date(Math.min(searchedToMs, Date.now())).toLocaleDateString('sv-SE')
+  return `searched back to ${day}, ${counted(messages.length, 'message')} so far`
 }
 
 /**

@@ -14,7 +14,7 @@ export function compare(a: SearchPosition, b: SearchPosition): number {
 }
 
 /** The latest time that a cursor can hold. */
-const placeMsMax = 1e14 - 1
+export const placeMsMax = 1e14 - 1
 
 /** The position that is followed by exactly the messages before a time. No session follows `~`. */
 export const placeBefore = (atMs: number): SearchPosition => ({

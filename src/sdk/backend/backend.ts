@@ -11,6 +11,7 @@ export type {
   Message,
   Retention,
   RetentionPolicy,
+  SearchOptions,
   SearchPage,
   SearchRange,
   Sent,

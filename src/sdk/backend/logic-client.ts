@@ -29,6 +29,7 @@ import type {
   Patch,
   Retention,
   RetentionPolicy,
+  SearchOptions,
   SearchPage,
   SearchRange,
   StorageUsage
@@ -434,12 +435,12 @@ export class BackendCalls {
     words: string,
     range: Omit<SearchRange, 'openGroups'> = {},
     prefix?: string,
-    options?: BackendCallOptions
+    options?: BackendCallOptions & SearchOptions
   ): Promise<SearchPage> {
     return this.path.run('search', options, call => {
       if (prefix !== undefined) rules.text(32)(prefix, 'search.prefix')
       const read: ReadResults = request => call.request(uid, 'SEARCH', { ...request, prefix })
-      return searchMessages(read, rules.uid(uid, 'search.uid'), words, range)
+      return searchMessages(read, rules.uid(uid, 'search.uid'), words, range, options?.onProgress)
     })
   }
 

@@ -27,6 +27,7 @@ import type {
   Privacy,
   Retention,
   RetentionPolicy,
+  SearchOptions,
   SearchPage,
   SearchRange,
   StorageUsage
@@ -181,10 +182,10 @@ export abstract class ConversationClient implements ConversationCalls {
   async search(
     words: string,
     range: SearchRange = {},
-    options: CallOptions = {}
+    options: SearchOptions = {}
   ): Promise<SearchPage> {
     const read = withOpenGroups(this.parts.call, range, options)
-    return await searchMessages(read, this.uid, words, range)
+    return await searchMessages(read, this.uid, words, range, options.onProgress)
   }
 
   async updateSettings(

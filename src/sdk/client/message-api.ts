@@ -151,14 +151,22 @@ export interface SearchRange {
 }
 
 export interface SearchPage {
-  /**
-   * The matches, newest first. A long history may yield fewer than `limit` even if `next` is set.
-   */
+  /** The matches, newest first. Only the last page has fewer than `limit`, and it may be empty. */
   readonly messages: readonly Message[]
   /** The cursor for the next page; undefined on the last page. */
   readonly next: string | undefined
+  /**
+   * All messages after this time have been searched, in ms since 1970. It may lie in the future at
+   * first. Undefined on the last page, and until the cluster has listed the user's conversations.
+   */
+  readonly searchedToMs?: number | undefined
   /** True if the archive or an open group's home set was unavailable, so matches may be missing. */
   readonly partial: boolean
+}
+
+export interface SearchOptions extends CallOptions {
+  /** Called with the page so far while a search takes several requests, as a first one may. */
+  readonly onProgress?: ((page: SearchPage) => void) | undefined
 }
 
 /** A message that the application must process. */

@@ -1,19 +1,23 @@
+import { RingsetError } from '@ringset/base/errors.ts'
 import * as rules from '@ringset/protocol/arguments.ts'
 import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import { searchLimits } from '@ringset/protocol/packets/user-data-kinds.ts'
-import { compare, parsePlace, placeText } from '@ringset/protocol/search/position.ts'
+import { compare, parsePlace, placeBefore, placeMsMax, placeText } from '@ringset/protocol/search/position.ts'
 import { groupSession } from '@ringset/protocol/session.ts'
 import type { Call } from '../calls.ts'
 import { sessionOf } from '../client-arguments.ts'
-import type { CallOptions, SearchPage, SearchRange } from '../message-api.ts'
+import type { CallOptions, SearchOptions, SearchPage, SearchRange } from '../message-api.ts'
 import { ReceivedMessage } from '../receiving/received-message.ts'
 
 export type ReadResults = (request: PayloadOf<'SEARCH'>) => Promise<PayloadOf<'SEARCH_OK'>>
 
-/** The maximum requests per search. Without an archive, each examines about 5,000 messages. */
-const requestsMax = 20
+/**
+ * A search fails after this many consecutive responses with the same position. A router gives such
+ * a response about twice a second while it builds its index.
+ */
+const stallsMax = 600
 
-const time = rules.integer(0, 1e14 - 1)
+const time = rules.integer(0, placeMsMax)
 const rangeFields = rules.fields({
   in: (value: unknown) => value,
   openGroups: (value: unknown) => value,
@@ -37,13 +41,22 @@ const groupNames = rules.optional(rules.list(rules.text(256), 0, openGroupsMax),
 type Answer = PayloadOf<'SEARCH_OK'>
 
 /** Reads the results of the user's conversations together with those of `range.openGroups`. */
-export function withOpenGroups(call: Call, range: SearchRange, options: CallOptions): ReadResults {
-  const names = groupNames(range?.openGroups, 'search.range.openGroups')
-  const openOptions = {
-    ...options,
-    timeoutMs: Math.min(options.timeoutMs ?? Infinity, openTimeoutMs)
+export function withOpenGroups(call: Call, range: SearchRange, given: SearchOptions): ReadResults {
+  const { onProgress: _, ...whole } = given
+  let startMs: number | undefined
+  /** The timeout applies to all requests together. */
+  const remaining = (): CallOptions => {
+    const isFirst = startMs === undefined
+    startMs ??= performance.now()
+    if (isFirst || whole.timeoutMs === undefined) return whole
+    const timeoutMs = Math.ceil(startMs + whole.timeoutMs - performance.now())
+    if (timeoutMs <= 0) throw new RingsetError('TIMEOUT')
+    return { ...whole, timeoutMs }
   }
-  const readOpen = async (request: PayloadOf<'SEARCH'>, all: string[]): Promise<Answer[]> => {
+  const names = groupNames(range?.openGroups, 'search.range.openGroups')
+  const readOpen = async (request: PayloadOf<'SEARCH'>, all: string[], options: CallOptions) => {
+    const timeoutMs = Math.min(options.timeoutMs ?? Infinity, openTimeoutMs)
+    const openOptions = { ...options, timeoutMs }
     const { uid, words, limit, after, from, hasFiles } = request
     const answers: Answer[] = []
     const missing = { results: [], next: '', isPartial: true, costBytes: 0, others: [] }
@@ -58,12 +71,13 @@ export function withOpenGroups(call: Call, range: SearchRange, options: CallOpti
     return answers
   }
   return async request => {
+    const options = remaining()
     const sessions = names.map(name => groupSession(name))
     const wanted = sessions.filter(session => [session, ''].includes(request.session))
     if (wanted.length === 0) return await call('SEARCH', request, options)
     const [own, open] = await Promise.all([
       call('SEARCH', request, options),
-      readOpen(request, wanted)
+      readOpen(request, wanted, options)
     ])
     return merged([own, ...open], request.limit)
   }
@@ -89,51 +103,59 @@ function merged(answers: readonly Answer[], limit: number): Answer {
   }
 }
 
+type StoredPage = Omit<SearchPage, 'messages'> & Pick<Answer, 'results'>
+
 /** See `Client.search`. */
 export async function searchMessages(
   read: ReadResults,
   uid: string,
   words: string,
-  range: SearchRange
+  range: SearchRange,
+  onProgress?: SearchOptions['onProgress']
 ): Promise<SearchPage> {
-  const { results, ...page } = await searchResults(read, uid, words, range)
-  const messages = results.map(({ session, message }) => new ReceivedMessage(session, message))
-  return { messages, ...page }
+  rules.optional(rules.callable())(onProgress, 'search.options.onProgress')
+  const pageOf = ({ results, ...page }: StoredPage): SearchPage => {
+    const messages = results.map(({ session, message }) => new ReceivedMessage(session, message))
+    return { messages, ...page }
+  }
+  const continues = (page: StoredPage): boolean => {
+    onProgress?.(pageOf(page))
+    return true
+  }
+  return pageOf(await searchResults(read, uid, words, range, continues))
 }
 
 /**
- * Searches, and returns the messages as they are stored.
- * @param isFull returns true to end the page early.
+ * Searches until the page is full or no messages remain, and returns the messages as they are
+ * stored.
+ * @param continues called with the page so far before each further request. False ends the page.
  */
 export async function searchResults(
   read: ReadResults,
   uid: string,
   words: string,
   range: SearchRange,
-  isFull = (): boolean => false
-): Promise<Omit<SearchPage, 'messages'> & Pick<Answer, 'results'>> {
+  continues: (page: StoredPage) => boolean
+): Promise<StoredPage> {
   if (words !== '') rules.text(searchLimits.queryBytes)(words, 'search.words')
   const checked = rangeFields(range, 'search.range')
   const session = checked.in === undefined ? '' : sessionOf(uid, checked.in, 'search.range.in')
   const results: Answer['results'] = []
   const { from, hasFiles, sinceMs, beforeMs } = checked
-  // A position is a time, a msgid and a session. No session sorts after `~`.
-  let after = checked.after || (beforeMs === undefined ? '' : `${beforeMs}/0/~`)
+  let after = checked.after || (beforeMs === undefined ? '' : placeText(placeBefore(beforeMs)))
   let partial = false
-  for (let count = 0; count < requestsMax && results.length < checked.limit; count++) {
-    const answer = await read({
-      uid,
-      words,
-      session,
-      from,
-      hasFiles,
-      limit: checked.limit - results.length,
-      after
-    })
+  for (let stalls = 0; stalls < stallsMax; ) {
+    const limit = checked.limit - results.length
+    const answer = await read({ uid, words, session, from, hasFiles, limit, after })
     results.push(...answer.results.filter(({ message }) => message.atMs >= sinceMs))
     partial ||= answer.isPartial
-    after = Number.parseInt(answer.next, 10) < sinceMs ? '' : answer.next
-    if (after === '' || isFull()) break
+    const reachedMs = Number.parseInt(answer.next, 10)
+    if (answer.next === '' || reachedMs < sinceMs) return { results, next: undefined, partial }
+    stalls = answer.next === after ? stalls + 1 : 0
+    after = answer.next
+    const searchedToMs = reachedMs < placeMsMax ? reachedMs : undefined
+    const page = { results, next: after, partial, searchedToMs }
+    if (results.length >= checked.limit || !continues(page)) return page
   }
-  return { results, next: after || undefined, partial }
+  throw new RingsetError('TIMEOUT', 'the search makes no progress')
 }

@@ -15,6 +15,7 @@ import type {
   Recipient,
   Retention,
   RetentionPolicy,
+  SearchOptions,
   SearchPage,
   SearchRange,
   SendOptions,
@@ -374,9 +375,10 @@ export interface ConversationCalls {
 
   /**
    * Finds the messages that the user may read and that contain all words, newest first. Case and
-   * accents do not matter. Rejects with BAD_SEARCH if `words` has no letter or digit.
+   * accents do not matter. It continues until the page is full or all messages are searched.
+   * Rejects with BAD_SEARCH if `words` has no letter or digit.
    */
-  search(words: string, range?: SearchRange, options?: CallOptions): Promise<SearchPage>
+  search(words: string, range?: SearchRange, options?: SearchOptions): Promise<SearchPage>
 
   /**
    * Changes the user's own settings for a conversation, on all devices. Returns all of them.

@@ -98,7 +98,7 @@ class Messenger {
         final upload = Upload(await file.readAsBytes(), name: file.uri.pathSegments.last);
         await chat.send('', uploads: [upload]);
       case ['/search', ...final words]:
-        final found = await client.api.searchMessages(words: words.join(' '));
+        final found = await client.api.search(words: words.join(' ')).last;
         found.messages.map((one) => '${one.session} ${describe(one)}').forEach(say);
       case [final word, ...] when word.startsWith('/'):
         say(help);

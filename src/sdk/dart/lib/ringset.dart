@@ -21,6 +21,7 @@ export 'src/push.dart' show Push, PushService;
 export 'src/replica/outgoing.dart' show Outgoing;
 export 'src/replica/repair.dart' show StoreDamage;
 export 'src/replica/replica.dart' show StoreLimits;
+export 'src/search.dart' show Search;
 export 'src/status.dart';
 export 'src/store/memory_store.dart';
 export 'src/store/sqlite_store.dart';

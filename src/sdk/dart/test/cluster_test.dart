@@ -84,7 +84,7 @@ Future<void> twoUsers(Directory _) async {
   await annChat.edit(hello, 'hello again');
   await bobChat.react(hello.msgid, '👍');
   await phoneChat.has((one) => one.text == 'hello again' && one.reactions.firstOrNull?.own == true);
-  same((await bob.api.searchMessages(words: 'again')).messages.single.msgid, hello.msgid);
+  same((await bob.api.search(words: 'again').last).messages.single.msgid, hello.msgid);
   await annChat.recall(hello.msgid);
   await phoneChat.has((one) => one.recalled);
   await bobChat.updateSettings(ConversationSettings(pinned: true, clearedTo: hello.msgid));

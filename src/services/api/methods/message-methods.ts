@@ -60,6 +60,8 @@ const names = (request: Pick<SendRequest, 'from' | 'to' | 'group' | 'session'>) 
  * messages at the default size limit.
  */
 const pageWorkBytes = { user: 1024 * 1024, key: 16 * 1024 * 1024 } as const
+/** How long a search continues before it returns a short page, or even an empty one. */
+const searchMs = { withResults: 1_000, empty: 10_000 } as const
 /** The maximum size of a router page. */
 const readBytes = 256 * 1024
 
@@ -274,13 +276,16 @@ export const messageMethods = {
       // have matches.
       const prefix = call.caller.tenant?.prefix
       const read: ReadResults = query => call.actor.request(uid, 'SEARCH', { ...query, prefix })
-      const { results, next, partial } = await searchResults(read, uid, words, range, () =>
-        isPageFull(call)
-      )
+      const startMs = performance.now()
+      const { results, next, ...page } = await searchResults(read, uid, words, range, found => {
+        const elapsedMs = performance.now() - startMs
+        if (found.results.length === 0) return elapsedMs < searchMs.empty
+        return elapsedMs < searchMs.withResults && !isPageFull(call)
+      })
       return {
         messages: await mapPaced(results, ({ session, message }) => shownMessage(session, message)),
         nextPageToken: next && pageTokenOf(call, next),
-        partial
+        ...page
       }
     }
   }

@@ -9,6 +9,8 @@ const english = {
   unknownOperator: (text: string) =>
     `Unknown filter “${text}”. Use words, from:, in:, before:, after:, on: and has:file.`,
   needsWords: 'Add a word, a sender or has:file.',
+  reached: (day: string) => `Reached: ${day}.`,
+  stop: 'Stop searching',
   filters: 'Filters',
   day: 'Day',
   jump: 'Jump',
@@ -25,6 +27,8 @@ const chinese: typeof english = {
   unknownOperator: text =>
     `不支持“${text}”。请使用关键词、from:、in:、before:、after:、on: 和 has:file。`,
   needsWords: '请输入关键词、发送者或 has:file。',
+  reached: day => `已搜索到：${day}。`,
+  stop: '停止搜索',
   filters: '筛选',
   day: '日期',
   jump: '跳转',

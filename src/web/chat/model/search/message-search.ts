@@ -1,5 +1,5 @@
 import { signal } from '@preact/signals'
-import { groupSession, type Message, p2pSession, type SearchRange } from '@ringset/sdk/client'
+import { groupSession, type Message, p2pSession, type SearchPage, type SearchRange } from '@ringset/sdk/client'
 import { findTexts } from '../../language/find-texts.ts'
 import { bestMatches, folded } from '../../text/completion.ts'
 import type { Chat } from '../chat.ts'
@@ -14,6 +14,8 @@ interface SearchState {
   readonly messages: readonly Message[]
   /** The cursor for older results, or undefined if there are none. */
   readonly next?: string | undefined
+  /** How far back the search has come, while there is a cursor. */
+  readonly searchedToMs?: number | undefined
   readonly isPartial?: boolean
   /** Whether the query is empty: it has no words, sender or file filter. */
   readonly isEmpty?: boolean
@@ -30,6 +32,7 @@ export class MessageSearch {
   readonly state = signal<SearchState>({ words: '', messages: [] })
   readonly #chat: Chat
   #filters: SearchRange = {}
+  #running = new AbortController()
 
   constructor(chat: Chat) {
     this.#chat = chat
@@ -37,6 +40,7 @@ export class MessageSearch {
 
   /** @param text the query. Its operators override the filters. */
   async find(text: string, filters: SearchRange = {}): Promise<void> {
+    this.#restart()
     const { words, ...operators } = parseQuery(text)
     const nothing = { words, messages: [], isEmpty: true }
     if (text.trim() === '' && !filters.from && !filters.hasFiles) {
@@ -62,22 +66,42 @@ export class MessageSearch {
     }
   }
 
+  /** Searches until another page is full, and shows the results as they arrive. */
   async loadMore(): Promise<void> {
-    const { words, messages, next, isPartial = false } = this.state.peek()
-    const before = { words, messages, next, isPartial }
-    const loading = { ...before, isLoading: true }
-    this.state.value = loading
-    const result = await this.#chat.client.search(words, { ...this.#filters, after: next }).then(
-      page => ({
+    const { signal } = this.#restart()
+    const { words, messages, next, searchedToMs, isPartial = false } = this.state.peek()
+    this.state.value = { words, messages, next, searchedToMs, isPartial, isLoading: true }
+    const show = (page: SearchPage, isLoading: boolean): void => {
+      if (signal.aborted) return
+      this.state.value = {
         words,
         messages: [...messages, ...page.messages],
         next: page.next,
-        isPartial: isPartial || page.partial
-      }),
-      error => ({ ...before, failure: explanation(error) })
-    )
-    // Discard the result if another search has started.
-    if (this.state.peek() === loading) this.state.value = result
+        searchedToMs: page.searchedToMs,
+        isPartial: isPartial || page.partial,
+        isLoading
+      }
+    }
+    try {
+      const options = { signal, onProgress: (page: SearchPage) => show(page, true) }
+      show(await this.#chat.client.search(words, { ...this.#filters, after: next }, options), false)
+    } catch (error) {
+      if (signal.aborted) return
+      this.state.value = { ...this.state.peek(), isLoading: false, failure: explanation(error) }
+    }
+  }
+
+  /** Stops the search, and keeps its results. `loadMore` continues it. */
+  stop(): void {
+    this.#restart()
+    const state = this.state.peek()
+    if (state.isLoading && state.next !== undefined) this.state.value = { ...state, isLoading: false }
+  }
+
+  #restart(): AbortController {
+    this.#running.abort()
+    this.#running = new AbortController()
+    return this.#running
   }
 }
 

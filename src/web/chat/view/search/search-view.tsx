@@ -9,7 +9,7 @@ import { labelOf, nameOf } from '../../model/people/names.ts'
 import { excerptOf, MessageSearch } from '../../model/search/message-search.ts'
 import { plainText } from '../../text/markdown.ts'
 import { withEmoji } from '../emoji/shortcodes.ts'
-import { agoText } from '../format.ts'
+import { agoText, dayText } from '../format.ts'
 import { goTo } from '../page-state.ts'
 import { SearchFilters } from './search-filters.tsx'
 import './search-view.css'
@@ -38,6 +38,7 @@ export function SearchView({ chat, words, range = {} }: SearchProps) {
   useLayoutEffect(find, [filters, lacksSender])
   const [opened, setOpened] = useState<Message>()
   useEffect(() => field.current!.focus(), [])
+  useEffect(() => () => search.stop(), [])
   const onSubmit = (event: SubmitEvent): void => {
     event.preventDefault()
     find()
@@ -76,7 +77,7 @@ export function SearchView({ chat, words, range = {} }: SearchProps) {
       <p class="hint" role="status">
         {lacksSender && t.search.chooseSender}
         {state.isLoading
-          ? t.common.searching
+          ? progressText(state.searchedToMs)
           : (state.failure ?? (state.isEmpty ? !lacksSender && findTexts().operators : summary))}
         {state.isPartial && ` ${t.search.partial}`}
       </p>
@@ -93,12 +94,22 @@ export function SearchView({ chat, words, range = {} }: SearchProps) {
         ))}
       </ul>
       {state.next !== undefined && (
-        <button type="button" class="text-button" onClick={() => search.loadMore()}>
-          {t.search.older}
+        <button
+          type="button"
+          class="text-button"
+          onClick={() => (state.isLoading ? search.stop() : search.loadMore())}
+        >
+          {state.isLoading ? findTexts().stop : t.search.older}
         </button>
       )}
     </div>
   )
+}
+
+function progressText(searchedToMs = Number.POSITIVE_INFINITY): string {
+  const nowMs = Date.now()
+  if (searchedToMs >= nowMs) return t.common.searching
+  return `${t.common.searching} ${findTexts().reached(dayText(searchedToMs, nowMs))}`
 }
 
 interface ResultProps extends SearchProps {

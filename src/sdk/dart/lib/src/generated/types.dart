@@ -1617,13 +1617,15 @@ final class ScheduledId with Value {
   Json get properties => toJson();
 }
 
-/// A page of results. It may be short or empty although more pages follow.
+/// A page of results. The search is complete only when `nextPageToken` is absent. While an account
+/// is being indexed, a page may be short, or after ten seconds even empty.
 final class SearchMessagesResponse with Value {
   /// Creates a value from its fields.
   const SearchMessagesResponse({
     this.messages = const [],
     this.nextPageToken,
     required this.partial,
+    this.searchedToMs,
   });
 
   /// Reads the JSON form of the server API.
@@ -1631,6 +1633,7 @@ final class SearchMessagesResponse with Value {
     messages: json['messages'] == null ? const [] : List.unmodifiable((json['messages'] as List<Object?>).map((e) => Message.fromJson(e as Json))),
     nextPageToken: json['nextPageToken'] == null ? null : json['nextPageToken'] as String,
     partial: json['partial'] as bool,
+    searchedToMs: json['searchedToMs'] == null ? null : json['searchedToMs'] as int,
   );
 
   /// The newest first.
@@ -1642,11 +1645,15 @@ final class SearchMessagesResponse with Value {
   /// The archive is not available, so older messages may be missing.
   final bool partial;
 
+  /// All messages after this time have been searched. Absent on the last page.
+  final int? searchedToMs;
+
   /// The JSON form of the server API.
   Json toJson() => {
     if (messages.isNotEmpty) 'messages': [for (final e in messages) e.toJson()],
     if (nextPageToken case final value?) 'nextPageToken': value,
     'partial': partial,
+    if (searchedToMs case final value?) 'searchedToMs': value,
   };
 
   @override
