@@ -116,7 +116,9 @@ export class SearchWorld extends GroupWorld {
   }
 }
 
-const vocabulary = 'plan plane planet Café cafe to do 上海 海上 北京上海 order48213 привет'.split(' ')
+const vocabulary = 'plan plane planet Café cafe to do 上海 海上 北京上海 order48213 привет'.split(
+  ' '
+)
 
 /** Random events in a `SearchWorld`. */
 export class SearchHistory {

@@ -1,6 +1,8 @@
 import { counted } from '@ringset/base/counted.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { bodyText, messageJson } from '@ringset/operations/cli/message-text.ts'
 import { dayStartMs, wholeNumber, withCluster } from '@ringset/operations/cli/options.ts'
+import { type ProgressLine, withProgress } from '@ringset/operations/cli/progress-line.ts'
 import { clean, note, paint, print, printJson } from '@ringset/operations/cli/terminal.ts'
 import {
   type ConversationOptions,
@@ -10,8 +12,6 @@ import {
 } from '@ringset/operations/cli/user-options.ts'
 import { searchLimits } from '@ringset/protocol/packets/user-data-kinds.ts'
 import { parseSession, peerOf } from '@ringset/protocol/session.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { type ProgressLine, withProgress } from '@ringset/operations/cli/progress-line.ts'
 import type { BasicClient, Message, SearchPage } from '@ringset/sdk/client/api.ts'
 import { Team } from '@ringset/sdk/client/directory/team.ts'
 import { type Command, Option } from 'commander'
@@ -57,7 +57,8 @@ async function search(words: string, options: SearchOptions): Promise<void> {
   if (options.json) printJson(messages.map(messageJson))
   else for (const message of messages) print(resultLine(message, options.as))
   if (found.partial) note('the archive or a set is not available, so messages may be missing')
-  if (isCancelled) throw new RingsetError('CANCELLED', `the search was stopped: ${progressOf(found)}`)
+  if (isCancelled)
+    throw new RingsetError('CANCELLED', `the search was stopped: ${progressOf(found)}`)
   const more = next === undefined ? '' : '; a higher --limit may find older ones'
   if (!options.json) note(`${counted(messages.length, 'message')}${more}`)
 }

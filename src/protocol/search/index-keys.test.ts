@@ -3,7 +3,13 @@ import { expect, test } from 'vitest'
 import { addMessageKeys, queryKeys } from './index-keys.ts'
 import { SearchQuery } from './words.ts'
 
-const pieces = [...'abcAB12 .,上海ｶﾞがΣςéßйİ한ㄱ𠮷𝐀😀กำـ', '\u0301', '\u11a8', '\ud800', 'abcdefghijk']
+const pieces = [
+  ...'abcAB12 .,上海ｶﾞがΣςéßйİ한ㄱ𠮷𝐀😀กำـ',
+  '\u0301',
+  '\u11a8',
+  '\ud800',
+  'abcdefghijk'
+]
 const texts = fc.array(fc.constantFrom(...pieces), { minLength: 1, maxLength: 14 })
 
 function keysOf(text: string): number[] {

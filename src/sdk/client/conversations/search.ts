@@ -2,7 +2,13 @@ import { RingsetError } from '@ringset/base/errors.ts'
 import * as rules from '@ringset/protocol/arguments.ts'
 import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import { searchLimits } from '@ringset/protocol/packets/user-data-kinds.ts'
-import { compare, parsePlace, placeBefore, placeMsMax, placeText } from '@ringset/protocol/search/position.ts'
+import {
+  compare,
+  parsePlace,
+  placeBefore,
+  placeMsMax,
+  placeText
+} from '@ringset/protocol/search/position.ts'
 import { groupSession } from '@ringset/protocol/session.ts'
 import type { Call } from '../calls.ts'
 import { sessionOf } from '../client-arguments.ts'

@@ -1,5 +1,11 @@
 import { signal } from '@preact/signals'
-import { groupSession, type Message, p2pSession, type SearchPage, type SearchRange } from '@ringset/sdk/client'
+import {
+  groupSession,
+  type Message,
+  p2pSession,
+  type SearchPage,
+  type SearchRange
+} from '@ringset/sdk/client'
 import { findTexts } from '../../language/find-texts.ts'
 import { bestMatches, folded } from '../../text/completion.ts'
 import type { Chat } from '../chat.ts'
@@ -95,7 +101,8 @@ export class MessageSearch {
   stop(): void {
     this.#restart()
     const state = this.state.peek()
-    if (state.isLoading && state.next !== undefined) this.state.value = { ...state, isLoading: false }
+    if (state.isLoading && state.next !== undefined)
+      this.state.value = { ...state, isLoading: false }
   }
 
   #restart(): AbortController {

@@ -1,5 +1,5 @@
 import type { MsgidRange } from '@ringset/protocol/packets/group-layouts.ts'
-import type { UserRef } from '../../../conversations/state/user-settings.ts'
+import type { UserRef } from '#messaging/conversations/state/user-settings.ts'
 import type { Job } from './jobs.ts'
 import type { Postings, Range } from './postings.ts'
 import type { SegmentStore, StoredBytes } from './segment-store.ts'
