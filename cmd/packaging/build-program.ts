@@ -25,7 +25,7 @@ const searching = [
   // This module reads the version of the installed LevelDB binding.
   'src/raft/storage/level.ts',
   // This module loads the SDK of another version, for a comparison.
-  'src/verify/bench/counts/chatting-users.ts',
+  'src/verify/bench/population/full-client.ts',
   // These modules search for files only for features that ringset does not use: log transports,
   // channelz, ORCA, a default title.
   'node_modules/pino/lib/transport.js',
@@ -125,10 +125,13 @@ export async function buildProgram(
       parsers.push(`"${feature}": ${await bundle({ parsers: source })}`)
   }
   const PARSER_FILES = `{${parsers.join()}}`
-  const [MAIN_FILE, NODE_FILE] = await Promise.all([
+  const bundles = [
     bundle({ main: 'cmd/ringset.ts' }, { PARSER_FILES }),
     bundle({ node: 'cmd/packaging/node-program.ts' }, { PARSER_FILES })
-  ])
+  ]
+  // After a failure, the folder must not be deleted while the other bundle is being written.
+  await Promise.allSettled(bundles)
+  const [MAIN_FILE, NODE_FILE] = await Promise.all(bundles)
   const file = join(dir, 'ringset.js')
   await build({
     ...shared,
