@@ -449,7 +449,7 @@ const layers = {
   ],
   'verify/soak': [
     'base',
-    'protocol',
+    'routing-table',
     'control/config',
     'sdk/client',
     'sdk/backend',

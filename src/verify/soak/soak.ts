@@ -4,27 +4,39 @@
  * see the same phase. docs/operate/chaos.md describes it for users.
  */
 
-import { copyFileSync, writeFileSync } from 'node:fs'
+import { copyFileSync, mkdtempSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { RingsetError } from '@ringset/base/errors.ts'
+import { Prng } from '@ringset/base/prng.ts'
 import { pause } from '@ringset/base/wait.ts'
 import { removeAtExit } from '@ringset/operations/launch/at-exit.ts'
-import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
-import { drillFolder, sweepFolders } from '#chaos/cluster/dead-drills.ts'
+import { compileTable } from '@ringset/routing-table/compile-table.ts'
+import type { Arena } from '#chaos/cluster/arena.ts'
+import { withDedicatedCluster } from '#chaos/cluster/dedicated-cluster.ts'
 import { LogKeeper } from '#chaos/cluster/log-keeper.ts'
+import { entryUrls } from '#chaos/cluster/reach.ts'
+import { linkDisturbances } from '#chaos/faults/disturbances.ts'
+import { FaultInjector } from '#chaos/faults/fault-injector.ts'
+import { LeasedFaults } from '#chaos/faults/leased-faults.ts'
 import { CpuMeter, isSaturated } from '#chaos/observe/cpu-usage.ts'
 import type { Verdict } from '#chaos/report/checks/verdicts.ts'
-import { EventReceiver } from '#traffic/features/event-receiver.ts'
+import type { ProcessAction, ScenarioFault } from '#chaos/scenario.ts'
+import { Driver } from '#traffic/driver.ts'
+import { Features } from '#traffic/features/features.ts'
+import { HistoryRecorder } from '#traffic/history-recorder.ts'
+import type { Ledger } from '#traffic/ledger/ledger.ts'
+import { Workload } from '#traffic/workload.ts'
 import { type NodeSize, problemOf, type Series, seriesOf } from './growth.ts'
-import {
-  logBytes,
-  measuredNodes,
-  measureNodes,
-  snapshotFile,
-  soakFaults,
-  startSoakCluster
-} from './soak-cluster.ts'
-import { type OperationCounts, SoakLoad } from './soak-load.ts'
+import { installProbe, logBytes, measureNodes, snapshotFile } from './node-meter.ts'
+import { measuredNodes, nodeIds, soakLayout, soakScenario, soakSettings } from './soak-scenario.ts'
+import { Visits } from './visits.ts'
+
+/** How often an operation has succeeded, and how often it has failed with each error. */
+interface OperationCounts {
+  readonly succeeded: number
+  readonly failed: Readonly<Record<string, number>>
+}
 
 export interface SoakOptions {
   /** The duration of the load. Measurements take additional time. */
@@ -65,76 +77,131 @@ const conclusiveMs = 60 * 60_000
  */
 export async function runSoak(options: SoakOptions): Promise<SoakReport> {
   const { reportDirectory, signal } = options
-  await sweepFolders()
-  const directory = drillFolder()
-  const cleanUp = removeAtExit(directory)
-  const receiver = new EventReceiver()
-  let cluster: RunningCluster | undefined
-  let load: SoakLoad | undefined
+  const probeFolder = mkdtempSync(join(tmpdir(), 'ringset-soak-'))
+  const cleanUp = removeAtExit(probeFolder)
+  const cluster = {
+    scenario: soakScenario,
+    config: soakLayout(),
+    settings: soakSettings,
+    variables: installProbe(probeFolder),
+    signal
+  }
   try {
     options.onProgress('starting three nodes')
-    const onStarted = (started: RunningCluster): void => {
-      cluster = started
-    }
-    cluster = await startSoakCluster(directory, await receiver.listen(directory), {
-      signal,
-      onStarted
+    const report = await withDedicatedCluster(cluster, async arena => {
+      try {
+        return await withLoad(arena, load => runRounds(arena, load, probeFolder, options))
+      } finally {
+        if (reportDirectory) new LogKeeper(arena.processes!.dataDirectory).keep(reportDirectory)
+      }
     })
-    load = new SoakLoad(cluster)
-    await load.prepare()
-    const report = await runRounds(cluster, load, options)
     if (reportDirectory) writeFileSync(join(reportDirectory, 'soak.json'), JSON.stringify(report))
     return report
   } catch (error) {
     throw signal.aborted ? new RingsetError('CANCELLED', 'the soak test was stopped') : error
   } finally {
-    await load?.close()
-    // Kill immediately, because paused processes cannot react to SIGTERM.
-    await cluster?.stopAll({ timeoutMs: 0 })
-    cluster?.close()
-    receiver.close()
-    if (cluster && reportDirectory) new LogKeeper(directory).keep(reportDirectory)
     cleanUp()
   }
 }
 
+interface Load {
+  readonly driver: Driver
+  readonly ledger: Ledger
+}
+
+/** Runs the users of a drill and the visits during `work`. */
+async function withLoad<T>(arena: Arena, work: (load: Load) => Promise<T>): Promise<T> {
+  const { cluster, secret, token } = arena
+  const history = new HistoryRecorder()
+  const load = { driver: new Driver(), ledger: history.ledger }
+  const table = compileTable(await cluster.control.any(node => node.table()))
+  const shared = { ...load, config: cluster.config, plan: soakScenario.workload, table, token }
+  const workload = new Workload({ ...shared, secret, history, seed: 1 })
+  const features = new Features({
+    ...shared,
+    entries: await entryUrls(cluster),
+    prefix: '',
+    onName: () => {},
+    invite: async uid => (await cluster.control.api.inviteAccount({ uid })).code,
+    setOf: key => workload.setOf(key)
+  })
+  const visits = new Visits(arena)
+  try {
+    await Promise.all([workload.connect(), features.prepare(), visits.prepare()])
+    workload.start()
+    features.start()
+    visits.start(load.driver, load.ledger)
+    return await work(load)
+  } finally {
+    await Promise.all([workload.close(), features.close(), visits.close()])
+  }
+}
+
+/** Injects a fault, and resolves when it has ended. */
+async function inject(arena: Arena, fault: ScenarioFault, signal: AbortSignal): Promise<void> {
+  const target = nodeIds.filter(id => fault.target === `node ${id}`)
+  const leased = new LeasedFaults(arena.cluster)
+  const injector = new FaultInjector(arena.processes!, new Prng(1), leased, arena, signal)
+  try {
+    await (fault.do === 'cut'
+      ? leased.do(linkDisturbances(fault, arena.cluster.config, target, nodeIds))
+      : injector.do(fault, fault.do as ProcessAction, target))
+    await pause(fault.seconds * 1_000, signal)
+    if (!signal.aborted) await injector.undoAll()
+  } finally {
+    await leased.end()
+  }
+}
+
 async function runRounds(
-  cluster: RunningCluster,
-  load: SoakLoad,
-  options: SoakOptions
+  arena: Arena,
+  { driver, ledger }: Load,
+  probeFolder: string,
+  { durationMs, reportDirectory, signal, onProgress }: SoakOptions
 ): Promise<SoakReport> {
-  const { durationMs, reportDirectory, signal, onProgress } = options
+  const cluster = arena.processes!
   const halfRoundMs = durationMs / rounds / 2
-  const faults = Object.entries(soakFaults)
   const sizes: NodeSize[][] = []
   const quietLogBytes: number[] = []
   const cpu = new CpuMeter({ nodes: () => cluster.processes().map(({ pid }) => pid) })
+  const measure = async (beforeBytes: number): Promise<void> => {
+    quietLogBytes.push(logBytes(cluster) - beforeBytes)
+    sizes.push(await measureNodes(cluster, probeFolder, signal))
+    for (const id of reportDirectory === undefined ? [] : measuredNodes) {
+      const file = `${id}-${sizes.length === 1 ? 'first' : 'last'}.heapsnapshot`
+      copyFileSync(snapshotFile(probeFolder, id), join(reportDirectory!, file))
+    }
+  }
   for (let round = 0; round < rounds; round++) {
-    const [name, inject] = faults[round % faults.length]!
-    onProgress(
-      `round ${round + 1} of ${rounds}${round < warmUpRounds ? ' (warm-up)' : ''}: ${name}`
-    )
-    await cluster.waitReady({ signal })
-    load.start()
-    await Promise.all([inject(cluster), pause(halfRoundMs, signal)])
+    const fault = soakScenario.faults[round % soakScenario.faults.length]!
+    const warmUp = round < warmUpRounds ? ' (warm-up)' : ''
+    onProgress(`round ${round + 1} of ${rounds}${warmUp}: ${fault.do} ${fault.target}`)
+    await Promise.all([inject(arena, fault, signal), pause(halfRoundMs, signal)])
     const beforeBytes = logBytes(cluster)
     await pause(halfRoundMs, signal)
     signal.throwIfAborted()
-    await load.pause()
-    cpu.look()
-    if (round < warmUpRounds) continue
-    quietLogBytes.push(logBytes(cluster) - beforeBytes)
-    sizes.push(await measureNodes(cluster, signal))
-    for (const id of reportDirectory === undefined ? [] : measuredNodes) {
-      const file = `${id}-${sizes.length === 1 ? 'first' : 'last'}.heapsnapshot`
-      copyFileSync(snapshotFile(cluster, id), join(reportDirectory!, file))
-    }
+    await driver.pauseFor(async () => {
+      cpu.look()
+      if (round >= warmUpRounds) await measure(beforeBytes)
+      await cluster.waitReady({ signal })
+    })
   }
   const nodes = Object.fromEntries(
     measuredNodes.map((id, i) => [id, seriesOf(sizes.map(all => all[i]!))])
   )
-  const facts = { operations: load.counts, nodes, quietLogBytes }
+  const facts = { operations: countsOf(ledger), nodes, quietLogBytes }
   return judgeSoak(facts, { durationMs, wasSaturated: isSaturated(cpu.use()) })
+}
+
+function countsOf(ledger: Ledger): Record<string, OperationCounts> {
+  // A former member's message must fail.
+  const rows = ledger.rows().filter(({ kind }) => kind !== 'send as a former member')
+  return Object.fromEntries(
+    rows.map(({ kind, ok }) => [
+      kind,
+      { succeeded: ok, failed: Object.fromEntries(ledger.errorsOf([kind])) }
+    ])
+  )
 }
 
 type SoakFacts = Pick<SoakReport, 'operations' | 'nodes' | 'quietLogBytes'>

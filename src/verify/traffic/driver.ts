@@ -58,6 +58,7 @@ export class Driver {
   /** Multiplies all rates from now on. */
   factor = 1
   readonly #underWay = new Set<Promise<void>>()
+  #isPaused = false
   readonly #stop = new AbortController()
   readonly signal: AbortSignal = this.#stop.signal
 
@@ -77,7 +78,7 @@ export class Driver {
       if (this.signal.aborted) return
       const nowMs = performance.now()
       for (let count = 0; dueMs <= nowMs && count < startsPerTurn; count++) {
-        const operation = start(dueMs)
+        const operation = this.#isPaused ? undefined : start(dueMs)
         dueMs += 1_000 / (isFixed ? perSecond : perSecond * this.factor)
         if (operation !== undefined) this.track(operation)
       }
@@ -107,6 +108,17 @@ export class Driver {
       if (performance.now() - dueMs >= intervalMs) return
       for (let i = group; i < users.length; i += groups) visit(users[i]!)
     })
+  }
+
+  /** Waits for the operations in progress, and skips those that are due until `work` ends. */
+  async pauseFor<T>(work: () => Promise<T>): Promise<T> {
+    this.#isPaused = true
+    try {
+      await Promise.all(this.#underWay)
+      return await work()
+    } finally {
+      this.#isPaused = false
+    }
   }
 
   /** Starts no new operations, and waits for those in progress. */

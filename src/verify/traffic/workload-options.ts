@@ -1,5 +1,6 @@
 import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
 import type { TableView } from '@ringset/routing-table/table-view.ts'
+import type { Driver } from './driver.ts'
 import type { HistoryRecorder } from './history-recorder.ts'
 
 /** The load of users and logic clients. The scenario of a drill has the limits and defaults. */
@@ -53,6 +54,8 @@ export interface WorkloadOptions {
   readonly table: TableView
   readonly history: HistoryRecorder
   readonly seed: number
+  /** Paces the load, for a caller that pauses it. Default: its own. */
+  readonly driver?: Driver
   readonly plan: TrafficPlan
   /** One uid per planned user. Defaults to the prefix plus `user-1` and so on. */
   readonly uids?: readonly string[]

@@ -70,7 +70,7 @@ export class Workload {
   readonly #burst = new MessageLog()
   readonly #operations: RecordedOperations
   readonly #reads: RecordedReads
-  readonly #driver = new Driver()
+  readonly #driver: Driver
   /** Devices whose first connection took longer than `promptLoginMs`, as text. */
   readonly lateLogins: string[] = []
   /** Devices that are disconnected intentionally. */
@@ -86,6 +86,7 @@ export class Workload {
     const { config, credential, history, plan, prefix = '', token = this.#ownToken } = options
     const { entry, onName = () => {} } = options
     this.#options = options
+    this.#driver = options.driver ?? new Driver()
     this.#table = options.table
     history.era = this.#era
     this.#operations = new RecordedOperations(history)

@@ -1,9 +1,14 @@
 import { grouped } from '@ringset/base/counted.ts'
-import { pause } from '@ringset/base/wait.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { dataFolder } from '@ringset/control/config/data-folder.ts'
+import pMap from 'p-map'
 import type { BenchOptions, BenchRun } from '../bench.ts'
 import { type LayoutOptions, startLayout } from '../bench-cluster.ts'
-import { type ChatLoad, ChattingUsers } from './chatting-users.ts'
+import { closedLoop, type Operation, openLoop } from '../load.ts'
+import { ConversationGraph } from '../population/conversation-graph.ts'
+import { fullClients } from '../population/full-client.ts'
+import { OnlineUsers } from '../population/online-users.ts'
+import { StoredPopulation } from '../population/populate.ts'
 import {
   allocatedBytes,
   type Counter,
@@ -14,6 +19,8 @@ import {
   inspectorArguments,
   inspectThisProcess
 } from './inspected.ts'
+
+type ChatLoad = { readonly perSecond: number } | { readonly inFlight: number }
 
 export interface CountsOptions extends BenchOptions, LayoutOptions {
   readonly users: number
@@ -29,7 +36,7 @@ export interface CountsOptions extends BenchOptions, LayoutOptions {
  * messages so that it also suffices on a slow machine.
  */
 const warmUpMessages = 20_000
-const warmUpLoad = { inFlight: 64 }
+const warmUpInFlight = 64
 
 /**
  * Counts the function calls and allocated bytes of all nodes, and the allocated bytes of the SDK,
@@ -40,18 +47,22 @@ export async function countWork(options: CountsOptions): Promise<BenchRun[]> {
   const { layout, loads, onProgress } = options
   onProgress(`starting the layout ${layout}, for the counts`)
   const own = await startLayout({ ...options, nodeArguments: inspectorArguments })
-  const users = new ChattingUsers(options.users, options.contacts)
+  const shape = { online: options.users, conversationsEach: options.contacts }
+  const graph = new ConversationGraph(shape)
+  const users = new OnlineUsers(own, graph, 'tcp', undefined, fullClients(options.program))
   const generator = inspectThisProcess()
   const nodes: Inspected[] = []
   try {
     const folder = dataFolder(own.cluster.dataDirectory)
     for (const { id } of own.config.nodes) nodes.push(await inspectNode(folder.nodeLogFile(id)))
-    await users.signIn(own, options.program)
+    await new StoredPopulation(shape, layout).complete(own, graph, onProgress)
+    await users.signIn(() => {})
     onProgress('warming up')
-    const warm = users.conversations + warmUpMessages
-    await users.during(warmUpLoad, () => users.until(() => users.sent >= warm))
+    await pMap(Array(warmUpMessages), () => users.message(performance.now()), {
+      concurrency: warmUpInFlight
+    })
     const count = (load: ChatLoad, counter: Counter, processes: readonly Inspected[]) =>
-      users.during(load, () => countEach(users, counter, processes, options))
+      countEach(users, load, counter, processes, options)
     const bytes: number[][] = []
     for (const load of loads) {
       onProgress(`${nameOf(load)}: allocated bytes`)
@@ -68,13 +79,13 @@ export async function countWork(options: CountsOptions): Promise<BenchRun[]> {
         allocatedBytes: sum(ofNodes),
         allocatedBytesOfTheSdk: sum([ofSdk])
       }
-      const facts = { layout, conversations: users.conversations, messagesOfCalls: calls.messages }
+      const facts = { layout, conversations: graph.conversations, messagesOfCalls: calls.messages }
       runs.push({ name: `${nameOf(load)}, counts`, rows: [], facts, perMessage })
     }
     return runs
   } finally {
     for (const inspected of [generator, ...nodes]) inspected.close()
-    await users.close()
+    users.close()
     await own.close()
   }
 }
@@ -83,19 +94,32 @@ export function nameOf(load: ChatLoad): string {
   return 'inFlight' in load ? `${load.inFlight} in flight` : `${grouped(load.perSecond)}/s offered`
 }
 
-/** Counts the messages of the running load, and each process's work per message. */
+/** Runs the load, and counts its messages and each process's work per message. */
 async function countEach(
-  users: ChattingUsers,
+  users: OnlineUsers,
+  load: ChatLoad,
   counter: Counter,
   processes: readonly Inspected[],
   { warmUp, seconds }: CountsOptions
 ): Promise<{ messages: number; amounts: number[] }> {
-  await pause(warmUp * 1_000)
-  await Promise.all(processes.map(inspected => counter.start(inspected)))
-  const before = users.sent
-  await pause(seconds * 1_000)
-  const messages = Math.max(1, users.sent - before)
-  const amounts = await Promise.all(processes.map(inspected => counter.stop(inspected)))
+  let before = 0
+  let messages = 0
+  let amounts: number[] = []
+  const onWindow = async (edge: 'start' | 'end'): Promise<void> => {
+    if (edge === 'start') {
+      await Promise.all(processes.map(inspected => counter.start(inspected)))
+      before = users.messages
+    } else {
+      messages = Math.max(1, users.messages - before)
+      amounts = await Promise.all(processes.map(inspected => counter.stop(inspected)))
+    }
+  }
+  const plan = { warmupSeconds: warmUp, seconds, onWindow }
+  const message: Operation = (_n, _worker, startedMs) => users.message(startedMs)
+  const { failed, errors } = await ('inFlight' in load
+    ? closedLoop(message, { ...plan, ...load })
+    : openLoop(message, { ...plan, ...load }))
+  if (failed > 0) throw new RingsetError('TIMEOUT', `messages failed: ${JSON.stringify(errors)}`)
   return { messages, amounts: amounts.map(amount => amount / messages) }
 }
 

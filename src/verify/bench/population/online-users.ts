@@ -5,22 +5,18 @@ import { waitUntil } from '@ringset/base/wait.ts'
 import { gatewaySockets } from '@ringset/net/clients/gateway-sockets.ts'
 import { p2pSession } from '@ringset/protocol/session.ts'
 import { webSockets } from '@ringset/sdk/client/node/node-web-sockets.ts'
-import type { SendResult } from '@ringset/sdk/client/sending/outbox.ts'
 import { gatewayAddresses } from '../../traffic/addresses.ts'
 import { Driver, longLivedToken, signInAll } from '../../traffic/driver.ts'
 import type { BenchCluster } from '../bench-cluster.ts'
 import { LatencyRecorder, type LatencySummary } from '../latency.ts'
-import { type ClientHost, LightClient } from '../light-client.ts'
 import type { OnDone } from '../load.ts'
 import { type ConversationGraph, uidOf } from './conversation-graph.ts'
+import { LightClient } from './light-client.ts'
+import type { ClientHost, CreateClient, PopulationClient } from './population-client.ts'
 
 /** How the users connect. */
 export type BenchTransport = 'tcp' | 'ws'
 
-const bodyBytes = 128
-/** The size of the message number that starts each body and identifies the message on arrival. */
-const idBytes = 6
-const untrackedBody = Buffer.alloc(bodyBytes, 'x').fill(0, 0, idBytes)
 const messageTimeoutMs = 30_000
 /** A wait for clients fails if none of them has caught up in this time. */
 const stallTimeoutMs = 120_000
@@ -63,14 +59,14 @@ export class OnlineUsers {
   readonly #conversations: readonly number[]
   /** Session ids, computed on first use. */
   readonly #sessions: string[]
-  readonly #clients: LightClient[]
+  readonly #clients: PopulationClient[]
   /** Clients that have not caught up since their last connection ended. */
-  readonly #behind: Set<LightClient>
+  readonly #behind: Set<PopulationClient>
   readonly #random = new Prng(Date.now())
   #undelivered = new Map<number, Undelivered>()
   readonly #driver = new Driver()
   /** Callbacks waiting for a client to catch up. */
-  readonly #waiting = new Map<LightClient, () => void>()
+  readonly #waiting = new Map<PopulationClient, () => void>()
   #failure: RingsetError | undefined
 
   /** @param range the users that this process runs. Default: all who are online. */
@@ -78,7 +74,8 @@ export class OnlineUsers {
     { config, secret }: Pick<BenchCluster, 'config' | 'secret'>,
     graph: ConversationGraph,
     transport: BenchTransport = 'tcp',
-    { from, to }: UserRange = { from: 0, to: graph.online }
+    { from, to }: UserRange = { from: 0, to: graph.online },
+    createClient: CreateClient = (host, uid) => new LightClient(host, uid)
   ) {
     this.#graph = graph
     this.#firstUser = from
@@ -88,7 +85,7 @@ export class OnlineUsers {
       .filter(at => isOwn(graph.starters[at]!) && isOwn(graph.partners[at]!))
     this.#sessions = this.#conversations.map(() => '')
     const isCrowd = graph.online > crowdAbove
-    const busy = new Set<LightClient>()
+    const busy = new Set<PopulationClient>()
     const tokens = new Map<string, string>()
     const host: ClientHost = {
       transports:
@@ -101,7 +98,7 @@ export class OnlineUsers {
         this.attempts++
         return getOrInsert(tokens, uid, () => longLivedToken(secret, uid))
       },
-      onMessage: body => this.#delivered(body.readUIntBE(0, idBytes)),
+      onMessage: id => this.#delivered(id),
       onCaughtUp: client => {
         this.comparisons++
         this.#behind.delete(client)
@@ -117,10 +114,7 @@ export class OnlineUsers {
         this.#failure ??= error
       }
     }
-    this.#clients = Array.from(
-      { length: to - from },
-      (_, i) => new LightClient(host, uidOf(from + i))
-    )
+    this.#clients = Array.from({ length: to - from }, (_, i) => createClient(host, uidOf(from + i)))
     this.#behind = new Set(this.#clients)
     this.#driver.sweep(this.#clients, idleTickMs[isCrowd ? 'crowd' : 'few'], client => {
       if (!busy.has(client)) client.tick()
@@ -162,7 +156,7 @@ export class OnlineUsers {
   /** Connects all users. Returns the time that each took to catch up. */
   async signIn(onProgress: (done: number) => void, atOnce?: number): Promise<LatencySummary> {
     const latencies = new LatencyRecorder()
-    const start = (client: LightClient) => this.#catchUp(client, 'start', latencies)
+    const start = (client: PopulationClient) => this.#catchUp(client, 'start', latencies)
     void signInAll(this.#clients, start, undefined, atOnce)
     await this.allCaughtUp(onProgress)
     return latencies.summary()
@@ -215,9 +209,7 @@ export class OnlineUsers {
         } else if (--missing === 0) resolve()
       }
       this.#undelivered.set(id, { startedMs, deadlineAtMs: startedMs + timeoutMs, onDone })
-      const body = Buffer.from(untrackedBody)
-      body.writeUIntBE(id, 0, idBytes)
-      this.#send(chosen, body, startedMs + timeoutMs, result => {
+      this.#send(chosen, id, startedMs + timeoutMs, result => {
         if (result instanceof RingsetError) return onDone(result)
         this.ackLatencies.record(performance.now() - startedMs)
         onDone()
@@ -230,7 +222,7 @@ export class OnlineUsers {
    * gives up `timeoutMs` after `dueMs`.
    */
   acknowledgedMessage(dueMs: number, timeoutMs: number, onDone: OnDone): void {
-    this.#send(this.#anyConversation(), untrackedBody, dueMs + timeoutMs, result => {
+    this.#send(this.#anyConversation(), 0, dueMs + timeoutMs, result => {
       if (result instanceof RingsetError) onDone(dueMs, result.code)
       // Recheck the deadline, because the client checks it only on ticks.
       else onDone(dueMs, performance.now() > dueMs + timeoutMs ? 'TIMEOUT' : undefined)
@@ -246,23 +238,18 @@ export class OnlineUsers {
     return this.#random.below(this.#conversations.length)
   }
 
-  #clientOf(user: number): LightClient {
+  #clientOf(user: number): PopulationClient {
     return this.#clients[user - this.#firstUser]!
   }
 
-  #send(
-    chosen: number,
-    body: Buffer,
-    deadlineAtMs: number,
-    onDone: (result: SendResult) => void
-  ): void {
+  #send(chosen: number, id: number, deadlineAtMs: number, onDone: (result: unknown) => void): void {
     const { starters, partners } = this.#graph
     const at = this.#conversations[chosen]!
     const starter = starters[at]!
     const partner = partners[at]!
     const sender = this.#clientOf(this.#random.below(2) === 0 ? starter : partner)
     this.#sessions[chosen] ||= p2pSession(uidOf(starter), uidOf(partner))
-    sender.send(this.#sessions[chosen], body, deadlineAtMs, onDone)
+    sender.send(this.#sessions[chosen], id, deadlineAtMs, onDone)
   }
 
   #delivered(id: number): void {
@@ -274,7 +261,7 @@ export class OnlineUsers {
   }
 
   #catchUp(
-    client: LightClient,
+    client: PopulationClient,
     begin: 'start' | 'interrupt',
     latencies: LatencyRecorder
   ): Promise<void> {

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { hostPort } from '@ringset/base/host-port.ts'
 import { drillLimitsVariable } from '@ringset/control/config/rules/drill-limits.ts'
+import type { ClusterConfigInput } from '@ringset/control/config/schema/schema.ts'
 import { readSecrets } from '@ringset/control/config/secrets.ts'
 import { startCluster } from '@ringset/operations/launch/launch.ts'
 import { OpenChanges } from '@ringset/operations/launch/open-changes.ts'
@@ -28,7 +29,12 @@ import { SampleEndpoints } from './sample-endpoints.ts'
 type OwnClusterOptions = Pick<
   ChaosOptions,
   'scenario' | 'reportDirectory' | 'signal' | 'program' | 'onKept' | 'config'
->
+> & {
+  /** Sections that replace those of the planned configuration. */
+  readonly settings?: Partial<ClusterConfigInput>
+  /** More environment variables for the nodes. */
+  readonly variables?: Readonly<Record<string, string>>
+}
 
 /**
  * Nodes have a lower priority than the drill, whose measurements would otherwise include its own
@@ -52,9 +58,8 @@ export async function withDedicatedCluster<T>(
   const [busyShare] = await Promise.all([busyShareOver(lookMs), sweepFolders()])
   const { tenants } = scenario.workload
   const hasApi = program !== undefined
-  const plan = await (config
-    ? copyOf(config, tenants, hasApi)
-    : clusterPlan(scenario, tenants, hasApi))
+  const planned = config ? copyOf(config, tenants, hasApi) : clusterPlan(scenario, tenants, hasApi)
+  const plan = { ...(await planned), ...options.settings }
   // A kept folder must not be named after this process, or the next drill would remove it.
   const directory = onKept ? mkdtempSync(join(tmpdir(), 'ringset-kept-')) : drillFolder()
   let isKept = false
@@ -77,6 +82,7 @@ export async function withDedicatedCluster<T>(
       signal,
       ...(busyShare <= othersBusyShare && { niceness: nodeNiceness }),
       variables: {
+        ...options.variables,
         ...(config === undefined && { [drillLimitsVariable]: `${logEntries(scenario)}` }),
         ...(reportDirectory && { [hopFolderVariable]: newHopFolder(reportDirectory) })
       },

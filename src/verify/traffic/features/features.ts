@@ -20,6 +20,8 @@ interface FeaturesOptions extends SignInOptions {
   readonly ledger: Ledger
   readonly prefix: string
   readonly onName: OnName
+  /** Paces the load, for a caller that pauses it. Default: its own. */
+  readonly driver?: Driver
   setOf(key: string): string
 }
 
@@ -58,7 +60,7 @@ export class Features {
   /** Features that the cluster does not offer, each with the reason. */
   readonly omitted: string[] = []
   readonly #options: FeaturesOptions
-  readonly #driver = new Driver()
+  readonly #driver: Driver
   readonly #features: Feature[] = []
   readonly #credentials = new Map<string, Credentials>()
   readonly #clients = new Set<BasicClient>()
@@ -68,6 +70,7 @@ export class Features {
 
   constructor(options: FeaturesOptions) {
     this.#options = options
+    this.#driver = options.driver ?? new Driver()
   }
 
   /** Connects the users, and finds out what the cluster offers. Errors are recorded as results. */

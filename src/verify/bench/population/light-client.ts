@@ -1,7 +1,4 @@
 import { randomBytes } from 'node:crypto'
-import type { RingsetError } from '@ringset/base/errors.ts'
-import type { Random } from '@ringset/base/ports.ts'
-import type { ClientTransports } from '@ringset/net/clients/client-connection.ts'
 import { messageTypes } from '@ringset/protocol/content/message-check.ts'
 import type { Packet } from '@ringset/protocol/packets/packet.ts'
 import { ClientCore } from '@ringset/sdk/client/client-core.ts'
@@ -16,36 +13,20 @@ import {
   Outgoing,
   type SendResult
 } from '@ringset/sdk/client/sending/outbox.ts'
+import type { ClientHost, PopulationClient } from './population-client.ts'
 
 /** A client is busy for this many ticks after an event. */
 const busyTicks = 10
-
-/** State and callbacks shared by a benchmark's clients. */
-export interface ClientHost {
-  readonly transports: ClientTransports
-  readonly addresses: readonly string[]
-  readonly random: Random
-  token(uid: string): string
-  /** Called when a message from another user arrives. */
-  onMessage(body: Buffer): void
-  /** Called when a client has compared its cursors with its set and has all messages. */
-  onCaughtUp(client: LightClient): void
-  /**
-   * Called when a client needs frequent ticks. Ticking every client would dominate the generator's
-   * work.
-   */
-  onBusy(client: LightClient): void
-  /** Called when a connection closes. */
-  onDisconnected(client: LightClient): void
-  /** Called when a client fails permanently and will not reconnect. */
-  onFailed(error: RingsetError): void
-}
+const bodyBytes = 128
+/** The size of the id that starts each body. */
+const idBytes = 6
+const bodyWithoutId = Buffer.alloc(bodyBytes, 'x').fill(0, 0, idBytes)
 
 /**
- * A new device of a user: the state machine of the SDK on a real connection, without the store, the
- * events and the promises of the SDK. It starts at the newest messages.
+ * The state machine of the SDK on a real connection, without the store, the events and the promises
+ * of the SDK.
  */
-export class LightClient {
+export class LightClient implements PopulationClient {
   readonly #host: ClientHost
   readonly #core: ClientCore
   readonly #outbox = new Outbox(
@@ -78,7 +59,7 @@ export class LightClient {
       onStarted: () => {}
     }
     const inbox = new Inbox((_session, message) => {
-      if (message.from !== uid) host.onMessage(message.body)
+      if (message.from !== uid) host.onMessage(message.body.readUIntBE(0, idBytes))
       return 'done'
     })
     inbox.position.startMs = 0
@@ -92,20 +73,19 @@ export class LightClient {
     this.#core.start()
   }
 
-  /** Returns whether the client is still busy. */
   tick(): boolean {
     this.#core.tick()
     return --this.#busyTicks > 0
   }
 
-  /** @param deadlineAtMs the deadline, on the `performance.now` clock. */
-  send(session: string, body: Buffer, deadlineAtMs: number, onDone: (r: SendResult) => void): void {
+  send(session: string, id: number, deadlineAtMs: number, onDone: (r: SendResult) => void): void {
+    const body = id === 0 ? bodyWithoutId : Buffer.from(bodyWithoutId)
+    body.writeUIntBE(id, 0, idBytes)
     this.#outbox.add(new Outgoing(session, messageTypes.bytes, body, deadlineAtMs, onDone))
     this.#setBusy()
     this.#core.pump()
   }
 
-  /** Drops the connection abruptly, like a network failure. The client then reconnects. */
   interrupt(): void {
     this.#events?.onClose(undefined)
   }
