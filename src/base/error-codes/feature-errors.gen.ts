@@ -10,6 +10,7 @@ export const featureErrors = {
   LINE_BUSY: entry(980, "not-done", false, "The user already has a phone call in progress.", "Wait for the call to finish, end it with `EndCall`, or call as another user listed in `calls.phone.users`.", "caller"),
   USER_ERASED: entry(831, "not-done", false, "The sender was erased.", "An import does not restore the messages of an erased user.", "caller"),
   CONVERSATION_IN_USE: entry(838, "not-done", false, "History cannot be imported into a conversation that is already in use.", "Call `ImportConversation` again, and continue in the archived group that it returns.", "caller"),
+  TIME_ADJUSTED: entry(837, "not-done", false, "An imported message was stored with another time, because its own was in the future or before that of the previous message.", "Give the messages positions in the order of their times.", "caller"),
   BAD_TOPIC: entry(595, "not-done", false, "The MQTT topic or topic filter is not supported.", "docs/build/mqtt.md lists the topics. In a name, write `%`, `/`, `+` and `#` as `%25`, `%2F`, `%2B` and `%23`.", "caller"),
   TOO_MANY_SUBSCRIPTIONS: entry(596, "not-done", false, "The MQTT session has too many subscriptions, or their filters are too long.", "Use a wildcard, such as `inbox/#`.", "caller"),
   PUSH_DISABLED: entry(572, "not-done", false, "This type of push notification is not enabled on the cluster.", "An operator can set `push.enabled`. APNs and FCM also need `push.apns` or `push.fcm`.", "caller"),

@@ -1,7 +1,7 @@
 import { RingsetError } from '@ringset/base/errors.ts'
+import { accountUid } from '@ringset/base/input/user.ts'
 import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
 import { checkUid } from '@ringset/protocol/session.ts'
-import { accountUid } from '../foundation/accounts/accounts.ts'
 import { currentUid } from '../foundation/users/retired-uids.ts'
 import type { Call } from './method.ts'
 

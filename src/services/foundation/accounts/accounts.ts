@@ -1,9 +1,8 @@
 import { randomBytes } from 'node:crypto'
 import { RingsetError } from '@ringset/base/errors.ts'
-import { withAsciiDomain } from '@ringset/base/host-port.ts'
+import { accountUid } from '@ringset/base/input/user.ts'
 import type { Clock, Log } from '@ringset/base/ports.ts'
 import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
-import { hardLimits } from '@ringset/protocol/packets/layouts.ts'
 import {
   type Account,
   accountRecords,
@@ -77,19 +76,6 @@ export interface Link {
 const listOwner = 'accounts'
 /** The page size of `list`. */
 const pageAccounts = 100
-
-/**
- * The first uid of a user name, or undefined for an invalid name. Names are case-insensitive and
- * ASCII-only, so `Bob`, `bob` and `ｂob` are one account, and homoglyphs from other scripts are
- * impossible. Phones type the apostrophe as `’`. The domain of an address is stored as Punycode.
- */
-export function accountUid(userName: string): string | undefined {
-  const typed = userName.normalize('NFKC').trim().toLowerCase().replaceAll('’', "'")
-  const uid = withAsciiDomain(typed)
-  return uid.length <= hardLimits.uidBytes && /^[a-z0-9][a-z0-9._@+'=-]*$/.test(uid)
-    ? uid
-    : undefined
-}
 
 /**
  * Like `accountUid`, but also accepts the uid of a later user with the same name, such as
