@@ -11,6 +11,7 @@ export const coverage: FeatureCoverage = {
     's/import-member/',
     's/import-index/',
     's/import-root/',
+    's/import-unread/',
     's/import-write/'
   ],
   unmarked: {
@@ -21,6 +22,7 @@ export const coverage: FeatureCoverage = {
       'import-member',
       'import-index',
       'import-root',
+      'import-unread',
       'import-write'
     ]
   },
@@ -32,6 +34,7 @@ export const coverage: FeatureCoverage = {
       'import-member',
       'import-index',
       'import-root',
+      'import-unread',
       'import-write'
     ]
   },

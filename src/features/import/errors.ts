@@ -29,6 +29,11 @@ export const errors = {
     'History cannot be imported into a conversation that is already in use.',
     'Call `ImportConversation` again, and continue in the archived group that it returns.'
   ),
+  TIME_ADJUSTED: refusal(
+    837,
+    'An imported message was stored with another time, because its own was in the future or before that of the previous message.',
+    'Give the messages positions in the order of their times.'
+  ),
   IMPORT_INCOMPLETE: {
     ...entry(
       839,

@@ -4,7 +4,7 @@ import { RingsetError } from '@ringset/base/errors.ts'
 import type { ApiRequest, ApiResponse } from '@ringset/net/rpc/api-calls.ts'
 import { fileIdsOf } from '@ringset/protocol/content/attachments.ts'
 import { type Encoded, encodeBody } from '@ringset/protocol/content/content.ts'
-import type { Body } from '@ringset/protocol/content/content-types.ts'
+import type { Body, Content } from '@ringset/protocol/content/content-types.ts'
 import { conversationLimits } from '@ringset/protocol/packets/conversation-layouts.ts'
 import type { Message } from '@ringset/protocol/packets/layouts.ts'
 import {
@@ -22,6 +22,7 @@ import { finishPart } from './import-conversation.ts'
 import { ImportPart } from './import-part.ts'
 import { originKey, requestsAtOnce } from './origin.ts'
 import { importRecords } from './records.ts'
+import { differingIn } from './replays.ts'
 
 type Request = ApiRequest<'importMessages'>
 type Given = Request['messages'][number]
@@ -49,9 +50,13 @@ interface Step {
   readonly index: Map<number, number>
   /** Maps the position of a missing thread root to the msgid of its first reply. */
   readonly roots: Map<number, number>
+  /** Maps a uid to the msgid of its first unread message. */
+  readonly unread: Map<string, number>
   readonly erased: ErasedUsers
   readonly losses: Loss[]
   sizeBytes: number
+  /** The time of the last message. */
+  atMs: number
 }
 
 export const uidsOf = ({ from, reactions, leaving }: Given): string[] => [
@@ -81,18 +86,73 @@ export async function importMessages(
     const text = `positions must be ascending, a file can belong to only one message, and a message can have at most ${importLimits.additions} reactions`
     throw new RingsetError('BAD_REQUEST', text)
   }
+  const hasMore = ({ text, files, mentions, thread, customType, fields }: Given): boolean =>
+    Boolean(text || files.length || mentions.length || thread || customType || fields)
+  if (messages.some(one => one.data !== undefined && hasMore(one)))
+    throw new RingsetError('BAD_REQUEST', 'a message with `data` can have no other content')
   // The import no longer manages the members of a released group.
   const mayRemove = stored.releaseAs !== undefined
-  const batch = new Batch(context, new ImportPart(context, key, stored), mayRemove)
+  const current = new ImportPart(context, key, stored)
+  const earlier = (stored.earlier ?? []).map(
+    (session, part) => new ImportPart(context, key, { session, part })
+  )
+  const { position } = await current.progress()
+  const replayed = messages.filter(one => one.position <= position)
+  const batch = new Batch(context, current, mayRemove)
   while (await compareAndSet(() => batch.step(messages)));
   if (request.last) await finishPart(context, key, stored)
-  let missing = request.skipped
-  for (const [part, session] of [...(stored.earlier ?? []), stored.session].entries()) {
-    missing = await new ImportPart(context, key, { session, part }).lacking(missing)
-  }
-  const code = 'MESSAGE_NOT_FOUND'
-  const unsent = missing.map(position => ({ position, part: 'message', code }) as const)
+  const unsent = await lossesOfEarlier(context, [...earlier, current], replayed, request.skipped)
   return { losses: [...batch.losses, ...unsent] }
+}
+
+/** Reports the messages that were skipped as imported, but are missing or differ. */
+async function lossesOfEarlier(
+  context: ServiceContext,
+  parts: readonly ImportPart[],
+  replayed: readonly Given[],
+  skipped: readonly number[]
+): Promise<Loss[]> {
+  const compared = replayed.map(given => {
+    const { position, from, atMs, thread } = given
+    const encoded = encode(context, bodyOf(given, {}), false)
+    const isValid = typeof encoded !== 'string'
+    return {
+      position,
+      from,
+      atMs,
+      isReply: Boolean(thread),
+      encoded: isValid ? encoded : undefined
+    }
+  })
+  const positions = new Set([...skipped, ...replayed.map(({ position }) => position)])
+  let missing: readonly number[] = [...positions].sort((a, b) => a - b)
+  const differing: number[] = []
+  for (const part of parts) {
+    missing = await part.lacking(missing)
+    if (compared.length > 0) differing.push(...(await differingIn(part, compared)))
+  }
+  const lossOf = (code: ErrorCode) => (position: number) => ({ position, part: 'message', code })
+  return [
+    ...missing.map(lossOf('MESSAGE_NOT_FOUND')),
+    ...differing.map(lossOf('MESSAGE_ID_REUSED'))
+  ]
+}
+
+/** @param links the message's place in a thread. */
+function bodyOf(given: Given, links: Pick<Content, 'replyTo' | 'thread' | 'broadcast'>): Body {
+  const { text, files, mentions, customType, fields, data } = given
+  return data ?? ({ text, files, mentions, customType, fields, ...links } as Content)
+}
+
+function encode(context: ServiceContext, body: Body, isEmoji: boolean): Encoded | ErrorCode {
+  try {
+    const encoded = encodeBody(body, 'message')
+    const limitBytes = isEmoji ? conversationLimits.emojiBytes : context.config.limits.bodyBytes
+    return encoded.body.length > limitBytes ? 'BODY_TOO_LARGE' : encoded
+  } catch (error) {
+    if (error instanceof RingsetError) return error.code
+    throw error
+  }
 }
 
 /** Predicts the msgids, because replies and reactions must contain their targets' msgids. */
@@ -114,7 +174,7 @@ class Batch {
   /** Imports the next step. Returns false if no messages were left. */
   async step(all: readonly Given[]): Promise<boolean | typeof conflict> {
     const part = this.#part
-    const { position, msgid, isOpen, version } = await part.progress()
+    const { position, msgid, isOpen, version, atMs = 0 } = await part.progress()
     const left = all.filter(given => given.position > position).slice(0, importLimits.stepMessages)
     if (left.length === 0) return false
     await this.#loadRoots(left, position)
@@ -123,10 +183,14 @@ class Batch {
     if (!isOpen || (await part.isUsedBetween(msgid, this.#latest)))
       throw new RingsetError('CONVERSATION_IN_USE')
     const erased = new ErasedUsers(this.#context, left.flatMap(uidsOf))
-    return await erased.around(() => this.#write(left, version, erased))
+    return await erased.around(() => this.#write(left, { version, atMs }, erased))
   }
 
-  async #write(left: readonly Given[], version: number, erased: ErasedUsers) {
+  async #write(
+    left: readonly Given[],
+    { version, atMs }: { version: number; atMs: number },
+    erased: ErasedUsers
+  ) {
     const { records, asBackend } = this.#context
     const { key, session, owner } = this.#part
     const step: Step = {
@@ -134,9 +198,11 @@ class Batch {
       parts: [],
       index: new Map(),
       roots: new Map(),
+      unread: new Map(),
       erased,
       losses: [],
-      sizeBytes: 0
+      sizeBytes: 0,
+      atMs
     }
     const rootsMax = recordLimits.changes - 1 - importLimits.stepMessages / indexEntries
     let position = 0
@@ -151,7 +217,14 @@ class Batch {
     const { messages } = step
     const latest = this.#latest
     const id = randomInt(1, 2 ** 48)
-    const progress = { position, msgid: latest + messages.length, isRead: false, isOpen: true }
+    const progress = {
+      position,
+      msgid: latest + messages.length,
+      isRead: false,
+      isOpen: true,
+      atMs: step.atMs
+    }
+    await this.#part.noteUnread(step.unread, latest)
     const changes = [records.collection(importRecords.progress).putting(key, progress, { version })]
     for (const [at, msgid] of step.roots)
       changes.push(records.collection(importRecords.root).putting(`${key}/${at}`, msgid))
@@ -205,8 +278,15 @@ class Batch {
   }
 
   #add(step: Step, given: Given): void {
-    const { position, from, text, files, mentions, thread } = given
-    const atMs = Math.min(given.atMs, Math.floor(this.#context.records.wallMs()))
+    const { position, from, files, thread, notice } = given
+    // Reads by time stop at the first older message, so times must not decrease.
+    const atMs = Math.max(
+      step.atMs,
+      Math.min(given.atMs, Math.floor(this.#context.records.wallMs()))
+    )
+    for (const uid of given.unreadBy ?? []) {
+      if (!step.unread.has(uid)) step.unread.set(uid, this.#latest + step.parts.length + 1)
+    }
     const push = (
       part: Loss['part'],
       from: string,
@@ -215,7 +295,7 @@ class Batch {
     ): number | undefined => {
       const encoded = step.erased.has(from)
         ? 'USER_ERASED'
-        : this.#encode(body, part === 'reaction')
+        : encode(this.#context, body, part === 'reaction')
       if (typeof encoded === 'string')
         return void step.losses.push({ position, part, code: encoded })
       const msgid = this.#latest + step.parts.push({ position, part })
@@ -238,18 +318,17 @@ class Batch {
       root && isGroup(this.#part.session)
         ? { root, broadcast: given.broadcast, author: '' }
         : undefined
-    const content = {
-      text,
-      files,
-      mentions,
+    const body = bodyOf(given, {
       replyTo: root,
       thread: link?.root,
       broadcast: link?.broadcast || undefined
-    }
+    })
     // Mentions are only in the body, so they are shown but not counted.
-    const target = push('message', from, content, { thread: link, files: fileIdsOf(files) })
+    const target = push('message', from, body, { thread: link, files: fileIdsOf(files), notice })
     if (target === undefined) step.index.set(position, 0)
     else {
+      step.atMs = atMs
+      if (atMs !== given.atMs) step.losses.push({ position, part: 'time', code: 'TIME_ADJUSTED' })
       // If the root is missing, the thread's first reply takes its place.
       if (thread && !root) {
         step.losses.push({ position, part: 'thread', code: 'MESSAGE_NOT_FOUND' })
@@ -264,19 +343,6 @@ class Batch {
     }
     for (const uid of this.#mayRemove ? given.leaving : []) {
       if (!step.erased.has(uid)) push('leave', uid, '', { kind: messageKinds.membership })
-    }
-  }
-
-  #encode(body: Body, isEmoji: boolean): Encoded | ErrorCode {
-    try {
-      const encoded = encodeBody(body, 'message')
-      const limitBytes = isEmoji
-        ? conversationLimits.emojiBytes
-        : this.#context.config.limits.bodyBytes
-      return encoded.body.length > limitBytes ? 'BODY_TOO_LARGE' : encoded
-    } catch (error) {
-      if (error instanceof RingsetError) return error.code
-      throw error
     }
   }
 }

@@ -40,7 +40,7 @@ export class ImportPart {
   /** `version` is 0 before the first write. */
   async progress() {
     const stored = await this.#progresses.get(this.owner, this.key)
-    const value = stored?.value ?? { position: 0, msgid: 0, isRead: true, isOpen: true }
+    const value = stored?.value ?? { position: 0, msgid: 0, isRead: true, isOpen: true, atMs: 0 }
     return { ...value, version: stored?.version ?? 0 }
   }
 
@@ -48,47 +48,69 @@ export class ImportPart {
     return `${this.key}/${`${position}`.padStart(16, '0')}`
   }
 
-  /** Filters these ascending positions to those that no run has sent to this part. */
-  async lacking(positions: readonly number[]): Promise<readonly number[]> {
+  /**
+   * The index entries for the range of these ascending positions, and some around it. Undefined if
+   * the part has no index, as after an import by version 1.1.0.
+   */
+  async indexOver(positions: readonly number[]): Promise<[number, number][] | undefined> {
     const index = this.#context.records.collection(importRecords.index)
     const prefix = `${this.key}/`
-    if (positions.length === 0) return positions
-    if ((await index.list(this.owner, { prefix, limit: 1 })).items.length === 0) {
-      // An import made by version 1.1.0 has no index.
-      const { position: last } = await this.progress()
-      return positions.filter(position => position > last)
-    }
-    const lacking = new Set(positions)
+    if ((await index.list(this.owner, { prefix, limit: 1 })).items.length === 0) return undefined
+    const entries: [number, number][] = []
     let after: string | undefined = this.indexKey(positions[0]! - 1)
     while (after !== undefined && after < this.indexKey(positions.at(-1)!)) {
       const { items, next } = await index.list(this.owner, { prefix, after, limit: 20 })
-      for (const { value } of items) for (const [position] of value) lacking.delete(position)
+      entries.push(...items.flatMap(({ value }) => value))
       after = next
     }
-    return [...lacking]
+    return entries
+  }
+
+  /** Filters these ascending positions to those that no run has sent to this part. */
+  async lacking(positions: readonly number[]): Promise<readonly number[]> {
+    if (positions.length === 0) return positions
+    const entries = await this.indexOver(positions)
+    if (entries === undefined) {
+      const { position: last } = await this.progress()
+      return positions.filter(position => position > last)
+    }
+    const sent = new Set(entries.map(([position]) => position))
+    return positions.filter(position => !sent.has(position))
+  }
+
+  /** Yields the messages of a range of msgids, as far as the routers have and show them. */
+  async *messages(first: number, last: number): AsyncGenerator<Message> {
+    const { owner, session } = this
+    const { asBackend } = this.#context
+    const uid = isGroup(session) ? (await asBackend().group(owner).info()).owner : owner
+    for (let from = first; uid && from <= last; ) {
+      const range = {
+        uid,
+        session,
+        from,
+        limit: Math.min(pageMessages, last - from + 1),
+        copy: false
+      }
+      const { messages } = await asBackend().request(owner, 'HISTORY_READ', range)
+      if (messages.length === 0) return
+      yield* messages
+      from = messages.at(-1)!.msgid + 1
+    }
   }
 
   /** Whether a message in this range comes from live use of the session, or cannot be examined. */
   async isUsedBetween(after: number, latest: number): Promise<boolean> {
     if (latest <= after) return false
-    const { owner, session } = this
-    const { asBackend } = this.#context
-    const uid = isGroup(session) ? (await asBackend().group(owner).info()).owner : owner
-    if (!uid) return true
+    let previous = after
     let followsBreak = false
-    for (let from = after + 1; from <= latest; ) {
-      const range = { uid, session, from, limit: pageMessages, copy: false }
-      const { messages } = await asBackend().request(owner, 'HISTORY_READ', range)
-      if (messages.length === 0) return true
-      for (const message of messages) {
-        // A break in a group is followed by its roster, which users see as hidden messages.
-        const isRoster: boolean = followsBreak && message.header?.kind === messageKinds.hidden
-        if (!isNext(message, from - 1) || (!isRoster && isUse(message))) return true
-        followsBreak = isRoster || isBreak(message)
-        from = message.msgid + 1
-      }
+    for await (const message of this.messages(after + 1, latest)) {
+      // A break in a group is followed by its roster, which users see as hidden messages.
+      const isRoster: boolean = followsBreak && message.header?.kind === messageKinds.hidden
+      if (!isNext(message, previous) || (!isRoster && isUse(message))) return true
+      followsBreak = isRoster || isBreak(message)
+      previous = message.msgid
     }
-    return false
+    return previous < latest
   }
 
   /**
@@ -144,8 +166,24 @@ export class ImportPart {
   }
 
   /**
-   * Marks the imported messages as read. Rejects with ROUTER_BEHIND while a copy is missing any of
-   * them.
+   * Records the first unread msgid of some members, before the step that follows `latest` is
+   * written. It replaces what a step that was not applied has recorded.
+   */
+  async noteUnread(msgids: ReadonlyMap<string, number>, latest: number): Promise<void> {
+    const unread = this.#context.records.collection(importRecords.unread)
+    await pMap(
+      msgids,
+      ([uid, msgid]) =>
+        unread.update(this.owner, `${this.key}/${uid}`, (old = msgid) =>
+          old > latest ? msgid : old
+        ),
+      requestsAtOnce
+    )
+  }
+
+  /**
+   * Marks the imported messages as read, up to each member's first unread one. Rejects with
+   * ROUTER_BEHIND while a copy is missing any of them.
    */
   async markRead(): Promise<void> {
     const { owner, session } = this
@@ -153,7 +191,12 @@ export class ImportPart {
     const { version, ...progress } = await this.progress()
     if (progress.isRead || !progress.isOpen) return
     const { msgid } = progress
-    const read = async (uid: string, to: number): Promise<void> => {
+    const firstUnread = new Map<string, number>()
+    const unread = this.#context.records.collection(importRecords.unread)
+    for await (const { key, value } of unread.all(owner, `${this.key}/`))
+      firstUnread.set(key.slice(this.key.length + 1), value)
+    const read = async (uid: string, last: number): Promise<void> => {
+      const to = Math.min(last, (firstUnread.get(uid) ?? Infinity) - 1)
       const { latest } = await asBackend().request(uid, 'READ', { uid, session, msgid: to })
       if (latest < to) throw new RingsetError('ROUTER_BEHIND')
     }

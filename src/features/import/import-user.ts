@@ -1,14 +1,16 @@
 import { RingsetError } from '@ringset/base/errors.ts'
 import { withAsciiDomain } from '@ringset/base/host-port.ts'
+import { accountUid } from '@ringset/base/input/user.ts'
 import type { ApiRequest, ApiResponse } from '@ringset/net/rpc/api-calls.ts'
-import { botSuffix, isBotUid } from '@ringset/protocol/session.ts'
-import { accountUid } from '@ringset/services/foundation/accounts/accounts.ts'
+import { botSuffix, isBotUid, userNameOf } from '@ringset/protocol/session.ts'
+import { accountNameOrUid } from '@ringset/services/foundation/accounts/accounts.ts'
 import { userOfAddress } from '@ringset/services/foundation/accounts/verified-addresses.ts'
 import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
 import { nameFrom } from '@ringset/services/foundation/directory/names.ts'
 import { Deactivations } from '@ringset/services/foundation/users/deactivations.ts'
 import { Guests } from '@ringset/services/foundation/users/guests.ts'
 import { isTaken } from '@ringset/services/foundation/users/known-users.ts'
+import { currentUid } from '@ringset/services/foundation/users/retired-uids.ts'
 import { ErasedUsers } from './erased-users.ts'
 import { type Origin, originKey, uniqueName } from './origin.ts'
 import { importRecords } from './records.ts'
@@ -19,9 +21,10 @@ type Outcome = ApiResponse<'importUsers'>['users'][number]
 /** Finds or creates the user for a person. It never changes a user that it has not created. */
 export async function importUser(
   context: ServiceContext,
-  person: Person,
+  given: Person,
   dryRun: boolean
 ): Promise<Outcome> {
+  const person = { ...given, uid: given.uid && (await meantUid(context, given, given.uid)) }
   const users = context.records.collection(importRecords.user)
   const owner = originKey(context, person)
   const known = (await users.get(owner))?.value
@@ -44,6 +47,32 @@ export async function importUser(
   const isGuest = isComplete ? await new Guests(context).has(uid) : becomesGuest(person)
   const role = isGuest ? 'guest' : ((await context.accounts.get(uid))?.role ?? 'none')
   return { uid, handle, role, state: !isComplete ? 'new' : known ? 'known' : 'matched' }
+}
+
+/**
+ * The uid under which the holder of a chosen user name or address signs in. History that is
+ * imported for another spelling could never be reached. Rejects with BAD_REQUEST.
+ */
+async function meantUid(context: ServiceContext, person: Person, uid: string): Promise<string> {
+  const { config, directory, records } = context
+  const { signIn } = config.entry
+  if (isBotUid(uid) || (await context.accounts.get(uid))) return uid
+  let meant: string | undefined = uid
+  if (signIn === 'accounts') {
+    const name = accountNameOrUid(uid)
+    meant = name && name === userNameOf(name) ? await currentUid(context, name) : name
+  } else if (signIn === 'oidc' && uid.includes('@'))
+    meant = (await userOfAddress(records, withAsciiDomain(uid))) ?? uid
+  if (meant === uid) return uid
+  const known = (await records.collection(importRecords.user).get(originKey(context, person)))
+    ?.value
+  // An earlier import keeps its user, and users with their own tokens need no account.
+  if (known?.uid === uid || (meant === undefined && (await isTaken(context, uid)))) return uid
+  if (meant !== undefined && directory.prefixOf(meant) === directory.prefixOf(uid)) return meant
+  throw new RingsetError(
+    'BAD_REQUEST',
+    `${person.id}: nobody can sign in as ${JSON.stringify(uid)}`
+  )
 }
 
 /**

@@ -14,15 +14,29 @@ import { writeZip } from '@ringset/test/support/zip.ts'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import type { SlackImportOptions } from './tools/slack-import.ts'
 import { importSlack } from './tools/slack-import.ts'
+import { readUserMap } from './tools/user-map.ts'
 
 let cluster: TestCluster
 let api: ApiCalls
 let receiver: WebhookReceiver
 let fileOrigin: string
+let cdnOrigin: string
+/*
+ * Slack redirects a download to another of its hosts, and one without a valid token to a sign-in
+ * page with status 200: github.com/NousResearch/hermes-agent/pull/114483.
+ */
 const slack = createServer(({ url, headers }, response) => {
-  response
-    .writeHead(headers.authorization !== 'Bearer token' ? 302 : url === '/plan' ? 200 : 404)
-    .end('from Slack')
+  const redirect = (location: string) => response.writeHead(302, { location }).end()
+  if (url!.includes('redir'))
+    response.writeHead(200, { 'content-type': 'text/html' }).end('Sign in')
+  else if (headers.authorization !== 'Bearer token') redirect(`/?redir=${url}`)
+  else if (url === '/plan') redirect('/origin/plan')
+  else if (url === '/origin/plan') redirect(`${cdnOrigin}/signed`)
+  else if (url === '/away') redirect(receiver.url)
+  else response.writeHead(404).end()
+})
+const cdn = createServer(({ headers }, response) => {
+  response.end(headers.authorization ?? 'from Slack')
 })
 const patient = { timeout: 30_000 }
 const [ann, bob, cy, eve] = ['ann@a.test', 'bob@a.test', 'cy@a.test', 'eve@a.test'] as const
@@ -38,6 +52,8 @@ beforeAll(async () => {
   receiver = await new WebhookReceiver().start()
   await once(slack.listen(0, '127.0.0.1'), 'listening')
   fileOrigin = `http://127.0.0.1:${(slack.address() as AddressInfo).port}`
+  await once(cdn.listen(0, '127.0.0.1'), 'listening')
+  cdnOrigin = `http://127.0.0.1:${(cdn.address() as AddressInfo).port}`
   cluster = await TestCluster.startSmall({
     entry: { signIn: 'accounts' },
     retention: { maxCount: 500, graceMs: 0 },
@@ -48,7 +64,7 @@ beforeAll(async () => {
   api = cluster.cluster.control.api
 })
 afterAll(async () => {
-  slack.close().closeAllConnections()
+  for (const server of [slack, cdn]) server.close().closeAllConnections()
   await Promise.all([cluster?.close(), receiver?.close()])
 })
 
@@ -76,7 +92,7 @@ async function run(
   const result = await importSlack({
     api,
     path,
-    fileOrigin,
+    origins: { files: RegExp(`^(${fileOrigin}|${cdnOrigin})$`), token: RegExp(`^${fileOrigin}$`) },
     prefix: '',
     files: true,
     token: 'token',
@@ -112,7 +128,8 @@ const team = () => ({
       files: [
         { id: 'F1', name: 'a.txt' },
         { id: 'F2', name: 'plan.txt', url_private: `${fileOrigin}/plan` },
-        { id: 'F3', name: 'keys', url_private: `${receiver.url}?t=secret` }
+        { id: 'F3', name: 'keys', url_private: `${receiver.url}?t=secret` },
+        { id: 'F4', name: 'away', url_private: `${fileOrigin}/away` }
       ]
     }),
     { ts: ts(4), bot_id: 'B1', username: 'CI', attachments: [{ text: 'passed' }] }
@@ -150,7 +167,7 @@ it('imports a team with its original times, and leaves nothing unread', async ()
   await expect(run(team(), { token: undefined })).rejects.toThrow('SLACK_TOKEN')
   const { counts, losses } = await run(team())
   expect(counts).toEqual({ messages: 4, skipped: 4, replies: 1, reactions: 2, pins: 1, files: 2 })
-  expect(losses).toEqual(['files converted to links (not stored at Slack)'])
+  expect(losses).toEqual(Array(2).fill('files converted to links (not stored at Slack)'))
 
   expect((await api.getProfiles({ uids: [ann, bob, eve, 'x@slack'] })).profiles).toMatchObject([
     { name: 'Ann Lee' },
@@ -169,7 +186,7 @@ it('imports a team with its original times, and leaves nothing unread', async ()
       reactions: [{ emoji: '👍', count: 2 }]
     },
     { thread: dev[0]!.msgid },
-    { text: 'for @bob.s\n📎 keys' },
+    { text: 'for @bob.s\n📎 keys\n📎 away' },
     { text: 'passed' }
   ])
   const download = async ({ id }: { id: string }) =>
@@ -402,6 +419,100 @@ it('the history of a channel that has become private does not go into its open g
   })
   const { owner } = await api.getGroup({ group: 'turned' })
   expect(await textsOf(owner, 'turned')).toEqual(['public'])
+})
+
+it('a user map names the account however it is spelled, and the plan shows pairs and merges', async () => {
+  await api.inviteAccount({ uid: 'joy@a.test' })
+  const users = [
+    { id: 'Uk0', name: 'kim.old', deleted: true },
+    ...Array.from({ length: 10 }, (_, i) => ({ id: `Ub${i}`, name: `b${i}`, is_bot: true })),
+    { id: 'Uk1', name: 'kim' },
+    { id: 'Uj', name: 'joy' }
+  ]
+  const withMap = (text: string) => run({ 'users.json': users }, { uids: readUserMap(text) })
+  await expect(withMap('\njoy "Joy Lu"')).rejects.toThrow('line 2: Uj: nobody can sign in')
+  await expect(withMap('joy joy')).rejects.toThrow(
+    'line 1: joy has no account; did you mean joy@a.test'
+  )
+  await expect(withMap('slack,uid')).rejects.toThrow('line 1: the export has 0 users')
+  const { plan } = await withMap('joy Joy@A.test\nkim.old -> <kim@a.test>\nUk1 KIM@a.test # new')
+  expect(plan.pairs).toEqual([
+    { slack: 'joy (Uj)', uid: 'joy@a.test', state: 'matched' },
+    { slack: 'kim.old (Uk0)', uid: 'kim@a.test', state: 'new' },
+    { slack: 'kim (Uk1)', uid: 'kim@a.test', state: 'new' }
+  ])
+  expect(plan.merges).toEqual([{ uid: 'kim@a.test', slack: ['kim (Uk1)', 'kim.old (Uk0)'] }])
+  const email = 'lou@a.test'
+  await api.importUsers({
+    source: 'irc',
+    users: [
+      { id: '1', email, deactivated: true },
+      { id: '2', email }
+    ]
+  })
+  const { profiles } = await api.getProfiles({ uids: ['kim@a.test', email] })
+  expect(profiles.map(({ state }) => state)).toEqual(['invited', 'invited'])
+})
+
+/** Starts the import of a group through the API, and returns a function that sends a batch. */
+async function groupImport(id: string) {
+  const place = { source: 'irc', id }
+  const { session } = await api.importConversation({ ...place, name: id, members: [ann, bob] })
+  return async (messages: { position: number; [field: string]: unknown }[], last = false) => {
+    const whole = messages.map(one => ({ from: ann, atMs: 1e12 + one.position * 1_000, ...one }))
+    const { losses } = await api.importMessages({ ...place, session, last, messages: whole })
+    return losses.map(({ position, part, code }) => `${position} ${part} ${code}`)
+  }
+}
+
+it('skips a true replay, and reports other messages at positions that have passed', async () => {
+  const send = await groupImport('replays')
+  const first = [
+    { position: 5, text: 'root', reactions: [{ emoji: '👍', uids: [bob] }] },
+    { position: 7, text: 'reply', thread: 5 },
+    { position: 8, text: 'plain' },
+    { position: 9, text: 'last reply', thread: 5 }
+  ]
+  expect(await send(first)).toEqual([])
+  for (const from of first.keys()) expect(await send(first.slice(from))).toEqual([])
+  const other = [4, 5, 7, 9, 10].map(position => {
+    return { position, text: 'other', ...(position % 2 === 1 && position > 5 && { thread: 5 }) }
+  })
+  expect(await send(other.toSpliced(3, 0, { ...first[2]!, from: bob } as never))).toEqual([
+    '4 message MESSAGE_NOT_FOUND',
+    ...[5, 7, 8, 9].map(position => `${position} message MESSAGE_ID_REUSED`)
+  ])
+})
+
+it('keeps times in order, so that history by time misses nothing', async () => {
+  const send = await groupImport('times')
+  const atMs = 1e12
+  await send([1, 2].map(position => ({ position, text: `m${position}`, atMs })))
+  const late = { position: 3, text: 'm3', atMs: atMs - 3_600_000 }
+  expect(await send([late], true)).toEqual(['3 time TIME_ADJUSTED'])
+  expect(await send([late], true)).toEqual([])
+  const client = cluster.client(bob)
+  await client.connect()
+  const { messages } = await client.history({ group: 'times' }, { sinceMs: atMs })
+  expect(messages.map(({ text }) => text)).toEqual(expect.arrayContaining(['m1', 'm2', 'm3']))
+})
+
+it('imports notices, structured messages, bytes and unread state', async () => {
+  const send = await groupImport('kinds')
+  const messages = [
+    { position: 1, text: 'order shipped', notice: true },
+    { position: 2, text: 'a poll', customType: 'poll', fields: { votes: 2 }, unreadBy: [bob] },
+    { position: 3, data: Buffer.from([1, 2]), unreadBy: [bob] }
+  ]
+  expect(await send(messages.slice(0, 2))).toEqual([])
+  expect(await send(messages, true)).toEqual([])
+  expect(await messagesOf(bob, 'kinds')).toMatchObject([
+    { text: 'order shipped', notice: true },
+    { content: { customType: 'poll', fields: { votes: 2 } } },
+    { data: expect.objectContaining({ length: 2 }) }
+  ])
+  const unread = (await lists()).map(all => all.find(({ group }) => group === 'kinds')?.unread)
+  expect(unread.slice(0, 2)).toEqual([0, 2])
 })
 
 it('the command fails if it drops history', async () => {

@@ -3,6 +3,7 @@ import { inRange, type Methods } from '@ringset/services/api/method.ts'
 import { importConversation } from './import-conversation.ts'
 import { importLimits, importMessages, uidsOf } from './import-messages.ts'
 import { importUser } from './import-user.ts'
+import { byPrecedence } from './precedence.ts'
 
 export const importMethods = {
   importUsers: {
@@ -13,10 +14,10 @@ export const importMethods = {
     },
     names: ({ prefix, users }) => [prefix, ...users.flatMap(({ uid }) => uid ?? [])],
     async run({ prefix, source, dryRun, users: people }, call) {
-      const users = []
+      const users: Awaited<ReturnType<typeof importUser>>[] = []
       // Import sequentially, because two people may want the same name.
-      for (const person of people)
-        users.push(await importUser(call, { ...person, prefix, source }, dryRun))
+      for (const [i, person] of [...people.entries()].sort((a, b) => byPrecedence(a[1], b[1])))
+        users[i] = await importUser(call, { ...person, prefix, source }, dryRun)
       return { users, signIn: call.config.entry.signIn }
     }
   },
@@ -36,7 +37,7 @@ export const importMethods = {
     names: ({ prefix, session, messages }) => [
       prefix,
       ...namesOfSession(session),
-      ...messages.flatMap(uidsOf)
+      ...messages.flatMap(one => [...uidsOf(one), ...(one.unreadBy ?? [])])
     ],
     run(request, call) {
       const count = request.messages.length + request.skipped.length

@@ -47,7 +47,9 @@ export const importRecords = {
        * Whether no live message precedes that message, and more history may follow. Version 1.1.0
        * did not check this.
        */
-      isOpen: z.boolean().optional()
+      isOpen: z.boolean().optional(),
+      /** The time of that message. */
+      atMs: z.number().optional()
     })
   }),
   /**
@@ -68,6 +70,8 @@ export const importRecords = {
    * The msgid of the reply that replaces a missing root, keyed by conversation and root position.
    */
   root: collection({ ...kept, name: 'import-root', schema: z.number() }),
+  /** The msgid of a member's first unread message, keyed by conversation and uid. */
+  unread: collection({ ...kept, name: 'import-unread', schema: z.number() }),
   /**
    * A task that exists while an import writes for these users. It reruns erasures that started
    * meanwhile.

@@ -22,6 +22,7 @@ export const featureCollections: readonly Omit<Declaration<unknown>, 'schema'>[]
   {"erasure":"kept","export":"operational","name":"import-member","scope":"shared"},
   {"erasure":"kept","export":"operational","name":"import-index","scope":"shared"},
   {"erasure":"kept","export":"operational","name":"import-root","scope":"shared"},
+  {"erasure":"kept","export":"operational","name":"import-unread","scope":"shared"},
   {"name":"import-write","hasTasks":true,"erasure":"service","export":"operational","scope":"shared"},
   {"name":"push-address","erasure":"service","export":"operational","scope":"shared"},
   {"quota":10000,"name":"push-claim","hasTasks":true,"erasure":"owner","export":"secret","scope":"user"},

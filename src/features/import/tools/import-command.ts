@@ -1,15 +1,18 @@
-import { appendFileSync, readFileSync } from 'node:fs'
+import { appendFileSync } from 'node:fs'
 import { basename } from 'node:path'
 import { counted } from '@ringset/base/counted.ts'
 import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
 import { isConfirmed, withPlanOptions } from '@ringset/operations/cli/confirm.ts'
+import { inputText } from '@ringset/operations/cli/decoded-input.ts'
 import { type ClusterOptions, withCluster, withExample } from '@ringset/operations/cli/options.ts'
 import { ProgressLine } from '@ringset/operations/cli/progress-line.ts'
+import { withoutSecrets } from '@ringset/operations/cli/secrets-in-text.ts'
 import { withApi } from '@ringset/operations/cli/target.ts'
 import { clean, note, printJson, printText } from '@ringset/operations/cli/terminal.ts'
 import type { Command } from 'commander'
 import type { ImportCounts } from './slack-conversation.ts'
 import { type ImportPlan, importSlack } from './slack-import.ts'
+import { readUserMap } from './user-map.ts'
 
 interface ImportOptions extends ClusterOptions {
   readonly yes?: true
@@ -41,7 +44,7 @@ export function configureImport(command: Command): void {
 
 async function run(path: string, options: ImportOptions): Promise<void> {
   const { files, json, prefix = '', report = `${basename(path)}.report.txt` } = options
-  const uids = readUids(options.userMap)
+  const uids = readUserMap(options.userMap === undefined ? '' : inputText(options.userMap))
   const losses: Record<string, number> = {}
   const line = new ProgressLine('after Ctrl-C, retry the command')
   let shownMs = 0
@@ -62,7 +65,7 @@ async function run(path: string, options: ImportOptions): Promise<void> {
         const what = isDropped ? `DROPPED ${kind}` : kind
         if (Object.keys(losses).length === 0) append(report, `# ${new Date().toISOString()}\n`)
         losses[what] = (losses[what] ?? 0) + 1
-        append(report, `${what}\t${clean(where)}\n`)
+        append(report, `${what}\t${withoutSecrets(clean(where))}\n`)
       },
       onProgress: (step, done, total) => {
         if (performance.now() < shownMs + 100) return
@@ -108,6 +111,9 @@ const listed = (counts: Record<string, number>): string =>
 async function confirm(plan: ImportPlan, options: ImportOptions): Promise<boolean> {
   const show = options.json ? note : printText
   show(`People and bots: ${listed(plan.people)}`)
+  for (const { slack, uid, state } of plan.pairs)
+    show(clean(`  ${slack} becomes ${uid} (${state})`))
+  for (const { slack, uid } of plan.merges) show(clean(`  MERGED into ${uid}: ${slack.join(', ')}`))
   show(
     `Conversations: ${
       Object.entries(plan.conversations)
@@ -128,22 +134,5 @@ function append(file: string, text: string): void {
     appendFileSync(file, text, { mode: 0o600 })
   } catch (error) {
     throw new RingsetError('USAGE', `cannot write ${file}: ${reasonOf(error)}; use --report`)
-  }
-}
-
-function readUids(file: string | undefined): Map<string, string> {
-  try {
-    const lines = file === undefined ? [] : readFileSync(file, 'utf8').split('\n')
-    return new Map(
-      lines
-        .filter(line => line.trim() !== '')
-        .map(line => {
-          const [, name, uid] = /^(\S+)\s+(.+)$/.exec(line.trim()) ?? []
-          if (uid === undefined) throw new Error('each line must contain a name and a uid')
-          return [name!, uid]
-        })
-    )
-  } catch (error) {
-    throw new RingsetError('USAGE', `cannot read ${file}: ${reasonOf(error)}`)
   }
 }

@@ -57,6 +57,10 @@ const batchLimits = { messages: 1_000, sizeBytes: 512 * 1024, files: 20 }
 /** Bytes reserved for a body's non-text parts: fixed overhead, each mention, and each file. */
 const reservedBytes = { rest: 100, mention: 70, file: 550 }
 const reactorsMax = 1_000
+const lossNames: Readonly<Record<string, string>> = {
+  thread: 'replies outside their thread',
+  time: 'messages that are stored with another time'
+}
 const countOfPart: Readonly<Record<string, keyof ImportCounts>> = {
   thread: 'replies',
   reaction: 'reactions',
@@ -181,8 +185,7 @@ export class ConversationImport {
     })
     const lost = new Set(losses.filter(({ part }) => part === 'message').map(loss => loss.position))
     for (const { position, part, code } of losses) {
-      const what =
-        part === 'thread' ? 'replies outside their thread' : `${part}s that the cluster rejected`
+      const what = lossNames[part] ?? `${part}s that the cluster rejected`
       this.#lose(`${what} (${code})`, position, '', part === 'message' && code !== 'USER_ERASED')
       const name = countOfPart[part]
       if (name && !lost.has(position)) counts[name]--
@@ -252,6 +255,7 @@ export class ConversationImport {
         this.#conversation.pins.has(position) ||
         asList(fields.pinned_to).includes(this.#conversation.id),
       reactions: this.#reactions(fields, position),
+      unreadBy: [],
       leaving: this.#leaving.get(position) ?? []
     }
   }

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { writeZip } from '@ringset/test/support/zip.ts'
 import { afterAll, expect, it, onTestFinished } from 'vitest'
 import { SlackExport } from './slack-export.ts'
+import { slackOrigins } from './slack-files.ts'
 import { ZipArchive } from './zip-archive.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'ringset-export-'))
@@ -117,4 +118,59 @@ it('refuses a file that is not UTF-8, and keeps the digits of long numbers', asy
   await expect(withUsers('[{"id": "U1", "name": "Jürgen"}]')).rejects.toThrow('is not UTF-8')
   const { source } = await withUsers('[{"id": "U1", "name": 1234567890123456789}]')
   expect(await source.zip.readList('users.json')).toMatchObject([{ name: '1234567890123456789' }])
+})
+
+// The layout is that of mattermost/mmetl, docs/cli/mmetl_grid-transform.md.
+it('reads every workspace of an Enterprise Grid export, and opens none to the others', async () => {
+  const workspace = (name: string, id: string) => ({
+    [`teams/${name}/users.json`]: [{ id: `U${name}`, name }],
+    [`teams/${name}/channels.json`]: [
+      { id, name: 'general' },
+      { id: 'C0', name: 'all', members: [`U${name}`] }
+    ],
+    [`teams/${name}/general/2020-01-01.json`]: [message('1.0'), message('2.0')]
+  })
+  const { source, losses } = await scanned({
+    'org_users.json': valid['users.json'],
+    'channels.json': [{ id: 'C0', name: 'all', members: ['U1'] }],
+    'all/2020-01-01.json': [message('1.0')],
+    ...workspace('acme', 'C1'),
+    ...workspace('labs', 'C2')
+  })
+  expect(losses).toEqual([])
+  expect([...source.users.keys()]).toEqual(['U1', 'Uacme', 'Ulabs'])
+  expect([...source.conversations.values()]).toMatchObject([
+    { name: 'all', count: 1, kind: 'private channel', members: { size: 3 } },
+    { name: 'general', count: 2, kind: 'private channel' },
+    { name: 'labs-general', count: 2, kind: 'private channel' }
+  ])
+})
+
+it('counts canvases and their comments, which are not history that was dropped', async () => {
+  const { losses } = await scanned({
+    ...valid,
+    'notes.txt': '',
+    'canvases.json': Buffer.from('\ufeff[{"id": "F1"}, {"id": "F2"}]'),
+    'FC:F1:Plan/2020-01-01.json': [message('1.0')]
+  })
+  expect(losses).toEqual([
+    'other parts of the archive',
+    ...Array(2).fill('canvases, which are not imported'),
+    'comments on canvases, which are not imported'
+  ])
+})
+
+it.each([
+  ['https://files.slack.com', true, true],
+  ['https://acme.enterprise.slack.com', true, true],
+  ['https://slack-files.com', true, false],
+  ['http://files.slack.com', false, false],
+  ['https://files.slack.com:8443', false, false],
+  ['https://files.slack.com.example.org', false, false],
+  ['https://notslack.com', false, false]
+])('%s: downloads %s, gets the token %s', (origin, downloads, getsToken) => {
+  expect([slackOrigins.files, slackOrigins.token].map(one => one.test(origin))).toEqual([
+    downloads,
+    getsToken
+  ])
 })

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto'
+import { getOrInsert } from '@ringset/base/collections/lookup.ts'
 import { asFields, asList, asText, type JsonFields } from '#slack-format/slack-text.ts'
 import { invalidExport, type ZipArchive } from './zip-archive.ts'
 
@@ -21,15 +22,22 @@ const lists = {
   dms: 'direct conversation'
 } as const
 
+/** The files that list items for which ringset has no counterpart. */
+const notImported = new Map([
+  ['canvases.json', 'canvases'],
+  ['lists.json', 'lists'],
+  ['huddle_transcripts.json', 'huddle transcripts']
+])
+
 export interface SlackConversation {
   readonly id: string
-  /** The name of the conversation's folder. */
+  /** The name of its folder, after that of its workspace if another workspace has the same. */
   readonly name: string
   readonly kind: (typeof lists)[keyof typeof lists]
   readonly description: string
   readonly isArchived: boolean
   /** The creator is listed first. */
-  readonly members: ReadonlySet<string>
+  readonly members: Set<string>
   readonly pins: ReadonlySet<number>
   /** The position of the last message or reaction of each user. */
   readonly lastActivity: Map<string, number>
@@ -79,6 +87,8 @@ export class SlackExport {
   readonly conversations = new Map<string, SlackConversation>()
   /** Maps a file id to its name in the archive, if a tool has added the file. */
   readonly uploads = new Map<string, string>()
+  /** The workspaces of an Enterprise Grid export. */
+  readonly workspaces: string[] = []
   readonly files = { count: 0, sizeBytes: 0 }
   readonly #byBotId = new Map<string, SlackUser>()
 
@@ -97,23 +107,40 @@ export class SlackExport {
     if (userFile === undefined)
       throw invalidExport('the archive has no users.json, so it is not a Slack export')
     const root = userFile.slice(0, userFile.indexOf('/') + 1)
-    for (const user of await this.zip.readList(userFile)) this.#addUser(userOf(asFields(user)))
+    // An Enterprise Grid export has the shared conversations at its root, and a folder for each
+    // workspace.
+    const teamOf = (file: string): string | undefined =>
+      /^teams\/([^/]+)\/(users|channels|groups)\.json$/.exec(file.slice(root.length))?.[1]
+    this.workspaces.push(...new Set(names.flatMap(file => teamOf(file) ?? [])))
+    const roots = [root, ...this.workspaces.map(name => `${root}teams/${name}/`)]
+    const userFiles = roots.flatMap(one => [`${one}org_users.json`, `${one}users.json`])
+    for (const file of userFiles) {
+      for (const user of (await this.zip.readList(file)).map(asFields).map(userOf))
+        if (!this.users.has(user.id)) this.#addUser(user)
+    }
     for (const user of this.users.values()) if (user.botId) this.#byBotId.set(user.botId, user)
-    const byFolder = await this.#readLists(root)
-    const known = new Set([userFile, ...Object.keys(lists).map(list => `${root}${list}.json`)])
+    const byFolder = await this.#readLists(roots)
+    const listFiles = roots.flatMap(one => Object.keys(lists).map(list => `${one}${list}.json`))
+    const known = new Set([...userFiles, ...listFiles])
     for (const [i, file] of names.entries()) {
       onProgress(i, names.length)
-      const [folder = '', name = '', upload] = file.startsWith(root)
-        ? file.slice(root.length).split('/')
-        : []
+      const own = roots.findLast(one => file.startsWith(one))
+      const [folder = '', name = '', upload] =
+        own === undefined ? [] : file.slice(own.length).split('/')
       const isDay = /(^|\/)\d{4}-\d\d-\d\d[^/]*\.json$/i.test(file)
-      const conversation = isDay && upload === undefined ? byFolder.get(folder) : undefined
+      const conversation = isDay && upload === undefined ? byFolder.get(own + folder) : undefined
+      // Windows replaces the colon in the name of a folder with a canvas's comments.
+      const items =
+        isDay && /^FC[:_]/.test(folder) ? 'comments on canvases' : notImported.get(folder)
       if (conversation !== undefined) await this.#scanDay(conversation, file, onLoss)
       else if (folder === '__uploads' && upload) this.uploads.set(name, file)
-      else if (isDay) onLoss('message logs that belong to no listed conversation', file, true)
+      else if (items !== undefined) {
+        for (const { id, ts } of (await this.zip.readList(file)).map(asFields))
+          onLoss(`${items}, which are not imported`, `${file} ${shortText(id ?? ts)}`)
+      } else if (isDay) onLoss('message logs that belong to no listed conversation', file, true)
       else if (!known.has(file)) onLoss('other parts of the archive', file)
     }
-    for (const { days } of byFolder.values()) days.sort((a, b) => a.first - b.first)
+    for (const { days } of this.conversations.values()) days.sort((a, b) => a.first - b.first)
   }
 
   /**
@@ -132,18 +159,32 @@ export class SlackExport {
     }
   }
 
-  async #readLists(root: string): Promise<Map<string, SlackConversation>> {
+  /** Returns the conversations by the path of their folders. */
+  async #readLists(roots: readonly string[]): Promise<Map<string, SlackConversation>> {
     const byFolder = new Map<string, SlackConversation>()
-    for (const [list, kind] of Object.entries(lists)) {
-      for (const fields of await this.zip.readList(`${root}${list}.json`)) {
-        const one = conversationOf(asFields(fields), kind)
-        // A shared folder would leak a private channel's messages into another channel.
-        if (!isId(one.id) || this.conversations.has(one.id) || byFolder.has(one.name)) {
-          throw invalidExport(`${list}.json has a conversation without a unique id and name`)
+    const names = new Set<string>()
+    for (const [i, root] of roots.entries()) {
+      const ids = new Set<string>()
+      for (const [list, listed] of Object.entries(lists)) {
+        // A public channel is public only in its workspace.
+        const kind = listed === 'channel' && this.workspaces.length > 1 ? 'private channel' : listed
+        for (const fields of await this.zip.readList(`${root}${list}.json`)) {
+          const one = conversationOf(asFields(fields), kind)
+          // A shared folder would leak a private channel's messages into another channel.
+          if (!isId(one.id) || ids.has(one.id) || byFolder.has(root + one.name)) {
+            throw invalidExport(`${list}.json has a conversation without a unique id and name`)
+          }
+          ids.add(one.id)
+          const name = names.has(one.name) ? `${this.workspaces[i - 1]}-${one.name}` : one.name
+          // Several workspaces can list one conversation.
+          const conversation = getOrInsert(this.conversations, one.id, () => ({ ...one, name }))
+          byFolder.set(root + one.name, conversation)
+          names.add(conversation.name)
+          for (const id of one.members) {
+            conversation.members.add(id)
+            this.#noteUser(id)
+          }
         }
-        byFolder.set(one.name, one)
-        this.conversations.set(one.id, one)
-        for (const id of one.members) this.#noteUser(id)
       }
     }
     return byFolder

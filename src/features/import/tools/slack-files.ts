@@ -18,12 +18,20 @@ export interface FileOptions {
   readonly files: boolean
   /** A Slack token with the `files:read` scope. */
   readonly token?: string | undefined
-  /** The only origin from which files are downloaded. Default: Slack's. */
-  readonly fileOrigin?: string
+  /** Default: Slack's. */
+  readonly origins?: typeof slackOrigins
   readonly signal?: AbortSignal | undefined
 }
 
+/** The only origins from which files are downloaded, and those of them that get the token. */
+export const slackOrigins = {
+  files: /^https:\/\/([\w-]+\.)*slack(-edge|-files)?\.com$/,
+  token: /^https:\/\/([\w-]+\.)*slack\.com$/
+}
+
 const timeoutMs = 600_000
+const redirectsMax = 5
+const redirectBytes = 64 * 1_024
 
 /** Copies files from the archive or from Slack into the cluster. */
 export class SlackFiles {
@@ -80,32 +88,42 @@ export class SlackFiles {
 
   async #read(file: JsonFields, limitBytes: number): Promise<Buffer | string> {
     const { zip, uploads } = this.#source
-    const { token, signal, fileOrigin = 'https://files.slack.com' } = this.#options
+    const { token, signal, origins = slackOrigins } = this.#options
     const included = uploads.get(asText(file.id))
     if ((included ? zip.sizeBytes(included)! : Number(asText(file.size))) > limitBytes)
       return 'above files.maxBytes'
     if (included) return await zip.read(included)
-    const url = asText(file.url_private_download ?? file.url_private)
-    // Check the origin, so that the archive cannot make this machine send requests, or the token,
-    // to another host.
-    if (!URL.canParse(url) || new URL(url).origin !== fileOrigin) return 'not stored at Slack'
-    const headers = token ? { authorization: `Bearer ${token}` } : {}
-    const {
-      status,
-      body,
-      headers: given
-    } = await this.#http.request(url, {
-      headers,
-      timeoutMs,
-      answerBytes: limitBytes,
-      ...(signal && { signal })
-    })
-    if (status === 404 || status === 410) return 'not stored at Slack'
-    if (status === 429 || status >= 500)
-      throw new RingsetError('HTTP_FAILED', `Slack returned status ${status}`)
-    const isSignInPage =
-      given['content-type']?.startsWith('text/html') && !/html|slack/.test(asText(file.mimetype))
-    if (status === 200 && !isSignInPage) return body
+    let url = asText(file.url_private_download ?? file.url_private)
+    for (let redirects = 0; redirects <= redirectsMax; redirects++) {
+      // Check each origin, so that neither the archive nor a redirect can make this machine send
+      // requests, or the token, to another host.
+      const { origin = '', searchParams } = URL.canParse(url) ? new URL(url) : {}
+      if (!origins.files.test(origin)) return 'not stored at Slack'
+      // Without a valid token, Slack redirects to the workspace's sign-in page.
+      if (searchParams!.has('redir')) break
+      const { status, body, headers } = await this.#http.request(url, {
+        headers: token && origins.token.test(origin) ? { authorization: `Bearer ${token}` } : {},
+        timeoutMs,
+        answerBytes: Math.max(limitBytes, redirectBytes),
+        ...(signal && { signal })
+      })
+      if (status === 404 || status === 410) return 'not stored at Slack'
+      if (status === 429 || status >= 500)
+        throw new RingsetError('HTTP_FAILED', `Slack returned status ${status}`)
+      const isSignInPage =
+        headers['content-type']?.startsWith('text/html') &&
+        !/html|slack/.test(asText(file.mimetype))
+      if (status === 200 && !isSignInPage)
+        return body.length > limitBytes ? 'above files.maxBytes' : body
+      if (
+        status < 300 ||
+        status >= 400 ||
+        !headers.location ||
+        !URL.canParse(headers.location, url)
+      )
+        break
+      url = new URL(headers.location, url).href
+    }
     throw new Error(
       'Slack refused the download; set SLACK_TOKEN to a token with the scope files:read'
     )

@@ -6,6 +6,7 @@ import { parseSession } from '@ringset/protocol/session.ts'
 import pRetry from 'p-retry'
 import { slackEmoji } from '#slack-format/emoji.ts'
 import { cutToBytes, slackMessageText } from '#slack-format/slack-text.ts'
+import { byPrecedence } from '../precedence.ts'
 import { retried } from './retried.ts'
 import {
   ConversationImport,
@@ -13,16 +14,16 @@ import {
   type ImportCounts,
   type ImportRun
 } from './slack-conversation.ts'
-import { type OnLoss, type SlackConversation, SlackExport, type SlackUser } from './slack-export.ts'
+import { type OnLoss, type SlackConversation, SlackExport } from './slack-export.ts'
 import { type FileOptions, SlackFiles } from './slack-files.ts'
+import { refusedLine, resolveUserMap, type UserMap } from './user-map.ts'
 import { ZipArchive } from './zip-archive.ts'
 
 export interface SlackImportOptions extends FileOptions {
   readonly path: string
   /** The tenant prefix. */
   readonly prefix: string
-  /** Explicit uids for some people, keyed by Slack id or name. */
-  readonly uids: ReadonlyMap<string, string>
+  readonly uids: UserMap
   /** Asks for confirmation. Nothing is changed unless it resolves with true. */
   confirm(plan: ImportPlan): Promise<boolean>
   readonly onLoss: OnLoss
@@ -33,6 +34,14 @@ export interface ImportPlan {
   /** Counts by the `state` of `ImportUsers`, and by the kind of conversation. */
   readonly people: Record<string, number>
   readonly conversations: Record<string, number>
+  /** How each line of the user map was understood. */
+  readonly pairs: readonly {
+    readonly slack: string
+    readonly uid: string
+    readonly state: string
+  }[]
+  /** The users who get the history of several Slack accounts. */
+  readonly merges: readonly { readonly slack: readonly string[]; readonly uid: string }[]
   readonly messages: number
   readonly files: { readonly count: number; readonly sizeBytes: number }
   readonly warnings: readonly string[]
@@ -80,7 +89,9 @@ export async function importSlack(given: SlackImportOptions) {
       },
       (done, total) => options.onProgress('reading', done, total)
     )
-    const work = new SlackImport(source, options)
+    const { api, prefix } = options
+    const uids = await resolveUserMap(options.uids, [...source.users.values()], api, prefix)
+    const work = new SlackImport(source, { ...options, uids })
     const plan = await work.plan(warnings)
     const counts = (await options.confirm(plan)) ? await work.run(files) : undefined
     return { plan, counts, dropped }
@@ -116,6 +127,7 @@ class SlackImport {
   /** The position that earlier runs reached in each conversation. */
   readonly #positions = new Map<string, number>()
 
+  /** @param options has the user map by Slack id. */
   constructor(source: SlackExport, options: SlackImportOptions) {
     this.#source = source
     this.#options = options
@@ -128,6 +140,11 @@ class SlackImport {
   async plan(warnings: Warnings): Promise<ImportPlan> {
     const warn = (text: string, name: string): void => warnings.add(text, name)
     const signIn = await this.#importUsers(true)
+    const pairs = await this.#pairs()
+    if (this.#source.workspaces.length > 1) {
+      const text = 'public channels become closed groups, because the export has several workspaces'
+      for (const name of this.#source.workspaces) warn(text, name)
+    }
     for (const user of this.#source.users.values()) {
       const { uid, state, role } = this.#users.get(user.id)!
       if (state === 'matched' && ['viewer', 'administrator'].includes(role))
@@ -143,7 +160,7 @@ class SlackImport {
           'these people will never have access to their history, unless they sign in before the import',
           user.handle
         )
-      else if (signIn !== 'accounts' && !this.#chosenUid(user))
+      else if (signIn !== 'accounts' && !this.#options.uids.has(user.id))
         warn('your sign-in method must use these uids; --user-map chooses others', uid)
     }
     let done = 0
@@ -179,6 +196,8 @@ class SlackImport {
     return {
       people: tally([...this.#users.values()].map(({ state }) => state)),
       conversations: tally(this.#conversations.map(({ kind }) => kind)),
+      pairs,
+      merges: this.#merges(),
       messages: this.#total,
       files: this.#source.files,
       warnings: warnings.lines()
@@ -229,37 +248,55 @@ class SlackImport {
     return run.counts
   }
 
-  #chosenUid({ id, handle }: SlackUser): string | undefined {
-    return this.#options.uids.get(id) ?? this.#options.uids.get(handle)
+  #labelOf(id: string): string {
+    return `${this.#source.users.get(id)!.handle} (${id})`
+  }
+
+  /** Rejects with USAGE if a new uid looks like a mistake for an existing user. */
+  async #pairs(): Promise<ImportPlan['pairs']> {
+    const pairs = []
+    for (const [id, { kind, line }] of this.#options.uids) {
+      const { uid, state } = this.#users.get(id)!
+      const isDoubtful = state === 'new' && kind === 'uid'
+      const { similarUid } = isDoubtful ? await this.#options.api.checkUser({ uid }) : {}
+      if (similarUid !== undefined) {
+        const advice = `did you mean ${similarUid}? If not, put it in double quotes`
+        throw refusedLine(line, `${uid} has no account; ${advice}`)
+      }
+      pairs.push({ slack: this.#labelOf(id), uid, state })
+    }
+    return pairs
+  }
+
+  #merges(): ImportPlan['merges'] {
+    const byUid = new Map<string, string[]>()
+    for (const [id, { uid }] of this.#users)
+      getOrInsert(byUid, uid, () => []).push(this.#labelOf(id))
+    return [...byUid].flatMap(([uid, slack]) => (slack.length > 1 ? { uid, slack } : []))
   }
 
   /** Imports the users, and returns the cluster's sign-in method. */
   async #importUsers(dryRun: boolean): Promise<string> {
     const { api, prefix, signal, uids, onProgress } = this.#options
-    // People get their handles before bots do.
-    const all = [...this.#source.users.values()].sort((a, b) => +a.bot - +b.bot)
-    for (const name of uids.keys()) {
-      const { length } = all.filter(({ id, handle }) => id === name || handle === name)
-      if (length !== 1)
-        throw new RingsetError(
-          'USAGE',
-          `--user-map: the export has ${length} users matching ${JSON.stringify(name)}`
-        )
-    }
+    const all = [...this.#source.users.values()]
+      .map(({ isGuest = false, botId: _, ...user }) => ({
+        ...user,
+        uid: uids.get(user.id)?.name,
+        guest: isGuest || undefined
+      }))
+      .sort(byPrecedence)
     let signIn = ''
     for (let at = 0; at < all.length; at += usersPerCall) {
       onProgress('people', at, all.length)
-      const users = all
-        .slice(at, at + usersPerCall)
-        .map(({ isGuest = false, botId: _, ...user }) => ({
-          ...user,
-          uid: this.#chosenUid(user),
-          guest: isGuest || undefined
-        }))
+      const users = all.slice(at, at + usersPerCall)
       const answer = await retried(
         () => api.importUsers({ source: 'slack', prefix, users, dryRun }),
         signal
-      )
+      ).catch((error: RingsetError) => {
+        // The cluster's refusal of a chosen uid begins with the person's id.
+        const line = uids.get(error.message.split(/[ :]/, 1)[0]!)?.line
+        throw line === undefined ? error : refusedLine(line, error.message)
+      })
       for (const [i, { id }] of users.entries()) this.#users.set(id, answer.users[i]!)
       signIn = answer.signIn
     }

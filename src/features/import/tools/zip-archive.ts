@@ -1,10 +1,10 @@
-import { isUtf8 } from 'node:buffer'
 import { once } from 'node:events'
 import { stat } from 'node:fs/promises'
 import type { Readable } from 'node:stream'
 import { promisify } from 'node:util'
 import { crc32 } from 'node:zlib'
 import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
+import { fileText } from '@ringset/base/input/file-text.ts'
 import { parseWithLongNumbers } from '@ringset/base/parse-json.ts'
 import { type Entry, open, type ZipFile } from 'yauzl'
 
@@ -90,9 +90,9 @@ export class ZipArchive {
     const bytes = await this.read(name)
     if (countObjects(bytes) > zipLimits.jsonObjects)
       throw invalidExport(`${JSON.stringify(name)} has more than 2,000,000 objects and lists`)
-    if (!isUtf8(bytes)) throw invalidExport(`${JSON.stringify(name)} is not UTF-8`)
+    const text = fileText(bytes, JSON.stringify(name), 'EXPORT_INVALID')
     try {
-      const items = parseWithLongNumbers(bytes.toString())
+      const items = parseWithLongNumbers(text)
       if (Array.isArray(items)) return items
     } catch {
       // Discard the parser's error, because its message would quote the text.

@@ -447,6 +447,10 @@ extension type const ErrorCode(String name) {
   /// History cannot be imported into a conversation that is already in use.
   static const conversationInUse = ErrorCode('CONVERSATION_IN_USE');
 
+  /// An imported message was stored with another time, because its own was in the future or before
+  /// that of the previous message.
+  static const timeAdjusted = ErrorCode('TIME_ADJUSTED');
+
   /// The MQTT topic or topic filter is not supported.
   static const badTopic = ErrorCode('BAD_TOPIC');
 
