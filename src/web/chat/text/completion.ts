@@ -1,3 +1,4 @@
+import { splitList } from '@ringset/base/input/list.ts'
 import { endsInCode } from './code-blocks.ts'
 
 /** A name that the user is typing after an `@`, a `#` or a colon. */
@@ -48,10 +49,10 @@ export function bestMatches<T>(items: readonly T[], namesOf: (item: T) => string
     .map(({ item }) => item)
 }
 
-/** Splits a comma-separated list of names. */
+/** Splits a list of names, which may still be incomplete. */
 export function namesIn(text = ''): string[] {
-  const names = text.split(/[,，]/).map(name => name.trim().normalize())
-  return [...new Set(names)].filter(name => name !== '' && name !== '@')
+  const names = splitList(text.normalize()).map(item => item.text)
+  return [...new Set(names)].filter(name => name !== '@')
 }
 
 /** Folds case and strips accents. */

@@ -1,10 +1,10 @@
 /* The value of a date field, such as `2027-03-31`, in the time zone of the device. */
 
+import { readTime } from '@ringset/base/input/time.ts'
+
 /** Returns midnight at the end of `day`, or 0 if the field is empty. */
 export function endOfDay(day: string): number {
-  if (day === '') return 0
-  const end = new Date(`${day}T00:00`)
-  return end.setDate(end.getDate() + 1)
+  return day === '' ? 0 : readTime(day, { nowMs: Date.now(), day: 'end', zone: 'device' })
 }
 
 export function dayOf(atMs: number): string {

@@ -1,3 +1,5 @@
+import { splitList } from '@ringset/base/input/list.ts'
+import { unquoted } from '@ringset/base/input/unreadable.ts'
 import {
   apiAction,
   type ListedGuest,
@@ -70,10 +72,7 @@ export const hasGuests = (): boolean => ['accounts', 'oidc'].includes(greeting.v
 
 export function DemoteButton({ uid, name }: Person) {
   const submit = ({ names = '', day = '' }: Record<string, string>): undefined => {
-    const groups = names
-      .split(',')
-      .map(group => group.trim())
-      .filter(Boolean)
+    const groups = splitList(names).map(({ text }) => unquoted(text) ?? text)
     ask(apiAction('demoteMember', { uid, groups, untilMs: endOfDay(day) }))
   }
   const form = (

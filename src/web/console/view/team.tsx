@@ -1,3 +1,4 @@
+import { counted } from '@ringset/base/counted.ts'
 import type { Issue } from '@ringset/operations/console/api/actions.ts'
 import {
   apiAction,
@@ -8,6 +9,7 @@ import {
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
 import { inviteesMax, inviteesOf } from '../../chat/text/invitees.ts'
+import { InviteePreview } from '../../chat/view/team/invitee-preview.tsx'
 import { greeting, mayAct, overview } from '../model/cluster.ts'
 import { moment, number, sentence } from '../model/format.ts'
 import { Failure } from '../model/server.ts'
@@ -198,9 +200,9 @@ function RoleChoice({ uid, name, role, canChangeRole }: ListedPerson) {
 }
 
 async function inviteAll({ people = '', role }: Record<string, string>): Promise<Result[]> {
-  const invitees = inviteesOf(people)
-  if (invitees.length > inviteesMax)
-    throw new Failure({ message: `Enter at most ${inviteesMax} people.` })
+  const invitees = inviteesOf(people).people
+  if (invitees.length === 0 || invitees.length > inviteesMax)
+    throw new Failure({ message: `Enter 1 to ${inviteesMax} addresses or usernames.` })
   const results: Result[] = []
   for (const invitee of invitees) {
     const refused = (failure: Failure): Result => {
@@ -218,8 +220,14 @@ async function inviteAll({ people = '', role }: Record<string, string>): Promise
   return results
 }
 
+const previewTexts = {
+  willInvite: (count: number): string => `${counted(count, 'invitation')} will be created`,
+  notRead: 'Not an address or a username, and left out:'
+}
+
 /** @param people the initial invitees. Re-inviting a person keeps their role. */
 function InviteForm({ people }: { readonly people: string }) {
+  const [typed, setTyped] = useState(people)
   return (
     <FormDialog title="Invite people" action="Invite" onSubmit={inviteAll}>
       <label>
@@ -228,10 +236,12 @@ function InviteForm({ people }: { readonly people: string }) {
           name="people"
           rows={6}
           required
-          defaultValue={people}
+          value={typed}
+          onInput={event => setTyped(event.currentTarget.value)}
           placeholder={'Ann Lee <ann@example.com>\nbob'}
         />
       </label>
+      <InviteePreview {...inviteesOf(typed)} texts={previewTexts} />
       {people === '' && (
         <label>
           Role<select name="role">{roleOptions()}</select>

@@ -1,3 +1,4 @@
+import { readUser } from '@ringset/base/input/user.ts'
 import {
   apiAction,
   type Overview,
@@ -99,11 +100,23 @@ function Finder(props: {
   )
 }
 
+/** Reduces a pasted user, such as `Ann <ann@example.org>`, to the uid or `@handle`. */
+function searchedText(typed: string): string {
+  try {
+    const { name, kind } = readUser(typed)
+    return kind === 'handle' ? `@${name}` : name
+  } catch {
+    // It may still be a person's name.
+    return typed
+  }
+}
+
 /**
  * Lists the people who match the text. A user need not have a profile, so the text may also be a
  * uid that is not in the directory.
  */
-function People({ text }: { readonly text: string }) {
+function People({ text: typed }: { readonly text: string }) {
+  const text = searchedText(typed)
   const answer = useRead('people', 30_000, text)
   const isMeant = ({ uid, handle }: Person) => text === uid || text === `@${handle}`
   const isUid = answer.value?.length === 0 && !text.startsWith('@')

@@ -1,3 +1,5 @@
+import { readTime } from '@ringset/base/input/time.ts'
+
 type Operator = 'from' | 'in' | 'before' | 'after' | 'on' | 'has'
 
 /** Matches a search operator, including with the full-width colon that Chinese keyboards type. */
@@ -30,9 +32,17 @@ export const unknownOperatorIn = (words: string): string | undefined =>
 
 export const hasOperators = (text: string): boolean => text.search(operator) >= 0
 
-/** Returns local midnight at the start of a day such as `2026-03-01`, plus `laterDays`. */
+/**
+ * Reads a day such as `2026-03-01`, or a time, in the device's zone. Returns undefined if it is
+ * invalid.
+ * @param laterDays 1 for the end of the day.
+ */
 export function dayStartMs(text: string, laterDays = 0): number | undefined {
-  const day = new Date(`${text}T00:00`)
-  if (day.toLocaleDateString('sv-SE') !== text || day.getFullYear() >= 5000) return undefined
-  return Math.max(day.setDate(day.getDate() + laterDays), 0)
+  try {
+    const day = laterDays === 0 ? 'start' : 'end'
+    const atMs = readTime(text, { nowMs: Date.now(), day, zone: 'device' })
+    return atMs < Date.UTC(5_000, 0) ? atMs : undefined
+  } catch {
+    return undefined
+  }
 }

@@ -1,4 +1,6 @@
 import { useSignal } from '@preact/signals'
+import { separator } from '@ringset/base/input/list.ts'
+import { readUser, type TypedUser, userText } from '@ringset/base/input/user.ts'
 import { useId, useRef } from 'preact/hooks'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
@@ -19,21 +21,30 @@ interface PeopleFieldProps {
   readonly required?: boolean
 }
 
-/** Formats a user for the field, as `@handle` or the uid. A uid's leading `@` is doubled. */
+/** Formats a user for the field, as `@handle` or the uid. */
 function entryOf(uid: string): string {
   const profile = profileOf(uid)
-  return profile ? `@${profile.handle}` : uid.replace(/^@/, '@@')
+  return profile ? `@${profile.handle}` : userText(uid)
+}
+
+/** Reads the user in a field. Throws PageError. */
+export function typedUser(entry: string): TypedUser {
+  try {
+    return readUser(entry)
+  } catch {
+    throw new PageError(t.directory.unknown(entry))
+  }
 }
 
 /** Resolves the field's value to uids. Without an `@`, a uid takes precedence over a handle. */
 export function uidsIn({ people }: Chat, value = ''): Promise<string[]> {
   const { directory, own } = people
   const uidOf = async (entry: string): Promise<string> => {
-    const uid = entry.replace(/^@/, '')
-    const isHandle = /^@[^@]/.test(entry)
-    if (!isHandle && (await directory.profile(uid).catch(() => true))) return uid
+    const { name: uid, kind } = typedUser(entry)
+    if (kind === 'exact') return uid
+    if (kind === 'uid' && (await directory.profile(uid).catch(() => true))) return uid
     try {
-      return (await directory.resolve(entry)).uid
+      return (await directory.resolve(kind === 'handle' ? `@${uid}` : uid)).uid
     } catch (error) {
       if (Object(error).code !== 'USER_UNKNOWN') throw error
       if (own.peek()?.refusesUnknownUsers) throw new PageError(t.directory.unknown(entry))
@@ -48,7 +59,7 @@ export function PeopleField({ chat, label, except = [], required = false }: Peop
   const id = useId()
   const field = useRef<HTMLInputElement>(null)
   const text = useSignal('')
-  const parts = text.value.split(/[,，]/)
+  const parts = text.value.split(separator)
   const [typed = ''] = namesIn(parts.pop())
   const chosen = namesIn(parts.join())
   const peers = chat.finder.folders.value.chats.map(({ peer }) => peer)

@@ -1,3 +1,4 @@
+import { readTime } from '@ringset/base/input/time.ts'
 import { type Content, type MessageRef, p2pSession, type Scheduled } from '@ringset/sdk/client'
 import type { ComponentChildren } from 'preact'
 import { useId, useState } from 'preact/hooks'
@@ -44,6 +45,15 @@ interface TimeDialogProps {
   readonly children?: ComponentChildren
 }
 
+/** The time in the field. It is NaN for a year that is still being typed, such as 0020. */
+function timeOf(value: string): number {
+  try {
+    return readTime(value, { nowMs: Date.now(), zone: 'device' })
+  } catch {
+    return Number.NaN
+  }
+}
+
 function TimeDialog({ title, action, kind, atMs: givenMs, onSubmit, children }: TimeDialogProps) {
   const texts = laterTexts()
   const id = useId()
@@ -54,7 +64,7 @@ function TimeDialog({ title, action, kind, atMs: givenMs, onSubmit, children }: 
   const [value, setValue] = useState(givenMs === null ? '' : fieldValueOf(chosenMs))
   const submit = async ({ text = '' }: Record<string, string>): Promise<void> => {
     // Keep an unedited time: the field drops seconds, and is ambiguous when clocks go back.
-    const atMs = value === fieldValueOf(chosenMs) ? chosenMs : new Date(value).getTime()
+    const atMs = value === fieldValueOf(chosenMs) ? chosenMs : timeOf(value)
     if (!isSchedulable(atMs)) throw new PageError(texts.badTime)
     await onSubmit({ atMs, text })
   }
@@ -90,7 +100,7 @@ function TimeDialog({ title, action, kind, atMs: givenMs, onSubmit, children }: 
           onInput={event => setValue(event.currentTarget.value)}
         />
         <p class="hint" id={`${id}-zone`}>
-          <b class="chosen-time">{value && momentText(new Date(value).getTime())}</b>
+          <b class="chosen-time">{timeOf(value) > 0 && momentText(timeOf(value))}</b>
           {texts.zone(new Intl.DateTimeFormat().resolvedOptions().timeZone)}
           {kind === 'message' && ` ${texts.signOutHolds}`}
         </p>

@@ -9,7 +9,7 @@ import { PageError } from '../../model/explanation.ts'
 import { isolated } from '../../text/event-text.ts'
 import { dayOf, endOfDay } from '../../text/last-day.ts'
 import { Lock } from '../group/audience.tsx'
-import { PeopleField, uidsIn } from '../group/people-field.tsx'
+import { PeopleField, typedUser, uidsIn } from '../group/people-field.tsx'
 import { TextField } from '../overlays/fields.tsx'
 import { confirmAction, Dialog, showOverlay, useOverlay } from '../overlays/overlay.tsx'
 import { useRead } from '../personal/lists.tsx'
@@ -76,7 +76,7 @@ function InviteForm({ chat, onChange }: Changing) {
   const hasPasswords = chat.people.own.value?.mayInvite
   const outcome = useSignal<Outcome | undefined>(undefined)
   const form = useSubmit(async (values, element) => {
-    const label = `${values.get('user')}`.trim()
+    const label = typedUser(`${values.get('user')}`).name
     const name = `${values.get('name') ?? ''}`.trim() || undefined
     const access = accessOf(values)
     if (access.groups.length === 0) throw new PageError(texts.chooseGroup)

@@ -23,6 +23,7 @@ import { goTo } from '../page-state.ts'
 import { arrival, chosenName } from '../sign-in/arrival.ts'
 import { acceptLink, leaveIfInvalid, NewPassword, newPasswordOf } from '../sign-in/new-password.tsx'
 import { type MethodProps, SignInForm } from '../sign-in/sign-in-form.tsx'
+import { InviteePreview } from './invitee-preview.tsx'
 import './team.css'
 
 interface Props {
@@ -298,11 +299,14 @@ export function InviteDialog({ chat }: Props) {
   const texts = teamTexts()
   const team = new Team(chat.client)
   const outcomes = useSignal<Outcome[]>([])
-  const form = useSubmit(async (values, element) => {
-    const invitees = inviteesOf(`${values.get('people')}`)
-    if (invitees.length > inviteesMax) throw new PageError(texts.peopleHint(inviteesMax))
-    element.reset()
-    for (const { user: label, name } of invitees) {
+  const typed = useSignal('')
+  const invitees = inviteesOf(typed.value)
+  const form = useSubmit(async () => {
+    const { people } = invitees
+    if (people.length === 0) throw new PageError(texts.badName)
+    if (people.length > inviteesMax) throw new PageError(texts.peopleHint(inviteesMax))
+    typed.value = ''
+    for (const { user: label, name } of people) {
       const outcome = await team.invite(label, name).then(
         ({ code, mailed }) => ({
           link: linkOf(`invitation=${code}`),
@@ -311,7 +315,7 @@ export function InviteDialog({ chat }: Props) {
         error => ({ note: reasonOf(error, texts.hasAccount) })
       )
       outcomes.value = [
-        ...outcomes.value.filter(outcome => outcome.label.toLowerCase() !== label.toLowerCase()),
+        ...outcomes.value.filter(outcome => outcome.label !== label),
         { label, ...outcome }
       ]
     }
@@ -327,6 +331,10 @@ export function InviteDialog({ chat }: Props) {
             id="invitees"
             name="people"
             rows={4}
+            value={typed}
+            onInput={event => {
+              typed.value = event.currentTarget.value
+            }}
             required
             autofocus
             autocapitalize="none"
@@ -335,6 +343,7 @@ export function InviteDialog({ chat }: Props) {
           />
           <p class="hint">{texts.peopleHint(inviteesMax)}</p>
         </div>
+        <InviteePreview {...invitees} texts={texts} />
         <div class="buttons">
           <button type="submit" class="primary">
             {texts.invite}

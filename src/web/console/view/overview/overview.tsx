@@ -179,7 +179,7 @@ function MoveDialog({ now, onClose }: { readonly now: Overview; readonly onClose
           const fields = new FormData(event.currentTarget)
           plan({
             do: 'move',
-            slots: `${fields.get('slots')}`.replaceAll(' ', ''),
+            slots: `${fields.get('slots')}`,
             set: `${fields.get('set')}`
           })
         }}
