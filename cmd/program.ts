@@ -1,12 +1,13 @@
 import { RingsetError } from '@ringset/base/errors.ts'
 import { version } from '@ringset/base/version.ts'
 import { program as programName, registerCommandNames } from '@ringset/operations/cli/invocation.ts'
+import { refusePastedSecrets } from '@ringset/operations/cli/secrets-in-text.ts'
 import { print, tableLines } from '@ringset/operations/cli/terminal.ts'
 import { columnsOf } from '@ringset/operations/cli/wrap.ts'
 import { Command, Help } from 'commander'
 import { commandTable } from './command-table.ts'
 import { beginsWith, commandWords } from './command-words.ts'
-import { resolveHandles } from './handles.ts'
+import { resolveUsers } from './named-users.ts'
 
 /**
  * Builds the command tree.
@@ -55,7 +56,10 @@ function rootCommand(): Command {
           : command.name()
     })
     .helpCommand(false)
-    .hook('preAction', (_, command) => resolveHandles(command))
+    .hook('preAction', (_, command) => {
+      refusePastedSecrets(command)
+      return resolveUsers(command)
+    })
 }
 
 /** The commands below `command` that have no subcommands, by their names, such as `set add`. */

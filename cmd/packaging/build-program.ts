@@ -128,7 +128,7 @@ export async function buildProgram(
   const bundles = [
     bundle({ main: 'cmd/ringset.ts' }, { PARSER_FILES }),
     bundle({ node: 'cmd/packaging/node-program.ts' }, { PARSER_FILES })
-  ]
+  ] as const
   // After a failure, the folder must not be deleted while the other bundle is being written.
   await Promise.allSettled(bundles)
   const [MAIN_FILE, NODE_FILE] = await Promise.all(bundles)

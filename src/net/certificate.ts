@@ -1,4 +1,4 @@
-import { X509Certificate } from 'node:crypto'
+import { createPrivateKey, X509Certificate } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { createSecureContext, type SecureContext, TLSSocket } from 'node:tls'
 import { RingsetError } from '@ringset/base/errors.ts'
@@ -68,7 +68,38 @@ function load([cert = '', key = '']: readonly string[], files: CertificateFiles)
     })
     return { context, untilMs: Date.parse(new X509Certificate(cert).validTo) }
   } catch (cause) {
-    const text = `${files.certificate} and ${files.key} are not a matching certificate and key: ${(cause as Error).message}`
+    const text =
+      faultOf(cert, key, files) ??
+      `${files.certificate} and ${files.key} are not a matching certificate and key: ${(cause as Error).message}`
     throw new RingsetError('CONFIG_INVALID', text, {}, cause)
+  }
+}
+
+/** The certificates in a PEM file, in their order. */
+export const chainIn = (pem: string): X509Certificate[] =>
+  (pem.match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? []).map(
+    one => new X509Certificate(one)
+  )
+
+/** Explains why OpenSSL has refused the files, if it is a usual mistake. */
+function faultOf(cert: string, key: string, files: CertificateFiles): string | undefined {
+  const hasCertificate = (text: string): boolean => text.includes('-----BEGIN CERTIFICATE-----')
+  const hasKey = (text: string): boolean => text.includes('PRIVATE KEY-----')
+  if (!hasCertificate(cert) && hasKey(cert) && hasCertificate(key))
+    return `the files are swapped: ${files.certificate} is the key, and ${files.key} the certificate`
+  if (cert.includes('CERTIFICATE REQUEST-----'))
+    return `${files.certificate} is a signing request, not the certificate that was issued for it`
+  const convert = (tool: string): string =>
+    `in PEM format; convert a DER file with \`openssl ${tool} -inform der\`, and a .pfx or .p12 file with \`openssl pkcs12 -nodes\``
+  if (!hasCertificate(cert)) return `${files.certificate} has no certificate ${convert('x509')}`
+  if (!hasKey(key)) return `${files.key} has no private key ${convert('pkey')}`
+  if (/BEGIN ENCRYPTED|,ENCRYPTED/.test(key))
+    return `${files.key} has a passphrase; remove it with \`openssl pkey\``
+  try {
+    const own = chainIn(cert).findIndex(one => one.checkPrivateKey(createPrivateKey(key)))
+    if (own <= 0) return undefined
+    return `the chain in ${files.certificate} is in the wrong order: the server's certificate is number ${own + 1}, and must come first`
+  } catch {
+    return undefined
   }
 }

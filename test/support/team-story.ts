@@ -173,6 +173,10 @@ async function invite(story: TeamStory): Promise<void> {
   const { ann, admin, people } = story
   const field = 'Email addresses or usernames'
   await ann.choose('Invite people')
+  await ann.page.getByLabel(field).fill('Name;Email\nHill, Hal;Hal@example.org\nNo Address;')
+  const preview = ann.page.getByRole('region', { name: '1 person will be invited' })
+  await preview.getByText('hal@example.org Hill, Hal').waitFor()
+  await preview.getByText('left out: No Address').waitFor()
   await submit(ann, 'Invite', {
     [field]: 'Bob Berg <bob@example.com>, cid@example.com\nDora Dahl <dora>; ann'
   })

@@ -9,6 +9,7 @@ import { targetWords, withCluster, withPace } from '@ringset/operations/cli/opti
 import { ProgressLine } from '@ringset/operations/cli/progress-line.ts'
 import { sampleOf, withControl } from '@ringset/operations/cli/target.ts'
 import { note, print, printJson } from '@ringset/operations/cli/terminal.ts'
+import { wordList } from '@ringset/operations/cli/typed-values.ts'
 import { retireSet } from '@ringset/operations/launch/set-change.ts'
 import type { MovePace } from '@ringset/operations/operators/slot-operator.ts'
 import {
@@ -35,14 +36,13 @@ interface RecoverOptions extends ReplayOptions, Omit<Choices, 'from'>, MovePace 
 const plansMax = 5
 
 export function configureRecover(command: Command): void {
-  const list = (text: string): string[] => text.split(',')
   command
     .option(
       '--history-of <nodes>',
       'comma-separated nodes whose history to keep; SET=NODE or arbiters=NODE for one group (default: the history that has all messages)',
-      list
+      wordList
     )
-    .option('--only <names>', 'repair only these sets, or `arbiters` (comma-separated)', list)
+    .option('--only <names>', 'repair only these sets, or `arbiters` (comma-separated)', wordList)
     .option(
       '--export <file>',
       'new file for the dropped messages (default: dropped-messages-TIME.jsonl in --data)'

@@ -16,9 +16,9 @@ import {
 import { nodeFoldersIn } from '@ringset/operations/backup/revocations/sources.ts'
 import { askYesOrNo, isInteractive } from '@ringset/operations/cli/confirm.ts'
 import type { ClusterOptions } from '@ringset/operations/cli/options.ts'
-import { isoTimeMs } from '@ringset/operations/cli/options.ts'
 import { openTarget } from '@ringset/operations/cli/target.ts'
 import { clean, note, noteJson, printText } from '@ringset/operations/cli/terminal.ts'
+import { endTimeMs } from '@ringset/operations/cli/typed-values.ts'
 import { refuseStoredBackup } from '@ringset/operations/restore/backup-source.ts'
 import { type AccessChange, permissionOf } from '@ringset/protocol/revocations/revocations.ts'
 import { type Command, Option } from 'commander'
@@ -75,7 +75,7 @@ export function withReplayOptions(command: Command): Command {
     .option(
       '--until <time>',
       'ignore revocations made after this time, such as 2027-01-31T14:00Z',
-      isoTimeMs
+      endTimeMs
     )
     .addOption(deletions.choices(['replay', 'skip']))
     .addOption(reset.choices(['administrators', 'all']))

@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, readFileSync, statSync } from 'node:fs'
+import { existsSync, mkdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { counted } from '@ringset/base/counted.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
@@ -8,7 +8,7 @@ import { dataFolder } from '@ringset/control/config/data-folder.ts'
 import { ageMaxMs } from '@ringset/control/config/guarantees/backups.ts'
 import { backup as backupSchema } from '@ringset/control/config/schema/backup-schema.ts'
 import { readKeyFile } from '@ringset/control/config/secrets.ts'
-import { textOf } from '@ringset/control/config/text-of.ts'
+import { editedTextOf } from '@ringset/control/config/text-of.ts'
 import {
   type CheckOptions,
   checkBackup
@@ -20,6 +20,7 @@ import { Repository } from '@ringset/operations/backup/repository/repository.ts'
 import { runBackup } from '@ringset/operations/backup/repository/run-backup.ts'
 import { isSigned } from '@ringset/operations/backup/repository/signatures.ts'
 import { exclusionsOf } from '@ringset/operations/backup/verify-backup.ts'
+import { inputText } from '@ringset/operations/cli/decoded-input.ts'
 import { exitCodeOf, exitCodes, reportFailure } from '@ringset/operations/cli/failure.ts'
 import {
   type DataOptions,
@@ -46,6 +47,7 @@ import { pathsOf } from '@ringset/operations/deploy/deploy-folder.ts'
 import { encryptBundle, missingKeyAdvice } from '@ringset/operations/deploy/recovery-key.ts'
 import {
   deriveSigningKeys,
+  identitiesIn,
   installedSigningKeys,
   type SigningKey,
   signingKeysFile,
@@ -85,8 +87,15 @@ interface RunOptions extends CreateOptions, RepositoryOptions {
  */
 const pauseMs = { usual: 1_800_000, clusterDown: 10_000 }
 
-export const readRecoveryKey = (file: string): string =>
-  file === '-' ? readFileSync(0, 'utf8') : readKeyFile(file)
+/** Throws BACKUP_KEY_MISSING if the file has no private key. */
+export function readRecoveryKey(file: string): string {
+  const text = file === '-' ? inputText(file) : readKeyFile(file)
+  if (identitiesIn(text).length > 0) return text
+  const remedy =
+    'A recovery key begins with AGE-SECRET-KEY-1, and has 58 more letters and digits. The public key, age1…, cannot open a backup.'
+  const name = file === '-' ? 'standard input' : file
+  throw new RingsetError('BACKUP_KEY_MISSING', `${name} contains no key`, { remedy })
+}
 
 /** Adds the options for a repository in S3. */
 export function withBucket(command: Command): Command {
@@ -110,9 +119,9 @@ export function addRepositoryCommands(command: Command): void {
       wholeNumber(0, 100),
       5
     )
-    .option('--unless-within <time>', 'do nothing if a backup is more recent', durationMs)
+    .option('--unless-within <duration>', 'do nothing if a backup is more recent', durationMs)
     .option(
-      '--every <time>',
+      '--every <duration>',
       'keep running, and take a backup whenever the latest is this old',
       durationMs
     )
@@ -303,7 +312,7 @@ async function recordFailure(options: RunOptions, error: unknown): Promise<void>
 
 async function listHere(options: RepositoryOptions) {
   const { data, recoveryKey } = options
-  const text = recoveryKey ? readRecoveryKey(recoveryKey) : textOf(pathsOf(data).recoveryKey)
+  const text = recoveryKey ? readRecoveryKey(recoveryKey) : editedTextOf(pathsOf(data).recoveryKey)
   const keys = [...(await deriveSigningKeys(text)), ...ownSigningKeys(options)]
   const found = await openRepository(options, keys).repository.backups()
   return found.map(({ objects, isComplete, ...one }) => ({ ...one, complete: isComplete }))

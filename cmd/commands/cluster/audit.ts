@@ -2,14 +2,10 @@ import { RingsetError } from '@ringset/base/errors.ts'
 import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
 import type { ResponseOf } from '@ringset/control/interface/control-source.ts'
 import { notePartial } from '@ringset/operations/cli/list-pages.ts'
-import {
-  type ClusterOptions,
-  isoTimeMs,
-  wholeNumber,
-  withCluster
-} from '@ringset/operations/cli/options.ts'
+import { type ClusterOptions, wholeNumber, withCluster } from '@ringset/operations/cli/options.ts'
 import { withControl } from '@ringset/operations/cli/target.ts'
 import { clean, note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
+import { startTimeMs } from '@ringset/operations/cli/typed-values.ts'
 import type { Command } from 'commander'
 
 interface AuditOptions extends ClusterOptions {
@@ -26,7 +22,7 @@ export function configureAudit(command: Command): void {
     .option(
       '--since <time>',
       'only actions from this time on, such as 2027-01-31T14:00Z',
-      isoTimeMs
+      startTimeMs
     )
     .option('--limit <count>', 'at most this many entries', wholeNumber(1, 1e6), 100)
   withCluster(command, 'ringset app audit --actor shop').action(show)

@@ -17,6 +17,7 @@ import {
   printText,
   tableLines
 } from '@ringset/operations/cli/terminal.ts'
+import { wordList } from '@ringset/operations/cli/typed-values.ts'
 import { letsEncrypt } from '@ringset/operations/deploy/acme.ts'
 import {
   type Deployment,
@@ -128,7 +129,7 @@ export function configureDeploy(command: Command): void {
     .option(
       '--proxies <networks>',
       'addresses of the machines, if they cannot be resolved locally',
-      list
+      wordList
     )
     .option('--no-mqtt', 'do not accept MQTT at port 8883')
   withExample(withJson(withStore(init)), example).action(create)
@@ -146,10 +147,6 @@ async function refresh(directory: string, options: JsonOptions & { acceptRisk?: 
   const sources = generatedSources(directory)
   await mustKeepGuarantees(site, sources && { sources, hasData: false })
   report(await updateDeployment(directory), options, directory)
-}
-
-function list(text: string): string[] {
-  return text.split(',').map(item => item.trim())
 }
 
 const email = matching(/^[^\s@]+@[^\s@]+$/, 'an email address')

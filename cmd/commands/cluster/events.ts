@@ -1,6 +1,5 @@
 import { counted } from '@ringset/base/counted.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
-import { parseQuantity, timeUnits } from '@ringset/base/units/units.ts'
 import { pause } from '@ringset/base/wait.ts'
 import { eventTypes, matchesType } from '@ringset/control/config/schema/events-schema.ts'
 import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
@@ -22,6 +21,7 @@ import {
   printJsonLine,
   tableLines
 } from '@ringset/operations/cli/terminal.ts'
+import { startTimeMs, wordList } from '@ringset/operations/cli/typed-values.ts'
 import { SettingsOperator } from '@ringset/operations/operators/settings-operator.ts'
 import type { PublicEvent } from '@ringset/services/foundation/events/event-format.ts'
 import { type Command, InvalidArgumentError } from 'commander'
@@ -96,13 +96,7 @@ export function configureEvents(command: Command): void {
 }
 
 function timeMsOf(text: string): number {
-  if (text === 'oldest') return 0
-  if (text === 'now') return Date.now()
-  const ageMs = parseQuantity(text, timeUnits) ?? -1
-  if (ageMs >= 0) return Math.max(Math.floor(Date.now() - ageMs), 0)
-  const timeMs = /^\d{4}-\d\d-\d\d/.test(text) ? Date.parse(text) : Number.NaN
-  if (timeMs >= 0) return timeMs
-  throw new InvalidArgumentError(`It must be ${times}.`)
+  return text === 'oldest' ? 0 : startTimeMs(text)
 }
 
 function startOf(text: string): Start {
@@ -111,7 +105,7 @@ function startOf(text: string): Start {
 }
 
 function typesOf(text: string): string[] {
-  const patterns = text.split(',')
+  const patterns = wordList(text)
   if (patterns.every(pattern => eventTypes.some(type => matchesType(pattern, type))))
     return patterns
   throw new InvalidArgumentError(`Valid types are ${eventTypes.join(', ')}.`)

@@ -3,12 +3,12 @@ import { mustConfirm, withYes } from '@ringset/operations/cli/confirm.ts'
 import {
   type ClusterOptions,
   durationMs,
-  isoTimeMs,
   wholeNumber,
   withCluster
 } from '@ringset/operations/cli/options.ts'
 import { withControl } from '@ringset/operations/cli/target.ts'
 import { note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
+import { startTimeMs, wordList } from '@ringset/operations/cli/typed-values.ts'
 import { type KeyChange, KeyOperator } from '@ringset/operations/operators/key-operator.ts'
 import { keyIdOf } from '@ringset/routing-table/access/leaked-keys.ts'
 import {
@@ -35,7 +35,7 @@ export function configureKey(command: Command): void {
     .description('create a key, and print it once')
     .requiredOption('--scope <scopes>', 'what it may do, separated by commas, or `all`', scopes)
     .option('--tenant <id>', 'restrict it to the users, groups and rooms of a tenant')
-    .option('--expires <time>', 'lifetime, such as 90d or 12h (default: unlimited)', durationMs)
+    .option('--expires <duration>', 'lifetime, such as 90d or 12h (default: unlimited)', durationMs)
     .option(
       '--rate-limit <n>',
       'rate limit per second (default: api.callsPerSecond)',
@@ -59,7 +59,7 @@ export function configureKey(command: Command): void {
       '--leaked',
       'also disable the tokens, bots, webhooks, accounts and links that it created'
     )
-    .option('--since <time>', 'with --leaked: keep what it created before this time', isoTimeMs)
+    .option('--since <time>', 'with --leaked: keep what it created before this time', startTimeMs)
     .option('--dry-run', 'with --leaked: list what it created, and change nothing')
   withCluster(
     withYes(revoking),
@@ -70,7 +70,7 @@ export function configureKey(command: Command): void {
 
 function scopes(text: string, before: readonly string[] = []): string[] {
   const known = Object.keys(apiScopes)
-  const given = text.split(',').flatMap(one => (one.trim() === 'all' ? usualScopes : one.trim()))
+  const given = wordList(text).flatMap(one => (one === 'all' ? usualScopes : one))
   if (given.every(isScope)) return [...before, ...given]
   throw new InvalidArgumentError(`Valid scopes are ${known.join(', ')}, and handlers:NAME.`)
 }

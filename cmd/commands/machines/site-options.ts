@@ -4,6 +4,7 @@ import { RingsetError } from '@ringset/base/errors.ts'
 import { dataFolder } from '@ringset/control/config/data-folder.ts'
 import { type JsonOptions, seconds, withJson } from '@ringset/operations/cli/options.ts'
 import { clean, note, noteJson, paint } from '@ringset/operations/cli/terminal.ts'
+import { wordList } from '@ringset/operations/cli/typed-values.ts'
 import { readDeployment } from '@ringset/operations/deploy/deploy.ts'
 import { isHost, pathsOf } from '@ringset/operations/deploy/deploy-folder.ts'
 import type { StoreChoice } from '@ringset/operations/deploy/store-choice.ts'
@@ -34,7 +35,7 @@ const hostsMax = 100
 const waitNoteMs = 5_000
 
 export function hostList(text: string): string[] {
-  const all = text.split(',').map(item => item.trim().toLowerCase())
+  const all = wordList(text.toLowerCase())
   const wrong = all.find(host => !isHost(host))
   if (wrong !== undefined)
     throw new InvalidArgumentError(`"${wrong}" is not a hostname or an address.`)

@@ -6,8 +6,9 @@ import {
   messageLine,
   staleNote
 } from '@ringset/operations/cli/message-text.ts'
-import { dayStartMs, wholeNumber, withCluster } from '@ringset/operations/cli/options.ts'
+import { wholeNumber, withCluster } from '@ringset/operations/cli/options.ts'
 import { note, print, printJson } from '@ringset/operations/cli/terminal.ts'
+import { startTimeMs } from '@ringset/operations/cli/typed-values.ts'
 import {
   type ConversationOptions,
   sessionOf,
@@ -30,8 +31,8 @@ export function configureHistory(command: Command): void {
       wholeNumber(1, Number.MAX_SAFE_INTEGER)
     )
     .addOption(
-      new Option('--since <date>', 'begin with this day, as YYYY-MM-DD')
-        .argParser(dayStartMs)
+      new Option('--since <time>', 'begin at this time, such as 2026-03-01 (UTC) or 2h')
+        .argParser(startTimeMs)
         .conflicts('from')
     )
     .option('--limit <n>', 'maximum number of messages', wholeNumber(1, 1000), 50)

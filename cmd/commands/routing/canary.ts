@@ -8,6 +8,7 @@ import type {
 import { type ClusterOptions, withCluster, withExample } from '@ringset/operations/cli/options.ts'
 import { withControl } from '@ringset/operations/cli/target.ts'
 import { clean, note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
+import { uidList, wordList } from '@ringset/operations/cli/typed-values.ts'
 import {
   type CanaryLogic,
   CanaryOperator,
@@ -39,9 +40,9 @@ export function configureCanary(command: Command): void {
     .argument('<version>', 'version of handlers or of logic services, exactly as they announce it')
     .description('route only the selected users to the handlers and logic services of this version')
     .option('--percent <share>', 'percentage of all users, 0 to 100, in steps of 0.01', share)
-    .option('--uids <uids>', 'uids, separated by commas', names)
-    .option('--prefix <prefixes>', 'uid prefixes, separated by commas', names)
-    .option('--tenant <tenants>', 'tenants, separated by commas; their prefixes are used', names)
+    .option('--uids <uids>', 'uids, separated by commas', uidList)
+    .option('--prefix <prefixes>', 'uid prefixes, separated by commas', wordList)
+    .option('--tenant <tenants>', 'tenants, separated by commas; their prefixes are used', wordList)
   withCluster(
     set,
     'ringset app canary set 1.2.0 --percent 5',
@@ -338,10 +339,4 @@ function share(text: string): number {
   const value = /^\d{1,3}(\.\d{1,2})?$/.test(text) ? Number(text) : Number.NaN
   if (value <= 100) return value
   throw new InvalidArgumentError('It must be a number from 0 to 100 with at most two decimals.')
-}
-
-function names(text: string): string[] {
-  const list = text.split(',')
-  if (list.every(name => name !== '')) return list
-  throw new InvalidArgumentError('It must be a comma-separated list with no empty names.')
 }

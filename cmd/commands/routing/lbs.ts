@@ -3,6 +3,7 @@ import type { ChosenGateway, ResponseOf } from '@ringset/control/interface/contr
 import { type ClusterOptions, matching, withCluster } from '@ringset/operations/cli/options.ts'
 import { withControl } from '@ringset/operations/cli/target.ts'
 import { paint, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
+import { wordList } from '@ringset/operations/cli/typed-values.ts'
 import { type Command, InvalidArgumentError } from 'commander'
 
 interface ExplainOptions extends ClusterOptions {
@@ -10,7 +11,7 @@ interface ExplainOptions extends ClusterOptions {
   readonly ip: string
   readonly sdk: string
   readonly environment: string
-  readonly schemes: string
+  readonly schemes: string[]
 }
 
 function ipAddress(text: string): string {
@@ -27,14 +28,13 @@ export function configureLbs(command: Command): void {
     .option('--ip <address>', 'IP address of the client', ipAddress, '')
     .option('--sdk <version>', 'version of its SDK (default: older than any other)', sdkVersion, '')
     .option('--environment <label>', 'its environment label', '')
-    .option('--schemes <list>', 'schemes of the addresses that it can use', 'ws,wss')
+    .option('--schemes <list>', 'schemes of the addresses that it can use', wordList, ['ws', 'wss'])
   withCluster(explain, 'ringset route gateways --uid ann --ip 10.1.2.3')
   explain.action((options: ExplainOptions) => run(options))
 }
 
 async function run(options: ExplainOptions): Promise<void> {
-  const { uid, ip: address, sdk, environment } = options
-  const schemes = options.schemes.split(',')
+  const { uid, ip: address, sdk, environment, schemes } = options
   const question = { uid, address, sdkVersion: sdk, environment, schemes }
   const answer = await withControl(options, control =>
     control.any(({ calls }) => calls.explainGateways(question))

@@ -9,6 +9,7 @@ import {
 import { withProgress } from '@ringset/operations/cli/progress-line.ts'
 import { withControl } from '@ringset/operations/cli/target.ts'
 import { note, print, printJson } from '@ringset/operations/cli/terminal.ts'
+import { parsed } from '@ringset/operations/cli/typed-values.ts'
 import type { PlannedMove } from '@ringset/operations/operators/move-sizes.ts'
 import { readSlots, slotsText } from '@ringset/operations/operators/slot-list.ts'
 import {
@@ -19,7 +20,7 @@ import {
   type MoveReport,
   SlotOperator
 } from '@ringset/operations/operators/slot-operator.ts'
-import { type Command, InvalidArgumentError } from 'commander'
+import type { Command } from 'commander'
 import { nothingToMove, pauseText, planLines, progressText } from '../../output/plan-lines.ts'
 
 interface MoveOptions extends ClusterOptions, MovePace {
@@ -74,11 +75,7 @@ export function configureSlot(command: Command): void {
 }
 
 function parseSlots(text: string): number[] {
-  try {
-    return readSlots(text)
-  } catch (error) {
-    throw new InvalidArgumentError((error as Error).message)
-  }
+  return parsed(() => readSlots(text))
 }
 
 async function carry(

@@ -11,6 +11,7 @@ import {
 import { withProgress } from '@ringset/operations/cli/progress-line.ts'
 import { withControl } from '@ringset/operations/cli/target.ts'
 import { clean, note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
+import { wordList } from '@ringset/operations/cli/typed-values.ts'
 import { slotsText } from '@ringset/operations/operators/slot-list.ts'
 import { type MovePace, SlotOperator } from '@ringset/operations/operators/slot-operator.ts'
 import {
@@ -87,7 +88,7 @@ export function configureTenant(command: Command): void {
 
 function withPlace(command: Command): Command {
   return command
-    .option('--set <sets>', 'its sets, separated by commas', text => text.split(','))
+    .option('--set <sets>', 'its sets, separated by commas', wordList)
     .option('--site <site>', 'the sets that have their home in this site or zone')
     .option('--own', 'move all other users out of these sets, and keep them out')
 }

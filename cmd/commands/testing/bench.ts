@@ -16,6 +16,7 @@ import {
   printJson,
   tableLines
 } from '@ringset/operations/cli/terminal.ts'
+import { wordList } from '@ringset/operations/cli/typed-values.ts'
 import { processLayouts, setsMax } from '@ringset/operations/deploy/processes.ts'
 import type { BenchOptions, BenchReport, BenchRun } from '@ringset/verify/bench/bench.ts'
 import { closeBenchClusters } from '@ringset/verify/bench/bench-cluster.ts'
@@ -155,11 +156,11 @@ export function transportOption(): Option {
 }
 
 export function numberList(text: string): number[] {
-  return text.split(',').map(wholeNumber(1, 100_000))
+  return wordList(text).map(wholeNumber(1, 100_000))
 }
 
 function phaseList(text: string): Phase[] {
-  return text.split(',').map(item => {
+  return wordList(text).map(item => {
     const [given, duration] = item.split(':')
     const name = phaseNames.find(name => name === given)
     if (name === undefined)

@@ -26,6 +26,7 @@ import {
   printText,
   tableLines
 } from '@ringset/operations/cli/terminal.ts'
+import { wordList } from '@ringset/operations/cli/typed-values.ts'
 import { changesText } from '@ringset/operations/launch/open-changes.ts'
 import { restartTimeoutMs } from '@ringset/operations/roll/restarts.ts'
 import { Roll } from '@ringset/operations/roll/roll.ts'
@@ -298,9 +299,7 @@ function faultKinds(text: string): ProgramFault[] {
 }
 
 function names(text: string): string[] {
-  const found = text.split(',').map(name => name.trim())
-  if (found.every(name => name !== '')) return [...new Set(found)]
-  throw new InvalidArgumentError('It must be a list of names separated by commas.')
+  return [...new Set(wordList(text))]
 }
 
 function listScenarios(json: boolean): void {

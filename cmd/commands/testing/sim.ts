@@ -13,6 +13,7 @@ import {
   withJson
 } from '@ringset/operations/cli/options.ts'
 import { print, printJson } from '@ringset/operations/cli/terminal.ts'
+import { wordList } from '@ringset/operations/cli/typed-values.ts'
 import type { HistoryLine } from '@ringset/verify/check/history.ts'
 import { Coverage } from '@ringset/verify/sim/coverage-points.ts'
 import { traceHeader } from '@ringset/verify/sim/explain.ts'
@@ -252,7 +253,7 @@ function range(text: string): readonly [number, number] {
 
 function faultNumbers(text: string): readonly number[] {
   if (text === 'none') return []
-  const numbers = text.split(',').map(Number)
+  const numbers = wordList(text).map(Number)
   if (numbers.every(number => Number.isInteger(number) && number > 0)) return numbers
   throw new InvalidArgumentError('It must be a list of numbers such as 3,17, or none.')
 }

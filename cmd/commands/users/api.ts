@@ -1,10 +1,10 @@
-import { readFileSync } from 'node:fs'
 import { type DescField, type DescMessage, type DescMethod, ScalarType } from '@bufbuild/protobuf'
 import { RingsetError } from '@ringset/base/errors.ts'
 import type { MethodName } from '@ringset/net/rpc/api-calls.ts'
 import { ServerApi } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import { isStruct } from '@ringset/net/rpc/plain.ts'
 import { mustConfirm, withYes } from '@ringset/operations/cli/confirm.ts'
+import { inputText } from '@ringset/operations/cli/decoded-input.ts'
 import { type ClusterOptions, withCluster } from '@ringset/operations/cli/options.ts'
 import { withApi } from '@ringset/operations/cli/target.ts'
 import { print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
@@ -65,10 +65,7 @@ async function call(name: string | undefined, pairs: string[], options: ApiOptio
   if (input !== undefined && pairs.length > 0) {
     throw new RingsetError('USAGE', 'specify either fields or --input')
   }
-  const json =
-    input === undefined
-      ? JSON.stringify(bodyOf(method.input, pairs))
-      : readFileSync(input === '-' ? 0 : input, 'utf8')
+  const json = input === undefined ? JSON.stringify(bodyOf(method.input, pairs)) : inputText(input)
   const request = requestOfJson(method.input, json)
   if (destructiveMethods.includes(method.localName)) {
     await mustConfirm(options, `This calls ${name} with ${json}, which cannot be undone.`)

@@ -1,4 +1,6 @@
 import { counted } from '@ringset/base/counted.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { unquoted } from '@ringset/base/input/unreadable.ts'
 import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
 import { destructive } from '@ringset/operations/cli/confirm.ts'
 import { withEntry } from '@ringset/operations/cli/im-session.ts'
@@ -13,10 +15,10 @@ import {
 } from '@ringset/operations/cli/options.ts'
 import { withApi } from '@ringset/operations/cli/target.ts'
 import { clean, note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
+import { uidList } from '@ringset/operations/cli/typed-values.ts'
 import {
   msgidArgument,
   type UserOptions,
-  uidList,
   withClient,
   withUser
 } from '@ringset/operations/cli/user-options.ts'
@@ -141,9 +143,13 @@ async function find(text: string | undefined, options: UserOptions): Promise<voi
 
 function configureMembers(command: Command): void {
   for (const [verb, about] of Object.entries(userChanges)) {
-    onChange(subcommand(command, `${verb} <name> <uid...>`, about, 'team dora'), (group, uids) =>
-      group[verb as keyof typeof userChanges](uids)
-    )
+    const changing = subcommand(command, `${verb} <name> <uid...>`, about, 'team dora')
+    onChange(changing, async (group, uids) => {
+      const isExact = (uid: string): boolean => changing.args.some(word => unquoted(word) === uid)
+      const doubtful = uids.filter(uid => !isExact(uid))
+      if (verb !== 'add') await refuseLookAlikes(group, doubtful, verb === 'decline')
+      return await group[verb as keyof typeof userChanges](uids)
+    })
   }
   const muting = subcommand(
     command,
@@ -163,6 +169,29 @@ function configureMembers(command: Command): void {
     'team bob'
   ).alias('transfer')
   onChange(owner, (group, [uid]) => group.setOwner(uid!))
+}
+
+/**
+ * Removing a user who is not there succeeds, so that a command can be retried. This refuses a uid
+ * that differs only in case from one that is there, and warns about the others.
+ * @param isRequest whether the users are those who asked to join, instead of members.
+ */
+async function refuseLookAlikes(group: Target, uids: string[], isRequest: boolean): Promise<void> {
+  const folded = (uid: string): string => uid.normalize('NFKC').toLowerCase()
+  const requests = isRequest ? (await group.info()).requests : undefined
+  const among = async (query: MemberQuery): Promise<readonly string[]> =>
+    requests ?? (await group.members(query)).map(({ uid }) => uid)
+  for (let at = 0; at < uids.length; at += groupLimits.changeUsers) {
+    const some = uids.slice(at, at + groupLimits.changeUsers)
+    const present = await among({ uids: some })
+    for (const uid of some.filter(one => !present.includes(one))) {
+      const found = await Promise.all([among({ uids: [folded(uid)] }), among({ prefix: uid })])
+      const meant = found.flat().find(other => folded(other) === folded(uid))
+      const text = `${uid} ${isRequest ? 'has not asked to join' : 'is not a member of'} ${group.name}`
+      if (meant !== undefined) throw new RingsetError('USAGE', `${text}; did you mean ${meant}?`)
+      note(`warning: ${clean(text)}`)
+    }
+  }
 }
 
 function configureJoining(command: Command): void {

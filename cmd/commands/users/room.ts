@@ -12,6 +12,7 @@ import {
 import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
 import { withApi, withControl } from '@ringset/operations/cli/target.ts'
 import { clean, note, print, printJson, printJsonLine } from '@ringset/operations/cli/terminal.ts'
+import { uidList } from '@ringset/operations/cli/typed-values.ts'
 import { roomLimits } from '@ringset/protocol/packets/room-kinds.ts'
 import { checkRoom } from '@ringset/protocol/room.ts'
 import { compileTable } from '@ringset/routing-table/compile-table.ts'
@@ -59,7 +60,6 @@ export function configureRoom(command: Command): void {
     .command('show <name>')
     .description('show the listeners and the settings of a room')
   withCluster(show, 'ringset group room show lobby').action(showRoom)
-  const uids = (text: string): string[] => text.split(',')
   const set = command
     .command('set <name>')
     .description('change the settings of a room')
@@ -69,8 +69,8 @@ export function configureRoom(command: Command): void {
       wholeNumber(0, roomLimits.keptMessages)
     )
     .addOption(new Option('--senders <who>', 'who may send').choices(['everyone', 'backends']))
-    .option('--ban <uids>', 'users who may neither listen nor send, separated by commas', uids)
-    .option('--unban <uids>', 'users to unban', uids)
+    .option('--ban <uids>', 'users who may neither listen nor send, separated by commas', uidList)
+    .option('--unban <uids>', 'users to unban', uidList)
     .option('--exact', 'ban a uid even if it looks like a mistake for another user')
   withCluster(set, 'ringset group room set lobby --backlog 50 --ban eve').action(setRoom)
 }

@@ -1,9 +1,10 @@
 import { counted } from '@ringset/base/counted.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { bodyText, messageJson } from '@ringset/operations/cli/message-text.ts'
-import { dayStartMs, wholeNumber, withCluster } from '@ringset/operations/cli/options.ts'
+import { wholeNumber, withCluster } from '@ringset/operations/cli/options.ts'
 import { type ProgressLine, withProgress } from '@ringset/operations/cli/progress-line.ts'
 import { clean, note, paint, print, printJson } from '@ringset/operations/cli/terminal.ts'
+import { startTimeMs } from '@ringset/operations/cli/typed-values.ts'
 import {
   type ConversationOptions,
   sessionOf,
@@ -33,8 +34,8 @@ export function configureSearch(command: Command): void {
     .option('--open-groups', 'also the open groups that the user has not joined')
     .option('--sender <uid>', 'only the messages of a user')
     .option('--files', 'only messages with files')
-    .option('--since <date>', 'only from this day on, as YYYY-MM-DD', dayStartMs)
-    .option('--before <date>', 'only before this day', dayStartMs)
+    .option('--since <time>', 'only from this time on, such as 2026-03-01 (UTC) or 2h', startTimeMs)
+    .option('--before <time>', 'only before this time', startTimeMs)
     .option('--limit <n>', 'maximum number of messages', wholeNumber(1, 10_000), 20)
   withCluster(
     command,

@@ -3,7 +3,8 @@ import { listPages } from '@ringset/operations/cli/list-pages.ts'
 import { type ClusterOptions, withCluster } from '@ringset/operations/cli/options.ts'
 import { withApi } from '@ringset/operations/cli/target.ts'
 import { clean, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
-import { type Command, InvalidArgumentError, Option } from 'commander'
+import { expiryMs } from '@ringset/operations/cli/typed-values.ts'
+import { type Command, Option } from 'commander'
 
 interface GuestOptions extends ClusterOptions {
   readonly until?: number
@@ -12,27 +13,10 @@ interface GuestOptions extends ClusterOptions {
   readonly demote?: true
 }
 
-const dayMs = 86_400_000
-
-/**
- * Parses the end of a guest's access into ms since 1970. A date without a time means the end of
- * that day in UTC.
- */
-function expiryMs(text: string): number {
-  if (text === 'never') return 0
-  const date = /^\d{4}-\d\d-\d\d/.exec(text)?.[0]
-  const atMs = Date.parse(text)
-  // Round-trip the date, because `Date.parse` accepts the 30th of February.
-  if (date && atMs > 0 && new Date(date).toJSON().startsWith(date)) {
-    return date === text ? atMs + dayMs : atMs
-  }
-  throw new InvalidArgumentError(
-    'It must be a date such as 2027-03-31, a time such as 2027-03-31T12:00Z, or never.'
-  )
-}
-
 export const untilOption = (): Option =>
-  new Option('--until <date>', 'last day of access in UTC, a time, or never').argParser(expiryMs)
+  new Option('--until <time>', 'last day or time of access (UTC), a duration, or never').argParser(
+    expiryMs
+  )
 
 /**
  * Adds the `ringset user` subcommands for guests, who are created by `ringset user invite --guest`.

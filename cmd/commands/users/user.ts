@@ -4,7 +4,7 @@ import type { ResponseOf } from '@ringset/control/interface/control-source.ts'
 import { mustConfirm, withYes } from '@ringset/operations/cli/confirm.ts'
 import { type ClusterOptions, withCluster, withExample } from '@ringset/operations/cli/options.ts'
 import { lookUpUser, withApi, withControl } from '@ringset/operations/cli/target.ts'
-import { clean, note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
+import { note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
 import type { UserChange } from '@ringset/protocol/packets/layouts.ts'
 import { isBotUid } from '@ringset/protocol/session.ts'
 import type { Command } from 'commander'
@@ -57,22 +57,7 @@ export function configureUser(command: Command): void {
   for (const sub of command.commands) {
     if (sub.registeredArguments[0]?.name() !== 'uid') continue
     sub.option('--exact', 'use the uid even if it looks like a mistake for another user')
-    sub.hook('preAction', () => checkUser(sub.processedArgs[0], sub.opts()))
   }
-}
-
-/**
- * The cluster already refuses changes for a mistyped uid. This extends the check to read-only
- * commands, and warns about unknown uids. Rejects with USER_UNKNOWN.
- */
-async function checkUser(uid: string | undefined, options: UidOptions) {
-  if (options.exact || uid === undefined) return
-  const found = await withApi(options, api => api.checkUser({ uid })).catch(() => undefined)
-  if (!found?.unknown) return
-  const text = `${clean(uid)} has no account and no profile`
-  if (found.similarUid === undefined) return note(`warning: ${text}; see \`ringset user list\``)
-  const advice = `did you mean ${clean(found.similarUid)}? If not, add --exact`
-  throw new RingsetError('USER_UNKNOWN', `${text}; ${advice}`)
 }
 
 async function signOutUsers(

@@ -1,9 +1,10 @@
 import { counted } from '@ringset/base/counted.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
+import { fileText } from '@ringset/base/input/file-text.ts'
 import { isNode, LineCounter, parseDocument } from 'yaml'
 import type { z } from 'zod'
 import { nearest } from './nearest.ts'
-import { textUpTo } from './text-of.ts'
+import { bytesUpTo } from './text-of.ts'
 
 export type FieldPath = readonly (string | number)[]
 
@@ -54,18 +55,18 @@ type Issue = z.core.$ZodIssue
 
 const maxFileBytes = 4 * 1024 * 1024
 
-/** A file's text. Throws CONFIG_INVALID when it cannot be read or is too large. */
+/** A file's text. Throws CONFIG_INVALID when it is unreadable, too large or not UTF-8. */
 export function readYaml(path: string): string {
   const fail = (why: string, cause?: unknown): never => {
     throw new RingsetError('CONFIG_INVALID', `${path}: ${why}`, { file: path }, cause)
   }
+  let bytes: Buffer | undefined
   try {
-    const text = textUpTo(path, maxFileBytes)
-    if (text !== undefined) return text
+    bytes = bytesUpTo(path, maxFileBytes)
   } catch (error) {
     return fail(`cannot be read (${(error as NodeJS.ErrnoException).code ?? String(error)})`, error)
   }
-  return fail(`exceeds ${maxFileBytes} bytes`)
+  return bytes ? fileText(bytes, path) : fail(`exceeds ${maxFileBytes} bytes`)
 }
 
 /** The content of a file as it is written, without defaults. The file must be valid YAML. */

@@ -1,8 +1,9 @@
 import { createHmac } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { RingsetError } from '@ringset/base/errors.ts'
+import { fileText } from '@ringset/base/input/file-text.ts'
 import { dataFolder } from './data-folder.ts'
-import { textUpTo } from './text-of.ts'
+import { bytesUpTo } from './text-of.ts'
 
 /** The secrets that operator tools need. */
 export interface Secrets {
@@ -42,14 +43,14 @@ export function readSecrets(directory: string): Secrets {
 
 /** The text of a file with a credential or a key. Throws SECRET_MISSING and CONFIG_INVALID. */
 export function readCredential(path: string): string {
-  let text: string | undefined
+  let bytes: Buffer | undefined
   try {
-    text = textUpTo(path, fileBytesMax)
+    bytes = bytesUpTo(path, fileBytesMax)
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException
     throw new RingsetError('SECRET_MISSING', `${path} cannot be read (${code})`, { path }, error)
   }
-  if (text !== undefined) return text
+  if (bytes !== undefined) return fileText(bytes, path)
   throw new RingsetError('CONFIG_INVALID', `${path} exceeds ${fileBytesMax} bytes`, { path })
 }
 
@@ -90,11 +91,13 @@ export function secretText({ current, next, previous, switchedAtMs }: ClusterSec
 
 /** Reads a file and trims surrounding whitespace. Throws CONFIG_INVALID. */
 export function readKeyFile(path: string): string {
+  let bytes: Buffer
   try {
-    return readFileSync(path, 'utf8').trim()
+    bytes = readFileSync(path)
   } catch (error) {
     throw new RingsetError('CONFIG_INVALID', `${path} cannot be read`, { file: path }, error)
   }
+  return fileText(bytes, path).trim()
 }
 
 /**

@@ -1,6 +1,7 @@
 import { closeSync, openSync, readFileSync, readSync } from 'node:fs'
+import { fileText } from '@ringset/base/input/file-text.ts'
 
-/** A file's content; undefined if it cannot be read. */
+/** The content of a file that a program has written; undefined if it cannot be read. */
 export function textOf(path: string): string | undefined {
   try {
     return readFileSync(path, 'utf8')
@@ -9,20 +10,34 @@ export function textOf(path: string): string | undefined {
   }
 }
 
+/**
+ * The text of a file that people edit; undefined if it cannot be read. Throws CONFIG_INVALID unless
+ * it is UTF-8.
+ */
+export function editedTextOf(path: string): string | undefined {
+  let bytes: Buffer
+  try {
+    bytes = readFileSync(path)
+  } catch {
+    return undefined
+  }
+  return fileText(bytes, path)
+}
+
 const chunkBytes = 64 * 1024
 
 /**
- * A file's text; undefined if it has more than `maxBytes`. The limit also applies to pipes and
+ * A file's bytes; undefined if it has more than `maxBytes`. The limit also applies to pipes and
  * devices, which have no size. Throws file system errors.
  */
-export function textUpTo(path: string, maxBytes: number): string | undefined {
+export function bytesUpTo(path: string, maxBytes: number): Buffer | undefined {
   const descriptor = openSync(path, 'r')
   try {
     const buffer = Buffer.allocUnsafe(chunkBytes)
     const chunks: Buffer[] = []
     for (let sizeBytes = 0; sizeBytes <= maxBytes; ) {
       const readBytes = readSync(descriptor, buffer)
-      if (readBytes === 0) return Buffer.concat(chunks).toString()
+      if (readBytes === 0) return Buffer.concat(chunks)
       chunks.push(Buffer.from(buffer.subarray(0, readBytes)))
       sizeBytes += readBytes
     }

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { constants, createGunzip, createGzip } from 'node:zlib'
 import { RingsetError } from '@ringset/base/errors.ts'
-import { textUpTo } from '@ringset/control/config/text-of.ts'
+import { bytesUpTo } from '@ringset/control/config/text-of.ts'
 import { replaceFile } from '@ringset/control/config/whole-file.ts'
 import { readChunk } from '@ringset/raft/storage'
 import { z } from 'zod'
@@ -223,7 +223,7 @@ export class BackupReader {
   }
 
   #text(name: string): string {
-    const text = textUpTo(this.#existing(name), textMaxBytes)
+    const text = bytesUpTo(this.#existing(name), textMaxBytes)?.toString()
     if (text === undefined) throw this.damaged(name, 'is too large')
     return text
   }

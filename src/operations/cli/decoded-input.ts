@@ -1,8 +1,16 @@
+import { readFileSync } from 'node:fs'
 import { RingsetError } from '@ringset/base/errors.ts'
+import { fileText } from '@ringset/base/input/file-text.ts'
+
+/** The text of a file, or of standard input for `-`. Throws USAGE unless it is UTF-8. */
+export const inputText = (file: string): string =>
+  file === '-'
+    ? fileText(readFileSync(0), 'standard input', 'USAGE')
+    : fileText(readFileSync(file), file, 'USAGE')
 
 /**
- * Throws USAGE if the text contains U+FFFD, unless the user has allowed it. Node substitutes that
- * character for invalid UTF-8 in arguments and input.
+ * Throws USAGE if the text contains U+FFFD, unless the user has allowed it. This is for arguments
+ * and typed lines, whose bytes Node does not provide: it substitutes that character for invalid ones.
  */
 export function requireDecoded(text: string): void {
   if (!text.includes('\ufffd') || process.env.RINGSET_ALLOW_FFFD === '1') return

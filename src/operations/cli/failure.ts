@@ -1,11 +1,13 @@
 import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
 import { lacksDescriptors, RingsetError } from '@ringset/base/errors.ts'
+import { Unreadable } from '@ringset/base/input/unreadable.ts'
 import {
   diskFaultAt,
   diskFaultText,
   diskRemedy
 } from '@ringset/control/config/guarantees/disk-faults.ts'
 import { CommanderError } from 'commander'
+import { withoutSecrets } from './secrets-in-text.ts'
 import { clean, coloured, note, noteJson, paint } from './terminal.ts'
 
 /** Exit codes of every command. */
@@ -48,7 +50,9 @@ export function exitCodeOf(code: ErrorCode): number {
 export function reportFailure(error: unknown, json: boolean): number {
   if (error instanceof CommanderError && error.exitCode === 0) return exitCodes.done
   const failure = toRingsetError(error)
-  const { code, message, outcome, facts } = failure
+  const { code, outcome } = failure
+  const message = withoutSecrets(failure.message)
+  const facts = JSON.parse(JSON.stringify(failure.facts, withoutSecretValues))
   // The code that threw may supply a more specific remedy than the error code's default.
   const remedy = typeof facts.remedy === 'string' ? clean(facts.remedy) : failure.remedy
   if (json) noteJson({ error: { code, text: message, remedy, outcome, facts } })
@@ -64,8 +68,12 @@ export function reportFailure(error: unknown, json: boolean): number {
   return exitCodeOf(code)
 }
 
+const withoutSecretValues = (_key: string, value: unknown): unknown =>
+  typeof value === 'string' ? withoutSecrets(value) : value
+
 function toRingsetError(error: unknown): RingsetError {
   if (error instanceof RingsetError) return error
+  if (error instanceof Unreadable) return new RingsetError('USAGE', error.message)
   if (error instanceof CommanderError) {
     if (error.code === 'commander.help') return new RingsetError('USAGE', 'a command is missing')
     const text = error.message.replace(/^error: /, '').replaceAll('\n', ' ')

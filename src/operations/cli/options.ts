@@ -14,6 +14,7 @@ import { batchesAtOnce, slotsAtOnce } from '#operators/slot-operator.ts'
 import { withProgram } from './invocation.ts'
 import { onlyReads } from './reading-commands.ts'
 import { note, noteJson } from './terminal.ts'
+import { wordList } from './typed-values.ts'
 import { columnsOf } from './wrap.ts'
 
 export interface DataOptions {
@@ -264,7 +265,7 @@ export function minutes(text: string): number {
 
 /** Parses a comma-separated list. The option may also be repeated. */
 function addresses(text: string, before: string | undefined): string {
-  const all = text.split(',').map(one => one.trim())
+  const all = wordList(text)
   const ports = all.map(one => Number(/^[^\s/]+:(\d{1,5})$/.exec(one)?.[1]))
   if (ports.every(port => port >= 1 && port <= 65_535)) {
     return [...(before === undefined ? [] : [before]), ...all].join(',')
@@ -293,18 +294,4 @@ export function withPace(
   command.option('--at-once <n>', about, wholeNumber(1, slotsAtOnce))
   const rate = 'maximum moves started per second, such as 3 or 0.5, for a busy cluster'
   command.option('--per-second <n>', rate, perSecond)
-}
-
-/** Parses a date, and returns the start of that day in the local time zone. */
-export function dayStartMs(text: string): number {
-  const day = new Date(`${text}T00:00`)
-  if (day.toLocaleDateString('sv-SE') === text) return Math.max(day.getTime(), 0)
-  throw new InvalidArgumentError('expected a date such as 2026-03-01')
-}
-
-/** Parses an ISO 8601 time with a time zone, and returns milliseconds since 1970. */
-export function isoTimeMs(text: string): number {
-  const atMs = /^\d{4}-\d\d-\d\dT.+(Z|[+-]\d\d:\d\d)$/.test(text) ? Date.parse(text) : Number.NaN
-  if (atMs >= 0) return atMs
-  throw new InvalidArgumentError('It must be a time with a time zone, such as 2027-01-31T14:00Z.')
 }

@@ -52,11 +52,15 @@ export function noteText(text: string): void {
 
 /** Prints an object to stderr as one line of JSON. */
 export function noteJson(value: unknown): void {
-  write(process.stderr, withProgram(JSON.stringify(value)), false)
+  write(process.stderr, withProgram(visibleJson(value)), false)
 }
 
+/** Control characters other than newlines, tabs and the start of a colour code. */
+// biome-ignore lint/suspicious/noControlCharactersInRegex: removes these characters.
+const strayControls = /(?![\n\t]|\u001b\[[\d;]*m)\p{Cc}/gu
+
 function write(stream: NodeJS.WriteStream, text: string, isWrapped = stream.isTTY): void {
-  const shown = text.replaceAll(hidden, ' ')
+  const shown = text.replaceAll(hidden, ' ').replaceAll(strayControls, ' ')
   stream.write(`${isWrapped ? wrapLines(shown, columnsOf(stream)).join('\n') : shown}\n`)
 }
 

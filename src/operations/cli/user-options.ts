@@ -1,9 +1,10 @@
 import { RingsetError } from '@ringset/base/errors.ts'
 import { groupSession, p2pSession } from '@ringset/protocol/session.ts'
 import type { BasicClient, Content } from '@ringset/sdk/client/api.ts'
-import { type Command, InvalidArgumentError, Option } from 'commander'
+import { type Command, Option } from 'commander'
 import { asUser } from './im-session.ts'
 import { type ClusterOptions, wholeNumber } from './options.ts'
+import { uidList } from './typed-values.ts'
 
 export interface UserOptions extends ClusterOptions {
   readonly as: string
@@ -23,14 +24,6 @@ export interface ContentOptions {
 }
 
 export const msgidArgument = wholeNumber(1, Number.MAX_SAFE_INTEGER)
-
-/** Parses a comma-separated list. The option may also be repeated. */
-export function uidList(text: string, before: readonly string[] = []): string[] {
-  const uids = text.split(',')
-  if (uids.includes(''))
-    throw new InvalidArgumentError('It must be a comma-separated list of uids.')
-  return [...before, ...uids]
-}
 
 export function withUser(command: Command): Command {
   return command.requiredOption('--as <uid>', 'uid of the acting user')

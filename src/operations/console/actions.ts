@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { counted } from '@ringset/base/counted.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
 import { checkUid } from '@ringset/protocol/session.ts'
 import { withFolderLock } from '../launch/launch-lock.ts'
 import { RunningCluster } from '../launch/running-cluster.ts'
@@ -16,7 +16,7 @@ import { KeyOperator } from '../operators/key-operator.ts'
 import type { PlannedMove } from '../operators/move-sizes.ts'
 import { ReplicaOperator } from '../operators/replica-operator.ts'
 import { type CarriedSlots, SetOperator, type SetWork } from '../operators/set-operator.ts'
-import { readSlots } from '../operators/slot-list.ts'
+import { readSlots, slotsText } from '../operators/slot-list.ts'
 import { batchesAtOnce, SlotOperator } from '../operators/slot-operator.ts'
 import { TraceOperator } from '../operators/trace-operator.ts'
 import { TransferOperator } from '../operators/transfer-operator.ts'
@@ -174,14 +174,24 @@ function removeSet({ place }: Scene, action: Of<'remove-set'>): Preparation {
   })
 }
 
+function slotsOf(text: string): number[] {
+  try {
+    return readSlots(text)
+  } catch (error) {
+    throw new RingsetError('USAGE', reasonOf(error))
+  }
+}
+
 async function moveSlots({ place }: Scene, action: Of<'move' | 'rebalance'>): Preparation {
+  const slots = action.do === 'move' ? slotsOf(action.slots) : []
   const moves = await place.withControl(control => {
     const operator = new SlotOperator(control)
     if (action.do === 'rebalance') return operator.planRebalance()
-    return operator.plan(readSlots(action.slots), action.set)
+    return operator.plan(slots, action.set)
   })
   return {
-    title: action.do === 'move' ? `Move slots ${action.slots} to ${action.set}` : 'Rebalance slots',
+    title:
+      action.do === 'move' ? `Move slots ${slotsText(slots)} to ${action.set}` : 'Rebalance slots',
     effects: moveEffects(moves),
     isLong: true,
     run: progress =>

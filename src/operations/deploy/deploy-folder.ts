@@ -3,7 +3,7 @@ import { isIP } from 'node:net'
 import { dirname, join } from 'node:path'
 import { accepted, checkYaml } from '@ringset/control/config/checked-yaml.ts'
 import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
-import { textOf } from '@ringset/control/config/text-of.ts'
+import { editedTextOf } from '@ringset/control/config/text-of.ts'
 import { replaceFile } from '@ringset/control/config/whole-file.ts'
 import { stringify } from 'yaml'
 import { z } from 'zod'
@@ -60,7 +60,7 @@ export type Setup = z.infer<typeof setupSchema>
 /** Throws CONFIG_INVALID. */
 export function readSetup(directory: string): Setup {
   const path = pathsOf(directory).setup
-  return parseSetup(textOf(path) ?? '{}', path)
+  return parseSetup(editedTextOf(path) ?? '{}', path)
 }
 
 /** Throws CONFIG_INVALID. @param path the file name to use in error messages. */

@@ -32,6 +32,7 @@ import { foreignFiles, operatorFiles } from './named-files.ts'
 import { proxyFiles } from './nginx.ts'
 import {
   certificateWarnings,
+  checkGivenCertificate,
   keepValidCertificate,
   writeTemporaryCertificate
 } from './public-certificate.ts'
@@ -101,7 +102,7 @@ async function fillFolder(options: InitOptions): Promise<Deployment> {
   const files = store && storeFields(store, publicUrl, hosts)
   const turn = options.calls ? turnFields(publicUrl) : undefined
   const text = edited(clusterFile({ ...options, hosts, publicHost, proxies }), { files, turn })
-  if (certificate !== undefined) new Certificate(certificate, silentLog).close()
+  if (certificate !== undefined) checkGivenCertificate(certificate)
 
   write(paths.config, edited(text, { recipients: [await addRecoveryKey(paths.recoveryKey)] }))
   changeSetup(directory, {

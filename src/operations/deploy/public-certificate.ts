@@ -1,9 +1,11 @@
 import { X509Certificate } from 'node:crypto'
 import { isIP } from 'node:net'
 import { RingsetError } from '@ringset/base/errors.ts'
+import { silentLog } from '@ringset/base/ports.ts'
 import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
 import { readCredential } from '@ringset/control/config/secrets.ts'
 import { textOf } from '@ringset/control/config/text-of.ts'
+import { Certificate, type CertificateFiles, chainIn } from '@ringset/net/certificate.ts'
 import { hostOfUrl, pathsOf, write } from './deploy-folder.ts'
 
 const temporaryDays = 30
@@ -30,9 +32,25 @@ export function keepValidCertificate(next: string, present: string): void {
   )
 }
 
+/**
+ * Checks the files of `--certificate` and `--key`. Throws CONFIG_INVALID. Browsers fetch a missing
+ * intermediate certificate from the address in the server's, so that mistake would show only in
+ * phones and SDKs.
+ */
+export function checkGivenCertificate(files: CertificateFiles): void {
+  new Certificate(files, silentLog).close()
+  const [own, ...issuers] = chainIn(readCredential(files.certificate))
+  if (issuers.length > 0 || !own!.infoAccess?.includes('CA Issuers')) return
+  const text = `${files.certificate} has only the server's certificate, without that of its issuer`
+  const remedy =
+    'Use the full chain, such as fullchain.pem, or append the certificate of the issuer.'
+  throw new RingsetError('CONFIG_INVALID', text, { remedy })
+}
+
 export function certificateWarnings(directory: string, { entry }: ClusterConfig): string[] {
   const paths = pathsOf(directory)
-  const certificate = new X509Certificate(readCredential(paths.certificate))
+  const pem = readCredential(paths.certificate)
+  const certificate = new X509Certificate(pem)
   const host = hostOfUrl(entry.publicUrl!)
   const warnings: string[] = []
   if (!isValidFor(certificate, host)) {
@@ -42,6 +60,9 @@ export function certificateWarnings(directory: string, { entry }: ClusterConfig)
   if (isTemporary(certificate)) {
     const replace = `replace ${paths.certificate} and ${paths.key}`
     warnings.push(`clients must trust ${paths.temporaryAuthority} until you ${replace}`)
+  } else if (chainIn(pem).length === 1 && certificate.issuer !== certificate.subject) {
+    const issuer = certificate.issuer.replaceAll('\n', ', ')
+    warnings.push(`${paths.certificate} has no chain, so clients must trust ${issuer} directly`)
   }
   return warnings
 }

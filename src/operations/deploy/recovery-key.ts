@@ -12,7 +12,7 @@ import { join } from 'node:path'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { parseJson } from '@ringset/base/parse-json.ts'
 import { dataFolder } from '@ringset/control/config/data-folder.ts'
-import { textOf } from '@ringset/control/config/text-of.ts'
+import { editedTextOf } from '@ringset/control/config/text-of.ts'
 import type { Decrypter } from 'age-encryption'
 import { z } from 'zod'
 import { write } from './deploy-folder.ts'
@@ -45,7 +45,7 @@ export async function addRecoveryKey(file: string): Promise<string> {
   const { generateIdentity, identityToRecipient } = await import('age-encryption')
   const identity = await generateIdentity()
   const recipient = await identityToRecipient(identity)
-  write(file, `${textOf(file) ?? ''}\n# public key: ${recipient}\n${identity}\n`.trimStart())
+  write(file, `${editedTextOf(file) ?? ''}\n# public key: ${recipient}\n${identity}\n`.trimStart())
   return recipient
 }
 

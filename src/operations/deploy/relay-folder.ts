@@ -11,7 +11,7 @@ import { replaceFile } from '@ringset/control/config/whole-file.ts'
 import { Pki } from '@ringset/control/pki/pki.ts'
 import { Certificate, type CertificateFiles } from '@ringset/net/certificate.ts'
 import { hostOfUrl } from './deploy-folder.ts'
-import { isValidFor, keepValidCertificate } from './public-certificate.ts'
+import { checkGivenCertificate, isValidFor, keepValidCertificate } from './public-certificate.ts'
 import { render } from './templates.ts'
 
 export interface RelayFolderOptions {
@@ -82,7 +82,8 @@ function publicCertificate({ certificate: given, folder, id }: RelayFolderOption
     throw new RingsetError('USAGE', text)
   }
   const paths = given ?? kept
-  new Certificate(paths, silentLog).close()
+  if (given) checkGivenCertificate(given)
+  else new Certificate(paths, silentLog).close()
   keepValidCertificate(paths.certificate, kept.certificate)
   return { certificate: readCredential(paths.certificate), key: readCredential(paths.key) }
 }

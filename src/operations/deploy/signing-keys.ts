@@ -10,7 +10,7 @@ import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { dataFolder } from '@ringset/control/config/data-folder.ts'
-import { textOf } from '@ringset/control/config/text-of.ts'
+import { editedTextOf, textOf } from '@ringset/control/config/text-of.ts'
 import { pathsOf, write } from './deploy-folder.ts'
 
 export interface SigningKey {
@@ -28,8 +28,14 @@ export const signingKeysName = 'backup-signing.key'
 export const signingKeysFile = (directory: string): string =>
   join(dataFolder(directory).pkiFolder, signingKeysName)
 
-/** The private keys in a recovery key file. */
-export const identitiesIn = (text: string): string[] => text.match(/^AGE-SECRET-KEY-\S+/gm) ?? []
+/**
+ * The private keys in a recovery key file, except those that are commented out. Password managers
+ * and mail programs join, wrap, indent and quote lines, so a key is found by its form.
+ */
+export const identitiesIn = (text: string): string[] =>
+  (text.match(/(?<!#[ \t]{0,80})AGE-SECRET-KEY-(?:PQ-)?1(?:[\s>]*[a-z0-9]){58}/gi) ?? []).map(key =>
+    key.replace(/[\s>]/g, '').toUpperCase()
+  )
 
 /** The comment lines with which a recovery key file marks other keys as retired. */
 export const retirementLines = (recipients: readonly string[], atMs: number): string =>
@@ -39,7 +45,7 @@ export const retirementLines = (recipients: readonly string[], atMs: number): st
 
 /** Derives the signing keys from the text of recovery key files. Throws BACKUP_KEY_MISSING. */
 export async function deriveSigningKeys(text = ''): Promise<SigningKey[]> {
-  const retirements = [...text.matchAll(/^# retired: (\w+) (\S+)/gm)]
+  const retirements = [...text.matchAll(/# retired:[\s>]+(\w+)[\s>]+([\w:.+-]*)/gi)]
   const keys: SigningKey[] = []
   for (const identity of identitiesIn(text)) {
     const { identityToRecipient } = await import('age-encryption')
@@ -48,7 +54,7 @@ export async function deriveSigningKeys(text = ''): Promise<SigningKey[]> {
     })
     const secret = Buffer.from(hkdfSync('sha256', identity, '', 'ringset backup signing key', 32))
     const times = retirements.flatMap(([, of, at]) =>
-      of === recipient ? Date.parse(at!) || 0 : []
+      of!.toLowerCase() === recipient ? Date.parse(at!.toUpperCase()) || 0 : []
     )
     keys.push({ recipient, secret, retiredAtMs: times.length > 0 ? Math.min(...times) : undefined })
   }
@@ -73,7 +79,7 @@ async function signingKeysFor(
   recipients: readonly string[],
   given: readonly SigningKey[] = []
 ): Promise<SigningKey[]> {
-  const derived = await deriveSigningKeys(textOf(pathsOf(directory).recoveryKey))
+  const derived = await deriveSigningKeys(editedTextOf(pathsOf(directory).recoveryKey))
   const all = [...given, ...derived, ...installedSigningKeys(directory)]
   return recipients.flatMap(recipient => {
     const secret = all.find(key => key.recipient === recipient)?.secret

@@ -1,16 +1,19 @@
 import { X509Certificate } from 'node:crypto'
 import { isIP } from 'node:net'
 import { RingsetError } from '@ringset/base/errors.ts'
-import { silentLog } from '@ringset/base/ports.ts'
 import { readCredential } from '@ringset/control/config/secrets.ts'
 import { textOf } from '@ringset/control/config/text-of.ts'
-import { Certificate } from '@ringset/net/certificate.ts'
 import { turnFields } from '../deploy/coturn.ts'
 import { addressesOf, readDeployment } from '../deploy/deploy.ts'
 import { hostOfUrl, hostsOf, pathsOf, write } from '../deploy/deploy-folder.ts'
 import { edited } from '../deploy/edits.ts'
 import { webServerBlock } from '../deploy/nginx.ts'
-import { isTemporary, isValidFor, writeTemporaryCertificate } from '../deploy/public-certificate.ts'
+import {
+  checkGivenCertificate,
+  isTemporary,
+  isValidFor,
+  writeTemporaryCertificate
+} from '../deploy/public-certificate.ts'
 import { type Plan, type Request, rollStep } from './plan.ts'
 
 type Domain = NonNullable<Request['domain']>
@@ -33,7 +36,7 @@ export async function planDomain(directory: string, request: Request): Promise<P
       'this deployment uses ACME, which requires a hostname and does not accept --certificate'
     )
   }
-  if (files) new Certificate(files, silentLog).close()
+  if (files) checkGivenCertificate(files)
   const certificate = certificateAt(files?.certificate ?? pathsOf(directory).certificate)
   if (!setup.acme && !isTemporary(certificate) && !isValidFor(certificate, name)) {
     throw refusal(`specify a certificate that is valid for ${name} with --certificate and --key`)

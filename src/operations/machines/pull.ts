@@ -4,7 +4,7 @@ import { join, posix, resolve } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { installed } from '@ringset/control/config/data-folder.ts'
-import { textOf } from '@ringset/control/config/text-of.ts'
+import { editedTextOf } from '@ringset/control/config/text-of.ts'
 import { type Deployment, updateDeployment } from '../deploy/deploy.ts'
 import { hostsOf, isHost, pathsOf, write } from '../deploy/deploy-folder.ts'
 import { missingKeyAdvice } from '../deploy/recovery-key.ts'
@@ -58,7 +58,7 @@ export async function pullDeployment(
     write(pathsOf(draft).revisions, revisions)
     for (const copy of copies) recordDifferences(draft, copy.sources)
     if (change !== '') write(pathsOf(draft).change, change)
-    const key = textOf(pathsOf(root).recoveryKey)
+    const key = editedTextOf(pathsOf(root).recoveryKey)
     if (key !== undefined) write(pathsOf(draft).recoveryKey, key)
     const recipients = configIn(sources)?.backup.recipients ?? []
     if (recipients.length > 0 && !recipients.some(recipient => key?.includes(recipient))) {

@@ -7,6 +7,7 @@ describe('a list of slots', () => {
     expect(readSlots('17')).toEqual([17])
     expect(readSlots('3..6')).toEqual([3, 4, 5, 6])
     expect(readSlots('9..11,1,5,10')).toEqual([1, 5, 9, 10, 11])
+    expect(readSlots('1, 2 3;7-8,')).toEqual([1, 2, 3, 7, 8])
     expect(readSlots('0..1023')).toHaveLength(1_024)
   })
 
@@ -14,20 +15,18 @@ describe('a list of slots', () => {
     for (const text of [
       '',
       ',',
-      '1,',
       '-1',
       '5..3',
       '1..',
       '..2',
       's1',
-      '1-3',
       '1..2..3',
       '99999',
       '123456',
       '0..1024',
       '1.5'
     ]) {
-      expect(() => readSlots(text), text).toThrow(/^It must (be|list) /)
+      expect(() => readSlots(text), text).toThrow('(at character 1)')
     }
   })
 

@@ -1,24 +1,27 @@
-import { RingsetError } from '@ringset/base/errors.ts'
+import { readWords } from '@ringset/base/input/list.ts'
+import { Unreadable } from '@ringset/base/input/unreadable.ts'
 import { slotsAtOnce } from './slot-operator.ts'
 
 const slotMax = 65_535
 
 /**
- * Parses `17`, `3..20` or `1,5,9..12`. The result is ascending, without duplicates. Throws USAGE.
+ * Parses `17`, `3..20` or `1, 5, 9..12`. The result is ascending, without duplicates. Throws
+ * Unreadable.
  */
 export function readSlots(text: string): number[] {
   const slots = new Set<number>()
-  for (const part of text.split(',')) {
-    const [, first, last = first] = /^(\d{1,5})(?:\.\.(\d{1,5}))?$/.exec(part) ?? []
+  readWords(text, word => {
+    const [, first, last = first] = /^(\d{1,5})(?:(?:\.\.|[-–])(\d{1,5}))?$/.exec(word) ?? []
     const from = Number(first)
     const to = Number(last)
-    if (first === undefined || from > to || to > slotMax) {
-      throw new RingsetError('USAGE', 'It must be a slot list such as 17, 3..20 or 1,5,9..12.')
+    if (first === undefined || from > to || to > slotMax)
+      throw new Unreadable('expected a slot such as 17, or a range such as 3..20', 0)
+    for (let slot = from; slot <= to; slot++) {
+      if (slots.add(slot).size > slotsAtOnce)
+        throw new Unreadable(`a list can have at most ${slotsAtOnce} slots`, 0)
     }
-    for (let slot = from; slot <= to && slots.size <= slotsAtOnce; slot++) slots.add(slot)
-  }
-  if (slots.size <= slotsAtOnce) return [...slots].sort((a, b) => a - b)
-  throw new RingsetError('USAGE', `It must list at most ${slotsAtOnce} slots.`)
+  })
+  return [...slots].sort((a, b) => a - b)
 }
 
 /** The inverse of `readSlots`, for ascending slots. */

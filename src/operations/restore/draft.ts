@@ -12,7 +12,7 @@ import { readYaml } from '@ringset/control/config/checked-yaml.ts'
 import { loadConfig } from '@ringset/control/config/config.ts'
 import { dataFolder } from '@ringset/control/config/data-folder.ts'
 import { readCredential } from '@ringset/control/config/secrets.ts'
-import { textOf } from '@ringset/control/config/text-of.ts'
+import { editedTextOf, textOf } from '@ringset/control/config/text-of.ts'
 import { createTurnSecret } from '#deploy/coturn.ts'
 import { addressesOf, publicHostOf, readDeployment } from '#deploy/deploy.ts'
 import {
@@ -249,7 +249,7 @@ async function replaceKeys(
   // Use a new recovery key, or an intruder with the old key could read the new secrets in the next
   // backup.
   const { recoveryKey } = pathsOf(draft)
-  write(recoveryKey, textOf(pathsOf(directory).recoveryKey) ?? '')
+  write(recoveryKey, editedTextOf(pathsOf(directory).recoveryKey) ?? '')
   editConfig(draft, { recipients: [await addRecoveryKey(recoveryKey)] })
   // Retire the old keys, because the intruder could copy their signing keys from a server.
   const retired = retirementLines([...recipients, ...keys.map(key => key.recipient)], Date.now())
@@ -267,7 +267,7 @@ export function configFileOf(draft: string): string {
 
 /** Copies the draft's configuration and secrets into the target's folder. May be retried. */
 export function adoptDraft(directory: string, draft: string, replacedName: string): void {
-  const key = textOf(pathsOf(draft).recoveryKey)
+  const key = editedTextOf(pathsOf(draft).recoveryKey)
   if (key !== undefined) write(pathsOf(directory).recoveryKey, key)
   const before = readBundle(directory).sources
   const { sources, revisions } = readBundle(draft)

@@ -68,6 +68,10 @@ describe('on two sets', () => {
     expect(chat.stdout).toMatch(/#1 \* \S+ created the group.*#3 \S+ \(@\S+\) hello/s)
     expect(await run('group read-by team 3')).toMatchObject({ read: [bob, cid].sort() })
 
+    for (const actor of [[], ['--as', ann]]) {
+      const mistyped = await cli.run('group', 'remove', 'team', bob, cid.toUpperCase(), ...actor)
+      expect([mistyped.code, mistyped.stderr]).toEqual([2, expect.stringContaining(`mean ${cid}?`)])
+    }
     await run(`group remove team ${cid} --as ${ann}`)
     const [refused, history, shown] = await Promise.all([
       cli.run('send', '--as', cid, '--group', 'team', 'late'),

@@ -2,6 +2,7 @@ import { RingsetError } from '@ringset/base/errors.ts'
 import { withEntry } from '@ringset/operations/cli/im-session.ts'
 import { type ClusterOptions, withCluster } from '@ringset/operations/cli/options.ts'
 import { clean, note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
+import { wordList } from '@ringset/operations/cli/typed-values.ts'
 import { type Weekday, weekdays } from '@ringset/protocol/push/quiet-hours.ts'
 import { Personal } from '@ringset/sdk/client/conversations/personal.ts'
 import { Push } from '@ringset/sdk/client/push/push.ts'
@@ -18,7 +19,7 @@ export function configurePush(command: Command): void {
   ofUser('test', 'send a test notification to these devices').action(test)
   ofUser('quiet', 'show or set the quiet hours')
     .argument('[hours]', 'such as 22:00-07:00, or off')
-    .option('--weekdays <list>', 'days that are quiet all day, such as sat,sun')
+    .option('--weekdays <list>', 'days that are quiet all day, such as sat,sun', wordList)
     .option(
       '--time-zone <name>',
       "a fixed time zone, such as Europe/Berlin (default: this machine's, until the chat page reports another)"
@@ -69,7 +70,7 @@ async function test(uid: string, options: ClusterOptions): Promise<void> {
 async function quiet(
   uid: string,
   given: string | undefined,
-  options: ClusterOptions & { readonly timeZone?: string; readonly weekdays?: string }
+  options: ClusterOptions & { readonly timeZone?: string; readonly weekdays?: Weekday[] }
 ): Promise<void> {
   const [, from, to] = /^(\d\d:\d\d)-(\d\d:\d\d)$/.exec(given ?? '') ?? []
   if (given !== undefined && given !== 'off' && !from)
@@ -79,7 +80,7 @@ async function quiet(
       'USAGE',
       'specify the quiet hours too, or 00:00-00:00 for no quiet hours'
     )
-  const days = options.weekdays?.split(',') as Weekday[] | undefined
+  const days = options.weekdays
   if (days?.some(day => !weekdays.includes(day)))
     throw new RingsetError('USAGE', `each day must be one of ${weekdays.join(',')}`)
   const keepsTimeZone = options.timeZone === undefined ? undefined : true

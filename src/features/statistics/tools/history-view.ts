@@ -3,6 +3,7 @@ import { type ClusterOptions, wholeNumber } from '@ringset/operations/cli/option
 import { withApi } from '@ringset/operations/cli/target.ts'
 import { note, noteJson, print, printJson } from '@ringset/operations/cli/terminal.ts'
 import type { StatusView } from '@ringset/operations/cli/tool-feature.ts'
+import { startTimeMs } from '@ringset/operations/cli/typed-values.ts'
 import { Option } from 'commander'
 import { statisticsLines } from './statistics-lines.ts'
 
@@ -13,6 +14,8 @@ interface StatusOptions extends ClusterOptions {
   readonly tenant?: string
   readonly csv?: true
 }
+
+const lastDay = (text: string): string => new Date(startTimeMs(text)).toJSON().slice(0, 10)
 
 /** `ringset status --daily`. */
 export const historyView: StatusView = {
@@ -27,7 +30,7 @@ export const historyView: StatusView = {
           .preset('30')
           .argParser(wholeNumber(1, 731))
       )
-      .option('--until <date>', 'with --daily: the last day in UTC (default: today)')
+      .option('--until <time>', 'with --daily: the last day in UTC (default: today)', lastDay)
       .option('--set <id>', 'with --daily: only this set')
       .option('--tenant <name>', 'with --daily: only this tenant')
       .addOption(new Option('--csv', 'with --daily: print CSV').conflicts('json'))

@@ -145,6 +145,7 @@ CODES: dict[str, tuple[int, bool, bool, str, str]] = {
     "LINE_BUSY": (980, False, False, "The user already has a phone call in progress.", "Wait for the call to finish, end it with `EndCall`, or call as another user listed in `calls.phone.users`."),
     "USER_ERASED": (831, False, False, "The sender was erased.", "An import does not restore the messages of an erased user."),
     "CONVERSATION_IN_USE": (838, False, False, "History cannot be imported into a conversation that is already in use.", "Call `ImportConversation` again, and continue in the archived group that it returns."),
+    "TIME_ADJUSTED": (837, False, False, "An imported message was stored with another time, because its own was in the future or before that of the previous message.", "Give the messages positions in the order of their times."),
     "BAD_TOPIC": (595, False, False, "The MQTT topic or topic filter is not supported.", "docs/build/mqtt.md lists the topics. In a name, write `%`, `/`, `+` and `#` as `%25`, `%2F`, `%2B` and `%23`."),
     "TOO_MANY_SUBSCRIPTIONS": (596, False, False, "The MQTT session has too many subscriptions, or their filters are too long.", "Use a wildcard, such as `inbox/#`."),
     "PUSH_DISABLED": (572, False, False, "This type of push notification is not enabled on the cluster.", "An operator can set `push.enabled`. APNs and FCM also need `push.apns` or `push.fcm`."),

@@ -1,8 +1,9 @@
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { RingsetError } from '@ringset/base/errors.ts'
+import { fileText } from '@ringset/base/input/file-text.ts'
 import { parseJson } from '@ringset/base/parse-json.ts'
-import { textUpTo } from '@ringset/control/config/text-of.ts'
+import { bytesUpTo } from '@ringset/control/config/text-of.ts'
 import { z } from 'zod'
 import { type ChaosReport, reportFormat } from './report.ts'
 
@@ -55,8 +56,8 @@ function readReport(file: string): ChaosReport {
   const fail = (why: string): never => {
     throw new RingsetError('USAGE', `${file}: ${why}`, { file })
   }
-  const text = textUpTo(file, maxFileBytes) ?? fail('too large for a report')
-  const report = parseJson<ChaosReport | null>(text)
+  const bytes = bytesUpTo(file, maxFileBytes) ?? fail('too large for a report')
+  const report = parseJson<ChaosReport | null>(fileText(bytes, file, 'USAGE'))
   if (report === undefined) fail('not valid JSON')
   if (report?.format !== reportFormat) fail('not a drill report of this version')
   const issue = compared.safeParse(report).error?.issues[0]
