@@ -1,7 +1,7 @@
 import { RingsetError } from '@ringset/base/errors.ts'
 import { version } from '@ringset/base/version.ts'
+import { refusePastedSecrets } from '@ringset/operations/cli/input/secrets-in-text.ts'
 import { program as programName, registerCommandNames } from '@ringset/operations/cli/invocation.ts'
-import { refusePastedSecrets } from '@ringset/operations/cli/secrets-in-text.ts'
 import { print, tableLines } from '@ringset/operations/cli/terminal.ts'
 import { columnsOf } from '@ringset/operations/cli/wrap.ts'
 import { Command, Help } from 'commander'

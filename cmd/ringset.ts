@@ -1,5 +1,5 @@
-import { requireDecoded } from '@ringset/operations/cli/decoded-input.ts'
 import { reportFailure } from '@ringset/operations/cli/failure.ts'
+import { requireDecoded } from '@ringset/operations/cli/input/decoded-input.ts'
 import { outliveTerminal } from '@ringset/operations/cli/terminal.ts'
 import { commandWords } from './command-words.ts'
 import { createProgram } from './program.ts'

@@ -20,8 +20,8 @@ import { Repository } from '@ringset/operations/backup/repository/repository.ts'
 import { runBackup } from '@ringset/operations/backup/repository/run-backup.ts'
 import { isSigned } from '@ringset/operations/backup/repository/signatures.ts'
 import { exclusionsOf } from '@ringset/operations/backup/verify-backup.ts'
-import { inputText } from '@ringset/operations/cli/decoded-input.ts'
 import { exitCodeOf, exitCodes, reportFailure } from '@ringset/operations/cli/failure.ts'
+import { inputText } from '@ringset/operations/cli/input/decoded-input.ts'
 import {
   type DataOptions,
   durationMs,

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { defaultDeployDirectory, installed } from '@ringset/control/config/data-folder.ts'
+import { wordList } from '@ringset/operations/cli/input/typed-values.ts'
 import { withProgram } from '@ringset/operations/cli/invocation.ts'
 import {
   type JsonOptions,
@@ -17,7 +18,6 @@ import {
   printText,
   tableLines
 } from '@ringset/operations/cli/terminal.ts'
-import { wordList } from '@ringset/operations/cli/typed-values.ts'
 import { letsEncrypt } from '@ringset/operations/deploy/acme.ts'
 import {
   type Deployment,

@@ -5,6 +5,7 @@ import { eventTypes, matchesType } from '@ringset/control/config/schema/events-s
 import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
 import { clusterStatus } from '@ringset/control/interface/cluster-status.ts'
 import { destructive } from '@ringset/operations/cli/confirm.ts'
+import { startTimeMs, wordList } from '@ringset/operations/cli/input/typed-values.ts'
 import {
   type ClusterOptions,
   wholeNumber,
@@ -21,7 +22,6 @@ import {
   printJsonLine,
   tableLines
 } from '@ringset/operations/cli/terminal.ts'
-import { startTimeMs, wordList } from '@ringset/operations/cli/typed-values.ts'
 import { SettingsOperator } from '@ringset/operations/operators/settings-operator.ts'
 import type { PublicEvent } from '@ringset/services/foundation/events/event-format.ts'
 import { type Command, InvalidArgumentError } from 'commander'

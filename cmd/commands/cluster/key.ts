@@ -1,5 +1,6 @@
 import { RingsetError } from '@ringset/base/errors.ts'
 import { mustConfirm, withYes } from '@ringset/operations/cli/confirm.ts'
+import { startTimeMs, wordList } from '@ringset/operations/cli/input/typed-values.ts'
 import {
   type ClusterOptions,
   durationMs,
@@ -8,7 +9,6 @@ import {
 } from '@ringset/operations/cli/options.ts'
 import { withControl } from '@ringset/operations/cli/target.ts'
 import { note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
-import { startTimeMs, wordList } from '@ringset/operations/cli/typed-values.ts'
 import { type KeyChange, KeyOperator } from '@ringset/operations/operators/key-operator.ts'
 import { keyIdOf } from '@ringset/routing-table/access/leaked-keys.ts'
 import {

@@ -1,4 +1,5 @@
 import { counted } from '@ringset/base/counted.ts'
+import { startTimeMs } from '@ringset/operations/cli/input/typed-values.ts'
 import {
   changeLine,
   inOrder,
@@ -8,7 +9,6 @@ import {
 } from '@ringset/operations/cli/message-text.ts'
 import { wholeNumber, withCluster } from '@ringset/operations/cli/options.ts'
 import { note, print, printJson } from '@ringset/operations/cli/terminal.ts'
-import { startTimeMs } from '@ringset/operations/cli/typed-values.ts'
 import {
   type ConversationOptions,
   sessionOf,

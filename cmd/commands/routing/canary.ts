@@ -5,10 +5,10 @@ import type {
   HandlerStatsView,
   HandlerView
 } from '@ringset/control/interface/views/service-views.ts'
+import { uidList, wordList } from '@ringset/operations/cli/input/typed-values.ts'
 import { type ClusterOptions, withCluster, withExample } from '@ringset/operations/cli/options.ts'
 import { withControl } from '@ringset/operations/cli/target.ts'
 import { clean, note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
-import { uidList, wordList } from '@ringset/operations/cli/typed-values.ts'
 import {
   type CanaryLogic,
   CanaryOperator,

@@ -1,9 +1,9 @@
 import { isIP } from 'node:net'
 import type { ChosenGateway, ResponseOf } from '@ringset/control/interface/control-source.ts'
+import { wordList } from '@ringset/operations/cli/input/typed-values.ts'
 import { type ClusterOptions, matching, withCluster } from '@ringset/operations/cli/options.ts'
 import { withControl } from '@ringset/operations/cli/target.ts'
 import { paint, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
-import { wordList } from '@ringset/operations/cli/typed-values.ts'
 import { type Command, InvalidArgumentError } from 'commander'
 
 interface ExplainOptions extends ClusterOptions {

@@ -1,4 +1,5 @@
 import { exitCodes } from '@ringset/operations/cli/failure.ts'
+import { parsed } from '@ringset/operations/cli/input/typed-values.ts'
 import {
   type ClusterOptions,
   type JsonOptions,
@@ -9,7 +10,6 @@ import {
 import { withProgress } from '@ringset/operations/cli/progress-line.ts'
 import { withControl } from '@ringset/operations/cli/target.ts'
 import { note, print, printJson } from '@ringset/operations/cli/terminal.ts'
-import { parsed } from '@ringset/operations/cli/typed-values.ts'
 import type { PlannedMove } from '@ringset/operations/operators/move-sizes.ts'
 import { readSlots, slotsText } from '@ringset/operations/operators/slot-list.ts'
 import {

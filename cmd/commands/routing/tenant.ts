@@ -2,6 +2,7 @@ import { counted } from '@ringset/base/counted.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { confirmingDeletion } from '@ringset/operations/cli/confirm.ts'
 import { exitCodes } from '@ringset/operations/cli/failure.ts'
+import { wordList } from '@ringset/operations/cli/input/typed-values.ts'
 import {
   type ClusterOptions,
   withCluster,
@@ -11,7 +12,6 @@ import {
 import { withProgress } from '@ringset/operations/cli/progress-line.ts'
 import { withControl } from '@ringset/operations/cli/target.ts'
 import { clean, note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
-import { wordList } from '@ringset/operations/cli/typed-values.ts'
 import { slotsText } from '@ringset/operations/operators/slot-list.ts'
 import { type MovePace, SlotOperator } from '@ringset/operations/operators/slot-operator.ts'
 import {

@@ -1,5 +1,6 @@
 import { grouped } from '@ringset/base/counted.ts'
 import { exitCodes } from '@ringset/operations/cli/failure.ts'
+import { wordList } from '@ringset/operations/cli/input/typed-values.ts'
 import {
   type JsonOptions,
   seconds,
@@ -16,7 +17,6 @@ import {
   printJson,
   tableLines
 } from '@ringset/operations/cli/terminal.ts'
-import { wordList } from '@ringset/operations/cli/typed-values.ts'
 import { processLayouts, setsMax } from '@ringset/operations/deploy/processes.ts'
 import type { BenchOptions, BenchReport, BenchRun } from '@ringset/verify/bench/bench.ts'
 import { closeBenchClusters } from '@ringset/verify/bench/bench-cluster.ts'

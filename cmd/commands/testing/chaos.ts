@@ -3,6 +3,7 @@ import { counted } from '@ringset/base/counted.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { loadConfig } from '@ringset/control/config/config.ts'
 import { exitCodes } from '@ringset/operations/cli/failure.ts'
+import { wordList } from '@ringset/operations/cli/input/typed-values.ts'
 import {
   type DataOptions,
   type JsonOptions,
@@ -26,7 +27,6 @@ import {
   printText,
   tableLines
 } from '@ringset/operations/cli/terminal.ts'
-import { wordList } from '@ringset/operations/cli/typed-values.ts'
 import { changesText } from '@ringset/operations/launch/open-changes.ts'
 import { restartTimeoutMs } from '@ringset/operations/roll/restarts.ts'
 import { Roll } from '@ringset/operations/roll/roll.ts'

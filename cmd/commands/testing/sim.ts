@@ -4,6 +4,7 @@ import { setImmediate as breath } from 'node:timers/promises'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { parseJson } from '@ringset/base/parse-json.ts'
 import { exitCodes } from '@ringset/operations/cli/failure.ts'
+import { wordList } from '@ringset/operations/cli/input/typed-values.ts'
 import {
   type JsonOptions,
   minutes,
@@ -13,7 +14,6 @@ import {
   withJson
 } from '@ringset/operations/cli/options.ts'
 import { print, printJson } from '@ringset/operations/cli/terminal.ts'
-import { wordList } from '@ringset/operations/cli/typed-values.ts'
 import type { HistoryLine } from '@ringset/verify/check/history.ts'
 import { Coverage } from '@ringset/verify/sim/coverage-points.ts'
 import { traceHeader } from '@ringset/verify/sim/explain.ts'

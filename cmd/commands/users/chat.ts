@@ -1,7 +1,7 @@
 import { createInterface, type Interface } from 'node:readline'
 import { RingsetError } from '@ringset/base/errors.ts'
-import { requireDecoded } from '@ringset/operations/cli/decoded-input.ts'
 import { asUser } from '@ringset/operations/cli/im-session.ts'
+import { requireDecoded } from '@ringset/operations/cli/input/decoded-input.ts'
 import {
   changeLine,
   inOrder,

@@ -4,6 +4,7 @@ import { unquoted } from '@ringset/base/input/unreadable.ts'
 import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
 import { destructive } from '@ringset/operations/cli/confirm.ts'
 import { withEntry } from '@ringset/operations/cli/im-session.ts'
+import { uidList } from '@ringset/operations/cli/input/typed-values.ts'
 import { listPages } from '@ringset/operations/cli/list-pages.ts'
 import { untilText } from '@ringset/operations/cli/message-text.ts'
 import {
@@ -15,7 +16,6 @@ import {
 } from '@ringset/operations/cli/options.ts'
 import { withApi } from '@ringset/operations/cli/target.ts'
 import { clean, note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
-import { uidList } from '@ringset/operations/cli/typed-values.ts'
 import {
   msgidArgument,
   type UserOptions,

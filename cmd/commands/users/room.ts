@@ -1,6 +1,7 @@
 import { RingsetError } from '@ringset/base/errors.ts'
 import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
 import { asUser } from '@ringset/operations/cli/im-session.ts'
+import { uidList } from '@ringset/operations/cli/input/typed-values.ts'
 import { roomMessageJson, roomMessageLine } from '@ringset/operations/cli/message-text.ts'
 import {
   type ClusterOptions,
@@ -12,7 +13,6 @@ import {
 import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
 import { withApi, withControl } from '@ringset/operations/cli/target.ts'
 import { clean, note, print, printJson, printJsonLine } from '@ringset/operations/cli/terminal.ts'
-import { uidList } from '@ringset/operations/cli/typed-values.ts'
 import { roomLimits } from '@ringset/protocol/packets/room-kinds.ts'
 import { checkRoom } from '@ringset/protocol/room.ts'
 import { compileTable } from '@ringset/routing-table/compile-table.ts'

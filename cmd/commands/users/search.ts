@@ -1,10 +1,10 @@
 import { counted } from '@ringset/base/counted.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
+import { startTimeMs } from '@ringset/operations/cli/input/typed-values.ts'
 import { bodyText, messageJson } from '@ringset/operations/cli/message-text.ts'
 import { wholeNumber, withCluster } from '@ringset/operations/cli/options.ts'
 import { type ProgressLine, withProgress } from '@ringset/operations/cli/progress-line.ts'
 import { clean, note, paint, print, printJson } from '@ringset/operations/cli/terminal.ts'
-import { startTimeMs } from '@ringset/operations/cli/typed-values.ts'
 import {
   type ConversationOptions,
   sessionOf,

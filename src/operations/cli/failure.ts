@@ -7,7 +7,7 @@ import {
   diskRemedy
 } from '@ringset/control/config/guarantees/disk-faults.ts'
 import { CommanderError } from 'commander'
-import { withoutSecrets } from './secrets-in-text.ts'
+import { withoutSecrets } from './input/secrets-in-text.ts'
 import { clean, coloured, note, noteJson, paint } from './terminal.ts'
 
 /** Exit codes of every command. */

@@ -11,10 +11,10 @@ import {
 import { textOf } from '@ringset/control/config/text-of.ts'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { batchesAtOnce, slotsAtOnce } from '#operators/slot-operator.ts'
+import { wordList } from './input/typed-values.ts'
 import { withProgram } from './invocation.ts'
 import { onlyReads } from './reading-commands.ts'
 import { note, noteJson } from './terminal.ts'
-import { wordList } from './typed-values.ts'
 import { columnsOf } from './wrap.ts'
 
 export interface DataOptions {

@@ -3,8 +3,8 @@ import { groupSession, p2pSession } from '@ringset/protocol/session.ts'
 import type { BasicClient, Content } from '@ringset/sdk/client/api.ts'
 import { type Command, Option } from 'commander'
 import { asUser } from './im-session.ts'
+import { uidList } from './input/typed-values.ts'
 import { type ClusterOptions, wholeNumber } from './options.ts'
-import { uidList } from './typed-values.ts'
 
 export interface UserOptions extends ClusterOptions {
   readonly as: string

@@ -120,7 +120,7 @@ it('refuses a file that is not UTF-8, and keeps the digits of long numbers', asy
   expect(await source.zip.readList('users.json')).toMatchObject([{ name: '1234567890123456789' }])
 })
 
-// The layout is that of mattermost/mmetl, docs/cli/mmetl_grid-transform.md.
+// The layout is the one that the `grid-transform` command of github.com/mattermost/mmetl reads.
 it('reads every workspace of an Enterprise Grid export, and opens none to the others', async () => {
   const workspace = (name: string, id: string) => ({
     [`teams/${name}/users.json`]: [{ id: `U${name}`, name }],

@@ -10,7 +10,7 @@ export const inputText = (file: string): string =>
 
 /**
  * Throws USAGE if the text contains U+FFFD, unless the user has allowed it. This is for arguments
- * and typed lines, whose bytes Node does not provide: it substitutes that character for invalid ones.
+ * and typed lines, whose bytes Node does not provide: it replaces invalid ones with U+FFFD.
  */
 export function requireDecoded(text: string): void {
   if (!text.includes('\ufffd') || process.env.RINGSET_ALLOW_FFFD === '1') return
