@@ -1,5 +1,6 @@
 import { RingsetError } from '@ringset/base/errors.ts'
-import { type ApiCalls, pagesOf } from '@ringset/net/rpc/api-calls.ts'
+import type { ApiCalls } from '@ringset/net/rpc/api-calls.ts'
+import { pagesOf } from '@ringset/net/rpc/pages.ts'
 import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
 import { groupSession } from '@ringset/protocol/session.ts'
 import type { Group, GroupInfo, GroupMember } from '@ringset/sdk/client/groups/group-api.ts'
@@ -47,6 +48,7 @@ export function operatorGroup(
       const { read, unread } = await api.listGroupReaders({ group, msgid })
       return { read: [...read], unread: [...unread] }
     },
+    receipts: async () => (await api.listGroupReaders({ group })).receipts,
     update: settings => api.updateGroup({ group, settings }),
     add: uids => api.addGroupMembers({ group, uids }),
     remove: uids => api.removeGroupMembers({ group, uids }),

@@ -13,7 +13,13 @@ import {
 } from '@bufbuild/protobuf'
 import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt'
 import { nodeFeatures } from '@ringset/features/node-features.ts'
-import { max_items, required, scope, values } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
+import {
+  deduplicated,
+  max_items,
+  required,
+  scope,
+  values
+} from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import { isStruct, isValue } from '@ringset/net/rpc/plain.ts'
 import { hasEffects, pathOf } from '@ringset/services/api/dispatcher.ts'
 import { eventsPath } from '@ringset/services/api/http-transport.ts'
@@ -130,6 +136,7 @@ function operationOf(method: DescMethod, comment: string): object {
     description: `${comment}\n\n${notes.filter(Boolean).join(' ')}`.trim(),
     security: [{ key: needed === '' ? [] : [needed] }, ...principals.map(name => ({ [name]: [] }))],
     ...(hasEffects(method) && { parameters: [ref('parameters', 'IdempotencyKey')] }),
+    ...(getOption(method, deduplicated) && { 'x-deduplicated': true }),
     requestBody: { required: true, content: json(method.input) },
     responses: {
       200: { description: 'The call succeeded.', content: json(method.output) },

@@ -1,12 +1,16 @@
 /** The last step of `npm run gen`. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { dartFiles } from './dart-types.ts'
 import { openApiText } from './openapi.ts'
+import { dartFiles } from './sdk-types/dart-types.ts'
+import { typeScriptFiles } from './sdk-types/typescript-types.ts'
 
 const root = join(import.meta.dirname, '../..')
 const description = openApiText()
 writeFileSync(join(root, 'docs/openapi.json'), description)
 for (const [path, text] of Object.entries(dartFiles(description))) {
   writeFileSync(join(root, 'src/sdk/dart', path), text)
+}
+for (const [path, text] of Object.entries(typeScriptFiles(description))) {
+  writeFileSync(join(root, 'src/sdk', path), text)
 }

@@ -16,13 +16,13 @@ for (const user of process.env.RINGSET_USERS.split(',')) {
   await client.connect()
   clients.set(uid, client)
 }
-console.log('ready send receive')
+console.log('ready send receive groups')
 
 for await (const line of createInterface({ input: process.stdin })) {
-  const [, id, from, to] = line.split(' ')
+  const [word, id, from, to] = line.split(' ')
   clients
     .get(from)
-    .send({ to }, id, { key: id })
+    .send(word === 'send-group' ? { group: to } : { to }, id, { key: id })
     .then(
       ({ msgid }) => console.log('sent', id, msgid),
       ({ code }) => console.log('failed', id, code)

@@ -30,6 +30,7 @@ import { homeNodesOf } from '@ringset/control/config/rules/zone-rules.ts'
 import { refusesUnknownUsers } from '@ringset/control/config/schema/directory-schema.ts'
 import { archiveOf, sinksOf } from '@ringset/control/config/schema/events-schema.ts'
 import { hookWants } from '@ringset/control/config/schema/hook-schema.ts'
+import { policyOf } from '@ringset/control/config/schema/permissions-schema.ts'
 import type { ClusterConfig, RoleConfigOf } from '@ringset/control/config/schema/schema.ts'
 import { defaultLogicLimits, type Logic } from '@ringset/logic'
 import type { ClientListener, ClientPort } from '@ringset/net/clients/client-listener.ts'
@@ -338,7 +339,11 @@ class RoleBuilder implements NodeRoles {
       events: settings.derive(() => ({
         keepMs: config.events.keepMs,
         backlogMs: config.events.backlogMs,
-        sinks: sinksOf(config).map(({ id, type }) => ({ id, isArchive: type === 'postgres' }))
+        sinks: sinksOf(config).map(({ id, type, unreadAfterMs }) => ({
+          id,
+          isArchive: type === 'postgres',
+          startsNow: unreadAfterMs > 0
+        }))
       })),
       notifications: notifications && settings.derive(() => notifications(config)),
       balance: {
@@ -446,7 +451,8 @@ class RoleBuilder implements NodeRoles {
           readBytesPerSecond: limits.readBytesPerSecondPerUser,
           bodyBytes: limits.bodyBytes,
           editWindowMs: limits.editWindowMs,
-          isolatesTenants: cluster.isolateTenants
+          isolatesTenants: cluster.isolateTenants,
+          policy: policyOf(this.#parts.config)
         })),
         times: settings.derive(() => ({
           ...defaultTransferTimes,

@@ -16,7 +16,7 @@ type Limits = Omit<RequestOptions<'READ_BY'>, 'onDone'>
 export function findReaders(
   env: RouteEnv,
   route: RouteClient,
-  { uid, session, msgid }: PayloadOf<'READ_BY'>,
+  { uid, session, msgid, withCursors }: PayloadOf<'READ_BY'>,
   limits: Limits,
   onDone: (result: Readers | RingsetError) => void
 ): void {
@@ -32,7 +32,8 @@ export function findReaders(
       } else {
         const uids = result.payload.members.map(member => member.uid)
         const leftMs = Math.max(deadlineAtMs - env.nowMs(), 1)
-        askSets(env, route, { session, msgid, uids }, { ...limits, deadlineMs: leftMs }, onDone)
+        const request = { session, msgid, uids, withCursors, viewer: uid || undefined }
+        askSets(env, route, request, { ...limits, deadlineMs: leftMs }, onDone)
       }
     }
   })
@@ -53,20 +54,25 @@ function askSets(
   }
   const read: string[] = []
   const unread: string[] = []
+  // Absent if a router of an earlier version has ignored `withCursors`.
+  let cursors: Readers['cursors'] = request.withCursors ? [] : undefined
   let failure: RingsetError | undefined
   let open = bySet.size
-  if (open === 0) onDone({ read, unread })
+  if (open === 0) onDone({ read, unread, cursors })
   for (const uids of bySet.values()) {
     const payload = { ...request, uids }
     route.request({ key: uids[0]! }, 'GROUP_READERS', payload, {
       ...limits,
       onDone: result => {
-        if (result instanceof RingsetError) failure ??= result
+        if (result instanceof RingsetError) failure ??= request.withCursors ? undefined : result
         else {
+          cursors = result.payload.cursors && cursors?.concat(result.payload.cursors)
           read.push(...result.payload.read)
           unread.push(...result.payload.unread)
         }
-        if (--open === 0) onDone(failure ?? { read: read.sort(), unread: unread.sort() })
+        if (--open > 0) return
+        cursors?.sort((a, b) => (a.uid < b.uid ? -1 : 1))
+        onDone(failure ?? { read: read.sort(), unread: unread.sort(), cursors })
       }
     })
   }

@@ -24,7 +24,12 @@ export interface EventOptions {
   readonly keepMs: number
   /** How long the journal keeps an event that a sink has not received. */
   readonly backlogMs: number
-  readonly sinks: readonly { readonly id: string; readonly isArchive: boolean }[]
+  readonly sinks: readonly {
+    readonly id: string
+    readonly isArchive: boolean
+    /** If true, the sink begins with the events after it is added, instead of the oldest. */
+    readonly startsNow?: boolean
+  }[]
 }
 
 export interface RouterOptions {

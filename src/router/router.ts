@@ -482,6 +482,9 @@ export class Router implements Role {
       case 'SIGNAL':
         if (requests.waiting < busyRequests) this.#leader.notices.signal(from, received.payload)
         break
+      case 'GROUP_RECEIPT':
+        this.#leader.notices.takeReceipt(from, received.payload)
+        break
       case 'RECEIPTS':
         this.#leader.receipts.take(from, received)
         break

@@ -51,6 +51,8 @@ export const featureLevels = {
   wideAppends: 11,
   /** A group records who created it, and has application data. */
   applicationGroups: 11,
+  /** All gateways and services enforce the `permissions` section. */
+  permissions: 11,
   /** Routers send the read receipts of small groups. */
   groupReceipts: 11,
   /** A sink can lag behind on purpose, to report the messages that remain unread. */

@@ -6,7 +6,6 @@ export { addressesOf } from './gateway-addresses.ts'
 export type { HandlerInstance } from './handlers/handler-instance.ts'
 export type { HandlerRequests } from './handlers/handler-requests.ts'
 export { LogicCaller, type LogicRequest } from './requests/logic-caller.ts'
-export { withinTenant } from './requests/tenant-isolation.ts'
 export { Transfer } from './transfer.ts'
 export {
   type BalanceSettings,

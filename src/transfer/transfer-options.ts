@@ -1,6 +1,7 @@
 import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
 import type { EndpointId } from '@ringset/protocol/endpoint.ts'
 import type { RecordRequest } from '@ringset/protocol/handlers/request-record.ts'
+import { openPolicy, type Policy } from '@ringset/protocol/permissions/policy.ts'
 import type { UserCredential } from '@ringset/routing-table/access/credentials.ts'
 import type { GatewayTraits, ZonePreferences } from './connections/balance-plan.ts'
 
@@ -41,6 +42,8 @@ export interface TransferLimits {
   readonly watchedSessions: number
   /** Whether users must stay within their tenants. */
   readonly isolatesTenants: boolean
+  /** What users may do. A change replaces the array. */
+  readonly policy: Policy
 }
 
 export interface TransferTimes {
@@ -150,7 +153,8 @@ export const defaultTransferLimits: TransferLimits = {
    * heartbeat recovers lost pushes in other sessions.
    */
   watchedSessions: 32,
-  isolatesTenants: false
+  isolatesTenants: false,
+  policy: openPolicy
 }
 
 export const defaultTransferTimes: TransferTimes = {

@@ -30,6 +30,8 @@ import { clientError } from '@ringset/protocol/packets/client-errors.ts'
 import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import type { Device, KickReason, Route } from '@ringset/protocol/packets/layouts.ts'
 import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
+import { authorize } from '@ringset/protocol/permissions/permissions.ts'
+import { allows, type Policy } from '@ringset/protocol/permissions/policy.ts'
 import type { RoleEnv } from '@ringset/protocol/role.ts'
 import { isGroup } from '@ringset/protocol/session.ts'
 import { RouteClient } from '@ringset/route-client'
@@ -57,7 +59,6 @@ import { Instance } from './instance.ts'
 import { ClientRequests } from './requests/client-requests.ts'
 import { GuestGate } from './requests/guest-gate.ts'
 import { LogicCaller, type LogicResult } from './requests/logic-caller.ts'
-import { withinTenant } from './requests/tenant-isolation.ts'
 import { Rooms } from './rooms/rooms.ts'
 import type { TokenClaim, TransferOptions, VerifyToken } from './transfer-options.ts'
 
@@ -128,6 +129,8 @@ export class Transfer implements TransferRole {
   readonly #rebalancer: Rebalancer
   readonly #ticks: TickList
   #splitCount = 0
+  /** The policy to which the subscriptions of the connections conform. */
+  #policy: Policy
 
   constructor(
     env: RoleEnv,
@@ -208,6 +211,7 @@ export class Transfer implements TransferRole {
     this.#cutOff = new CutOff(env, this.departure, this.#instance, { ...options, ...who })
     this.#rebalancer = new Rebalancer(env, this.#connections, this.departure, this.#cutOff, options)
     const upkeep = { tick: () => this.#maintain() }
+    this.#policy = limits.policy
     this.#ticks = new TickList([...this.#requests.ticking(), this.#rooms, this.handlers, upkeep])
   }
 
@@ -242,6 +246,7 @@ export class Transfer implements TransferRole {
 
   /** Periodic maintenance that needs no precise timing. */
   #maintain(): number {
+    if (this.#policy !== this.#options.limits.policy) this.#applyPolicy()
     this.#cutOff.tick()
     this.#rebalancer.tick()
     this.traces.tick()
@@ -249,6 +254,17 @@ export class Transfer implements TransferRole {
     this.#env.metrics.gauge('transfer_waiting_sign_ins', this.#signIns.size)
     this.#env.metrics.gauge('transfer_logic_pending', this.#caller.pending)
     return restMs
+  }
+
+  /** Requests are authorized one by one, but rooms and presence last until they are ended. */
+  #applyPolicy(): void {
+    this.#policy = this.#options.limits.policy
+    for (const connection of this.#connections.all()) {
+      this.#requests.watches.recheckGroups(connection)
+      for (const room of connection.rooms ?? []) {
+        if (!allows(this.#policy, 'join', room.name)) room.remove(connection, 'FORBIDDEN')
+      }
+    }
   }
 
   onPacket(from: EndpointId, received: Packet): void {
@@ -349,9 +365,10 @@ export class Transfer implements TransferRole {
   }
 
   #serve(connection: Connection, received: Packet): void {
-    const table = this.#options.limits.isolatesTenants ? this.#env.table().table : undefined
-    const request = table === undefined ? received : withinTenant(table, connection.uid, received)
-    if (request === undefined) this.#requests.refuse(connection, received, 'OUTSIDE_TENANT', 0)
+    const { isolatesTenants, policy } = this.#options.limits
+    const table = isolatesTenants ? this.#env.table().table : undefined
+    const request = authorize(policy, table, connection.uid, received)
+    if (request instanceof RingsetError) this.#requests.fail(connection, received, request)
     else if (request.kind === 'REQUEST') this.handlers.serve(connection, request)
     else if (!this.#rooms.serve(connection, request)) this.#requests.serve(connection, request)
     if (received.kind !== 'PING') return

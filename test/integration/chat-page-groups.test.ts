@@ -1,3 +1,4 @@
+import { SettingsOperator } from '@ringset/operations/operators/settings-operator.ts'
 import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
 import type { Browser } from '@ringset/tools/playwright.ts'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
@@ -325,4 +326,25 @@ describe('four people on the chat page', () => {
     await ann.choose('Join')
     await ann.field.waitFor()
   })
+})
+
+it('a small group shows who is online, and who has read the last message', async () => {
+  const settings = new SettingsOperator(cluster.cluster.control)
+  const namespaces = [{ prefix: 'order-', allow: ['send', 'presence'] }]
+  await settings.set({ 'permissions.default': 'all', 'permissions.namespaces': namespaces })
+  await cluster
+    .logicClient()
+    .group('order-1')
+    .create({ members: ['shop', 'ida', 'joe'] })
+  const joe = cluster.client('joe')
+  await joe.connect()
+  const ida = await visitor(url)
+  await ida.signIn('ida')
+  await ida.listed(/order-1/).click()
+  await ida.sees('3 members · joe online')
+  await ida.page.getByRole('textbox').last().pressSequentially('Is it ready?\n')
+  await expect.poll(async () => (await joe.conversations()).items[0]?.unread).toBe(1)
+  await joe.markConversationRead({ group: 'order-1' })
+  await ida.sees('Read · joe')
+  await ida.page.close()
 })

@@ -5,6 +5,7 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { timeUnits } from '@ringset/base/units/units.ts'
+import { SettingsOperator } from '@ringset/operations/operators/settings-operator.ts'
 import { TenantOperator } from '@ringset/operations/operators/tenant-operator.ts'
 import { p2pSession } from '@ringset/protocol/session.ts'
 import { hasEffects } from '@ringset/services/api/dispatcher.ts'
@@ -248,6 +249,48 @@ it('an attempt to join shows no more than the group permits', { timeout }, async
   expect(labelsOf(world.people.stranger)).toContain('file content')
   expect(labelsOf(world.people.guest)).toEqual(expect.arrayContaining(['file content', 'status']))
   expect(labelsOf(world.owner)).toContain(`text of ${world.people.stranger.name}`)
+})
+
+it("only members get a small group's receipts and presence", { timeout }, async () => {
+  const { markers, owner, people, test } = world
+  const settings = new SettingsOperator(test.cluster.control)
+  const namespaces = [{ prefix: 'acme-order', allow: ['presence'] }]
+  const changed = {
+    'directory.presence': 'contacts',
+    'permissions.default': 'all',
+    'permissions.namespaces': namespaces
+  }
+  await settings.set(changed)
+  const group = test.logicClient().group('acme-order')
+  const { session } = group
+  const uid = `acme-${markers.mark({ kind: 'contact', label: 'reader', era: 'last' })}`
+  const { left, blocked } = people
+  await group.create({ members: [victim, 'acme-reader', left.uid, blocked.uid] })
+  await group.remove([left.uid])
+  const reader = test.client('acme-reader')
+  const marked = test.client(uid)
+  await Promise.all([reader.connect(), marked.connect()])
+  await reader.block(blocked.uid)
+  const callers = [owner, ...Object.values(people)]
+  await Promise.all(callers.map(caller => deviceOf(caller).watchMember('acme-reader', session)))
+  await test.logicClient().append({ uid: victim, session, body: 'a' })
+  await reader.markConversationRead({ session })
+  await group.remove([blocked.uid])
+  // The marked member joins after the removals, so its uid may reach no outsider.
+  await group.add([uid])
+  await test.logicClient().append({ uid: victim, session, body: 'b' })
+  await expect.poll(async () => (await marked.conversations()).items[0]?.unread).toBe(1)
+  await marked.markConversationRead({ session })
+  await expect.poll(() => deviceOf(owner).fellows.readers).toContain(uid)
+  await expect.poll(() => deviceOf(owner).fellows.online).toEqual(['acme-reader'])
+  await Promise.all(callers.map(caller => deviceOf(caller).watchMember('acme-reader', session)))
+  const informed = callers.filter(caller => {
+    const { online, readers } = deviceOf(caller).fellows
+    return [...online, ...readers].some(one => one === 'acme-reader' || one === uid)
+  })
+  expect(informed.map(({ name }) => name)).toEqual([owner.name])
+  expect(takeLeaks()).toEqual([])
+  await settings.unset(Object.keys(changed))
 })
 
 /** The same request, with each of the victim's names replaced by a nonexistent one. */

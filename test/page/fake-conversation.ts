@@ -49,7 +49,8 @@ export class FakeConversation {
     isBlocked: false,
     timer: undefined,
     group: undefined,
-    members: undefined
+    members: undefined,
+    receipts: []
   }
   readonly #host: Host
   #listener: ((snapshot: ConversationSnapshot) => void) | undefined

@@ -29,7 +29,8 @@ export const groupSamples: CallSamples<Group> = {
   invite: [],
   revokeInvitation: [],
   dissolve: [],
-  readBy: [1]
+  readBy: [1],
+  receipts: []
 }
 
 /** For each sample, its name and a call that resolves with the code of its error, or with `OK`. */

@@ -34,11 +34,14 @@ export class TransferHarness {
   view = imTable(2)
   readonly uid = uidIn(this.view, 's1')
   readonly foreigner = uidIn(this.view, 's2')
+  /** Changes apply at once, like those of cluster-wide settings. */
+  readonly limits: { -readonly [K in keyof TransferLimits]: TransferLimits[K] }
   readonly transfer: Transfer
   #lastConnId = 0
 
   constructor(limits: Partial<TransferLimits> = {}) {
     this.env.view = () => this.view
+    this.limits = { ...defaultTransferLimits, ...limits }
     this.transfer = new Transfer(this.env, this.links, token => this.#verify(token), {
       id: 't1',
       setId: 's1',
@@ -50,7 +53,7 @@ export class TransferHarness {
       hashApiKey: key => key.padStart(64, '0'),
       recordRequest: record => this.records.push(record),
       balance: this.balance,
-      limits: { ...defaultTransferLimits, ...limits },
+      limits: this.limits,
       times: { ...defaultTransferTimes, heartbeatMinMs: 1_000, heartbeatMaxMs: 60_000 }
     })
     this.transfer.start()

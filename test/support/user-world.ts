@@ -140,7 +140,8 @@ export class UserWorld extends RouterWorld {
     return {
       messages: pages.filter(isOwn).flatMap(({ page }) => page.messages),
       reads: notices.filter(isOwn).flatMap(({ notice }) => notice.reads),
-      signals: notices.filter(isOwn).flatMap(({ notice }) => notice.signals)
+      signals: notices.filter(isOwn).flatMap(({ notice }) => notice.signals),
+      receipts: notices.filter(isOwn).flatMap(({ notice }) => notice.receipts ?? [])
     }
   }
 

@@ -100,7 +100,8 @@ function timeMsOf(text: string): number {
 }
 
 function startOf(text: string): Start {
-  if (/^\d+-\d+(?:-[0-9a-f]{12})?$/.test(text)) return { fromMs: 0, eventId: text }
+  if (/^\d+-\d+(?:-[0-9a-f]{12})?(?:-u[0-9a-f]{16})?$/.test(text))
+    return { fromMs: 0, eventId: text }
   return { fromMs: timeMsOf(text), eventId: '' }
 }
 

@@ -50,7 +50,11 @@ export function addSettingsCommands(config: Command): void {
     'ringset config set devices.mobile 2 devices.desktop 2'
   ).action((field: string, value: string, more: string[], options: ChangeOptions) => {
     const values = valuesOf([field, value, ...more])
-    return change(options, (operator, yes) => operator.set(values, options.comment, yes))
+    return change(options, async (operator, yes) => {
+      const report = await operator.set(values, options.comment, yes)
+      if ('permissions.namespaces' in values && !options.json) await noteClosedDefault(operator)
+      return report
+    })
   })
   changing(
     'unset <field...>',
@@ -75,6 +79,18 @@ function withOperator<T>(
   work: (operator: SettingsOperator) => Promise<T>
 ): Promise<T> {
   return withControl(options, control => work(new SettingsOperator(control)))
+}
+
+/** The first namespace changes what users may do everywhere else. */
+async function noteClosedDefault(operator: SettingsOperator): Promise<void> {
+  const { settings } = await operator.get()
+  const value = (field: string): unknown => settings.find(({ name }) => name === field)?.value
+  if (value('permissions.default') !== 'auto') return
+  if (isDeepStrictEqual(value('permissions.namespaces'), [])) return
+  note(
+    'outside the namespaces, users can now only read: set `permissions.default` to allow more. ' +
+      'Groups that users have already created under these prefixes keep their members'
+  )
 }
 
 /** Parses the settings on the command line. Values are YAML, as in the configuration file. */

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { hostPort } from '@ringset/base/host-port.ts'
+import { parseJson } from '@ringset/base/parse-json.ts'
 import { pause } from '@ringset/base/wait.ts'
 import { readYaml } from '@ringset/control/config/checked-yaml.ts'
 import { checkConfigText } from '@ringset/control/config/config.ts'
@@ -10,8 +11,9 @@ import {
   foundDeployment,
   installed
 } from '@ringset/control/config/data-folder.ts'
-import { clientAddresses } from '@ringset/control/config/node-ports.ts'
+import { apiUrls, clientAddresses } from '@ringset/control/config/node-ports.ts'
 import { packagePath } from '@ringset/control/config/package-path.ts'
+import type { ClusterConfigInput } from '@ringset/control/config/schema/schema.ts'
 import { fencedRaftGroups } from '@ringset/control/health/data-checks.ts'
 import { type ClusterStatus, clusterStatus } from '@ringset/control/interface/cluster-status.ts'
 import { exitCodes } from '@ringset/operations/cli/failure.ts'
@@ -51,6 +53,7 @@ interface UpOptions extends DataOptions, JsonOptions {
   readonly config?: string
   readonly detach?: true
   readonly freePorts?: true
+  readonly override?: string
 }
 
 const refreshMs = 1000
@@ -64,6 +67,10 @@ export function configureUp(command: Command): void {
     .option(
       '--free-ports',
       'use free ports instead of the configured ones; requires a new data directory'
+    )
+    .option(
+      '--override <json>',
+      'with --free-ports: fields that replace those of the configuration'
     )
     .option('--detach', 'leave the cluster running in the background and return')
   withExample(
@@ -91,7 +98,21 @@ function refuseBesideDeployment(): void {
   })
 }
 
+/** Replaces the fields of each section that `json` names. `startCluster` checks the result. */
+function overridden(config: ClusterConfigInput, json = '{}'): ClusterConfigInput {
+  const isSection = (value: unknown): value is object => value?.constructor === Object
+  const given = parseJson(json)
+  if (!isSection(given)) throw new RingsetError('USAGE', '--override must be a JSON object')
+  const sections = Object.entries(given).map(([name, fields]) => [
+    name,
+    isSection(fields) ? { ...Reflect.get(config, name), ...fields } : fields
+  ])
+  return { ...config, ...Object.fromEntries(sections) }
+}
+
 async function up(options: UpOptions): Promise<void> {
+  if (options.override !== undefined && !options.freePorts)
+    throw new RingsetError('USAGE', '--override needs --free-ports')
   const signals = new StopSignals({ exitsOnHurry: false })
   const progress = new StartProgress()
   const startMs = performance.now()
@@ -107,7 +128,7 @@ async function up(options: UpOptions): Promise<void> {
   process.once('disconnect', () => process.kill(process.pid, 'SIGTERM'))
   process.channel?.unref()
   const cluster = await startCluster({
-    config: options.freePorts ? await onFreePorts(config) : config,
+    config: options.freePorts ? overridden(await onFreePorts(config), options.override) : config,
     dataDirectory: options.data,
     signal: signals.stop,
     hurry: signals.hurry,
@@ -208,6 +229,7 @@ function upReport(cluster: RunningCluster, status: ClusterStatus) {
     })),
     sets: status.sets.map(({ id, router }) => ({ id, leader: router.leader })),
     web: status.entries.map(({ url }) => url),
+    api: apiUrls(cluster.config),
     console: consoleLinks(cluster, status)
   }
 }

@@ -298,6 +298,13 @@ describe('each cross-field rule', () => {
     'one-complete-archive': c =>
       c.events!.sinks!.push({ id: 'a', type: 'postgres', types: ['message.*'] }),
     'event-types-exist': c => c.events!.sinks!.push({ id: 'a', types: ['messages.*'] }),
+    'reminders-have-own-sink': c => c.events!.sinks!.push({ id: 'a', types: ['message.unread'] }),
+    'namespace-prefix-unique': config => {
+      config.permissions = { namespaces: ['a-', 'A-'].map(prefix => ({ prefix, allow: [] })) }
+    },
+    'presence-needs-closed-groups': config => {
+      config.permissions = { namespaces: [{ prefix: 'a-', allow: ['presence', 'manage'] }] }
+    },
     'backup-repository': c => Object.assign(c, { backup: { to: 's3://bucket' } }),
     'one-file-store': config => {
       config.files = { folder: '/files', s3: { url: 'https://s3.example.com/a' } }

@@ -140,3 +140,13 @@ export function entriesOf(
 
 /** The loopback port of a deployment's nginx, if it is behind the operator's web server. */
 export const innerProxyPort = 7070
+
+/** The URL of each API server's own HTTP port. */
+export function apiUrls(config: ClusterConfig): string[] {
+  const scheme = isEncrypted(config) ? 'https' : 'http'
+  return config.nodes.flatMap(({ host, roles }) =>
+    roles.flatMap(role =>
+      role.role === 'api' ? `${scheme}://${hostPort(host, role.httpPort)}` : []
+    )
+  )
+}

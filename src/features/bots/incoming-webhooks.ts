@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { ignoring, RingsetError } from '@ringset/base/errors.ts'
+import { requireAction } from '@ringset/control/config/schema/permissions-schema.ts'
 import { Limiter, limiterEnv } from '@ringset/limits'
 import { hashOfApiKey } from '@ringset/net/clients/token.ts'
 import { teamRecords } from '@ringset/protocol/records/team-records.ts'
@@ -288,6 +289,7 @@ export class IncomingWebhooks {
 
   async #requireAdmin(uid: string, group: string): Promise<void> {
     if (this.#isSeparated(uid, group)) throw new RingsetError('OUTSIDE_TENANT')
+    requireAction(this.#context.config, 'manage', group)
     const role = (await this.#context.asUser(uid).roleIn(group)) ?? 'member'
     if (role === 'member')
       throw new RingsetError('FORBIDDEN', 'only a group admin can manage webhooks')

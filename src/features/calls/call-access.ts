@@ -1,6 +1,7 @@
 import { isFinalRefusal, RingsetError } from '@ringset/base/errors.ts'
 import { allowsEveryone } from '@ringset/control/config/allow-lists.ts'
 import { everyone } from '@ringset/control/config/schema/fields.ts'
+import { requireAction } from '@ringset/control/config/schema/permissions-schema.ts'
 import { isNumberAllowed } from '@ringset/control/config/schema/phone-numbers.ts'
 import { type CallKind, roomPlacePrefix } from '@ringset/protocol/calls/call-types.ts'
 import { checkRoom } from '@ringset/protocol/room.ts'
@@ -75,6 +76,7 @@ export class CallAccess {
       if (state === 'member' && !dissolved) return version
       throw new RingsetError('NOT_MEMBER')
     }
+    if (kind === 'stream') requireAction(config, 'join', owner)
     const isAllowed =
       kind === 'stream'
         ? !(await asBackend().roomInfo(owner)).banned.includes(uid)
@@ -87,6 +89,7 @@ export class CallAccess {
   async checkMember(uid: string, place: CallTarget): Promise<void> {
     const { config, asBackend } = this.#context
     await this.checkReader(uid, place)
+    if (place.kind === 'stream') requireAction(config, 'send', place.owner)
     if (place.kind !== 'stream') {
       await this.#context.asUser(uid).check(place.id)
     } else if (

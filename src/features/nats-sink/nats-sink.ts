@@ -9,6 +9,7 @@ import { connect, credsAuthenticator, type NatsConnection } from '@nats-io/trans
 import { getOrInsert } from '@ringset/base/collections/lookup.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
 import {
+  canReceive,
   eventTypes,
   requestTypesOf,
   type SinkConfig
@@ -95,7 +96,7 @@ export class NatsSink implements Sink {
   async check(eventBytes: number): Promise<void> {
     const { id: sink, stream: name, subject, types } = this.#config
     const subjects = [
-      ...eventTypes.filter(type => passesType(types, type)),
+      ...eventTypes.filter(type => passesType(types, type) && canReceive(this.#config, type)),
       ...requestTypesOf({ types })
     ].map(type => `${subject}.${type}`)
     const sizeBytes = eventBytes + headerBytes

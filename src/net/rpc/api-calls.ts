@@ -60,15 +60,3 @@ export function apiCalls(
     ])
   ) as ApiCalls
 }
-
-/** Yields every page of a paginated list. */
-export async function* pagesOf<Page extends { readonly nextPageToken?: string | undefined }>(
-  read: (request: { readonly pageToken: string | undefined }) => Promise<Page>
-): AsyncGenerator<Page> {
-  let pageToken: string | undefined
-  do {
-    const page = await read({ pageToken })
-    yield page
-    pageToken = page.nextPageToken
-  } while (pageToken)
-}

@@ -6,10 +6,12 @@ import {
   type SinkConfig,
   sinksOf
 } from '@ringset/control/config/schema/events-schema.ts'
+import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
 import { isProduction, mustBeProduction } from '@ringset/routing-table/lineage.ts'
 import { type Attempt, Exporter, reasonOf } from '@ringset/services/adapters/events/exporter.ts'
 import { RequestLog } from '@ringset/services/adapters/events/request-log.ts'
 import { type Sink, testEvent } from '@ringset/services/adapters/events/sink.ts'
+import { UnreadReminders } from '@ringset/services/adapters/events/unread-reminders.ts'
 import { largestEventBytes } from '@ringset/services/foundation/events/event-format.ts'
 import type { NodeContext } from '#host/node-context.ts'
 import type { NodeParts } from '../node-parts.ts'
@@ -101,7 +103,17 @@ export class EventExports {
   }
 
   #export(setId: string, sinkConfig: SinkConfig, sink: Sink, record: SinkRecord): Exporter {
-    const { bootId, log } = this.#parts
+    const { bootId, log, keeper, clock } = this.#parts
+    const { id, unreadAfterMs: delayMs } = sinkConfig
+    const reminders = new UnreadReminders({
+      delayMs,
+      wallMs: () => clock.wallMs(),
+      setOf: uid => keeper.view().owner(keeper.view().slotOf(uid))?.setId ?? '',
+      check: (uid, request) => this.#node.call(uid, 'UNREAD_CHECK', request)
+    })
+    // A leader of an earlier version would ignore the delay, and the events would be skipped.
+    const isTooEarly = (): boolean =>
+      delayMs > 0 && !hasLevel(keeper.view().table, featureLevels.unreadReminders)
     return new Exporter({
       setId,
       bootId,
@@ -109,7 +121,8 @@ export class EventExports {
       sink,
       log,
       call: this.#node.callSet,
-      isPaused: () => isPaused(this.#parts, sinkConfig.id),
+      reminders: delayMs > 0 ? reminders : undefined,
+      isPaused: () => isPaused(this.#parts, id) || isTooEarly(),
       check: () => this.#check(sink),
       onAttempt: attempt => addAttempt(record, attempt)
     })

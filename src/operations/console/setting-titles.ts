@@ -32,6 +32,7 @@ const titles: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     defaultGroups: 'Default groups',
     unknownUsers: 'Messages to unknown users'
   },
+  permissions: { default: 'Default permissions', namespaces: 'Permissions by namespace' },
   hook: {
     rooms: 'Hook for rooms',
     fields: 'Hook for titles and profiles',

@@ -1,15 +1,15 @@
 /*
- * The requests that a guest may make (ADR 209). A packet kind without a rule in this file is
- * refused, so guests cannot use a new request until a rule is added for it.
+ * The requests that a guest may make (ADR 209). They follow from what permissions.ts says that a
+ * request does, and the policy applies to guests too.
  *
  * Gateways and services apply the rules in two steps. `scopeQuestion` lists the conversations that
  * a request names, the guest's set answers, and `withinScope` turns the response into a decision.
  */
 
 import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import type { KindName, PayloadOf } from '../packets/kinds.ts'
-import { messageKinds } from '../packets/message-header.ts'
+import type { PayloadOf } from '../packets/kinds.ts'
 import type { Packet } from '../packets/packet.ts'
+import { type Use, useOf } from '../permissions/permissions.ts'
 import { isGroup, isUid, p2pSession } from '../session.ts'
 
 export type GuestScope = PayloadOf<'GUEST_SCOPE_OK'>
@@ -21,48 +21,22 @@ export type GuestScope = PayloadOf<'GUEST_SCOPE_OK'>
  */
 type Need = 'own' | 'readable' | 'writable' | undefined
 
-/** Users can recall their own messages even after the conversation is closed to new messages. */
-const ofMessage = ({ header }: Pick<PayloadOf<'APPEND'>, 'header'>): Need =>
-  header?.kind === messageKinds.recall ? 'readable' : 'writable'
-/** An empty session means all of the user's conversations. */
-const ofOneOrAll = ({ session }: { session: string }): Need => (session ? 'readable' : 'own')
-
-const rules: { readonly [K in KindName]?: Need | ((payload: PayloadOf<K>) => Need) } = {
-  PING: 'own',
-  PUSH_ACK: 'own',
-  WATCH: 'own',
-  CONVERSATIONS: 'own',
-  MENTIONS: 'own',
-  VISIBILITY: 'own',
-  PRIVACY: 'own',
-  STORAGE: 'own',
-  THREADS: ofOneOrAll,
-  SEARCH: ofOneOrAll,
-
-  HISTORY: 'readable',
-  HISTORY_READ: 'readable',
-  READ: 'readable',
-  SETTINGS: 'readable',
-  PINS: 'readable',
-  REACTIONS: 'readable',
-  THREAD: 'readable',
-  THREAD_MARK: 'readable',
-  RETENTION: ({ policy }) => (policy === undefined ? 'readable' : undefined),
-  GROUP_CHANGE: ({ change }) => (change.action === 'leave' ? 'readable' : undefined),
-
-  SEND: ofMessage,
-  APPEND: ofMessage,
-  APPEND_CHECK: ofMessage,
-  SIGNAL: 'writable',
-  GROUP_INFO: 'writable',
-  GROUP_MEMBERS: 'writable',
-  READ_BY: 'writable'
+const needs: { readonly [U in Use]?: Need } = {
+  own: 'own',
+  read: 'readable',
+  // Users can recall their own messages even after the conversation is closed to new messages.
+  recall: 'readable',
+  leave: 'readable',
+  inspect: 'writable',
+  send: 'writable',
+  edit: 'writable',
+  react: 'writable',
+  pin: 'writable'
 }
 
-function needOf({ kind, payload }: Packet): Need {
-  const rule = rules[kind] as Need | ((payload: unknown) => Need)
-  return typeof rule === 'function' ? rule(payload) : rule
-}
+/** A scope has no rooms. */
+const needOf = (request: Packet): Need =>
+  'room' in request.payload ? undefined : needs[useOf(request)]
 
 const sessionOf = ({ payload }: Packet): string => ('session' in payload ? payload.session : '')
 
@@ -102,5 +76,5 @@ export function withinScope(uid: string, request: Packet, scope: GuestScope): Pa
   }
   if (request.kind !== 'WATCH') return request
   const uids = request.payload.uids.filter(other => mayWatch(scope, uid, other))
-  return { ...request, payload: { uids } }
+  return { ...request, payload: { ...request.payload, uids } }
 }

@@ -39,7 +39,9 @@ export const eventLimits = {
    * @limit Events and push: events that are dead-lettered, for one sink and slot → the later events
    * of the slot wait
    */
-  deadLetters: 100
+  deadLetters: 100,
+  /** @limit Events and push: largest group whose messages cause `message.unread` → no event */
+  remindedMembers: 100
 } as const
 
 /** Why a device disconnected. `lost` means that its gateway failed or the user's slot moved. */
@@ -102,6 +104,7 @@ export const journalItem: Field<JournalItem> = {
  * - `notification`: the current notification for a `push`; none if it is no longer wanted.
  * - `archivedFrom`: replaces `message` in a scan. The archive must contain the messages from this
  *   msgid up to the fact's `msgid`.
+ * - `recipients`: for a delayed sink, the users who may need a reminder of the message.
  */
 const journalEvent = record(
   {
@@ -110,7 +113,8 @@ const journalEvent = record(
     item: journalItem,
     message: optional(storedMessage),
     notification: optional(notification),
-    archivedFrom: optional(uint())
+    archivedFrom: optional(uint()),
+    recipients: added(optional(list(uid, eventLimits.remindedMembers)), undefined)
   },
   'journalEvent'
 )
@@ -191,6 +195,7 @@ export const eventKinds = {
   /**
    * Commits `delivered`, which is the previous response's `progress`. Returns the next events from
    * the slots where `slot % lanes` equals `lane`. `resent` holds the redelivered dead letters.
+   * With `delayMs`, events are held back until they are that old, and have `recipients`.
    */
   ...request(
     'EVENTS_PULL',
@@ -201,7 +206,8 @@ export const eventKinds = {
       lanes: u8(),
       limit,
       delivered: progress,
-      outcomes: optional(list(eventOutcome, eventLimits.pageEvents))
+      outcomes: optional(list(eventOutcome, eventLimits.pageEvents)),
+      delayMs: added(optional(uint()), undefined)
     }),
     struct({ events, progress, resent: optional(positions) }),
     { ...fromNodes, effect: 'data', routing: 'explicit' }

@@ -1,4 +1,4 @@
-import { added, bool, id48, list, optional, struct, uint } from '@ringset/base/fields.ts'
+import { added, bool, id48, list, optional, record, struct, uint } from '@ringset/base/fields.ts'
 import { isBotUid } from '../session.ts'
 import {
   type GroupMember,
@@ -17,6 +17,15 @@ const fromClients = { clients: true, gateways: false, users: false, waits: true 
 const fromUsers = { ...fromClients, gateways: true, users: true } as const
 
 const fewUsers = list(uid, groupLimits.readByMembers)
+const withCursors = added(optional(bool()), undefined)
+const readers = struct({
+  read: fewUsers,
+  unread: fewUsers,
+  cursors: added(
+    optional(list(record({ uid, msgid: uint() }), groupLimits.readByMembers)),
+    undefined
+  )
+})
 
 /**
  * Requests about groups: see docs/reference/rules.md. `uid` is the requesting user. A back end may
@@ -71,20 +80,28 @@ export const groupKinds = {
     struct({ members: list(groupMember, groupLimits.listedMembers), next: uint() }),
     { ...fromUsers, effect: 'none', routing: 'session' }
   ),
-  /** Lists which recipients of a message have read it. A logic answers it using GROUP_READERS. */
-  ...request(
-    'READ_BY',
-    134,
-    struct({ uid, session, msgid: uint() }),
-    struct({ read: fewUsers, unread: fewUsers }),
-    { ...fromUsers, effect: 'none', routing: 'session', spansSets: true }
-  ),
-  /** The same query for a subset of members, all in one set. */
+  /**
+   * Lists which recipients of a message have read it. A logic answers it using GROUP_READERS.
+   * `withCursors` also asks how far each has read, and omits the members of a set that is down.
+   */
+  ...request('READ_BY', 134, struct({ uid, session, msgid: uint(), withCursors }), readers, {
+    ...fromUsers,
+    effect: 'none',
+    routing: 'session',
+    spansSets: true
+  }),
+  /** The same query for a subset of members, all in one set. `viewer` is the user who asks. */
   ...request(
     'GROUP_READERS',
     136,
-    struct({ session, msgid: uint(), uids: fewUsers }),
-    struct({ read: fewUsers, unread: fewUsers }),
+    struct({
+      session,
+      msgid: uint(),
+      uids: fewUsers,
+      withCursors,
+      viewer: added(optional(uid), undefined)
+    }),
+    readers,
     { ...fromClients, effect: 'none', routing: 'explicit' }
   )
 } as const

@@ -38,6 +38,7 @@ import {
   device,
   deviceId,
   evictionReasons,
+  groupReceipt,
   hardLimits,
   hasKey,
   highWaterMark,
@@ -62,6 +63,7 @@ import {
   storedMessage,
   uid,
   visibility,
+  watchedGroups,
   writeLogCursor
 } from './layouts.ts'
 import { errorPayload } from './link-payloads.ts'
@@ -277,7 +279,7 @@ export const kinds = {
    * Subscribes the connection to the presence of these users, and ends its previous subscription.
    * The response contains the visibility of the connection's own user.
    */
-  WATCH: kind(33, struct({ uids: watched })),
+  WATCH: kind(33, struct({ uids: watched, groups: watchedGroups })),
   WATCH_OK: kind(34, visibility),
   /** Lists all watched users who are online. Sent after each WATCH and on each change. */
   PRESENCE: kind(35, struct({ online: watched })),
@@ -332,6 +334,11 @@ export const kinds = {
   RECEIPTS: kind(
     91,
     struct({ items: list(record({ uid, session, msgid: uint() }), hardLimits.listItems) })
+  ),
+  /** Sent by a reader's set to the sets of the members who may see the receipt. It may be lost. */
+  GROUP_RECEIPT: kind(
+    93,
+    struct({ receipt: groupReceipt, viewers: list(uid, groupLimits.receiptMembers) })
   ),
   /** Updates the interest in a large group that the leader has recorded for these connections. */
   INTEREST: kind(

@@ -272,6 +272,13 @@ export const piece = added(
   undefined
 )
 
+/** The sessions of groups whose members may see each other online. */
+export const watchedGroups = added(optional(list(session, groupLimits.watchedGroups)), undefined)
+
+/** A member of a group has read its messages up to `msgid`. */
+export const groupReceipt = record({ session, uid, msgid: uint() }, 'groupReceipt')
+export type GroupReceipt = ValueOf<typeof groupReceipt>
+
 /** An ephemeral signal from a session member, such as `typing`. */
 const signal = record({ session, from: uid, name: text(hardLimits.signalNameBytes), piece })
 export type Signal = ValueOf<typeof signal>
@@ -283,7 +290,8 @@ export type Signal = ValueOf<typeof signal>
 export const notice = record(
   {
     reads: list(readState, hardLimits.listItems),
-    signals: list(signal, hardLimits.listItems)
+    signals: list(signal, hardLimits.listItems),
+    receipts: added(optional(list(groupReceipt, hardLimits.listItems)), undefined)
   },
   'notice'
 )

@@ -54,7 +54,8 @@ import {
   stagedBase,
   startMs,
   uid,
-  visibility
+  visibility,
+  watchedGroups
 } from './layouts.ts'
 import { appendCodec } from './message-codecs.ts'
 
@@ -271,14 +272,15 @@ export const requestKinds = {
     { ...fromClients, effect: 'none', routing: 'explicit' }
   ),
   /**
-   * `contacts` lists the `uids` who have ever written to the user. `excluded` lists those who have
-   * blocked the user, and whom a message does not turn into contacts. `issuedAtMs` is a connect
-   * token's issue time; if that token is revoked, the request fails with TOKEN_REVOKED.
+   * `contacts` lists the `uids` who have ever written to the user, or are with the user in one of
+   * the small `groups`. `excluded` lists those who have blocked the user, and whom a message does
+   * not turn into contacts. `issuedAtMs` is a connect token's issue time; if that token is revoked,
+   * the request fails with TOKEN_REVOKED.
    */
   ...request(
     'CONTACTS',
     84,
-    struct({ uid, uids: watched, issuedAtMs: optional(uint()) }),
+    struct({ uid, uids: watched, issuedAtMs: optional(uint()), groups: watchedGroups }),
     struct({
       contacts: watched,
       visible: bool(),

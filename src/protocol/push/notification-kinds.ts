@@ -22,7 +22,7 @@ export const notificationLimits = {
    * bodies are omitted
    */
   payloadBytes: 4_096,
-  /** Maximum notifications per WEB_PUSH, and sessions per UNACKNOWLEDGED. */
+  /** Maximum notifications per WEB_PUSH, and items per UNACKNOWLEDGED and UNREAD_CHECK. */
   items: 1_000
 } as const
 
@@ -73,6 +73,28 @@ export const notificationKinds = {
     notificationRef,
     struct({ notification: optional(notification) }),
     { clients: false, gateways: false, users: false, waits: true, effect: 'data', routing: 'user' }
+  ),
+  /**
+   * Asks whether these users, who all belong to one set, need a reminder of a message. The response
+   * has an item for each. `isBehind` means that the message has not reached the set yet. `unread`
+   * is the conversation's count as in `notification`, or 0 if no reminder is due.
+   */
+  ...request(
+    'UNREAD_CHECK',
+    208,
+    struct({
+      delayMs: uint(),
+      items: list(record({ uid, session, msgid: uint() }), notificationLimits.items)
+    }),
+    struct({ items: list(record({ unread: uint(), isBehind: bool() }), notificationLimits.items) }),
+    {
+      clients: false,
+      gateways: false,
+      users: false,
+      waits: true,
+      effect: 'none',
+      routing: 'explicit'
+    }
   ),
   /** Sent by a gateway when these devices have not acknowledged the messages from `msgid` on. */
   UNACKNOWLEDGED: kind(

@@ -1,6 +1,7 @@
 import { tenantOf } from '@ringset/routing-table/slot-of.ts'
 import type { Tenant } from '@ringset/routing-table/table.ts'
 import * as z from 'zod'
+import { foldName } from '../session.ts'
 import { collection, exporters, keyIn } from './declaration.ts'
 
 const teamLink = z.looseObject({
@@ -176,7 +177,6 @@ export const guestKey = (uid: string): string => keyIn(teamRecords.guest, uid)
 export function groupNameOwner(name: string, tenants: readonly Tenant[]): string {
   const prefixOf = (text: string): string => tenantOf(text, tenants)?.prefix ?? ''
   const prefix = prefixOf(name)
-  // The three case conversions also unify the forms of sigma and of the sharp s.
-  const rest = name.slice(prefix.length).toLowerCase().toUpperCase().toLowerCase().normalize()
+  const rest = foldName(name.slice(prefix.length))
   return prefixOf(prefix + rest) === prefix ? prefix + rest : `#group/${rest}`
 }

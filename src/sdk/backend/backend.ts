@@ -2,6 +2,7 @@
 export { type ErrorCode, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
 export { RingsetError } from '@ringset/base/errors.ts'
 export type { TableArrival } from '@ringset/net/peers/hop-trace.ts'
+export { pagesOf } from '@ringset/net/rpc/pages.ts'
 export { groupSession, p2pSession } from '@ringset/protocol/session.ts'
 export type {
   Body,
@@ -19,6 +20,13 @@ export type {
 } from '../client/api.ts'
 export type * from '../client/groups/group-api.ts'
 export type { RoomMessage, RoomSent } from '../client/rooms/room-api.ts'
+export {
+  type ApiCallOptions,
+  type ApiClient,
+  type ApiClientOptions,
+  createApiClient
+} from './api/api-client.ts'
+export type * as Api from './api/api-types.gen.ts'
 export type { AppendOptions, EditOptions, ReactionOptions, RecallOptions } from './append.ts'
 export type { PublishOptions, RoomChange, RoomInfo, RoomSettings } from './backend-rooms.ts'
 export type { AppendAllOptions, AppendResult, AppendStream } from './calls/append-stream.ts'

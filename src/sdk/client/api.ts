@@ -179,7 +179,9 @@ export interface ClientEvents {
   storage: { readonly error: RingsetError | undefined }
   /** Emitted when a message from this client is queued, sent, refused or discarded. */
   outgoing: OutgoingStatus
-  /** Emitted when this user reads a session on any device, or when another member reads it. */
+  /**
+   * Emitted when this user reads a session on any device, or another member of at most ten does.
+   */
   read: Position
   /** Emitted when another member's device has received all messages up to this msgid. */
   delivered: Position
@@ -648,8 +650,10 @@ export interface BasicClient extends ConversationCalls, EntryClient, AsyncDispos
    * Sets the users whose presence is reported as `presence` events. The limit is 200 users across
    * all tabs of the browser. A change is reported after about 3 s. Throws INVALID_ARGUMENT,
    * BAD_UID.
+   * @param options `groups` names up to 50 groups. Their members are visible like contacts if the
+   *   group has at most ten, and its namespace allows `presence`.
    */
-  watchPresence(uids: readonly string[]): void
+  watchPresence(uids: readonly string[], options?: { readonly groups?: readonly string[] }): void
 
   /**
    * Shows or hides the presence of this user, on all devices. Contacts, who are all users to whom

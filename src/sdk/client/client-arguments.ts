@@ -3,6 +3,7 @@ import * as rules from '@ringset/protocol/arguments.ts'
 import { encodeBody } from '@ringset/protocol/content/content.ts'
 import { sentTypes } from '@ringset/protocol/content/message-types.ts'
 import { deviceClasses } from '@ringset/protocol/device-class.ts'
+import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
 import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import { hardLimits } from '@ringset/protocol/packets/layouts.ts'
 import { groupSession, p2pSession } from '@ringset/protocol/session.ts'
@@ -182,7 +183,16 @@ export function historyRange(range: unknown) {
   return { before: before ?? Number.MAX_SAFE_INTEGER, limit: newest ?? count }
 }
 
-export const watchedUsers = rules.list(rules.uid, 0, hardLimits.watchedUsers)
+const watchedUsers = rules.list(rules.uid, 0, hardLimits.watchedUsers)
+const watchOptions = fields({
+  groups: optional(rules.list(rules.uid, 0, groupLimits.watchedGroups), [])
+})
+
+/** Validates the arguments of `watchPresence`, and returns the uids and the groups' sessions. */
+export function watchArguments(uids: unknown, options: unknown = {}): [string[], string[]] {
+  const { groups } = watchOptions(options, 'watchPresence.options')
+  return [watchedUsers(uids, 'watchPresence.uids'), groups.map(groupSession)]
+}
 
 /** Validates the arguments of `sendSignal`. Throws INVALID_ARGUMENT, BAD_SESSION. */
 export function signalArguments(uid: string, to: unknown, name: unknown): PayloadOf<'SIGNAL'> {

@@ -13,7 +13,7 @@ import {
   sendArguments,
   sessionOf,
   signalArguments,
-  watchedUsers
+  watchArguments
 } from './client-arguments.ts'
 import { ClientCore } from './client-core.ts'
 import { aborted, asRingsetError, connectTimeout, notSent } from './client-ended.ts'
@@ -342,8 +342,8 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
     return this.#rooms.get(name)
   }
 
-  watchPresence(uids: readonly string[]): void {
-    this.#presence.watch(watchedUsers(uids, 'watchPresence.uids'))
+  watchPresence(uids: readonly string[], options?: unknown): void {
+    this.#presence.watch(...watchArguments(uids, options))
   }
 
   async showPresence(visible: boolean, options: api.CallOptions = {}): Promise<void> {
@@ -574,10 +574,9 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
           this.#conversations.update(state)
           this.#sources.threads.stated(state)
         }
-        for (const signal of received.payload.signals) {
-          this.parts.live.signalled(signal)
-          this.#events.emit('signal', signal)
-        }
+        this.parts.live.noticed(received.payload)
+        for (const signal of received.payload.signals) this.#events.emit('signal', signal)
+        for (const receipt of received.payload.receipts ?? []) this.#events.emit('read', receipt)
       },
       tickIn: delayMs => {
         clearTimeout(this.#heartbeatTimer)

@@ -22,6 +22,8 @@ export interface TestClusterOptions {
   readonly program?: string | undefined
   /** A configuration file; its ports are replaced. Default: sets s1 and s2 of three nodes. */
   readonly config?: string | undefined
+  /** Fields that replace those of the configuration, such as `{ entry: { signIn: 'none' } }`. */
+  readonly settings?: Readonly<Record<string, object>> | undefined
 }
 
 /** A cluster of real processes, on free ports and in a temporary directory. */
@@ -30,6 +32,11 @@ export interface TestCluster extends AsyncDisposable {
   readonly backend: { readonly addresses: readonly string[]; readonly credentialFile: string }
   /** The entry point's URL, for `connect`. Undefined if the configuration has none. */
   readonly entry: string | undefined
+  /**
+   * The options for `createApiClient`, with a key that has the scopes of `all`. Undefined if the
+   * configuration has no API server.
+   */
+  readonly api: { readonly url: string; readonly key: string } | undefined
   /** Waits until a set has a leader, kills its process with SIGKILL, and returns its node. */
   killLeader(set: string): Promise<string>
   /** Runs a `ringset` command on this cluster, such as `'node', 'start', id`. Returns its JSON. */
@@ -42,6 +49,7 @@ export interface TestCluster extends AsyncDisposable {
 interface Report {
   readonly nodes: readonly { readonly addresses: { readonly peer: string } }[]
   readonly web: readonly string[]
+  readonly api?: readonly string[]
 }
 
 interface Status {
@@ -52,7 +60,11 @@ interface Status {
 }
 
 const path = rules.optional(rules.text(4_096))
-const optionFields = rules.fields({ program: path, config: path })
+const optionFields = rules.fields({
+  program: path,
+  config: path,
+  settings: (value: unknown) => value ?? {}
+})
 const leaderTimeoutMs = 30_000
 
 /**
@@ -60,7 +72,7 @@ const leaderTimeoutMs = 30_000
  * @throws INVALID_ARGUMENT if the program cannot be run, NODE_FAILED if the start fails.
  */
 export async function startTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
-  const { program, config } = optionFields(options, 'startTestCluster')
+  const { program, config, settings } = optionFields(options, 'startTestCluster')
   const [file, ...script] = commandOf(program ?? (process.env.RINGSET_PROGRAM || 'ringset'))
   const directory = await mkdtemp(join(tmpdir(), 'ringset-test-'))
   const argumentsOf = (words: string[]) => [...script, ...words, '--json', '--data', directory]
@@ -69,6 +81,7 @@ export async function startTestCluster(options: TestClusterOptions = {}): Promis
     Object.entries(process.env).filter(([name]) => !name.startsWith('RINGSET_'))
   )
   const up = argumentsOf(['up', '--free-ports', ...(config ? ['--config', config] : [])])
+  if (options.settings) up.push('--override', JSON.stringify(settings))
   const launcher = spawn(file, up, { env, stdio: ['ignore', 'pipe', 'pipe', 'ipc'] })
   const closed = new Promise(resolve => launcher.once('close', resolve))
   const stop = async (): Promise<void> => {
@@ -86,7 +99,13 @@ export async function startTestCluster(options: TestClusterOptions = {}): Promis
     })
     return JSON.parse(stdout)
   }
-  const { nodes, web } = await reportOf(launcher).catch(async error => {
+  const start = async () => {
+    const { api: [url] = [], ...report } = await reportOf(launcher)
+    if (url === undefined) return { ...report, api: undefined }
+    const { key } = await run<{ key: string }>('app', 'key', 'create', 'tests', '--scope', 'all')
+    return { ...report, api: { url, key } }
+  }
+  const { nodes, web, api } = await start().catch(async error => {
     await stop()
     throw error
   })
@@ -94,6 +113,7 @@ export async function startTestCluster(options: TestClusterOptions = {}): Promis
   return {
     backend: { addresses, credentialFile: join(directory, 'credential') },
     entry: web[0],
+    api,
     killLeader: set => killLeader(run, set),
     run,
     stop,

@@ -91,7 +91,8 @@ export class AccessChecks {
       watches.setHidden(connection, false)
       this.confirm(connection, issuedAtMs)
     }
-    this.#ask(connection, 'CONTACTS', { uid, uids, issuedAtMs }, ({ contacts }) => {
+    const groups = watches.permitted(watch?.groups ?? [])
+    this.#ask(connection, 'CONTACTS', { uid, uids, issuedAtMs, groups }, ({ contacts }) => {
       if (!connection.isGuest || contacts.length === 0) return finish(contacts)
       this.#ask(connection, 'GUEST_SCOPE', presenceQuestion(uid, contacts), scope =>
         finish(contacts.filter(other => mayWatch(scope, uid, other)))

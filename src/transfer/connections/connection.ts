@@ -1,4 +1,5 @@
 import type { SmallMap } from '@ringset/base/collections/small-map.ts'
+import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
 import type { ClientScheme } from '@ringset/base/host-port.ts'
 import type { WheelEntry } from '@ringset/base/timer-wheel.ts'
 import { unscheduled } from '@ringset/base/timer-wheel.ts'
@@ -21,7 +22,9 @@ export interface Watched {
 /** One connection's presence subscription. */
 export interface Watch {
   readonly connection: Connection
-  /** The watched users who have sent a message to the connection's user. */
+  /** The sessions of the groups that the client has named, whether or not the policy allows it. */
+  readonly groups: readonly string[]
+  /** The watched users who have written to the connection's user, or share one of `groups`. */
   readonly contacts: Watched[]
   /** The remaining watched users, whose presence is not sent. */
   readonly others: Set<string>
@@ -34,6 +37,8 @@ export interface Watch {
 export interface JoinedRoom {
   readonly name: string
   leave(connection: Connection): void
+  /** Like `leave`, and tells the client why. */
+  remove(connection: Connection, code: ErrorCode): void
 }
 
 /** A PUSH that may be retransmitted. `push` is undefined after it has expired. */

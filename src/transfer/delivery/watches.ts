@@ -4,11 +4,13 @@ import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import { hardLimits, type Page } from '@ringset/protocol/packets/layouts.ts'
 import { isContent, messageKinds } from '@ringset/protocol/packets/message-header.ts'
 import { packet } from '@ringset/protocol/packets/packet.ts'
+import { allows } from '@ringset/protocol/permissions/policy.ts'
 import type { RoleEnv } from '@ringset/protocol/role.ts'
-import { isGroup, namesOfSession } from '@ringset/protocol/session.ts'
+import { isGroup, namesOfSession, readSession } from '@ringset/protocol/session.ts'
 import type { Connection, Watch, Watched } from '../connections/connection.ts'
 import type { ConnectionTable } from '../connections/connection-table.ts'
 import type { LogicCaller } from '../requests/logic-caller.ts'
+import type { TransferLimits } from '../transfer-options.ts'
 
 /** How often each watched user's set is polled. Polling slows down beyond `askedPerTurn`. */
 const intervalMs = 2_500
@@ -47,7 +49,17 @@ export class Watches {
   /** Users who may have become contacts by a message that expired before it was pushed. */
   readonly #rechecks = new Map<Connection, Set<string>>()
 
-  constructor(env: RoleEnv, links: ClientLinks, caller: LogicCaller) {
+  /** Connections whose watched groups may have other members, or other permissions. */
+  readonly #regrouped = new Set<Connection>()
+  readonly #limits: Pick<TransferLimits, 'policy'>
+
+  constructor(
+    env: RoleEnv,
+    links: ClientLinks,
+    caller: LogicCaller,
+    limits: Pick<TransferLimits, 'policy'>
+  ) {
+    this.#limits = limits
     this.#env = env
     this.#links = links
     this.#caller = caller
@@ -59,7 +71,11 @@ export class Watches {
    * @returns a function that takes the response and replaces what the connection watches. Call it
    *   with undefined if the request has failed or the connection has ended.
    */
-  subscribe(connection: Connection, uids: readonly string[]): Subscription {
+  subscribe(
+    connection: Connection,
+    uids: readonly string[],
+    groups: readonly string[]
+  ): Subscription {
     const others = new Set(uids)
     const inProgress = this.#subscribing.get(connection) ?? new Set()
     const excluded = new Set<string>()
@@ -70,7 +86,7 @@ export class Watches {
       if (inProgress.size === 0) this.#subscribing.delete(connection)
       if (answer === undefined) return
       connection.watch?.end()
-      const watch: Watch = { connection, contacts: [], others, end: () => this.#end(watch) }
+      const watch: Watch = { connection, groups, contacts: [], others, end: () => this.#end(watch) }
       connection.watch = watch
       const contacts = new Set([...answer.contacts, ...uids.filter(uid => !others.has(uid))])
       for (const uid of [...excluded, ...(answer.excluded ?? [])]) {
@@ -79,6 +95,21 @@ export class Watches {
       }
       this.#add(watch, [...contacts])
     }
+  }
+
+  /** Returns those groups in which the policy allows presence; undefined if there are none. */
+  permitted(groups: readonly string[]): string[] | undefined {
+    const permitted = groups.filter(session => {
+      const parts = readSession(session)
+      return parts?.type === 'group' && allows(this.#limits.policy, 'presence', parts.routingKey)
+    })
+    return permitted.length > 0 ? permitted : undefined
+  }
+
+  /** Asks again who shares the watched groups with the connection's user. */
+  recheckGroups(connection: Connection): void {
+    if (connection.watch?.groups.length || this.#subscribing.has(connection))
+      this.#regrouped.add(connection)
   }
 
   /** Removes a contact who has blocked the user of these connections. */
@@ -114,6 +145,10 @@ export class Watches {
   received(connection: Connection, page: Page): void {
     if (connection.watch === undefined && !this.#subscribing.has(connection)) return
     if (!isGroup(page.session)) this.#updateContacts(connection, page)
+    else if (this.#subscribing.has(connection) || connection.watch?.groups.includes(page.session)) {
+      const isEvent = page.messages.some(({ header }) => header?.kind === messageKinds.membership)
+      if (isEvent) this.recheckGroups(connection)
+    }
   }
 
   #updateContacts(connection: Connection, { session, first, messages }: Page): void {
@@ -145,8 +180,34 @@ export class Watches {
       if (this.#subscribing.has(connection)) this.#queueRecheck(connection, [...uids])
       else this.#recheck(connection, this.#unconfirmed(connection, [...uids]))
     }
+    for (const connection of [...this.#regrouped].slice(0, rechecksPerTurn)) {
+      if (this.#subscribing.has(connection)) continue
+      this.#regrouped.delete(connection)
+      this.#regroup(connection)
+    }
     this.#sendLists()
     return turnMs
+  }
+
+  /** Adds the watched users who have become contacts, and removes those who no longer are. */
+  #regroup(connection: Connection): void {
+    const { uid, watch } = connection
+    if (connection.phase !== 'open' || !watch?.groups.length) return
+    const before = watch.contacts.map(user => user.uid)
+    const uids = [...before, ...watch.others]
+    const question = { uid, uids, groups: this.permitted(watch.groups) }
+    this.#caller.request('CONTACTS', question, deadlineMs, (result, workBytes) => {
+      this.#links.charge(uid, workBytes)
+      if (connection.phase !== 'open' || connection.watch !== watch) return
+      if (result instanceof RingsetError) return this.recheckGroups(connection)
+      const { contacts, excluded = [] } = result.payload
+      for (const other of before.filter(other => !contacts.includes(other))) {
+        this.drop(connection, other)
+        if (!excluded.includes(other)) watch.others.add(other)
+      }
+      const added = contacts.filter(contact => watch.others.has(contact))
+      if (added.length > 0) this.#add(watch, added)
+    })
   }
 
   /** Returns those of `uids` that the connection watches, but that are not known to be contacts. */

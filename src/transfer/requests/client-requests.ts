@@ -142,7 +142,7 @@ export class ClientRequests {
     this.notices = new Notices(links, env.metrics)
     this.#options = options
     this.#signals = new Signals(env, caller)
-    this.watches = new Watches(env, links, caller)
+    this.watches = new Watches(env, links, caller, options.limits)
     this.#tenantReads = new TenantReads(env, env.tenantWork)
     this.#reads = new WorkQueue('work', env, options, readsAtOnce, asked => this.#read(asked))
   }
@@ -361,9 +361,10 @@ export class ClientRequests {
       const range = { uid, session, from, limit: Math.min(limit, historyMessages), copy: false }
       this.#ask(read, 'HISTORY_READ', range, 'HISTORY_OK')
     } else if (request.kind === 'WATCH') {
-      const { uids } = request.payload
-      const subscribed = this.watches.subscribe(connection, uids)
-      this.#ask(read, 'CONTACTS', { uid: connection.uid, uids }, 'WATCH_OK', subscribed)
+      const { uids, groups = [] } = request.payload
+      const subscribed = this.watches.subscribe(connection, uids, groups)
+      const question = { uid: connection.uid, uids, groups: this.watches.permitted(groups) }
+      this.#ask(read, 'CONTACTS', question, 'WATCH_OK', subscribed)
     } else this.#ask(read, request.kind, request.payload, answerTo[request.kind])
   }
 

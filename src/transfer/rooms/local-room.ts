@@ -192,11 +192,11 @@ export class LocalRoom implements JoinedRoom, FanOutSource {
     this.#banned = new Set(uids)
     if (uids.length === 0) return
     for (const connection of this.#listeners) {
-      if (this.#banned.has(connection.uid)) this.#remove(connection, 'ROOM_BANNED')
+      if (this.#banned.has(connection.uid)) this.remove(connection, 'ROOM_BANNED')
     }
   }
 
-  #remove(connection: Connection, code: ErrorCode): void {
+  remove(connection: Connection, code: ErrorCode): void {
     const left = packet('ROOM_LEFT', { room: this.name, code: errorCodes[code].number })
     this.#ports.links.send(connection.connId, left)
     this.leave(connection)
@@ -207,7 +207,7 @@ export class LocalRoom implements JoinedRoom, FanOutSource {
     const listeners = this.#listeners.values()
     write(0, () => {
       const connection = listeners.next().value
-      if (connection !== undefined) this.#remove(connection, code)
+      if (connection !== undefined) this.remove(connection, code)
       return connection !== undefined
     })
     return this.#listeners.size > 0

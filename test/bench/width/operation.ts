@@ -15,6 +15,8 @@ export interface Operation {
   readonly bystander?: string
   /** Whether it deletes the team's history, so that later operations need a new cluster. */
   readonly isDestructive?: boolean
+  /** If all chosen operations have this, the team's history is not imported. */
+  readonly needsNoTeam?: boolean
   /** Creates what the job needs. This is not measured. */
   prepare(world: World): Promise<Job>
 }

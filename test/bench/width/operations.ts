@@ -1,4 +1,5 @@
 import { apiOperations } from './api-methods.ts'
+import { applicationOperations } from './application-chat.ts'
 import { bulkOperations } from './bulk-work.ts'
 import { clientOperations } from './client-methods.ts'
 import { deviceOperations } from './devices.ts'
@@ -11,6 +12,7 @@ export const operations: readonly Operation[] = [
   ...clientOperations,
   ...bulkOperations,
   ...deviceOperations,
+  ...applicationOperations,
   ...maintenanceOperations
 ]
 

@@ -83,7 +83,7 @@ async function run(
   const results: Result[] = []
   try {
     await world.start()
-    await world.once(team)
+    if (!chosen.every(({ needsNoTeam }) => needsNoTeam)) await world.once(team)
     await calmDown(world)
     for (const operation of chosen.slice(0, end)) {
       const { name, via, unit } = operation

@@ -99,6 +99,20 @@ export class Device {
     })
   }
 
+  /** Watches a member of a group, and asks for the group's receipts. */
+  async watchMember(uid: string, session: string): Promise<void> {
+    const link = await this.#link('tcp')
+    await link.ask('WATCH', { uids: [uid], groups: [session] })
+    const msgid = Number.MAX_SAFE_INTEGER
+    await link.ask('READ_BY', { uid: this.#caller.uid, session, msgid, withCursors: true })
+  }
+
+  /** What the TCP connection has been told of other members. */
+  get fellows(): { online: readonly string[]; readers: readonly string[] } {
+    const { online = [], readers = [] } = this.#links.get('tcp') ?? {}
+    return { online, readers }
+  }
+
   /** The ports at which the victim is shown as online, after `subscribe` and `listen`. */
   get portsWithPresence(): string[] {
     const lists = { tcp: this.#links.get('tcp')?.online, sync: this.#onlineBySync }
@@ -109,7 +123,11 @@ export class Device {
   async #poll(): Promise<void> {
     const { ports, groups } = this.#world
     const shown = groups.slice(0, 32).map(({ session }) => session)
-    const wishes = { include: syncIncludes, watch: [victim, friend], passive: true, shown }
+    const watched = {
+      watch: [victim, friend],
+      watchGroups: groups.slice(0, 32).map(({ name }) => name)
+    }
+    const wishes = { include: syncIncludes, ...watched, passive: true, shown }
     for (let since: string | undefined; ; ) {
       const answer = await fetch(`http://127.0.0.1:${ports.api}/v1/sync`, {
         method: 'POST',
@@ -275,6 +293,8 @@ class GatewayLink {
   readonly peer: RawPeer
   /** The last presence list, while the connection is open. */
   online: readonly string[] = []
+  /** The users whose group receipts have arrived. */
+  readonly readers: string[] = []
   /** Keyed by sequence. */
   readonly #waiting = new Map<number, (outcome: Outcome) => void>()
 
@@ -284,6 +304,7 @@ class GatewayLink {
       examine(received.kind, frameOf(received))
       const { kind, payload, sequence } = received
       if (kind === 'PRESENCE') this.online = payload.online
+      if (kind === 'NOTICE') this.readers.push(...(payload.receipts ?? []).map(({ uid }) => uid))
       if (kind === 'CONNECTED') this.#answerAll('ok')
       else this.#waiting.get(sequence)?.(kind === 'ERROR' ? errorCodeOf(payload.code) : 'ok')
     }

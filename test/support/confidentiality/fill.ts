@@ -331,6 +331,12 @@ export class Filler {
     const settings = { ...place.settings, status: 'active', posting: 'members' } as GroupSettings
     const group = this.#victim.group(place.name)
     await group.create({ ...settings, ...this.#description(place), slowMode: 'off', members })
+    await this.#setData(place)
+  }
+
+  async #setData(place: Place): Promise<void> {
+    const data = { order: this.#mark('groupData', 'data', place) }
+    await this.#api.updateGroup({ group: place.name, settings: { data } })
   }
 
   #newMember(place: Place): string {
@@ -387,6 +393,7 @@ export class Filler {
     await this.#api.markRead({ uid: member, session, msgid: msgid + 100, thread: msgid })
     await this.#victim.send(session, { text: 'a', mentions: [member] })
     await group.update(this.#description(place))
+    await this.#setData(place)
     this.#adopt((await group.invite()).code, 'invitation', 'invitation', place)
     const text = this.#mark('stream', 'stream', place)
     await this.#api.streamMessage({ from: victimBot, session, id: name, text, idleSeconds: 300 })

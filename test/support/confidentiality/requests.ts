@@ -82,6 +82,12 @@ const values: Readonly<Record<string, Values>> = {
   waitSeconds: always(0),
   include: optional(always(syncIncludes)),
   watch: always([victim, friend]),
+  watchGroups: ({ place }) => [[place.name]],
+  'WATCH.groups': optional(({ session }) => [[session]]),
+  'CONVERSATIONS.inbox': optional(always({ prefix: '', tenantPrefix: '', unreadOnly: false })),
+  'READ_BY.withCursors': optional(always(true)),
+  'ListGroupReaders.msgid': optional(msgids),
+  withTotals: optional(always(true)),
   'Sync.shown': ({ session }) => [[session]],
   clientMsgId: unique,
   nonce: unique,
@@ -191,7 +197,7 @@ const plainFields = new Set(
   number hasEncoder hasFailed pieces received action generation feed sdp showsText type
   disposition expires reader deviceClass poller passive typing clientId knownChecksum
   deferred localTime timeZone ringSeconds maxDurationSeconds days until format allowPartial
-  digest pinned policy groupAdds notify`.split(/\s+/)
+  digest unreadOnly pinned policy groupAdds notify`.split(/\s+/)
 )
 
 /** The holder of such a secret is not an outsider, so the requests have a wrong one or none. */

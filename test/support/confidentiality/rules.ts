@@ -138,6 +138,11 @@ const rules = {
       item.place!.settings?.joining !== 'closed' || readsTimeline(viewer, item),
     scopes: [...ofUsers, 'messages:read', 'groups:read', 'users:read']
   },
+  /** A group's `data`. Its changes are in the timeline, and a member also sees the latest. */
+  groupData: {
+    user: (viewer, item) => viewer.joined.has(item.place!) || readsTimeline(viewer, item),
+    scopes: [...ofUsers, 'messages:read', 'groups:read', 'users:read']
+  },
   /** Members may see it if they may add users. */
   invitation: {
     user: ({ joined }, { place }) => joined.has(place!) && place!.settings?.adding === 'members',
@@ -175,6 +180,7 @@ const ofGroups: readonly Item['kind'][] = [
   'lateReaction',
   'stream',
   'member',
+  'groupData',
   'description'
 ]
 

@@ -50,6 +50,23 @@ export const eventRules: Readonly<Record<string, Rule>> = {
       }
     }
   },
+  'reminders-have-own-sink': (config, report) => {
+    const places = allSinks(config)
+    for (const [i, { type, types, unreadAfterMs }] of sinksOf(config).entries()) {
+      const { path } = places[i]!
+      const field = [...path, 'unreadAfterMs']
+      if (unreadAfterMs === 0) {
+        if (types.includes('message.unread')) report(path, 'needs unreadAfterMs for message.unread')
+      } else if (type === 'postgres') report(field, 'cannot be set for the archive')
+      else if (types.some(one => one !== 'message.unread'))
+        report(
+          field,
+          'makes the sink receive only message.unread: add a second sink for other types'
+        )
+      else if (unreadAfterMs >= config.events.backlogMs)
+        report(field, 'must be less than `events.backlogMs`')
+    }
+  },
   'event-types-exist': (config, report) => {
     for (const { types, path } of allSinks(config)) {
       for (const [j, pattern] of types.entries()) {

@@ -6,6 +6,7 @@ import type { ClusterConfig, RoleConfig } from '../schema/schema.ts'
 import { entryRules } from './entry-rules.ts'
 import { eventRules } from './event-rules.ts'
 import { fileRules } from './file-rules.ts'
+import { permissionRules } from './permission-rules.ts'
 import { relayRules } from './relay-rules.ts'
 import { type Report, type Rule, rolesOf } from './rule.ts'
 
@@ -238,6 +239,7 @@ const rules: Readonly<Record<string, Rule>> = {
     report(['limits', 'pushBacklogHardBytes'], 'must be at least limits.frameBytes')
   },
   ...eventRules,
+  ...permissionRules,
   ...fileRules,
   ...relayRules,
   ...entryRules

@@ -8,8 +8,9 @@ export const directory = z.strictObject({
   }),
   search: yesNoOrAuto({
     about:
-      'Whether users can find each other by name or handle prefix, and browse the open groups. `auto` allows it, except with `entry.signIn: none`, where the users are the customers of an application.',
-    tradeOff: 'Any user can list everyone in their tenant. Lookup by exact handle always works.'
+      'Whether users can find each other by name or handle prefix, and browse the open groups. `auto` leaves it to the action `find` in `permissions.default`, and `true` grants that action.',
+    tradeOff:
+      'Any user can list everyone in their tenant. `false` does not prevent lookups by exact handle.'
   }),
   presence: word(['auto', 'contacts', 'team'], 'auto', {
     about:
@@ -32,11 +33,6 @@ export const directory = z.strictObject({
 interface DirectoryConfig {
   readonly directory: z.output<typeof directory>
   readonly entry: { readonly signIn: string }
-}
-
-/** Whether users may list and search people and open groups: see `directory.search`. */
-export function allowsDirectorySearch({ directory, entry }: DirectoryConfig): boolean {
-  return directory.search === 'auto' ? entry.signIn !== 'none' : directory.search
 }
 
 /** The sign-in methods under which a user may hold a token without having a profile. */

@@ -62,6 +62,12 @@ const sink = z.strictObject({
       'Filter: the sink receives an event only if its user, its group or a member of its direct conversation matches one of these prefixes, such as a tenant prefix.',
     tradeOff: 'If empty, the sink receives events for all users.'
   }),
+  unreadAfterMs: milliseconds({
+    range: { initial: 0, min: 0, max: dayMs },
+    about:
+      'If not 0, the sink receives only [`message.unread`](../build/events.md#unread-reminders), for messages that remain unread for this long.',
+    tradeOff: 'Retention keeps each message for at least this long.'
+  }),
   batchEvents: count({
     range: { initial: 1_000, min: 1, max: 5_000 },
     about: 'Maximum number of events in one request to the receiver.',
@@ -160,6 +166,7 @@ export const eventTypes = [
   'message.withheld',
   'message.expired',
   'message.imported',
+  'message.unread',
   'call.started',
   'call.answered',
   'call.ended',
@@ -183,6 +190,12 @@ export const eventTypes = [
 /** The request log's event types. They are not journaled, and a sink must opt in to them. */
 export const requestTypes = ['request.api', 'request.handler'] as const
 export type EventType = (typeof eventTypes | typeof requestTypes)[number]
+
+/** A sink with `unreadAfterMs` receives reminders instead of the journal's events. */
+export const canReceive = (sink: Pick<SinkConfig, 'unreadAfterMs'>, type: EventType): boolean =>
+  type === 'journal.gap' ||
+  type === 'sink.test' ||
+  sink.unreadAfterMs > 0 === (type === 'message.unread')
 
 /** The request log event types that a sink receives. */
 export const requestTypesOf = ({ types }: Pick<SinkConfig, 'types'>): EventType[] =>

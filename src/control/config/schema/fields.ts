@@ -29,6 +29,10 @@ const meta = (unit: Unit, note: FieldNote) => ({
   ...(note.isSettable && { settable: true })
 })
 
+/** Documents a field of another form than those below. */
+export const withNote = <T extends z.ZodType>(schema: T, note: FieldNote): T =>
+  schema.meta(meta('text', note))
+
 const optionalMeta = (note: FieldNote) => ({ ...meta('text', note), optional: true })
 
 /**

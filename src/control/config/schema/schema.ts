@@ -10,6 +10,7 @@ import { files } from './files-schema.ts'
 import { handlers } from './handlers-schema.ts'
 import { hook } from './hook-schema.ts'
 import { mail, outbound } from './outbound-schema.ts'
+import { permissions } from './permissions-schema.ts'
 import { retention } from './retention-schema.ts'
 import { cluster, node, set, tls } from './topology-schema.ts'
 import {
@@ -42,6 +43,7 @@ export const coreSchema = (sinkTypes: readonly SinkType[]) =>
     console: webConsole.prefault({}),
     api: settable(api).prefault({}),
     directory: settable(directory).prefault({}),
+    permissions: settable(permissions).prefault({}),
     hook: hook.prefault({}),
     handlers: handlers.prefault({}),
     events: eventsSection(sinkTypes).prefault({}),

@@ -6,7 +6,8 @@
  *
  * Nothing is retried. A notice carries the whole current state and not a difference, so the next
  * notice or the response to the device's next PING replaces a lost notice. A lost signal is not
- * recovered. Only the leader sends read states; any replica forwards signals.
+ * recovered, and a lost *receipt* of a small group only by READ_BY. Only the leader sends read
+ * states; any replica forwards signals and receipts.
  */
 
 import { getOrInsert } from '@ringset/base/collections/lookup.ts'
@@ -14,15 +15,17 @@ import { RingsetError } from '@ringset/base/errors.ts'
 import { type EndpointId, isFrom, transferEndpoint } from '@ringset/protocol/endpoint.ts'
 import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
 import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import type { ReadState, Signal } from '@ringset/protocol/packets/layouts.ts'
+import type { GroupReceipt, ReadState, Signal } from '@ringset/protocol/packets/layouts.ts'
 import { packet, priorities } from '@ringset/protocol/packets/packet.ts'
 import { isGroup, memberIndexOf, parseSession, peerOf } from '@ringset/protocol/session.ts'
+import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
 import {
   blocks,
   isBlocked,
   listedParticipant,
   shownState
 } from '../../messaging/conversations/leader/user-views.ts'
+import { smallGroupMembers } from '../../messaging/groups/leader/small-groups.ts'
 import { memberRefusal } from '../../messaging/groups/state/group-rules.ts'
 import { isPresent } from '../../messaging/groups/state/member.ts'
 import { isContact } from '../../state/sessions/read-cursors.ts'
@@ -163,7 +166,60 @@ export class Notices {
     }
   }
 
+  /** Tells the other members of a small group how far a user of this set has read. */
+  groupRead(receipt: GroupReceipt): void {
+    const { env, hints, setId } = this.#parts
+    const table = env.table()
+    if (!hasLevel(table.table, featureLevels.groupReceipts)) return
+    const members = this.#membersOf(receipt.session)
+    if (!members.includes(receipt.uid)) return
+    const bySet = new Map<string, string[]>()
+    for (const viewer of members) {
+      if (viewer === receipt.uid || blocks(this.#parts, receipt.uid, viewer)) continue
+      getOrInsert(bySet, table.owner(table.slotOf(viewer))!.setId, () => []).push(viewer)
+    }
+    for (const [owner, viewers] of bySet) {
+      const to = owner === setId ? undefined : hints.endpoint(table, owner)
+      if (owner === setId) this.#addReceipt(receipt, viewers)
+      else if (to !== undefined)
+        env.send(to, packet('GROUP_RECEIPT', { receipt, viewers }, { priority: priorities.low }))
+    }
+  }
+
+  /** Takes a receipt from the reader's set, whose copy may not know yet that a viewer has left. */
+  takeReceipt(from: EndpointId, { receipt, viewers }: PayloadOf<'GROUP_RECEIPT'>): void {
+    if (!isFrom(from, 'router')) throw new RingsetError('FORBIDDEN')
+    const members = this.#membersOf(receipt.session)
+    this.#addReceipt(
+      receipt,
+      viewers.filter(viewer => members.includes(viewer))
+    )
+  }
+
+  #membersOf(session: string): string[] {
+    return smallGroupMembers(this.#parts, session, groupLimits.receiptMembers).map(({ uid }) => uid)
+  }
+
+  #addReceipt(receipt: GroupReceipt, viewers: readonly string[]): void {
+    if (this.#signals >= signalsMax) return
+    this.#signals++
+    this.hasWork = true
+    for (const viewer of viewers) {
+      for (const notice of this.#noticesFor(viewer)) {
+        notice.receipts ??= []
+        if (notice.receipts.at(-1) !== receipt) notice.receipts.push(receipt)
+      }
+    }
+  }
+
   #addSignal(uid: string, signal: Signal): void {
+    for (const { signals } of this.#noticesFor(uid)) {
+      if (signals.at(-1) !== signal) signals.push(signal)
+    }
+  }
+
+  /** Yields this turn's notice for each of the user's connections. Several may share one. */
+  *#noticesFor(uid: string): Generator<Item['notice']> {
     const { env, machine, rows } = this.#parts
     for (const { transferId, transferBootId, connId } of machine.presence.routes(
       rows,
@@ -172,7 +228,7 @@ export class Notices {
     )) {
       const { connIds, notice } = this.#item(transferId, transferBootId, uid)
       if (!connIds.includes(connId)) connIds.push(connId)
-      if (notice.signals.at(-1) !== signal) notice.signals.push(signal)
+      yield notice
     }
   }
 

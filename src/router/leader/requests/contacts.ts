@@ -1,3 +1,4 @@
+import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
 import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import { isBotUid, memberIndexOf, p2pSession } from '@ringset/protocol/session.ts'
 import {
@@ -8,13 +9,15 @@ import { tenantOf } from '@ringset/routing-table/slot-of.ts'
 import type { RouterLimits } from '../../limits.ts'
 import { isSeparated } from '../../messaging/conversations/leader/access.ts'
 import { isBlocked } from '../../messaging/conversations/leader/user-views.ts'
+import { smallGroupMembers } from '../../messaging/groups/leader/small-groups.ts'
 import type { RouterParts } from '../admission.ts'
 import type { SessionRoutes } from '../session-routes.ts'
 
 /**
  * Determines whose presence a user can see: users who have messaged that user and are visible. The
  * user's set records who has sent a message, and each sender's set records that sender's
- * visibility. In a team, all users of a tenant are contacts of each other.
+ * visibility. In a team, all users of a tenant are contacts of each other. So are the members of
+ * the small groups that a request names; its gateway has checked that the policy allows that.
  */
 export class Contacts {
   readonly #parts: RouterParts
@@ -30,7 +33,8 @@ export class Contacts {
   of({
     uid,
     uids,
-    issuedAtMs
+    issuedAtMs,
+    groups = []
   }: PayloadOf<'CONTACTS'>): PayloadOf<'CONTACTS_OK'> | CredentialRefusal {
     const { env, machine, rows } = this.#parts
     const slot = env.table().slotOf(uid)
@@ -43,10 +47,10 @@ export class Contacts {
     const excluded = others.filter(other =>
       isBlocked(this.#parts, uid, p2pSession(uid, other), other)
     )
-    const contacts = others.filter(
-      other =>
-        !excluded.includes(other) && (this.#isColleague(other, uid) || this.#hasWritten(other, uid))
-    )
+    const fellows = new Set(groups.flatMap(session => this.#fellowsIn(session, uid)))
+    const isContact = (other: string): boolean =>
+      fellows.has(other) || this.#isColleague(other, uid) || this.#hasWritten(other, uid)
+    const contacts = others.filter(other => !excluded.includes(other) && isContact(other))
     const visibility = machine.access.visibility(rows, slot, uid)
     return { contacts, ...visibility, ...(excluded.length > 0 && { excluded }) }
   }
@@ -59,6 +63,13 @@ export class Contacts {
       return isOnline && machine.access.visibility(rows, slot, one).visible
     })
     return { online }
+  }
+
+  /** The members of a small group, if the user is one of them. */
+  #fellowsIn(session: string, uid: string): string[] {
+    const members = smallGroupMembers(this.#parts, session, groupLimits.receiptMembers)
+    const uids = members.map(member => member.uid)
+    return uids.includes(uid) ? uids : []
   }
 
   #isColleague(other: string, uid: string): boolean {

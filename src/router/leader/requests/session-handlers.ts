@@ -16,6 +16,7 @@ import type { TenantQuota } from '../../messaging/retention/leader/tenant-quota.
 import type { ActiveUsers } from '../../messaging/statistics/leader/active-users.ts'
 import { writeCommand } from '../../state/commands.ts'
 import { rulesOf } from '../../state/participants/session-rules.ts'
+import type { Notices } from '../delivery/notices.ts'
 import { DeviceSync, type SyncPorts } from '../sync/device-sync.ts'
 import { MessagePages } from '../sync/message-pages.ts'
 import { atAllKeys, atHome, atKey, atSlot, atUser, slotOf } from './admit.ts'
@@ -33,6 +34,7 @@ import { type SequenceAllocator, sequenceCountMax } from './sequence-allocator.t
 interface Ports extends SyncPorts {
   readonly activeUsers: ActiveUsers
   readonly groups: GroupRequests
+  readonly notices: Notices
   readonly orderBuilder: OrderBuilder
   readonly orders: OrderCache
   readonly inboxes: InboxCache
@@ -184,7 +186,7 @@ function advanceCursor({ parts, routes }: Ports, request: Packet<'READ'>): Comma
  * a cursor only by a limited number of messages.
  */
 function cursorAnswer(
-  { parts }: Ports,
+  { parts, notices }: Ports,
   { uid, session, msgid }: PayloadOf<'READ'>,
   stored: ReadState
 ): ReadState | typeof proposeAgain {
@@ -192,6 +194,8 @@ function cursorAnswer(
   // mentions are counted.
   const state = readStateFor(parts, uid, session) ?? stored
   const isShort = state.readTo < msgid && msgid <= state.latest && state.settings?.blocked !== true
+  if (msgid > 0 && msgid === stored.readTo && isGroup(session))
+    notices.groupRead({ session, uid, msgid })
   return isShort ? proposeAgain : state
 }
 

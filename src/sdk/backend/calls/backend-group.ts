@@ -50,7 +50,8 @@ const optionsAt: {
   invite: 0,
   revokeInvitation: 0,
   dissolve: 0,
-  readBy: 1
+  readBy: 1,
+  receipts: 0
 }
 
 /** A group handle in which each method is one `Call`, however many requests it needs. */

@@ -92,7 +92,7 @@ export class TabNetwork implements Network, Tabs {
   #intervalMs = 0
   #startMs: number | undefined
   /** Users whose presence each tab watches. */
-  readonly #watchedByTab = new Map<string, readonly string[]>()
+  readonly #watchedByTab = new Map<string, Packet<'WATCH'>['payload']>()
   /** The groups that each tab shows; undefined if the tab is not passive. */
   readonly #shownByTab = new Map<string, readonly string[] | undefined>()
   readonly #rooms = new TabRooms()
@@ -376,10 +376,12 @@ export class TabNetwork implements Network, Tabs {
    */
   #mergeWatchLists(tab: string, packet: Packet): Packet {
     if (packet.kind !== 'WATCH') return packet
-    const { uids } = packet.payload
-    this.#watchedByTab.set(tab, uids)
-    const all = new Set([...uids, ...[...this.#watchedByTab.values()].flat()])
-    return { ...packet, payload: { uids: [...all].slice(0, hardLimits.watchedUsers) } }
+    this.#watchedByTab.set(tab, packet.payload)
+    const all = [packet.payload, ...this.#watchedByTab.values()]
+    const merged = (field: 'uids' | 'groups', limit: number): string[] =>
+      [...new Set(all.flatMap(watch => watch[field] ?? []))].slice(0, limit)
+    const uids = merged('uids', hardLimits.watchedUsers)
+    return { ...packet, payload: { uids, groups: merged('groups', groupLimits.watchedGroups) } }
   }
 
   /** Merges the groups shown by all tabs. The connection is passive only if every tab is. */

@@ -28,6 +28,7 @@ const visibilityIntervalMs = 30_000
 export class Presence {
   readonly #options: PresenceOptions
   #watchedUids: string[] = []
+  #watchedGroups: string[] | undefined
   /** The presence last reported to the application, by uid. */
   #reportedPresence = new Map<string, boolean>()
   #visibility: Visibility | undefined
@@ -45,8 +46,9 @@ export class Presence {
     this.#options = options
   }
 
-  /** See `watchPresence`. */
-  watch(uids: readonly string[]): void {
+  /** See `watchPresence`. @param groups their sessions. */
+  watch(uids: readonly string[], groups: readonly string[] = []): void {
+    this.#watchedGroups = groups.length > 0 ? [...groups] : undefined
     this.#watchedUids = [...new Set(uids)]
     this.#reportedPresence = new Map(
       [...this.#reportedPresence].filter(([uid]) => this.#watchedUids.includes(uid))
@@ -97,7 +99,7 @@ export class Presence {
     this.#dueAtMs = Number.POSITIVE_INFINITY
     this.#hasOpenRequest = true
     const uids = this.#watchedUids
-    core.request('WATCH', { uids }, requestMs, result => {
+    core.request('WATCH', { uids, groups: this.#watchedGroups }, requestMs, result => {
       this.#hasOpenRequest = false
       if (result instanceof RingsetError) this.#dueAtMs = Math.min(this.#dueAtMs, nowMs + pauseMs)
       else {

@@ -246,4 +246,15 @@ export interface Group {
     msgid: number,
     options?: CallOptions
   ): Promise<{ readonly read: readonly string[]; readonly unread: readonly string[] }>
+  /**
+   * Returns how far each member has read, in groups of up to 100 members. The members of a set that
+   * is down are missing.
+   */
+  receipts(options?: CallOptions): Promise<readonly Receipt[]>
+}
+
+/** A member has read a group's messages up to `msgid`, which is 0 before the first. */
+export interface Receipt {
+  readonly uid: string
+  readonly msgid: number
 }

@@ -1,3 +1,4 @@
+import { RingsetError } from '@ringset/base/errors.ts'
 import * as rules from '@ringset/protocol/arguments.ts'
 import {
   type GroupChoice,
@@ -211,7 +212,16 @@ export class GroupHandle implements Group {
 
   async readBy(given: number, options: CallOptions = {}): ReturnType<Group['readBy']> {
     const msgid = integer(1)(given, 'readBy.msgid')
-    return await this.#call('READ_BY', { session: this.session, msgid }, options)
+    const { read, unread } = await this.#call('READ_BY', { session: this.session, msgid }, options)
+    return { read, unread }
+  }
+
+  async receipts(options: CallOptions = {}): ReturnType<Group['receipts']> {
+    // All present members, and no others, are recipients of the highest possible msgid.
+    const request = { session: this.session, msgid: Number.MAX_SAFE_INTEGER, withCursors: true }
+    const { cursors } = await this.#call('READ_BY', request, options)
+    if (cursors !== undefined) return cursors
+    throw new RingsetError('FEATURE_DISABLED', 'receipts need version 5.0 on all nodes')
   }
 
   async #changeUsers(change: Change, given: unknown, options?: CallOptions): Promise<GroupResult> {

@@ -1,7 +1,14 @@
 import type { RingsetError } from '@ringset/base/errors.ts'
 import type { Body, Content, MessageType } from '@ringset/protocol/content/content-types.ts'
 import type { NotifyLevel } from '@ringset/protocol/push/notify-level.ts'
-import type { Group, GroupEvent, GroupInfo, GroupMember, MemberQuery } from '../groups/group-api.ts'
+import type {
+  Group,
+  GroupEvent,
+  GroupInfo,
+  GroupMember,
+  MemberQuery,
+  Receipt
+} from '../groups/group-api.ts'
 import type {
   CallOptions,
   ConversationId,
@@ -161,6 +168,8 @@ export interface ConversationSnapshot {
    * more than 5,000 members it has the admins and some others: see `loadMoreMembers`.
    */
   readonly members: readonly GroupMember[] | undefined
+  /** In a group of at most ten: the other members who have read something, and how far. */
+  readonly receipts: readonly Receipt[]
 }
 
 /**

@@ -2,9 +2,9 @@ import { RingsetError } from '@ringset/base/errors.ts'
 import { callable, flag, integer, invalid, oneOf, optional } from '@ringset/protocol/arguments.ts'
 import type { Body } from '@ringset/protocol/content/content-types.ts'
 import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
+import type { Message, Notice } from '@ringset/protocol/packets/layouts.ts'
+import { isContent, isThreadOnly } from '@ringset/protocol/packets/message-header.ts'
 import { isGroup, parseSession, peerOf } from '@ringset/protocol/session.ts'
-import type { Signal } from '../api.ts'
 import { sendArguments } from '../client-arguments.ts'
 import { Emitter } from '../emitter.ts'
 import { copyFiles } from '../files/copy-files.ts'
@@ -58,11 +58,23 @@ export class LiveConversations {
 
   /** Handles a message of any kind, in session order. */
   received(session: string, message: Message): void {
-    for (const { opened } of this.#of(session)) opened?.received(message)
+    // A member who writes has read the earlier messages. No receipt is sent for that.
+    const { from: uid, msgid, header } = message
+    const isReceipt =
+      uid !== '' && isContent(message) && !isThreadOnly(message) && !header?.deferred
+    for (const { opened } of this.#of(session)) {
+      opened?.received(message)
+      if (isReceipt) opened?.group?.receipts.add({ uid, msgid })
+    }
   }
 
-  signalled({ session, from, name }: Signal): void {
-    if (from !== this.#env.uid()) this.#of(session).at(-1)?.opened?.typing.received(from, name)
+  noticed({ signals, receipts = [] }: Notice): void {
+    for (const { session, from, name } of signals) {
+      if (from !== this.#env.uid()) this.#of(session).at(-1)?.opened?.typing.received(from, name)
+    }
+    for (const receipt of receipts) {
+      for (const { opened } of this.#of(receipt.session)) opened?.group?.receipts.add(receipt)
+    }
   }
 
   unsentChanged(session: string): void {
@@ -75,7 +87,10 @@ export class LiveConversations {
   }
 
   connected(): void {
-    for (const { opened } of this.#all) void opened?.retry()
+    for (const { opened } of this.#all) {
+      void opened?.retry()
+      opened?.group?.receipts.refresh(opened.group.info)
+    }
   }
 
   /** Discards the messages. Call when they belong to a different cluster. */
@@ -360,7 +375,8 @@ class Live implements LiveConversation {
       typing: typing?.uids.filter(uid => !blocked.has(uid)) ?? [],
       timer: opened?.timer,
       group: group?.info ?? opened?.storedGroup,
-      members: group?.members
+      members: group?.members,
+      receipts: group?.receipts.all.filter(({ uid }) => uid !== this.#env.uid()) ?? []
     }
   }
 }

@@ -11,6 +11,7 @@ function setUp() {
   const state = { info: { ...info, requests: [] } as Partial<GroupInfo>, uids: ['ann', 'bob'] }
   const group = {
     info: vi.fn(async () => state.info),
+    receipts: async () => [{ uid: 'bob', msgid: 3 }],
     members: async () => state.uids.map(uid => ({ uid, role: 'member' }) as GroupMember)
   }
   const ended = new AbortController()
@@ -63,6 +64,16 @@ it('lists the admins of a large group, and adds its pages and the members that a
   await live.loadMore({ prefix: 'D' })
   await live.loadMore({})
   expect(listed()).toEqual(['eve', 'ann', 'bob', 'dan'])
+})
+
+it('keeps the highest receipt of each member, and drops those of members who leave', async () => {
+  const { live, receive } = setUp()
+  await live.refresh()
+  await vi.waitFor(() => expect(live.receipts.all).toEqual([{ uid: 'bob', msgid: 3 }]))
+  for (const msgid of [5, 4]) live.receipts.add({ uid: 'bob', msgid })
+  expect(live.receipts.all).toEqual([{ uid: 'bob', msgid: 5 }])
+  receive(6, 'leave', 'bob')
+  expect(live.receipts.all).toEqual([])
 })
 
 it('listens to its signal only while it waits to repeat a read', async () => {

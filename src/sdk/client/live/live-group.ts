@@ -1,5 +1,5 @@
 import type { Summary } from '@ringset/protocol/content/summary.ts'
-import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
+import { groupLimits, memberCountChange } from '@ringset/protocol/packets/group-layouts.ts'
 import type { Group, GroupEvent, GroupInfo, GroupMember, MemberQuery } from '../groups/group-api.ts'
 import {
   changesMembership,
@@ -9,6 +9,7 @@ import {
   withFacts
 } from '../groups/group-state.ts'
 import type { CallOptions } from '../message-api.ts'
+import { LiveReceipts } from './live-receipts.ts'
 import { RepeatedRead } from './repeated-read.ts'
 
 /** The number of recent events kept, so that they can be reapplied on top of an older response. */
@@ -19,6 +20,7 @@ export class LiveGroup {
   info: GroupInfo | undefined
   members: readonly GroupMember[] | undefined
   readonly read: RepeatedRead
+  readonly receipts: LiveReceipts
   readonly #group: Group
   readonly #signal: AbortSignal
   readonly #onChange: () => void
@@ -35,6 +37,7 @@ export class LiveGroup {
     this.#signal = signal
     this.#onChange = onChange
     this.read = new RepeatedRead(signal, onChange)
+    this.receipts = new LiveReceipts(group, signal, onChange)
   }
 
   refresh(): Promise<void> {
@@ -50,6 +53,7 @@ export class LiveGroup {
       // A user outside the group gets no version, and the response is newer than all events.
       const events = info.version === 0 ? [] : this.#events
       this.info = events.reduce((last, event) => infoAfter(last, event, this.#uid), info)
+      this.receipts.refresh(this.info)
       const lacksMembers = this.#followsMembers && !this.members && this.info.state === 'member'
       if (lacksMembers) await this.#readMembers({ signal: this.#signal })
     })
@@ -132,6 +136,8 @@ export class LiveGroup {
     this.#events = [...this.#events.slice(1 - keptEvents), event]
     this.info = info && infoAfter(info, event, uid)
     this.members = members && membersAfter(members, event).slice(0, groupLimits.listedMembers)
+    if (memberCountChange(event) < 0) this.receipts.remove(event.uids)
+    if (info?.memberCount !== this.info?.memberCount) this.receipts.refresh(this.info)
     // Drop the member list, because the user missed the events that occurred while they were not a
     // member.
     if (changesMembership(event, uid)) {

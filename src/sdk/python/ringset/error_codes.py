@@ -129,7 +129,7 @@ CODES: dict[str, tuple[int, bool, bool, str, str]] = {
     "USER_DEACTIVATED": (791, False, False, "The user is deactivated.", "An administrator can reactivate the user."),
     "BAD_PROFILE": (531, False, False, "The name, handle, status or picture is not allowed.", "See the error message for the reason."),
     "HANDLE_TAKEN": (532, False, False, "This handle, or one that looks like it, is already taken.", "Choose another handle."),
-    "DIRECTORY_SEARCH_OFF": (533, False, False, "People search is disabled.", "Use the exact handle. Operators can enable `directory.search`."),
+    "DIRECTORY_SEARCH_OFF": (533, False, False, "People search is disabled.", "Use the uid, or try the exact handle. Operators can enable `directory.search`."),
     "ADDRESS_FORBIDDEN": (570, False, False, "A user-supplied URL is not a public HTTPS address.", "Use a public address. An operator can allow a private network in `outbound.allowedNetworks`."),
     "HTTP_FAILED": (571, True, False, "An external system was unreachable, timed out, or sent an oversized response.", "Check that the node can resolve hostnames and open connections to that system."),
     "NO_HANDLER": (950, False, True, "No running handler instance can serve this request for this user.", "Check the name. `ringset status` lists the instances, with their sets and tenants."),

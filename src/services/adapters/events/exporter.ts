@@ -8,6 +8,7 @@ import type { Plain } from '@ringset/net/rpc/plain.ts'
 import type { EventOutcome, SinkProgress } from '@ringset/protocol/packets/event-kinds.ts'
 import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/protocol/packets/kinds.ts'
 import type { Sink } from './sink.ts'
+import type { UnreadReminders } from './unread-reminders.ts'
 
 /** Sends a request to a set's leader. Rejects with the error code. */
 export type CallSet = <K extends RequestKind>(
@@ -26,6 +27,8 @@ export interface ExporterOptions {
   readonly sink: Sink
   readonly log: Log
   readonly call: CallSet
+  /** Set for a sink with `unreadAfterMs`. */
+  readonly reminders?: UnreadReminders | undefined
   isPaused(): boolean
   /** See `Sink.check`. */
   check(): Promise<void> | undefined
@@ -106,6 +109,7 @@ export class Exporter {
   async #runLane(lane: number): Promise<void> {
     const { setId, bootId, config, call, isPaused } = this.#options
     const { id: sink, concurrency: lanes, batchEvents: limit } = config
+    const delayMs = config.unreadAfterMs || undefined
     let delivered: SinkProgress[] = []
     let outcomes: EventOutcome[] = []
     let failures = 0
@@ -113,7 +117,7 @@ export class Exporter {
     while (await this.#wait(pauseMs)) {
       pauseMs = Math.min(Math.max(2 * pauseMs, gatherMs), idleMaxMs)
       if (delivered.length === 0 && (!this.#hasLease || isPaused())) continue
-      const request = { sink, bootId, lane, lanes, limit, delivered, outcomes }
+      const request = { sink, bootId, lane, lanes, limit, delivered, outcomes, delayMs }
       const batch = await call(setId, 'EVENTS_PULL', request).catch(() => undefined)
       if (batch === undefined || this.#stop.signal.aborted) continue
       delivered = []
@@ -144,7 +148,7 @@ export class Exporter {
     lane: number,
     batch: Batch
   ): Promise<{ outcomes: EventOutcome[] } | { askedMs: number }> {
-    const { setId: set, config, sink, log, onAttempt } = this.#options
+    const { setId: set, config, sink, log, onAttempt, reminders } = this.#options
     const atMs = Date.now()
     const note = (events: number, error: string): void => {
       const facts = { sink: config.id, set, events }
@@ -156,7 +160,8 @@ export class Exporter {
       onAttempt({ ...facts, atMs, durationMs: Math.max(Date.now() - atMs, 0), error })
     }
     try {
-      const result = await sink.deliver(batch.events, batch.progress)
+      const events = reminders ? await reminders.of(batch.events) : batch.events
+      const result = await sink.deliver(events, batch.progress)
       const delivery = typeof result === 'number' ? { events: result, outcomes: [] } : result
       const outcomes = this.#outcomesOf(batch, delivery.outcomes)
       if (delivery.events + outcomes.length > 0) note(delivery.events, '')

@@ -1,15 +1,12 @@
 import { randomUUID } from 'node:crypto'
 import type { SinkConfig } from '@ringset/control/config/schema/events-schema.ts'
-import type {
-  EventOutcome,
-  JournalEvent,
-  SinkProgress
-} from '@ringset/protocol/packets/event-kinds.ts'
+import type { EventOutcome, SinkProgress } from '@ringset/protocol/packets/event-kinds.ts'
 import {
   type PublicEvent,
   parseEventId,
   passes,
-  publicEvent
+  publicEvent,
+  type SinkEvent
 } from '../../foundation/events/event-format.ts'
 
 /** The result of a batch for a receiver that may refuse or miss individual events. */
@@ -26,7 +23,7 @@ export interface Sink {
    * conversation's events must reach it in order, even if the call fails halfway.
    */
   deliver(
-    events: readonly JournalEvent[],
+    events: readonly SinkEvent[],
     progress: readonly SinkProgress[]
   ): Promise<number | Delivery>
   /** Stores request log records. The archive does not accept them. */
@@ -42,7 +39,7 @@ export interface Sink {
 }
 
 /** Selects the events for a JSON receiver. */
-export function selected(config: SinkConfig, events: readonly JournalEvent[]): PublicEvent[] {
+export function selected(config: SinkConfig, events: readonly SinkEvent[]): PublicEvent[] {
   const chosen: PublicEvent[] = []
   for (const event of events) {
     const shown = publicEvent(event)

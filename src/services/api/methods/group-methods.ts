@@ -95,7 +95,12 @@ export const groupMethods = {
   },
   listGroupReaders: {
     names: groupName,
-    run: (request, call) => groupOf(request, call).readBy(request.msgid)
+    async run(request, call) {
+      const group = groupOf(request, call)
+      if (request.msgid === 0)
+        return { read: [], unread: [], receipts: await group.receipts() }
+      return { ...(await group.readBy(request.msgid)), receipts: [] }
+    }
   },
   updateGroup: {
     audit: {

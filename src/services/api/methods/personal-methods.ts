@@ -1,5 +1,5 @@
 import { RingsetError } from '@ringset/base/errors.ts'
-import { allowsDirectorySearch } from '@ringset/control/config/schema/directory-schema.ts'
+import { requireDirectorySearch } from '@ringset/control/config/schema/permissions-schema.ts'
 import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import { personalRecords, savedMessagesMax } from '@ringset/protocol/records/personal-records.ts'
 import { checkUid, parseSession } from '@ringset/protocol/session.ts'
@@ -76,7 +76,7 @@ export const personalMethods: Partial<Methods> = {
     }
   }),
   findGroups: onBehalf(({ uid, text, after }, call) => {
-    if (!allowsDirectorySearch(call.config)) throw new RingsetError('DIRECTORY_SEARCH_OFF')
+    requireDirectorySearch(call.config)
     inRange('the length of text', text.length, 0, 256)
     inRange('the length of after', after?.length ?? 0, 0, 128)
     return findOpenGroups(call, uid, text, after)

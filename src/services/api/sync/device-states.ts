@@ -1,5 +1,5 @@
 import { RingsetError } from '@ringset/base/errors.ts'
-import type { Signal } from '@ringset/protocol/packets/layouts.ts'
+import type { GroupReceipt, Signal } from '@ringset/protocol/packets/layouts.ts'
 import type { Packet } from '@ringset/protocol/packets/packet.ts'
 import type { ClientEvents } from '@ringset/sdk/client/api.ts'
 import type { ClientCore } from '@ringset/sdk/client/client-core.ts'
@@ -15,8 +15,8 @@ import type { StatesPosition } from './position.ts'
 import type { Subscription } from './subscription.ts'
 import { WatchedProfiles } from './watched-profiles.ts'
 
-/** The maximum number of queued typing signals. Any more are dropped. */
-const typingMax = 100
+/** The maximum number of queued typing signals, and of receipts. Any more are dropped. */
+const signalsMax = 100
 
 interface StatesParts {
   readonly context: ServiceContext
@@ -37,11 +37,13 @@ export class DeviceStates {
   readonly #core: ClientCore
   readonly #profiles: WatchedProfiles | undefined
   readonly #presence: Presence | undefined
-  #watch: readonly string[] | undefined
+  #watch: Record<'uids' | 'groups', readonly string[]> | undefined
   readonly #online = new Set<string>()
   #isPresenceDue = false
   /** The typing events, by `UID SESSION`. */
   readonly #typing = new Map<string, SyncEvent>()
+  /** The newest receipts in small groups, with the same keys. */
+  readonly #receipts = new Map<string, SyncEvent>()
   #answers = 0
 
   constructor(parts: StatesParts, core: ClientCore, position: DevicePosition) {
@@ -68,13 +70,12 @@ export class DeviceStates {
     this.conversations?.resume(position?.log)
   }
 
-  /** @param uids the users to watch, in sorted order. */
-  watch(uids: readonly string[]): void {
-    if (JSON.stringify(uids) === JSON.stringify(this.#watch)) return
-    const wasWatching = (this.#watch?.length ?? 0) > 0
-    this.#watch = uids
+  watch({ watch: uids, watchGroups: groups }: Subscription): void {
+    if (JSON.stringify({ uids, groups }) === JSON.stringify(this.#watch)) return
+    const wasWatching = (this.#watch?.uids.length ?? 0) > 0
+    this.#watch = { uids, groups }
     for (const uid of this.#online) if (!uids.includes(uid)) this.#online.delete(uid)
-    if (wasWatching || uids.length > 0) this.#presence?.watch(uids)
+    if (wasWatching || uids.length > 0) this.#presence?.watch(uids, groups)
     this.#profiles?.watch(uids)
     this.tick()
   }
@@ -99,6 +100,7 @@ export class DeviceStates {
     if (received.kind === 'NOTICE') {
       for (const state of received.payload.reads) this.conversations?.noteState(state)
       for (const signal of received.payload.signals) this.#noteSignal(signal)
+      for (const receipt of received.payload.receipts ?? []) this.#noteReceipt(receipt)
     }
     this.#parts.onChange()
   }
@@ -113,7 +115,18 @@ export class DeviceStates {
     if (events.length > 0) this.#answers++
     events.push(...[...this.#typing.values()].filter(({ atMs }) => atMs + typingMs > nowMs))
     this.#typing.clear()
+    events.push(...this.#receipts.values())
+    this.#receipts.clear()
     return events
+  }
+
+  #noteReceipt({ session, uid: from, msgid: target }: GroupReceipt): void {
+    const { context, uid } = this.#parts
+    const key = `${from} ${session}`
+    const isFull = this.#receipts.size >= signalsMax && !this.#receipts.has(key)
+    if (this.conversations === undefined || isFull) return
+    const fields = { ...placeOf(uid, session), from, target }
+    this.#receipts.set(key, eventAt(context.clock.wallMs(), 'read', fields))
   }
 
   #noteSignal({ session, from, name }: Signal): void {
@@ -121,7 +134,7 @@ export class DeviceStates {
     const typing = name === typingSignals.begin
     if (!subscription.include.has('typing') || !(typing || name === typingSignals.end)) return
     const key = `${from} ${session}`
-    if (this.#typing.size >= typingMax && !this.#typing.has(key)) return
+    if (this.#typing.size >= signalsMax && !this.#typing.has(key)) return
     const fields = { ...placeOf(uid, session), from, typing }
     this.#typing.set(key, eventAt(context.clock.wallMs(), 'typing', fields))
   }

@@ -1,7 +1,7 @@
 import type { SyncRequest } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import type { Plain } from '@ringset/net/rpc/plain.ts'
 import type { DeviceClass } from '@ringset/protocol/device-class.ts'
-import { checkUid, parseSession } from '@ringset/protocol/session.ts'
+import { checkUid, groupSession, parseSession } from '@ringset/protocol/session.ts'
 
 type Included = 'conversations' | 'typing' | 'presence' | 'profiles'
 
@@ -10,6 +10,8 @@ export interface Subscription {
   readonly include: ReadonlySet<Included>
   readonly deviceClass: DeviceClass
   readonly watch: readonly string[]
+  /** The sessions of the groups whose members' presence the device asks for. */
+  readonly watchGroups: readonly string[]
   /** The sessions that the application shows. Undefined unless the device is passive. */
   readonly shown: readonly string[] | undefined
 }
@@ -23,6 +25,7 @@ export function subscriptionOf(request: Plain<SyncRequest>): Subscription {
     include: new Set(include as readonly Included[]),
     deviceClass: deviceClass as DeviceClass,
     watch: [...new Set(watch)].sort(),
+    watchGroups: [...new Set(request.watchGroups)].sort().map(groupSession),
     shown: passive ? [...new Set(shown)].sort() : undefined
   }
 }

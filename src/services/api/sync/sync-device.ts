@@ -236,7 +236,7 @@ export class SyncDevice {
   follow(subscription: Subscription): void {
     const isShownChanged = `${subscription.shown}` !== `${this.#subscription.shown}`
     this.#subscription = subscription
-    this.#states?.watch(subscription.watch)
+    this.#states?.watch(subscription)
     if (!isShownChanged) return
     this.#core.shownChanged()
     this.#parts.onActivity()

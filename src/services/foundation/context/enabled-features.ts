@@ -1,5 +1,5 @@
 import { missingFileStore } from '@ringset/control/config/rules/file-rules.ts'
-import { allowsDirectorySearch } from '@ringset/control/config/schema/directory-schema.ts'
+import { allowsDirectorySearch } from '@ringset/control/config/schema/permissions-schema.ts'
 import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
 import type { Feature } from '@ringset/protocol/records/profile.ts'
 

@@ -1,16 +1,18 @@
 import { ignoring, RingsetError } from '@ringset/base/errors.ts'
 import type { Metrics } from '@ringset/base/ports.ts'
+import { policyOf } from '@ringset/control/config/schema/permissions-schema.ts'
 import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
 import { Limiter } from '@ringset/limits'
 import { scopeQuestion, withinScope } from '@ringset/protocol/guests/guest-rules.ts'
 import type { FieldText } from '@ringset/protocol/hook.ts'
 import type { AnswerKind, PayloadOf, RequestWith } from '@ringset/protocol/packets/kinds.ts'
 import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
+import { authorize } from '@ringset/protocol/permissions/permissions.ts'
 import { isBotUid } from '@ringset/protocol/session.ts'
 import type { WorkMeter } from '@ringset/protocol/work/work.ts'
 import { carriesMessage, type RequestOptions, type RouteEnv } from '@ringset/route-client'
 import { AppendIdentity } from '@ringset/sdk/backend/append.ts'
-import { signalsPerSecond, withinTenant } from '@ringset/transfer'
+import { signalsPerSecond } from '@ringset/transfer'
 import { LRUCache } from 'lru-cache'
 import { chargedRequest } from '../budgets/call-work.ts'
 import { callDeadlineMs, type NodeBackend } from './node-backend.ts'
@@ -23,7 +25,7 @@ export type ShownText = Omit<FieldText, 'uid'>
 export interface UserGatewayPorts {
   readonly env: RouteEnv
   readonly metrics: Metrics
-  readonly config: Pick<ClusterConfig, 'cluster'>
+  readonly config: Pick<ClusterConfig, 'cluster' | 'permissions' | 'directory' | 'entry'>
   readonly backend: NodeBackend
   /** Sends a request for this slot to a logic. */
   callLogic<K extends UserRequest>(
@@ -39,9 +41,9 @@ export interface UserGatewayPorts {
 }
 
 /**
- * Does for services what a gateway does for devices: it refuses banned users, other tenants and
- * names outside the scope of a guest, and passes requests to a logic. From there they follow the
- * same path as a person's requests.
+ * Does for services what a gateway does for devices: it applies the permissions, refuses banned
+ * users and names outside the scope of a guest, and passes requests to a logic. From there they
+ * follow the same path as a person's requests.
  */
 export class UserGateway {
   readonly ports: UserGatewayPorts
@@ -87,17 +89,17 @@ export class UserGateway {
 
   /**
    * Checks a request, and resolves with the form in which it may be served. Rejects with
-   * OUTSIDE_TENANT, BANNED, and the refusals for guests. Bans stored in an unavailable set are not
-   * enforced.
+   * the refusals of `authorize`, BANNED, and the refusals for guests. Bans stored in an unavailable
+   * set are not enforced.
    */
-  async admit(uid: string, request: Packet): Promise<Packet> {
+  async admit(uid: string, given: Packet): Promise<Packet> {
     const { backend, config, env } = this.ports
     const { table } = env.table()
     // A webhook's uid can predate the tenant of the member for whom it posts.
-    const actor = (request.kind === 'APPEND' && request.payload.header?.onBehalfOf) || uid
-    if (table && config.cluster.isolateTenants && !withinTenant(table, actor, request)) {
-      throw new RingsetError('OUTSIDE_TENANT')
-    }
+    const actor = (given.kind === 'APPEND' && given.payload.header?.onBehalfOf) || uid
+    const tenants = config.cluster.isolateTenants ? table : undefined
+    const request = authorize(policyOf(config), tenants, actor, given)
+    if (request instanceof RingsetError) throw request
     const lookup = backend.request(uid, 'LOOKUP', { uids: [uid] })
     // While the set is down, it is unknown whether the user is a guest. Allow only requests that
     // are safe anyway: checks, which have no side effects, and requests from bots or known members.

@@ -2,10 +2,12 @@ import { createHash } from 'node:crypto'
 import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
 import type { Clock, Log } from '@ringset/base/ports.ts'
 import { within } from '@ringset/base/wait.ts'
+import { refusesUnknownUsers } from '@ringset/control/config/schema/directory-schema.ts'
 import {
   allowsDirectorySearch,
-  refusesUnknownUsers
-} from '@ringset/control/config/schema/directory-schema.ts'
+  requireAction,
+  requireDirectorySearch
+} from '@ringset/control/config/schema/permissions-schema.ts'
 import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
 import { Limiter } from '@ringset/limits'
 import { FailureLog } from '@ringset/net/failure-log.ts'
@@ -48,7 +50,10 @@ export const serviceLimits = {
 export interface DirectoryServiceOptions {
   readonly directory: Directory
   /** The live configuration, which is updated in place. */
-  readonly config: Pick<ClusterConfig, 'cluster' | 'console' | 'directory' | 'entry'>
+  readonly config: Pick<
+    ClusterConfig,
+    'permissions' | 'cluster' | 'console' | 'directory' | 'entry'
+  >
   /** Fetches pictures from identity providers. It must refuse private addresses. */
   readonly http: Pick<HttpClient, 'request' | 'close'>
   readonly examine: ExamineField
@@ -164,11 +169,11 @@ function profileReads(
     findProfiles: {
       fields: ['text', 'handle', 'limit', 'pageToken'],
       async complete(request, caller) {
-        // Everyone may look up an exact handle. `Directory` confines that to a guest's scope.
-        if (typeof request.handle === 'string') return request
-        if (await callers.isGuest(caller))
+        // Guests may look up an exact handle too. `Directory` confines that to their scope.
+        if (typeof request.handle === 'string') requireAction(config, 'find', '')
+        else if (await callers.isGuest(caller))
           throw new RingsetError('FORBIDDEN', 'a guest cannot search the directory')
-        if (!allowsDirectorySearch(config)) throw new RingsetError('DIRECTORY_SEARCH_OFF')
+        else requireDirectorySearch(config)
         return request
       }
     }

@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto'
 import {
   type EventType,
   eventTypes,
@@ -29,13 +30,23 @@ import { payloadOf } from './push-payload.ts'
 export interface PublicEvent {
   /**
    * The event id, which is the same in every delivery. It consists of the slot, a number that
-   * increases within the slot, and the branch.
+   * increases within the slot, the branch and, for a reminder, a hash of its user.
    */
   readonly id: string
   readonly type: EventType
   readonly timestamp: string
   readonly data: EventData
 }
+
+/** A user has not read a message. `unconfirmed` means that the user's set could not be asked. */
+export interface Reminder {
+  readonly uid: string
+  readonly unread?: number
+  readonly unconfirmed?: true
+}
+
+/** What a sink delivers: an event of the journal, or a reminder of its message. */
+export type SinkEvent = JournalEvent & { readonly reminder?: Reminder }
 
 interface EventData {
   readonly conversation?: string
@@ -60,7 +71,8 @@ const contentTypes: Readonly<Record<number, string>> = Object.fromEntries(
 
 /** Parses an event id. Returns undefined if it is malformed. */
 export function parseEventId(id: string): { slot: number; position: number } | undefined {
-  const [, slot, number] = /^(\d{1,5})-([1-9]\d{0,14})(?:-[0-9a-f]{12})?$/.exec(id) ?? []
+  const [, slot, number] =
+    /^(\d{1,5})-([1-9]\d{0,14})(?:-[0-9a-f]{12})?(?:-u[0-9a-f]{16})?$/.exec(id) ?? []
   return slot === undefined ? undefined : { slot: +slot, position: Number(number) % eraEvents }
 }
 
@@ -83,8 +95,9 @@ export function publicEvent({
   position,
   item,
   message,
-  notification
-}: JournalEvent): PublicEvent | undefined {
+  notification,
+  reminder
+}: SinkEvent): PublicEvent | undefined {
   const { atMs, fact } = item
   const placed = { slot, position, item }
   const made = (type: EventType, data: EventData): PublicEvent => {
@@ -96,7 +109,11 @@ export function publicEvent({
       if (message === undefined)
         return made('message.expired', { ...conversationOf(session), msgid })
       const event = messageEvent(session, decodeMessage(message))
-      return event && made(event.type, event.data)
+      if (event === undefined || reminder === undefined)
+        return event && made(event.type, event.data)
+      const unread = made('message.unread', { ...event.data, ...reminder })
+      const user = createHash('sha256').update(reminder.uid).digest('hex').slice(0, 16)
+      return { ...unread, id: `${unread.id}-u${user}` }
     }
     case 'read':
       return made('conversation.read', {
@@ -272,7 +289,7 @@ export function encodeEvent(event: PublicEvent, limitBytes: number): string {
 
 /** The types that `message.expired` may stand for. */
 const typesOfMessages = eventTypes.filter(type =>
-  /^(message|call|reaction|group|conversation)\.(?!read$)/.test(type)
+  /^(message|call|reaction|group|conversation)\.(?!(un)?read$)/.test(type)
 )
 
 /**

@@ -40,6 +40,28 @@ describe('the line protocol', () => {
     ])
   })
 
+  it('expects a message to a group at every other member', () => {
+    const written: string[] = []
+    const lines = new UserLines(['ann', 'bob', 'cid'], line => written.push(line))
+    lines.take('ready send receive groups')
+    lines.groups = ['club']
+    lines.step(true)
+    expect(written).toEqual(
+      ['ann', 'bob', 'cid'].map((uid, i) => `send-group m${i + 1} ${uid} club`)
+    )
+    const stored = new Map([['group/club', [1, 2, 3].map(n => ({ text: `m${n}`, msgid: n }))]])
+    for (const n of [1, 2, 3]) {
+      lines.take(`sent m${n} ${n}`)
+      for (const uid of n === 2 ? ['ann'] : ['ann', 'bob', 'cid'])
+        lines.take(`received m${n} ${n} ${uid}`)
+    }
+    expect(lines.check(stored, '').examples).toEqual([
+      'm2 from bob to club is stored, but was not received by cid'
+    ])
+    lines.take('received m2 2 cid')
+    expect([lines.check(stored, '').ok, lines.isSettled]).toEqual([true, true])
+  })
+
   it('accepts own messages and other output', () => {
     expect(judged([...right, 'received m1 1 ann', 'a log line']).ok).toBe(true)
   })

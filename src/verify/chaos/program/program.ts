@@ -69,6 +69,9 @@ export class Program {
   readonly #files: ReturnType<typeof programFiles>
   #process: ProgramProcess | undefined
   #lines: UserLines | undefined
+  /** One name for each set. */
+  #groupNames: readonly string[] = []
+  #groupsCreated: Promise<void> | undefined
   readonly #network: FaultyNetwork
   #env: NodeJS.ProcessEnv = {}
   #timer: NodeJS.Timeout | undefined
@@ -98,6 +101,7 @@ export class Program {
     const { command, faults, arena, signal } = this.#options
     const table = compileTable(await arena.cluster.control.any(node => node.table()))
     const uids = usersOfEachSet(table, `${arena.prefix}program-`, usersPerSet).flat()
+    this.#groupNames = usersOfEachSet(table, `${arena.prefix}program-group-`, 1).flat()
     arena.changes.begin(uids.map(id => ({ kind: 'user', id })))
     this.#env = { ...process.env, ...(await this.#variables(uids)) }
     const burst = faults.includes('overlap') ? overlappingSends : 1
@@ -110,6 +114,7 @@ export class Program {
     this.#lines = lines
     const child = this.#spawn()
     const step = (): void => {
+      if (lines.wantsGroups) this.#groupsCreated ??= this.#createGroups(uids, lines)
       const isLoading = !this.#loaded.signal.aborted
       this.#network.isActive = isLoading && lines.mode !== undefined
       if (this.#process!.exit === undefined) lines.step(isLoading)
@@ -256,7 +261,7 @@ export class Program {
     clearInterval(this.#timer)
     this.#isEnding = true
     this.#loaded.abort()
-    await this.#killing
+    await Promise.all([this.#killing, this.#groupsCreated])
     return (await this.#process?.end(graceMs, this.#options.signal)) ?? true
   }
 
@@ -305,10 +310,34 @@ export class Program {
     return texts.length === 0 ? '' : `; the program had ${texts.join(', ')}`
   }
 
-  async #usersCheck(lines: UserLines): Promise<ReportCheck> {
+  #backend(): LogicClient {
     const { cluster, credential, prefix } = this.#options.arena
     const addresses = routerAddresses(cluster.config)
-    const backend = new LogicClient({ addresses, credential, name: `${prefix}program` })
+    return new LogicClient({ addresses, credential, name: `${prefix}program` })
+  }
+
+  /** Creates a group of all users in each set. It keeps trying, because faults may have begun. */
+  async #createGroups(members: readonly string[], lines: UserLines): Promise<void> {
+    const { signal } = this.#loaded
+    const backend = this.#backend()
+    const create = (name: string) =>
+      pRetry(() => backend.group(name).create({ members }, { signal }), {
+        signal,
+        maxTimeout: 1_000,
+        retries: Number.POSITIVE_INFINITY
+      })
+    try {
+      await Promise.all(this.#groupNames.map(create))
+      lines.groups = this.#groupNames
+    } catch {
+      // The load has ended. `UserLines.check` reports that no group was used.
+    } finally {
+      await backend.close()
+    }
+  }
+
+  async #usersCheck(lines: UserLines): Promise<ReportCheck> {
+    const backend = this.#backend()
     try {
       const stored = new Map<string, StoredMessage[]>()
       for (const [session, uid] of lines.sessions) {

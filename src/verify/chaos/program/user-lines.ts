@@ -1,6 +1,6 @@
 import { getOrInsert } from '@ringset/base/collections/lookup.ts'
 import { counted } from '@ringset/base/counted.ts'
-import { p2pSession } from '@ringset/protocol/session.ts'
+import { groupSession, p2pSession } from '@ringset/protocol/session.ts'
 import type { LineType } from '../../check/history.ts'
 import type { HistoryRecorder } from '../../traffic/history-recorder.ts'
 import { examplesMax, type ReportCheck } from '../report/report-checks.ts'
@@ -14,7 +14,11 @@ export interface StoredMessage {
 interface SendCommand {
   readonly id: string
   readonly from: string
+  /** A user or a group. */
   readonly to: string
+  readonly session: string
+  /** The users who must receive the message. */
+  readonly recipients: readonly string[]
   /** The run of the program that got the first `send` line. */
   readonly run: number
   /**
@@ -26,8 +30,8 @@ interface SendCommand {
   requests: number
   /** The msgids reported in `sent` lines. */
   readonly msgids: number[]
-  /** The receipts reported in the recipient's `received` lines. */
-  readonly receipts: { readonly msgid: number; readonly run: number }[]
+  /** The receipts reported in the recipients' `received` lines. */
+  readonly receipts: { readonly uid: string; readonly msgid: number; readonly run: number }[]
   failure?: string
 }
 
@@ -49,6 +53,10 @@ const receiptsKept = 100
 export class UserLines {
   /** The mode that the program has announced. Undefined before the first `ready`. */
   mode: 'send' | 'send receive' | undefined
+  /** Whether the program has announced that it can send to groups. */
+  wantsGroups = false
+  /** The groups to send to. All users are their members. Set once they exist. */
+  groups: readonly string[] = []
   /** Whether the current run of the program has printed `ready`. */
   isReady = false
   /** Incremented when a command is first answered or first received. */
@@ -61,7 +69,7 @@ export class UserLines {
   readonly #orders = new Map<string, SendCommand>()
   /** Each user's newest commands. */
   readonly #current = new Map<string, SendCommand[]>()
-  /** `pairOf` key → highest msgid received. */
+  /** `pairOf` key and recipient → highest msgid received. */
   readonly #cursors = new Map<string, number>()
   readonly #mistakes: string[] = []
   #mistakeCount = 0
@@ -90,7 +98,7 @@ export class UserLines {
 
   /** Session → one of its members. */
   get sessions(): Map<string, string> {
-    return new Map([...this.#orders.values()].map(({ from, to }) => [p2pSession(from, to), from]))
+    return new Map([...this.#orders.values()].map(({ from, session }) => [session, from]))
   }
 
   /** Whether the verdict is final, so that waiting longer cannot change it. */
@@ -117,7 +125,7 @@ export class UserLines {
       const open = (this.#current.get(from) ?? []).filter(({ state }) => state !== 'done')
       this.#current.set(from, open)
       if (open.length === 0 && mayBegin) {
-        const others = this.#uids.filter(uid => uid !== from)
+        const others = [...this.groups, ...this.#uids.filter(uid => uid !== from)]
         const to = others[Math.floor(this.#bursts++ / this.#uids.length) % others.length]!
         for (let i = 0; i < this.#burst; i++) this.#begin(from, to)
       }
@@ -125,7 +133,8 @@ export class UserLines {
         command.requests++
         command.state = 'awaited'
         this.#record(command, 'invoke', 'send')
-        this.#write(`send ${command.id} ${from} ${command.to}`)
+        const word = this.groups.includes(command.to) ? 'send-group' : 'send'
+        this.#write(`${word} ${command.id} ${from} ${command.to}`)
       }
     }
   }
@@ -149,9 +158,11 @@ export class UserLines {
   take(line: string): void {
     const [word, ...rest] = line.trim().split(/\s+/)
     if (word === 'ready' && !this.isReady) {
-      const mode = rest.join(' ')
+      const wantsGroups = rest.at(-1) === 'groups'
+      const mode = rest.slice(0, wantsGroups ? -1 : undefined).join(' ')
       if (mode === 'send' || mode === 'send receive') {
         this.mode ??= mode
+        this.wantsGroups ||= wantsGroups
         this.isReady = true
       } else if (/^(send|rec)/.test(mode)) {
         // Other programs may print the word `ready` too.
@@ -171,6 +182,9 @@ export class UserLines {
       const text =
         '`ready` arrived after the load, or the program exited immediately. Is the output flushed?'
       problems.push({ text, isLate: true })
+    }
+    if (this.wantsGroups && this.groups.length === 0) {
+      problems.push({ text: 'the drill could not create its groups', isLate: true })
     }
     const texts = (late: true | undefined): string[] =>
       problems.filter(({ isLate }) => isLate === late).map(({ text }) => text)
@@ -213,8 +227,8 @@ export class UserLines {
     /** `pairOf` key → previous message. */
     const previous = new Map<string, { readonly id: string; readonly msgid: number }>()
     for (const command of this.#orders.values()) {
-      const { id, from, to, failure } = command
-      const msgids = msgidsOf.get(`${p2pSession(from, to)} ${id}`) ?? []
+      const { id, from, to, session, failure } = command
+      const msgids = msgidsOf.get(`${session} ${id}`) ?? []
       const before = previous.get(pairOf(command))
       const [msgid] = msgids
       // A failed message is resent later, so it is exempt from the ordering check.
@@ -225,7 +239,9 @@ export class UserLines {
           text: `${subject} is stored before ${before.id}, whose \`send\` line came first. Wait for the answer to a message before sending the next one to the same conversation`
         }
       }
-      const problem = this.#sendingProblem(command, msgids) ?? this.#receivingProblem(command)
+      const problem =
+        this.#sendingProblem(command, msgids) ??
+        command.recipients.map(uid => this.#receivingProblem(command, uid)).find(Boolean)
       if (problem !== undefined) yield { ...problem, text: `${subject} ${problem.text}` }
     }
   }
@@ -254,36 +270,43 @@ export class UserLines {
   }
 
   /** Checks receipts. A run may get an earlier run's messages again, as a kill can lose an ack. */
-  #receivingProblem(command: SendCommand): Problem | undefined {
-    const { receipts, run } = command
+  #receivingProblem(command: SendCommand, uid: string): Problem | undefined {
+    const { run, to } = command
+    const receipts = command.receipts.filter(receipt => receipt.uid === uid)
+    const by = uid === to ? '' : ` by ${uid}`
     if (this.mode === 'send') return undefined
     if (new Set(receipts.map(receipt => receipt.run)).size < receipts.length) {
       return {
-        text: `was received ${receipts.length} times. Continue from the position of the last response`
+        text: `was received ${receipts.length} times${by}. Continue from the position of the last response`
       }
     }
     if (receipts.length > 0) return undefined
-    if (this.#isUnderWay(command)) return { text: 'is stored, but was not received', isLate: true }
+    if (this.#isUnderWay(command, [uid]))
+      return { text: `is stored, but was not received${by}`, isLate: true }
     const cause = run < this.#run ? ', and the program was killed in between' : ''
     return {
-      text: `is stored, but was not received, although later messages were${cause}. Confirm a position only after processing its events, and continue there after a restart`
+      text: `is stored, but was not received${by}, although later messages were${cause}. Confirm a position only after processing its events, and continue there after a restart`
     }
   }
 
-  /** Whether the program has received neither this message nor a later one of its sender. */
-  #isUnderWay(command: SendCommand): boolean {
-    if (this.mode !== 'send receive' || command.receipts.length > 0) return false
-    return (
-      (this.#cursors.get(pairOf(command)) ?? 0) < (command.msgids[0] ?? Number.POSITIVE_INFINITY)
-    )
+  /** Whether one of the users has received neither this message nor a later one of its sender. */
+  #isUnderWay(command: SendCommand, uids = command.recipients): boolean {
+    const msgid = command.msgids[0] ?? Number.POSITIVE_INFINITY
+    const lacksIt = (uid: string): boolean =>
+      !command.receipts.some(receipt => receipt.uid === uid) &&
+      (this.#cursors.get(`${pairOf(command)} ${uid}`) ?? 0) < msgid
+    return this.mode === 'send receive' && uids.some(lacksIt)
   }
 
   #begin(from: string, to: string): void {
     const id = `m${this.#orders.size + 1}`
+    const isGroup = this.groups.includes(to)
     const command: SendCommand = {
       id,
       from,
       to,
+      session: isGroup ? groupSession(to) : p2pSession(from, to),
+      recipients: isGroup ? this.#uids.filter(uid => uid !== from) : [to],
       run: this.#run,
       state: 'due',
       requests: 0,
@@ -318,30 +341,32 @@ export class UserLines {
     if (msgid === undefined || uid === undefined) {
       this.#mistake(line, 'is not `received ID MSGID UID`')
     } else if (command === undefined) this.#mistake(line, 'names a message that was not sent')
-    else if (uid === command.to) {
-      const cursor = this.#cursors.get(pairOf(command)) ?? 0
-      this.#hasRepeatedReceipt ||= command.receipts.at(-1)?.run === this.#run
-      if (command.receipts.length === 0) {
+    else if (command.recipients.includes(uid)) {
+      const key = `${pairOf(command)} ${uid}`
+      const cursor = this.#cursors.get(key) ?? 0
+      const earlier = command.receipts.filter(receipt => receipt.uid === uid)
+      this.#hasRepeatedReceipt ||= earlier.at(-1)?.run === this.#run
+      if (earlier.length === 0) {
         this.progress++
         if (msgid < cursor) this.#mistake(line, `follows msgid ${cursor} of the same sender`)
       }
-      if (command.receipts.length < receiptsKept) {
-        command.receipts.push({ msgid, run: this.#run })
-        this.#record(command, 'ok', 'receive', msgid)
+      if (earlier.length < receiptsKept) {
+        command.receipts.push({ uid, msgid, run: this.#run })
+        this.#record(command, 'ok', 'receive', msgid, uid)
       }
-      this.#cursors.set(pairOf(command), Math.max(cursor, msgid))
+      this.#cursors.set(key, Math.max(cursor, msgid))
     } else if (uid !== command.from) this.#mistake(line, `names a message to ${command.to}`)
   }
 
   /** Records a protocol line in the history. The history checks ignore these lines. */
   #record(
-    { id, from, to }: SendCommand,
+    { id, from, session }: SendCommand,
     type: LineType,
     f: 'send' | 'receive',
-    msgid?: number
+    msgid?: number,
+    uid = from
   ): void {
-    const uid = f === 'send' ? from : to
-    this.#history?.add(uid, type, `program.${f}`, p2pSession(from, to), { label: id, msgid })
+    this.#history?.add(uid, type, `program.${f}`, session, { label: id, msgid })
   }
 
   #mistake(line: string, problem: string): void {

@@ -314,9 +314,13 @@ export class Chat {
     const open = this.open.value
     const listed = this.conversations.items.value.slice(0, maxWatched).map(({ peer }) => peer)
     const ofOpen = open?.kind === 'conversation' ? (open.peer ?? '') : ''
-    const peers = [...new Set([ofOpen, ...listed, ...this.shownPeople.value.flat()])]
+    const fellows = open?.kind === 'conversation' ? open.fellows.value : []
+    const groups =
+      open?.kind === 'conversation' && fellows.length > 0 ? [open.live.group!.name] : []
+    const peers = [...new Set([ofOpen, ...fellows, ...listed, ...this.shownPeople.value.flat()])]
     this.contacts.watch(
-      peers.filter(peer => peer !== '' && peer !== this.uid).slice(0, maxWatchedInAll)
+      peers.filter(peer => peer !== '' && peer !== this.uid).slice(0, maxWatchedInAll),
+      groups
     )
   }
 }

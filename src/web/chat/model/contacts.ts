@@ -45,13 +45,14 @@ export class Contacts {
     })
   }
 
-  watch(uids: readonly string[]): void {
-    const wanted = [...uids].sort().join('\n')
+  /** @param groups small groups that some of the users are in. */
+  watch(uids: readonly string[], groups: readonly string[] = []): void {
+    const wanted = JSON.stringify([uids.toSorted(), groups])
     if (wanted === this.#watched) return
     this.#watched = wanted
     // Drop the other users, because the client no longer reports their changes.
     this.online.value = new Map([...this.online.peek()].filter(([uid]) => uids.includes(uid)))
-    this.#client.watchPresence(uids)
+    this.#client.watchPresence(uids, { groups })
   }
 
   /** Changes whether others see when this user is online. */

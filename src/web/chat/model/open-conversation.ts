@@ -33,6 +33,8 @@ const itemsInView = 40
 const jumpRepeatMs = 10_000
 /** With this `offsetPx`, the view scrolls past a message to the end of the list. */
 const endOffsetPx = 1_000_000
+/** The cluster's limit on the members of a group with receipts and presence. */
+const smallGroupMax = 10
 const lookUpTimeoutMs = 5_000
 /** How long edits, reactions and pins wait for a connection. */
 const amendTimeoutMs = 3_600_000
@@ -92,6 +94,15 @@ export class OpenConversation {
     const { group, members } = this.snapshot.value
     return !!members && !!group && group.memberCount > Math.max(members.length, loadedMax)
   })
+  /** Whether the user is in a group whose members may see each other's receipts and presence. */
+  readonly #isInSmallGroup = computed(() => {
+    const { group } = this.snapshot.value
+    return group?.state === 'member' && group.memberCount <= smallGroupMax
+  })
+  /** The members of a small group; otherwise empty. */
+  readonly fellows = computed(() =>
+    this.#isInSmallGroup.value ? (this.snapshot.value.members ?? []).map(({ uid }) => uid) : []
+  )
   readonly mayPin = computed(() => !this.live.group || this.isAdmin.value)
   readonly #draft: Draft
   readonly #work: UnsentWork
@@ -149,7 +160,9 @@ export class OpenConversation {
     void live.open()
     this.snapshot = signal(live.snapshot)
     const members = computed(() => this.snapshot.value.members)
-    const needsMembers = computed(() => this.isActive.value && this.draft.text.includes('@'))
+    const needsMembers = computed(
+      () => this.isActive.value && (this.#isInSmallGroup.value || this.draft.text.includes('@'))
+    )
     this.#stops = [
       hide,
       () => this.#subject.stop(),

@@ -9,7 +9,7 @@ import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import { prices } from '@ringset/protocol/work/work.ts'
 import type { RouterParts } from '#leader/admission.ts'
 import type { SessionRoutes } from '#leader/session-routes.ts'
-import { sessionRowOf, userOf } from '../../conversations/leader/user-views.ts'
+import { blocks, sessionRowOf, userOf } from '../../conversations/leader/user-views.ts'
 import type { GroupRows } from '../state/group-events.ts'
 import { GroupParticipant } from '../state/group-participant.ts'
 import { exclusionOf, isInvitation, mayAdd, memberRefusal } from '../state/group-rules.ts'
@@ -97,16 +97,21 @@ export class GroupReads {
     return { members, next: 0 }
   }
 
-  readers({ session, msgid, uids }: PayloadOf<'GROUP_READERS'>): PayloadOf<'GROUP_READERS_OK'> {
+  /** A member who has blocked the viewer appears to have read nothing. */
+  readers(request: PayloadOf<'GROUP_READERS'>): PayloadOf<'GROUP_READERS_OK'> {
+    const { session, msgid, uids, withCursors, viewer } = request
+    const cursors: { uid: string; msgid: number }[] = []
     const { machine, rows } = this.#parts
     const answer = { read: [] as string[], unread: [] as string[] }
     const row = sessionRowOf(this.#parts, session)
     for (const uid of uids) {
       const reader = GroupParticipant.of(machine, rows, row, userOf(this.#parts, uid))
       if (!reader?.isListed || !wasMemberAt(reader.member, msgid)) continue
-      answer[reader.hasRead(msgid) ? 'read' : 'unread'].push(uid)
+      const isShown = viewer === undefined || !blocks(this.#parts, uid, viewer)
+      answer[isShown && reader.hasRead(msgid) ? 'read' : 'unread'].push(uid)
+      cursors.push({ uid, msgid: isShown ? reader.seenTo : 0 })
     }
-    return answer
+    return withCursors ? { ...answer, cursors } : answer
   }
 
   hasMember(session: string, uid: string): boolean {

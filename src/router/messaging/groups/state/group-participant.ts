@@ -81,6 +81,11 @@ export class GroupParticipant implements Participant {
     return Math.max(this.#listing.readTo, this.sentTo, lastInterval(this.member).from)
   }
 
+  /** The cursor that other members see. A join does not move it. */
+  get seenTo(): number {
+    return Math.max(this.#listing.readTo, this.sentTo)
+  }
+
   get sentTo(): number {
     // A base piece may have set a msgid that the copy has not received yet.
     return Math.min(this.#activity.sentTo, this.row.latest)

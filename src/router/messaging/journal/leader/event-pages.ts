@@ -14,6 +14,7 @@ import { currentNotification } from '../../notifications/leader/notification-vie
 import { baseRows } from '../../retention/state/retention.ts'
 import { tombstoneRows } from '../../retention/state/tombstones.ts'
 import type { PlacedItem } from '../state/journal.ts'
+import { remindedMessage } from './reminded-message.ts'
 
 /** Estimated size of an event without its message. */
 const eventBytes = 64
@@ -23,11 +24,16 @@ export class EventPage {
   readonly events: JournalEvent[] = []
   /** The positions of the page's events that were previously dead-lettered. */
   readonly resent: SlotPosition[] = []
+  /** For each slot whose next event is too young for a delayed sink, when it will be due. */
+  readonly heldUntilMs = new Map<number, number>()
+  readonly #delayMs: number
   readonly #state: RouterParts
   readonly #limit: number
   #bytes = 0
 
-  constructor(state: RouterParts, limit: number) {
+  /** @param delayMs if not 0, the page is for a delayed sink: see EVENTS_PULL. */
+  constructor(state: RouterParts, limit: number, delayMs = 0) {
+    this.#delayMs = delayMs
     this.#state = state
     this.#limit = Math.max(limit, 1)
   }
@@ -41,6 +47,12 @@ export class EventPage {
     const { rows } = this.#state
     const message =
       fact.type === 'message' ? getMessage(rows, slot, fact.session, fact.msgid) : undefined
+    if (this.#delayMs > 0) {
+      const isMessage = fact.type === 'message' && message !== undefined
+      const reminded = isMessage ? remindedMessage(this.#state, fact.session, message) : {}
+      this.#push({ slot, position, item, ...reminded })
+      return
+    }
     const notification = fact.type === 'push' ? currentNotification(this.#state, fact) : undefined
     this.#push({ slot, position, item, message, notification })
   }
@@ -72,6 +84,11 @@ export class EventPage {
       if (items.length === 0) break
       for (const placed of items) {
         if (this.isFull) break
+        const dueAtMs = placed.item.atMs + this.#delayMs
+        if (this.#delayMs > 0 && dueAtMs > this.#state.env.wallMs()) {
+          this.heldUntilMs.set(slot, dueAtMs)
+          return position
+        }
         this.add(slot, placed)
         position = placed.position
       }
@@ -114,6 +131,7 @@ export class EventPage {
     this.events.push(event)
     const notificationBytes = event.notification ? notificationLimits.payloadBytes : 0
     this.#bytes += eventBytes + (event.message?.length ?? notificationBytes)
+    this.#bytes += eventBytes * (event.recipients?.length ?? 0)
   }
 }
 

@@ -19,6 +19,8 @@ const scanBytes = 64 * 1024
 const scansMax = 32
 /** The time budget for a scan, so that the response arrives before the request is retried. */
 const scanMs = 100
+/** A slot with young events is examined at least this often, because a replay may rewind it. */
+const restMaxMs = 5_000
 /** Maximum dead-lettered events listed in a response. */
 const listedMax = 500
 
@@ -29,6 +31,12 @@ type Scan = SinkProgress & { readonly scanAfter: string }
 interface SinkState {
   /** The slots that may have events for the sink, longest-waiting first. */
   readonly due: Set<number>
+  /** How far the sink lags on purpose, according to its exporter. */
+  delayMs: number
+  /**
+   * The wall-clock times until which slots of `due` are skipped, because their events are young.
+   */
+  readonly restsUntilMs: Map<number, number>
   lease:
     | { holder: EndpointId; bootId: number; untilMs: number; error: string; warning: string }
     | undefined
@@ -89,7 +97,8 @@ export class EventSource {
         if (next !== undefined)
           sums.lagMs = Math.max(sums.lagMs, Math.round(env.wallMs() - next.item.atMs))
       }
-      const lease = this.#sinks.get(sink)?.lease
+      const { lease, delayMs = 0 } = this.#sinks.get(sink) ?? {}
+      sums.lagMs = Math.max(sums.lagMs - delayMs, 0)
       const live = lease !== undefined && lease.untilMs > env.nowMs() ? lease : undefined
       const { holder: exporter = '', error = '', warning = '' } = live ?? {}
       return { sink, exporter, error, warning, ...sums }
@@ -106,6 +115,8 @@ export class EventSource {
     journal.grown.clear()
     return getOrInsert(this.#sinks, sink, () => ({
       due: new Set(ownership.slotsIn(rows, 'owned')),
+      delayMs: 0,
+      restsUntilMs: new Map(),
       lease: undefined
     }))
   }
@@ -144,18 +155,19 @@ export class EventSource {
   }
 
   #nextBatch(from: EndpointId, request: Pull): void {
-    const { parts, replies } = this.#ports
+    const { parts } = this.#ports
     const { journal, ownership } = parts.machine
     const { rows } = parts
-    const { sink, bootId, lane, lanes, limit } = request.payload
-    const { due, lease } = this.#stateOf(sink)
-    const page = new EventPage(parts, limit)
+    const { sink, bootId, lane, lanes, limit, delayMs = 0 } = request.payload
+    const { due, lease, restsUntilMs } = Object.assign(this.#stateOf(sink), { delayMs })
+    const page = new EventPage(parts, limit, delayMs)
+    const wallMs = parts.env.wallMs()
     const progress: SinkProgress[] = []
     const scans: Scan[] = []
     const isHolder = lease?.holder === from && lease.bootId === bootId
     const hasPositions = journal.isArchive(rows, sink)
     for (const slot of isHolder ? due : []) {
-      if (slot % lanes !== lane) continue
+      if (slot % lanes !== lane || (restsUntilMs.get(slot) ?? 0) > wallMs) continue
       if (page.isFull) break
       if (ownership.state(rows, slot) !== 'owned') {
         due.delete(slot)
@@ -170,11 +182,24 @@ export class EventSource {
         continue
       }
       const reached = page.addFor(sink, slot, position)
-      if (reached === undefined) due.delete(slot)
-      else progress.push({ ...at, position: reached })
+      const heldUntilMs = page.heldUntilMs.get(slot)
+      if (reached !== undefined) progress.push({ ...at, position: reached })
+      else if (heldUntilMs === undefined) due.delete(slot)
+      else restsUntilMs.set(slot, Math.min(heldUntilMs, wallMs + restMaxMs))
     }
     // Move each served slot to the back of the queue, so that a busy slot cannot delay others.
     for (const { slot } of progress) if (due.delete(slot)) due.add(slot)
+    this.#answerAfterScans(from, request, page, { progress, scans })
+  }
+
+  /** Fills the rest of a page with the stored messages of `scans`, and sends it. */
+  #answerAfterScans(
+    from: EndpointId,
+    request: Pull,
+    page: EventPage,
+    { progress, scans }: { progress: SinkProgress[]; scans: Scan[] }
+  ): void {
+    const { parts, replies } = this.#ports
     let untilMs = 0
     const scanNext = (): void => {
       const at = scans.shift()

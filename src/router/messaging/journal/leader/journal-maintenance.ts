@@ -21,7 +21,12 @@ const sweepBytes = 32 * 1024
 /** A slot with more bytes than this is searched without a scan of its other rows. */
 const scannedBytes = 4 * 1024
 
-type Upkeep = 'configureJournal' | 'trimJournal' | 'trimSetAside' | 'reportLostConnections'
+type Upkeep =
+  | 'configureJournal'
+  | 'moveSink'
+  | 'trimJournal'
+  | 'trimSetAside'
+  | 'reportLostConnections'
 
 /**
  * The background work for the journal: logs its settings, deletes old events, and finds connections
@@ -96,9 +101,23 @@ export class JournalMaintenance {
       sink.id === stored.sinks[i]!.id && sink.isArchive === stored.sinks[i]!.isArchive
     const hasSinks = sinks.length === stored.sinks.length && sinks.every(isSame)
     if (enabled === stored.enabled && hasSinks) return
+    for (const { id, startsNow } of sinks) {
+      const isNew = !stored.sinks.some(known => known.id === id)
+      if (isNew && startsNow && !this.#skipEarlierEvents(id)) return
+    }
     this.#isConfiguring = this.#propose('configureJournal', { enabled, sinks }, () => {
       this.#isConfiguring = false
     })
+  }
+
+  /** Returns false if the log has no room for the command. */
+  #skipEarlierEvents(sink: string): boolean {
+    const { machine, rows } = this.#ports.parts
+    const cursors = [...machine.ownership.slotsIn(rows, 'owned')].flatMap(slot => {
+      const { deleted, latest } = machine.journal.heads.peek(rows, slot, `${slot}`)
+      return latest > deleted ? { slot, position: latest } : []
+    })
+    return cursors.length === 0 || this.#propose('moveSink', { sink, cursors }, () => {})
   }
 
   #trim(slot: number): void {

@@ -152,7 +152,7 @@ export class NotificationView {
     if (!isWithdrawn && isInQuietHours(this.#parts, this.#uid)) return undefined
     const stored = isWithdrawn ? undefined : this.#wanted(msgid)
     const thread = stored && this.#threadOf(stored)
-    const isMention = stored !== undefined && (thread?.mentions() ?? this.#mentions).includes(msgid)
+    const isMention = stored !== undefined && this.#isMention(stored)
     if (!isWithdrawn && !(stored && this.#isInLevel(stored, isMention))) return undefined
     const shown = stored && messageViewOf(this.#parts, this.#row, this.#uid).show(stored)
     return {
@@ -171,6 +171,34 @@ export class NotificationView {
       call: this.#ringingOf(readMessage(rows, this.#row, msgid)),
       content: shown && mayShowText && subscription.showsText ? contentOf(shown) : undefined
     }
+  }
+
+  /**
+   * Returns the unread count if a message warrants a reminder, and otherwise 0. A message that
+   * follows another such message within `delayMs` does not, because the user was reminded of that
+   * one and has not read it.
+   */
+  reminderCount(msgid: number, delayMs: number): number {
+    const message = this.#notifying(msgid)
+    if (message === undefined) return 0
+    const oldest = Math.max(msgid - examinedMessagesMax, this.#seenTo + 1)
+    for (let earlier = msgid - 1; earlier >= oldest; earlier--) {
+      const atMs = this.#notifying(earlier)?.atMs
+      if (atMs === undefined) continue
+      if (message.atMs - atMs < delayMs) return 0
+      break
+    }
+    return Math.max(this.#count(), 1)
+  }
+
+  /** Returns a message if it is unread, and the user's level asks for a notification. */
+  #notifying(msgid: number): Message | undefined {
+    const message = this.#wanted(msgid)
+    return message && this.#isInLevel(message, this.#isMention(message)) ? message : undefined
+  }
+
+  #isMention(message: Message): boolean {
+    return (this.#threadOf(message)?.mentions() ?? this.#mentions).includes(message.msgid)
   }
 
   #isInLevel({ header }: Message, isMention: boolean): boolean {

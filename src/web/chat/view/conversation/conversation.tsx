@@ -68,7 +68,11 @@ function ConversationHeader({ chat, open }: ConversationProps) {
   const members = group?.memberCount ? t.group.memberCount(group.memberCount) : ''
   const topic = group?.description && isolated(group.description)
   const typingText = peer ? t.conversation.typing : `${typists}…`
-  const facts = peer ? [online && t.conversation.online, profileOf(peer)?.status] : [members, topic]
+  const present = open.fellows.value.filter(uid => chat.isOnline(uid)).map(nameOf)
+  const presence = present.length > 0 && `${namesText(present)} ${t.conversation.online}`
+  const facts = peer
+    ? [online && t.conversation.online, profileOf(peer)?.status]
+    : [members, presence, topic]
   const about = peer === chat.uid ? t.list.notes : facts.filter(Boolean).join(' · ')
   const status = isTyping ? typingText : about
   const lastCall = open.snapshot.value.items.findLast(

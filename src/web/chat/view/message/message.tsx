@@ -125,6 +125,7 @@ function Item({ row, chat, open, isNewestOwn, isNewest }: MessageProps) {
       ) : (
         <Meta
           row={row}
+          open={open}
           isNewestOwn={isNewestOwn}
           hasTime={endsSeries && !hasSender && layout.value === 'bubbles'}
         />
@@ -267,13 +268,19 @@ function Reactions({ chat, open, item }: ItemProps) {
 
 function Meta({
   row,
+  open,
   isNewestOwn,
   hasTime
-}: Pick<MessageProps, 'row' | 'isNewestOwn'> & { readonly hasTime: boolean }) {
+}: Pick<MessageProps, 'row' | 'open' | 'isNewestOwn'> & { readonly hasTime: boolean }) {
   const { item, endsSeries } = row
   const isEdited = item.editedAtMs !== undefined && !item.recalled
   const hasState = endsSeries && item.own && !item.recalled
   if (!hasTime && !hasState && !isEdited && !item.pinned) return null
+  // Only one message follows the snapshot. A thread's read cursor is private.
+  const hasReaders = isNewestOwn && item.thread?.broadcast !== false
+  const receipts = (hasReaders && open?.snapshot.value.receipts) || []
+  const readers = receipts.filter(({ msgid }) => msgid >= (item.msgid ?? Number.POSITIVE_INFINITY))
+  const state = readers.length > 0 ? 'read' : item.state
   return (
     <p class="meta">
       {item.pinned && (
@@ -289,8 +296,13 @@ function Meta({
         </span>
       )}
       {hasTime && <time>{timeText(item.atMs)}</time>}
-      {hasState && <DeliveryIcon state={item.state} />}
-      {hasState && isNewestOwn && <span aria-hidden="true">{t.message.states[item.state]}</span>}
+      {hasState && <DeliveryIcon state={state} />}
+      {hasState && isNewestOwn && (
+        <span aria-hidden={readers.length === 0}>
+          {t.message.states[state]}
+          {readers.length > 0 && ` · ${namesText(readers.map(({ uid }) => nameOf(uid)))}`}
+        </span>
+      )}
     </p>
   )
 }

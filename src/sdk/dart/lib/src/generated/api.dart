@@ -482,13 +482,13 @@ interface class Api {
   /// Lists the members who have read a message, in a group of up to 100 members.
   ///
   /// * [group]: The name of the group.
-  /// * [msgid]: The message.
+  /// * [msgid]: The message. Without it, the response has `receipts` instead.
   Future<ListGroupReadersResponse> listGroupReaders({
     required String group,
-    required int msgid,
+    int? msgid,
   }) => _call('list-group-readers', {
     'group': group,
-    'msgid': msgid,
+    if (msgid case final value?) 'msgid': value,
   }, ListGroupReadersResponse.fromJson, hasEffects: false);
 
   /// Changes the settings of a group.

@@ -430,7 +430,8 @@ final class Event with Value {
   /// conversation may be missing. Only on request: `conversation`: the present state of a
   /// conversation. `update`: the present state of the message `target`. `outdated`: any
   /// conversation may have changed, so read the list again. `skip`: a passive device does not get
-  /// a range of messages. `typing`, `presence`, `profile`.
+  /// a range of messages. `read`: in a group of at most ten, `from` has read up to `target`; it
+  /// may be lost. `typing`, `presence`, `profile`.
   final String type;
 
   /// The id of the conversation. Empty for `reset`, `outdated`, `presence` and `profile`.
@@ -456,7 +457,7 @@ final class Event with Value {
   /// absent if the message cannot be read.
   final Message? message;
 
-  /// The msgid of the changed message.
+  /// The msgid of the changed message. For `read`: that of the last message read.
   final int? target;
 
   /// For `edit`: the new text.
@@ -1057,12 +1058,14 @@ final class ListGroupReadersResponse with Value {
   const ListGroupReadersResponse({
     this.read = const [],
     this.unread = const [],
+    this.receipts = const [],
   });
 
   /// Reads the JSON form of the server API.
   factory ListGroupReadersResponse.fromJson(Json json) => ListGroupReadersResponse(
     read: json['read'] == null ? const [] : List.unmodifiable((json['read'] as List<Object?>).map((e) => e as String)),
     unread: json['unread'] == null ? const [] : List.unmodifiable((json['unread'] as List<Object?>).map((e) => e as String)),
+    receipts: json['receipts'] == null ? const [] : List.unmodifiable((json['receipts'] as List<Object?>).map((e) => Receipt.fromJson(e as Json))),
   );
 
   /// Those who have read it.
@@ -1071,10 +1074,14 @@ final class ListGroupReadersResponse with Value {
   /// The others.
   final List<String> unread;
 
+  /// Without `msgid`: one for each member, except for those of a set that is down.
+  final List<Receipt> receipts;
+
   /// The JSON form of the server API.
   Json toJson() => {
     if (read.isNotEmpty) 'read': read,
     if (unread.isNotEmpty) 'unread': unread,
+    if (receipts.isNotEmpty) 'receipts': [for (final e in receipts) e.toJson()],
   };
 
   @override
@@ -1484,6 +1491,36 @@ final class ReadState with Value {
   Json toJson() => {
     'readTo': readTo,
     'unread': unread,
+  };
+
+  @override
+  Json get properties => toJson();
+}
+
+/// How far a member has read a group.
+final class Receipt with Value {
+  /// Creates a value from its fields.
+  const Receipt({
+    required this.uid,
+    required this.msgid,
+  });
+
+  /// Reads the JSON form of the server API.
+  factory Receipt.fromJson(Json json) => Receipt(
+    uid: json['uid'] as String,
+    msgid: json['msgid'] as int,
+  );
+
+  /// The member.
+  final String uid;
+
+  /// The member has read all messages up to this one; 0 before the first.
+  final int msgid;
+
+  /// The JSON form of the server API.
+  Json toJson() => {
+    'uid': uid,
+    'msgid': msgid,
   };
 
   @override

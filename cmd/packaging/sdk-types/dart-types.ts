@@ -2,35 +2,7 @@
 
 import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
 import { toolErrors } from '@ringset/base/error-codes/tool-errors.ts'
-
-interface Schema {
-  readonly type?: string
-  readonly $ref?: string
-  readonly description?: string
-  readonly contentEncoding?: string
-  readonly enum?: readonly string[]
-  readonly items?: Schema
-  readonly properties?: Readonly<Record<string, Schema>>
-  readonly required?: readonly string[]
-}
-
-interface Body {
-  readonly content: { readonly 'application/json': { readonly schema: Schema } }
-}
-
-interface Operation {
-  readonly operationId: string
-  readonly description: string
-  readonly security: readonly object[]
-  readonly parameters?: readonly object[]
-  readonly requestBody: Body
-  readonly responses: { readonly 200: Body }
-}
-
-interface Description {
-  readonly paths: Readonly<Record<string, { readonly post?: Operation }>>
-  readonly components: { readonly schemas: Readonly<Record<string, Schema>> }
-}
+import { type Description, nameOf, type Operation, type Schema, schemaOf } from './description.ts'
 
 /** A field in Dart. `read` and `write` convert a non-null value from and to JSON. */
 interface Field {
@@ -46,8 +18,6 @@ interface Field {
 const ownCalls = ['sync', 'request', 'sendMessage']
 
 const header = '// `npm run gen` writes this file. Do not edit it.\n// dart format off\n'
-const nameOf = ({ $ref = '' }: Schema): string => $ref.split('/').at(-1)!
-const schemaOf = (body: Body): string => nameOf(body.content['application/json'].schema)
 
 function comment(text: string, indent = ''): string {
   const words = text.replaceAll(/ See docs\/\S+\.md\./g, '').split(/\s+/)

@@ -1,0 +1,90 @@
+import { RingsetError } from '@ringset/base/errors.ts'
+import {
+  type Action,
+  actionRefusal,
+  actions,
+  allActions,
+  foldPrefix,
+  type Policy
+} from '@ringset/protocol/permissions/policy.ts'
+import { z } from 'zod'
+import { type FieldNote, prefix, withNote } from './fields.ts'
+
+const allowed: FieldNote = {
+  about: 'An [action](../build/marketplace.md#permissions) that users may take in the namespace.',
+  tradeOff: '`presence` cannot be combined with `create`, `join` or `manage`.'
+}
+
+const namespace = z.strictObject({
+  prefix: prefix(64, {
+    about:
+      "The beginning of the names of a namespace's groups and rooms, including any tenant prefix. Case is ignored, and the longest prefix decides.",
+    tradeOff: 'Groups that users have already created under the prefix keep their members.'
+  }),
+  allow: z.array(withNote(z.enum(actions).exclude(['find']), allowed)).max(actions.length)
+})
+
+export const permissions = z.strictObject({
+  default: withNote(
+    z
+      .union([z.enum(['auto', 'all']), z.array(z.enum(actions)).max(actions.length)])
+      .default('auto'),
+    {
+      about:
+        'The [actions](../build/marketplace.md#permissions) that users may take outside the namespaces, and in direct conversations: a list, or `all`. `auto` allows nothing once a namespace is declared. Until then it acts as `all`, but without `find` under `entry.signIn: none`.',
+      tradeOff: '`all` does not include `presence`.'
+    }
+  ),
+  namespaces: z.array(namespace).max(100).default([])
+})
+
+interface PolicyConfig {
+  readonly permissions: z.output<typeof permissions>
+  readonly directory: { readonly search: boolean | 'auto' }
+  readonly entry: { readonly signIn: string }
+}
+
+/** Returns the actions of `permissions.default`, and the reason that a refusal adds. */
+function defaultOf({ permissions, entry }: PolicyConfig): [readonly Action[], string] {
+  if (permissions.default === 'all') return [allActions, '']
+  if (permissions.default !== 'auto') return [permissions.default, '']
+  if (permissions.namespaces.length > 0)
+    return [[], ', which allows nothing by default once a namespace is declared']
+  if (entry.signIn !== 'none') return [allActions, '']
+  // These users are an application's customers, who must not be able to list each other.
+  return [allActions.filter(action => action !== 'find'), ' with entry.signIn: none']
+}
+
+export function policyOf(config: PolicyConfig): Policy {
+  const [allow, reason] = defaultOf(config)
+  const found: Action[] = config.directory.search === true ? ['find'] : []
+  const namespaces = config.permissions.namespaces.map(({ prefix, allow }) => ({
+    prefix: foldPrefix(prefix),
+    allow,
+    name: `the namespace "${prefix}"`
+  }))
+  return [
+    ...namespaces.sort((a, b) => b.prefix.length - a.prefix.length),
+    { prefix: '', allow: [...allow, ...found], name: `permissions.default${reason}` }
+  ]
+}
+
+/**
+ * Throws FORBIDDEN unless users may take an action that is not a request to a set.
+ * @param name a group or a room.
+ */
+export function requireAction(config: PolicyConfig, action: Action, name: string): void {
+  const refusal = actionRefusal(policyOf(config), action, name)
+  if (refusal !== undefined) throw refusal
+}
+
+/** Whether users may list and search people and open groups. */
+export function allowsDirectorySearch(config: PolicyConfig): boolean {
+  return config.directory.search !== false && !actionRefusal(policyOf(config), 'find', '')
+}
+
+/** Throws DIRECTORY_SEARCH_OFF unless `allowsDirectorySearch`. */
+export function requireDirectorySearch(config: PolicyConfig): void {
+  requireAction(config, 'find', '')
+  if (!allowsDirectorySearch(config)) throw new RingsetError('DIRECTORY_SEARCH_OFF')
+}

@@ -1,0 +1,67 @@
+/* What the `permissions` section lets users do, by the name of a group or room. */
+
+import { RingsetError } from '@ringset/base/errors.ts'
+import { foldName } from '../session.ts'
+
+/** See docs/build/marketplace.md. */
+export const actions = [
+  'send',
+  'edit',
+  'recall',
+  'react',
+  'pin',
+  'join',
+  'leave',
+  'create',
+  'manage',
+  'presence',
+  'find'
+] as const
+export type Action = (typeof actions)[number]
+
+/** The actions that are allowed in the groups and rooms whose names begin with `prefix`. */
+export interface Rule {
+  /** In the form of `foldPrefix`. Empty for the default rule. */
+  readonly prefix: string
+  readonly allow: readonly Action[]
+  /** How a refusal names the rule. */
+  readonly name: string
+}
+
+/**
+ * The rules, longest prefix first. The last one is the default, which also covers direct sessions.
+ */
+export type Policy = readonly Rule[]
+
+/** Every action except `presence`, which is unsafe where users can add each other to groups. */
+export const allActions: readonly Action[] = actions.filter(action => action !== 'presence')
+
+export const openPolicy: Policy = [{ prefix: '', allow: allActions, name: 'permissions.default' }]
+
+/**
+ * Rules ignore case, as group names do: `Order-3` would otherwise reserve the name `order-3`. A
+ * sigma has a special form at the end of a word, which a prefix must not depend on.
+ */
+export const foldPrefix = (text: string): string => foldName(text).replaceAll('ς', 'σ')
+
+/** @param name a group or a room; empty for a direct session, and for `find`. */
+function ruleFor(policy: Policy, name: string): Rule {
+  const folded = policy.length === 1 ? '' : foldPrefix(name)
+  return policy.find(({ prefix }) => folded.startsWith(prefix))!
+}
+
+export function allows(policy: Policy, action: Action, name: string): boolean {
+  return ruleFor(policy, name).allow.includes(action)
+}
+
+/** Returns an error that names the action and the rule, unless the policy allows the action. */
+export function actionRefusal(
+  policy: Policy,
+  action: Action,
+  name: string
+): RingsetError | undefined {
+  const rule = ruleFor(policy, name)
+  if (rule.allow.includes(action)) return undefined
+  const code = action === 'find' ? 'DIRECTORY_SEARCH_OFF' : 'FORBIDDEN'
+  return new RingsetError(code, `the action "${action}" is not allowed by ${rule.name}`)
+}

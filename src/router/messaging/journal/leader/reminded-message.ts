@@ -1,0 +1,38 @@
+import {
+  decodeMessage,
+  encodeMessage,
+  isRecalled
+} from '@ringset/protocol/content/stored-message.ts'
+import { eventLimits, type JournalEvent } from '@ringset/protocol/packets/event-kinds.ts'
+import { isContent } from '@ringset/protocol/packets/message-header.ts'
+import { isGroup, namesOfSession } from '@ringset/protocol/session.ts'
+import type { RouterParts } from '#leader/admission.ts'
+import { messageViewOf, sessionRowOf } from '../../conversations/leader/user-views.ts'
+import { smallGroupMembers } from '../../groups/leader/small-groups.ts'
+import { wasMemberAt } from '../../groups/state/member.ts'
+
+/**
+ * Prepares a message's event for a delayed sink: the message with its edits applied, and the users
+ * whom their sets may have to remind of it. Returns neither if nobody can need a reminder.
+ */
+export function remindedMessage(
+  parts: RouterParts,
+  session: string,
+  stored: Buffer
+): Pick<JournalEvent, 'message' | 'recipients'> {
+  const message = decodeMessage(stored)
+  const { from, msgid, header } = message
+  if (!isContent(message) || isRecalled(message)) return {}
+  if (from === '' || header?.importedAtMs || header?.withheld) return {}
+  const members = isGroup(session)
+    ? smallGroupMembers(parts, session, eventLimits.remindedMembers)
+        .filter(member => wasMemberAt(member, msgid))
+        .map(({ uid }) => uid)
+    : namesOfSession(session)
+  const recipients = members.filter(uid => uid !== from)
+  if (recipients.length === 0) return {}
+  const shown = messageViewOf(parts, sessionRowOf(parts, session), '').show(message)
+  // In the stored form, only a recalled message has a status.
+  const current = { ...shown, header: shown.header && { ...shown.header, status: undefined } }
+  return { message: encodeMessage(current), recipients }
+}
