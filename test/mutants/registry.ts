@@ -13,6 +13,7 @@ import { readStateMutants } from './read-states.ts'
 import { rollbackMutants } from './rollbacks.ts'
 import { channelMutants } from './router-channels.ts'
 import { messageMutants } from './router-messages.ts'
+import { searchMutants } from './search.ts'
 import { moveMutants } from './slot-moves.ts'
 import { storageMutants } from './storage.ts'
 import { tableMutants } from './table.ts'
@@ -35,6 +36,7 @@ export const mutants: readonly Mutant[] = [
   ...transferMutants,
   ...historyMutants,
   ...readStateMutants,
+  ...searchMutants,
   ...groupMutants,
   ...tableMutants,
   ...pushMutants,

@@ -205,7 +205,7 @@ export function headerField(uidBytes: number): Field<MessageHeader | undefined> 
         throw new RingsetError('BAD_PACKET', 'a message header exceeds its size limit', { bytes })
       }
       const reader = new ByteReader(outer.raw(bytes))
-      let header: MessageHeader = {
+      const header: MessageHeader = {
         ordinalOffset: reader.varint(),
         kind: reader.remaining > 0 ? reader.u8() : 0,
         target: reader.remaining > 0 ? reader.varint() : 0,
@@ -214,7 +214,7 @@ export function headerField(uidBytes: number): Field<MessageHeader | undefined> 
       for (const name of rareNames) {
         if (reader.remaining === 0) break
         const value = rareFields[name].read(reader)
-        if (isSet(name, value)) header = { ...header, [name]: value }
+        if (isSet(name, value)) (header as Record<typeof name, unknown>)[name] = value
       }
       if (reader.remaining === 0) return header
       return { ...header, unknownFields: reader.raw(reader.remaining) }

@@ -80,6 +80,8 @@ export function fileNames({ type, body }: Body): string[] {
 /** Returns a body's searchable text, including its file names. Empty for binary messages. */
 export function searchedText({ type, body }: Body): string {
   const isText = type === messageTypes.text || type === messageTypes.url
+  // A shortcut for the usual message, which saves a tenth of the time to index it.
+  if (isText && body.length <= searchLimits.textLength) return platformBytes.decode(body)
   const bytes = isText ? body : type === messageTypes.structured && stringAtKey(body, 'text')
   // Split file names into words, so that `report` and `2026` both find `SalesReport2026.pdf`.
   const names = fileNames({ type, body }).map(

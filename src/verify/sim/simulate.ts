@@ -195,6 +195,7 @@ class Run {
     if (world.amender !== undefined) world.amender.working = false
     if (world.exporter !== undefined) world.exporter.working = false
     if (world.replayer !== undefined) world.replayer.working = false
+    if (world.searcher !== undefined) world.searcher.working = false
     if (world.scheduler !== undefined) world.scheduler.working = false
     // The final checks need connections that stay where they are.
     world.balance.isEnabled = false

@@ -133,6 +133,8 @@ export interface Swarm extends ClusterShape {
    * random.
    */
   readonly replays?: boolean
+  /** Whether the users of `amendments` search. This is slow too, so it is never enabled at random. */
+  readonly searches?: boolean
   /** Whether additional users chat in groups. */
   readonly groups: boolean
   /** If true, a group counts as large as soon as it has three members. */

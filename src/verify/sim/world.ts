@@ -34,6 +34,7 @@ import { SendingOrder } from './users/sending-order.ts'
 import { SimAmender } from './users/sim-amender.ts'
 import { SimBackend } from './users/sim-backend.ts'
 import { SimDevice } from './users/sim-device.ts'
+import { SimSearcher } from './users/sim-searcher.ts'
 import { SimExporter } from './users/sim-exporter.ts'
 import { SimHandlers } from './users/sim-handlers.ts'
 import { SimReplayer } from './users/sim-replayer.ts'
@@ -69,6 +70,7 @@ export class World {
   readonly handlers: SimHandlers | undefined
   amender: SimAmender | undefined
   exporter: SimExporter | undefined
+  searcher: SimSearcher | undefined
   scheduler: SimScheduler | undefined
   replayer: SimReplayer | undefined
   rollback: Rollback | undefined
@@ -135,6 +137,7 @@ export class World {
     if (this.swarm.journal) backends.push(this.#addExporter(this.nodes.length + backends.length))
     if (this.swarm.permits) backends.push(this.#addScheduler(this.nodes.length + backends.length))
     if (this.swarm.replays) backends.push(this.#addReplayer(this.nodes.length + backends.length))
+    if (this.swarm.searches) backends.push(this.#addSearcher(this.nodes.length + backends.length))
     const nextIndex = this.nodes.length + backends.length
     this.handlers = this.swarm.handlers ? new SimHandlers(this, nextIndex) : undefined
     this.network.connect([...this.nodes, ...backends, ...(this.handlers?.processes ?? [])])
@@ -217,6 +220,14 @@ export class World {
     return new SimProcess(this, { index, id: 'exporter', endpoints: [endpoint] }, process => {
       this.exporter = new SimExporter(process.env(endpoint), this.swarm)
       process.roles.set(endpoint, this.exporter)
+    })
+  }
+
+  #addSearcher(index: number): SimProcess {
+    const endpoint = 'client/searcher'
+    return new SimProcess(this, { index, id: 'searcher', endpoints: [endpoint] }, process => {
+      this.searcher = new SimSearcher(this, process.env(endpoint))
+      process.roles.set(endpoint, this.searcher)
     })
   }
 

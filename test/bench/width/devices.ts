@@ -103,7 +103,7 @@ const catchUps = kinds.map(
   })
 )
 
-async function restart({ cluster, logic }: World): Promise<void> {
+export async function restart({ cluster, logic }: World): Promise<void> {
   await cluster.stopNode('n1')
   await cluster.startNode('n1')
   await cluster.waitReady()

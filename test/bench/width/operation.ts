@@ -17,9 +17,14 @@ export interface Operation {
   readonly isDestructive?: boolean
   /** If all chosen operations have this, the team's history is not imported. */
   readonly needsNoTeam?: boolean
+  /** Whether it runs in a cluster with a PostgreSQL archive, whose CPU time is not included. */
+  readonly needsArchive?: boolean
   /** Creates what the job needs. This is not measured. */
   prepare(world: World): Promise<Job>
 }
+
+/** Ends the name of an operation that repeats another one on archived messages. */
+export const inArchiveSuffix = ', in the archive'
 
 /** Stands in a table of methods for a method that has no row of its own, and says why. */
 export interface Excuse {

@@ -5,6 +5,7 @@ import { clientOperations } from './client-methods.ts'
 import { deviceOperations } from './devices.ts'
 import { maintenanceOperations } from './maintenance.ts'
 import type { Operation } from './operation.ts'
+import { searchOperations } from './searches.ts'
 
 /** All operations, in the order in which they run on one cluster. */
 export const operations: readonly Operation[] = [
@@ -13,6 +14,7 @@ export const operations: readonly Operation[] = [
   ...bulkOperations,
   ...deviceOperations,
   ...applicationOperations,
+  ...searchOperations,
   ...maintenanceOperations
 ]
 

@@ -1,6 +1,6 @@
 import { print, tableLines } from '@ringset/operations/cli/terminal.ts'
 import type { Cost } from './meter.ts'
-import type { Operation } from './operation.ts'
+import { inArchiveSuffix, type Operation } from './operation.ts'
 import { labelOf } from './operations.ts'
 
 export interface Result extends Pick<Operation, 'name' | 'via' | 'unit'> {
@@ -48,6 +48,14 @@ export function printReport(results: readonly Result[]): void {
   const head = ['operation', 'per', 'CPU ms', 'wall ms', 'growth', '÷ cheapest', 'peak MiB']
   head.push('added MiB', 'others wait ms', ...(isPaired ? ['CPU ÷ other', 'wall ÷ other'] : []))
   for (const line of tableLines(head, rows)) print(line)
+  for (const stored of results.filter(({ isOtherBuild }) => !isOtherBuild)) {
+    const archived = results.find(
+      ({ name, size, isOtherBuild }) =>
+        name === stored.name + inArchiveSuffix && size === stored.size && !isOtherBuild
+    )
+    const ratio = figure(perUnit(archived, 'wallMs') / perUnit(stored, 'wallMs'))
+    if (archived) print(`${stored.name}, size ${stored.size}: ${ratio} times the archive's speed`)
+  }
   for (const result of results.filter(({ error }) => error)) {
     print(
       `${result.isOtherBuild ? 'other' : 'this'} build, size ${result.size}: ${describe(result)}`

@@ -1,5 +1,6 @@
 /* The accounts that the operations work on. Each grows with `world.size`, and varies by the seed. */
 
+import { hashValue } from '@ringset/base/text-hash.ts'
 import type { AppendOptions } from '@ringset/sdk/backend/backend.ts'
 import pMap from 'p-map'
 import { range } from './operation.ts'
@@ -10,8 +11,10 @@ export const member = 'u0'
 export const people = range(200).map(i => `u${i}`)
 /** The group of all `people`. */
 export const general = 'general'
-/** A frequent word, and one that only the three oldest messages of `general` have. */
-export const words = { common: 'meeting', rare: 'zebrafish' }
+/** A frequent word, one that only the three oldest messages of `general` have, and an unused one. */
+export const words = { common: 'meeting', rare: 'zebrafish', absent: 'giraffe' }
+/** The same in Chinese. The characters of all three are frequent. */
+export const chineseWords = { common: '会议', rare: '斑马鱼', absent: '长颈鹿' }
 export const customer = (i: number): string => `c${i}`
 
 const yearMs = 365 * 86_400_000
@@ -27,16 +30,35 @@ export function sentence({ random }: World): string {
   return Array.from({ length: 4 + random.below(17) }, word).join(' ')
 }
 
+/** 3,500 characters, the most frequent first. */
+const alphabet = range(3_500).map(
+  rank => '斑马鱼长颈鹿'[rank - 50] ?? String.fromCharCode(0x4e01 + 2 * rank)
+)
+
+/** Like `sentence`, in words of two characters, whose frequencies follow Zipf's law too. */
+export function chinese({ random }: World): string {
+  const character = (seed: number): string =>
+    alphabet[Math.floor(alphabet.length ** (hashValue(seed) / 2 ** 32)) - 1]!
+  const word = (): string => {
+    const rank = Math.floor(vocabularySize ** random.float())
+    return rank === 40 ? chineseWords.common : character(2 * rank) + character(2 * rank + 1)
+  }
+  return Array.from({ length: 4 + random.below(16) }, word).join('')
+}
+
 export interface History {
   /** The name of a group. A direct conversation has none. */
   readonly name?: string
   readonly members: string[]
   readonly count: number
+  /** The text of each message. By default, a `sentence`. */
+  readonly textOf?: (i: number) => string
 }
 
 /** Imports a year of messages. @returns the session. */
 export async function importHistory(world: World, history: History): Promise<string> {
   const { name, members, count } = history
+  const { textOf = i => (name === general && i < 3 ? words.rare : sentence(world)) } = history
   const place = { source: 'width', id: name ?? members.join('-') }
   const { session } = await world.api.HTTP.importConversation({ ...place, name, members })
   const firstMs = Date.now() - yearMs
@@ -45,7 +67,7 @@ export async function importHistory(world: World, history: History): Promise<str
       position: done + i + 1,
       from: members[world.random.below(members.length)]!,
       atMs: firstMs + Math.floor(((done + i) / count) * 0.99 * yearMs),
-      text: name === general && done + i < 3 ? words.rare : sentence(world)
+      text: textOf(done + i)
     }))
     const last = done + importedAtOnce >= count
     // The request's type demands the lists that a message may omit.

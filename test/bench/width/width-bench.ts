@@ -56,9 +56,13 @@ async function benchWidth(options: WidthOptions, program: string): Promise<void>
   if (chosen.length === 0) throw new Error(`No operation matches ${only}.`)
   const results: Result[] = []
   for (const size of sizes) {
-    if (against)
-      results.push(...(await run(chosen, { ...options, size, program: resolve(against) }, true)))
-    results.push(...(await run(chosen, { ...options, size, program }, false)))
+    for (const hasArchive of [false, true]) {
+      const some = chosen.filter(({ needsArchive = false }) => needsArchive === hasArchive)
+      if (some.length === 0) continue
+      const world = { ...options, size, hasArchive }
+      if (against) results.push(...(await run(some, { ...world, program: resolve(against) }, true)))
+      results.push(...(await run(some, { ...world, program }, false)))
+    }
   }
   const environment = describeEnvironment()
   if (options.json) printJson({ seed, environment, results })

@@ -23,6 +23,7 @@ import type * as Backend from '@ringset/sdk/backend/backend.ts'
 import type * as Sdk from '@ringset/sdk/client'
 import { parse } from 'yaml'
 import { pythonConsole } from '../../support/python.ts'
+import { Postgres } from '../../support/receivers.ts'
 
 export interface WorldOptions {
   /** The `ringset.js` of a build. Its nodes, CLI, SDKs and configuration are used. */
@@ -34,6 +35,7 @@ export interface WorldOptions {
   readonly calls: number
   /** The memory limit of the node, in MiB. */
   readonly memory?: number | undefined
+  readonly hasArchive?: boolean
 }
 
 /** One build's `single.yaml` on free ports, with its default limits, and a client of each kind. */
@@ -49,6 +51,7 @@ export class World {
     gRPC: apiCalls((method, request) => this.#grpc(method, request))
   }
   cluster!: RunningCluster
+  postgres: Postgres | undefined
   sdk!: typeof Sdk
   logic!: Backend.LogicClient
   /** The ports of the node, by their field in the configuration. The API's is `apiPort`. */
@@ -84,6 +87,11 @@ export class World {
     }
     // The cache and the heap get the sizes that they have in a container with this much memory.
     if (memory) config.storage = { cacheBytes: memory * 2 ** 17 }
+    if (this.#options.hasArchive) {
+      this.postgres = await new Postgres().start()
+      this.defer(() => this.postgres!.close())
+      config.events = { sinks: [{ id: 'archive', type: 'postgres', url: this.postgres.url }] }
+    }
     this.cluster = await startCluster({
       config,
       dataDirectory: this.data,

@@ -193,6 +193,7 @@ function addRouter(process: NodeProcess, plan: PlanOf<'router'>, identity: Ident
       ...(largeGroups && { largeGroupAbove: 2 }),
       ...((amendments || retention) && amendmentLimits),
       retention: graced,
+      searchSegmentMessages: 64,
       ...(retention && {
         storedBytesPerUser: 2 ** 40,
         retention: { ...graced, maxCount: groups ? 0 : keptMessages }

@@ -63,6 +63,12 @@ interface Running {
   dueAtMs: number
 }
 
+const pairs = users.slice(1).map((uid, i) => [users[i]!, uid])
+export const amendedConversations = [...pairs, users].map(members => ({
+  session: members === users ? groupSession('amended') : p2pSession(members[0]!, members[1]!),
+  members
+}))
+
 /**
  * Users who edit, recall, react and block, and a model of what each of them must then read. They
  * send their requests to logics, as a gateway does. Each conversation has one request at a time,
@@ -93,10 +99,8 @@ export class SimAmender implements Role {
       .flatMap(({ roles }) => roles.filter(({ role }) => role === 'logic'))
       .map(endpointOf)
     this.#logic = this.#logics[0]!
-    const pairs = users.slice(1).map((uid, i) => [users[i]!, uid])
-    this.#conversations = [...pairs, users].map(members => ({
-      session: members === users ? groupSession('amended') : p2pSession(members[0]!, members[1]!),
-      members,
+    this.#conversations = amendedConversations.map(conversation => ({
+      ...conversation,
       sent: [],
       blocker: undefined
     }))

@@ -28,48 +28,52 @@ import type { ArchivedPart } from './index/scope.ts'
 /** A session as visible to the searching user. Messages are read newest first. */
 export class SearchedSession {
   readonly row: SessionRow
-  readonly view: MessageView
-  /**
-   * The msgid ranges that the user may read, in ascending order. They may include messages that are
-   * only in the archive.
-   */
-  readonly ranges: readonly MsgidRange[]
+  /** The newest msgid that the user may know about; 0 for none. */
+  readonly horizon: number
+  /** Whether the user has left, and so may see a text that an edit has replaced since. */
+  readonly hasLeft: boolean
   readonly #parts: RouterParts
-  /** The newest msgid when the session was opened. */
-  readonly #latest: number
+  readonly #uid: string
+  readonly #visitor: Member | undefined
+  /** The msgids that the user's memberships allow, in ascending order. */
+  readonly #allowed: readonly MsgidRange[]
+  #view: MessageView | undefined
+  #ranges: readonly MsgidRange[] | undefined
 
   /**
-   * Opens a session for a user.
+   * Opens a session for a user. The rest is read on demand, because most sessions have no match.
    * @param visitor for a non-member, the roster entry that the user would have after joining.
    */
   constructor(parts: RouterParts, uid: string, session: string, visitor?: Member) {
     this.#parts = parts
+    this.#uid = uid
+    this.#visitor = visitor
     this.row = sessionRowOf(parts, session)
-    this.#latest = this.row.latest
-    this.view = messageViewOf(parts, this.row, uid, visitor)
-    const { clearedTo } = this.view.reader
-    const { retention } = parts.machine
-    const hasBase = retention.hasBase(parts.rows, this.row)
-    const readableFrom = hasBase ? retention.base(parts.rows, this.row).readableFrom : 1
-    const readable = visitor
-      ? readableRanges(visitor)
-      : participantOf(parts, this.row, uid)?.readable
-    this.ranges = (readable ?? [])
-      .map(({ from, to }) => ({
-        from: Math.max(from, clearedTo + 1, readableFrom),
-        to: Math.min(to, this.row.latest)
-      }))
+    const allowed = visitor ? readableRanges(visitor) : participantOf(parts, this.row, uid)?.readable
+    this.#allowed = allowed ?? []
+    this.horizon = Math.min(allowed?.at(-1)?.to ?? 0, this.row.latest)
+    this.hasLeft = this.horizon < this.row.latest
+  }
+
+  get view(): MessageView {
+    this.#view ??= messageViewOf(this.#parts, this.row, this.#uid, this.#visitor)
+    return this.#view
+  }
+
+  /**
+   * The msgid ranges that the user may read, in ascending order. They may include messages that are
+   * only in the archive.
+   */
+  get ranges(): readonly MsgidRange[] {
+    if (this.#ranges !== undefined) return this.#ranges
+    const { machine, rows } = this.#parts
+    const hasBase = machine.retention.hasBase(rows, this.row)
+    const readableFrom = hasBase ? machine.retention.base(rows, this.row).readableFrom : 1
+    const oldest = Math.max(this.view.reader.clearedTo + 1, readableFrom)
+    this.#ranges = this.#allowed
+      .map(({ from, to }) => ({ from: Math.max(from, oldest), to: Math.min(to, this.horizon) }))
       .filter(({ from, to }) => from <= to)
-  }
-
-  /** The newest message that the user may read; 0 for none. */
-  get horizon(): number {
-    return this.ranges.at(-1)?.to ?? 0
-  }
-
-  /** Whether the user has left, and so may see a text that an edit has replaced since. */
-  get hasLeft(): boolean {
-    return this.horizon < this.#latest
+    return this.#ranges
   }
 
   /** The readable messages that have left the routers, if there are any. */
@@ -97,12 +101,12 @@ export class SearchedSession {
 
   /** Whether a range of msgids can contain a readable message, or an edit that the user sees. */
   mayNeed({ from, to }: MsgidRange): boolean {
-    return from <= this.#editsTo && to >= (this.ranges[0]?.from ?? Number.POSITIVE_INFINITY)
+    return from <= this.#editsTo && to >= (this.#allowed[0]?.from ?? Number.POSITIVE_INFINITY)
   }
 
   /** Whether the user may see an indexed text. */
   maySee({ session, msgid, version, onlyFor }: Document): boolean {
-    if (onlyFor !== 0 && onlyFor !== viewerBit(session, this.view.reader.uid)) return false
+    if (onlyFor !== 0 && onlyFor !== viewerBit(session, this.#uid)) return false
     return version <= this.#editsTo && this.mayRead(msgid)
   }
 

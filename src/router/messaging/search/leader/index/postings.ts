@@ -51,9 +51,11 @@ export type ReadBytes = (offset: number, length: number) => Buffer
 
 const keysPerBucket = 64
 const radixBits = keyBits / 2
-/** The postings and the documents that one step handles, in about 0.1 ms. */
+const digitMask = 2 ** radixBits - 1
+/** The postings, documents and digits that one step handles, in about 0.1 ms. */
 const postingsPerStep = 16_384
 const documentsPerStep = 512
+const digitsPerStep = 256
 
 const columns: readonly ((document: NewDocument, range: Range, newestMs: number) => number)[] = [
   ({ atMs }, _, newestMs) => newestMs - atMs,
@@ -72,16 +74,13 @@ function listBits(length: number, count: number): number {
   return length * (bits + 1) + ((count - 1) >>> bits)
 }
 
-/** Pairs of a key and the number of a document. */
-interface Pairs {
-  readonly keys: Int32Array
-  readonly numbers: Uint16Array
+/** The lists of all keys, in ascending order of the keys. */
+interface Lists {
+  readonly keys: number[]
+  /** Where each list ends in `numbers`. */
+  readonly ends: number[]
+  readonly numbers: Int32Array
 }
-
-const newPairs = (size: number): Pairs => ({
-  keys: new Int32Array(size),
-  numbers: new Uint16Array(size)
-})
 
 /** Calls `work` for consecutive parts of `size` items, and yields between them. */
 function* inSteps(size: number, perStep: number, work: (from: number, to: number) => void) {
@@ -99,21 +98,8 @@ export function* encodePostings(
 ): Generator<undefined, { layout: Layout; bytes: Buffer }> {
   documents.sort(compare)
   const count = documents.length
-  const { keys, numbers } = yield* sortedPairs(documents, allKeys)
-  // Remove the duplicates in place, and note where each key's list ends.
-  const ends: number[] = []
-  let size = 0
+  const { keys, ends, numbers } = yield* listsOf(documents, allKeys)
   let bits = 0
-  yield* inSteps(keys.length, postingsPerStep, (from, to) => {
-    for (let i = from; i < to; i++) {
-      const isNewKey = size === 0 || keys[i] !== keys[size - 1]
-      if (!isNewKey && numbers[i] === numbers[size - 1]) continue
-      if (isNewKey && size > 0) ends.push(size)
-      keys[size] = keys[i]!
-      numbers[size++] = numbers[i]!
-    }
-  })
-  if (size > 0) ends.push(size)
   const bucketBits = Math.max(log2(Math.ceil(ends.length / keysPerBucket)), 2)
   const lowBits = keyBits - bucketBits
   yield* inSteps(ends.length, postingsPerStep, (from, to) => {
@@ -131,8 +117,8 @@ export function* encodePostings(
   yield* inSteps(ends.length, documentsPerStep, (from, to) => {
     for (let i = from; i < to; i++) {
       const start = i === 0 ? 0 : ends[i - 1]!
-      while (bucket <= keys[start]! >>> lowBits) bytes.writeUInt32LE(writer.position, 4 * bucket++)
-      writer.fixed(keys[start]!, lowBits)
+      while (bucket <= keys[i]! >>> lowBits) bytes.writeUInt32LE(writer.position, 4 * bucket++)
+      writer.fixed(keys[i]!, lowBits)
       writeList(writer, numbers, start, ends[i]!, count)
     }
   })
@@ -140,41 +126,62 @@ export function* encodePostings(
   return { layout, bytes }
 }
 
-/** Sorts by key with a radix sort, which is stable and so keeps each list in ascending order. */
-function* sortedPairs(
+/**
+ * Inverts the documents with a radix sort in two passes. It is stable, so each list is ascending.
+ * An item has a document's number, and the half of the key that its place does not imply.
+ */
+function* listsOf(
   documents: readonly NewDocument[],
   allKeys: readonly number[]
-): Generator<undefined, Pairs> {
-  const [pairs, spare] = [newPairs(allKeys.length), newPairs(allKeys.length)]
-  let size = 0
+): Generator<undefined, Lists> {
+  const [lowEnds, highEnds] = yield* digitStarts(allKeys)
+  const [byLow, items] = [new Int32Array(allKeys.length), new Int32Array(allKeys.length)]
   yield* inSteps(documents.length, documentsPerStep, (from, to) => {
     for (let number = from; number < to; number++) {
       const { keysFrom, keysTo } = documents[number]!
       for (let i = keysFrom; i < keysTo; i++) {
-        pairs.keys[size] = allKeys[i]!
-        pairs.numbers[size++] = number
+        const key = allKeys[i]!
+        byLow[lowEnds[key & digitMask]!++] = ((key >>> radixBits) << 16) | number
       }
     }
   })
-  yield* sortByDigit(pairs, spare, 0)
-  yield* sortByDigit(spare, pairs, radixBits)
-  return pairs
-}
-
-function* sortByDigit({ keys, numbers }: Pairs, into: Pairs, shift: number) {
-  const mask = 2 ** radixBits - 1
-  const starts = new Int32Array(mask + 2)
-  yield* inSteps(keys.length, postingsPerStep, (from, to) => {
-    for (let i = from; i < to; i++) starts[((keys[i]! >>> shift) & mask) + 1]!++
-  })
-  for (let digit = 0; digit < mask; digit++) starts[digit + 1]! += starts[digit]!
-  yield* inSteps(keys.length, postingsPerStep, (from, to) => {
-    for (let i = from; i < to; i++) {
-      const at = starts[(keys[i]! >>> shift) & mask]!++
-      into.keys[at] = keys[i]!
-      into.numbers[at] = numbers[i]!
+  yield* inSteps(digitMask + 1, digitsPerStep, (from, to) => {
+    for (let low = from, i = from === 0 ? 0 : lowEnds[from - 1]!; low < to; low++) {
+      for (const end = lowEnds[low]!; i < end; i++) {
+        items[highEnds[byLow[i]! >>> 16]!++] = (low << 16) | (byLow[i]! & 0xffff)
+      }
     }
   })
+  const lists: Lists = { keys: [], ends: [], numbers: byLow }
+  yield* inSteps(digitMask + 1, digitsPerStep, (from, to) => {
+    let size = lists.ends.at(-1) ?? 0
+    for (let high = from, i = from === 0 ? 0 : highEnds[from - 1]!; high < to; high++) {
+      for (const end = highEnds[high]!; i < end; lists.ends.push(size)) {
+        const low = items[i]! >>> 16
+        lists.keys.push((high << radixBits) | low)
+        for (let previous = -1; i < end && items[i]! >>> 16 === low; previous = items[i++]!) {
+          if (items[i] !== previous) lists.numbers[size++] = items[i]! & 0xffff
+        }
+      }
+    }
+  })
+  return lists
+}
+
+/** For the low and the high half of the keys, where the items with each value begin. */
+function* digitStarts(keys: readonly number[]): Generator<undefined, [Int32Array, Int32Array]> {
+  const [low, high] = [new Int32Array(digitMask + 2), new Int32Array(digitMask + 2)]
+  yield* inSteps(keys.length, postingsPerStep, (from, to) => {
+    for (let i = from; i < to; i++) {
+      low[(keys[i]! & digitMask) + 1]!++
+      high[(keys[i]! >>> radixBits) + 1]!++
+    }
+  })
+  for (let digit = 0; digit < digitMask; digit++) {
+    low[digit + 1]! += low[digit]!
+    high[digit + 1]! += high[digit]!
+  }
+  return [low, high]
 }
 
 function* layoutOf(
@@ -219,7 +226,7 @@ function writeDocuments(
 
 function writeList(
   writer: BitWriter,
-  numbers: Uint16Array,
+  numbers: Int32Array,
   from: number,
   to: number,
   count: number

@@ -1,0 +1,22 @@
+import { RouterMachine } from '../../src/router/state/router-machine.ts'
+import type { Mutant } from './mutant.ts'
+
+export const searchMutants: readonly Mutant[] = [
+  {
+    name: 'search-skips-update',
+    breaks: 'Every second message does not mark its conversation as outdated in the search index.',
+    noticedBy: ['search'],
+    world: { searches: true, amendments: true, users: 2, backends: 0, faults: [] },
+    tamper: () => ({
+      machine: machine => {
+        if (!(machine instanceof RouterMachine)) return machine
+        const { listener } = machine
+        const published = listener.published!
+        listener.published = (row, message) => {
+          if (message.msgid % 2 === 0) published(row, message)
+        }
+        return machine
+      }
+    })
+  }
+]
