@@ -133,7 +133,7 @@ export interface Swarm extends ClusterShape {
    * random.
    */
   readonly replays?: boolean
-  /** Whether the users of `amendments` search. This is slow too, so it is never enabled at random. */
+  /** Whether the users of `amendments` search. Like `replays`, it is never enabled at random. */
   readonly searches?: boolean
   /** Whether additional users chat in groups. */
   readonly groups: boolean

@@ -34,11 +34,11 @@ import { SendingOrder } from './users/sending-order.ts'
 import { SimAmender } from './users/sim-amender.ts'
 import { SimBackend } from './users/sim-backend.ts'
 import { SimDevice } from './users/sim-device.ts'
-import { SimSearcher } from './users/sim-searcher.ts'
 import { SimExporter } from './users/sim-exporter.ts'
 import { SimHandlers } from './users/sim-handlers.ts'
 import { SimReplayer } from './users/sim-replayer.ts'
 import { SimScheduler } from './users/sim-scheduler.ts'
+import { SimSearcher } from './users/sim-searcher.ts'
 
 /** The cluster and users of one seed. It contains the complete state of a simulation. */
 export class World {

@@ -56,7 +56,7 @@ async function allGroups(world: World): Promise<string[]> {
   return [...groups.map(({ name }) => name!), ...(await world.once(chineseGroups))]
 }
 
-/** The user `auditor`, who reads all of these groups: 1.2 times as many messages as the team has. */
+/** The user `auditor`, who reads these groups: 1.2 times as many messages as the team has. */
 async function auditor(world: World): Promise<void> {
   for (const group of await allGroups(world)) {
     await world.api.HTTP.updateGroup({ group, settings: { history: 'all' } })

@@ -11,7 +11,7 @@ export const member = 'u0'
 export const people = range(200).map(i => `u${i}`)
 /** The group of all `people`. */
 export const general = 'general'
-/** A frequent word, one that only the three oldest messages of `general` have, and an unused one. */
+/** A frequent word, one in only the three oldest messages of `general`, and an unused one. */
 export const words = { common: 'meeting', rare: 'zebrafish', absent: 'giraffe' }
 /** The same in Chinese. The characters of all three are frequent. */
 export const chineseWords = { common: '会议', rare: '斑马鱼', absent: '长颈鹿' }

@@ -49,7 +49,9 @@ export class SearchedSession {
     this.#uid = uid
     this.#visitor = visitor
     this.row = sessionRowOf(parts, session)
-    const allowed = visitor ? readableRanges(visitor) : participantOf(parts, this.row, uid)?.readable
+    const allowed = visitor
+      ? readableRanges(visitor)
+      : participantOf(parts, this.row, uid)?.readable
     this.#allowed = allowed ?? []
     this.horizon = Math.min(allowed?.at(-1)?.to ?? 0, this.row.latest)
     this.hasLeft = this.horizon < this.row.latest

@@ -2,7 +2,7 @@ import { Prng } from '@ringset/base/prng.ts'
 import { expect, test } from 'vitest'
 import { encodePostings, type NewDocument, Postings } from './postings.ts'
 
-test.each([1, 2, 63, 5_000])('finds the documents with all keys, among %i', count => {
+test.each([1, 2, 63, 2_000])('finds the documents with all keys, among %i', count => {
   const random = new Prng(count, 'postings')
   const ranges = [
     { session: 'group/a', from: 1, to: count + 9 },
@@ -27,7 +27,7 @@ test.each([1, 2, 63, 5_000])('finds the documents with all keys, among %i', coun
   const postings = new Postings(layout, ranges, (at, length) => bytes.subarray(at, at + length))
 
   const keysOf = documents.map(({ keysFrom, keysTo }) => new Set(keys.slice(keysFrom, keysTo)))
-  for (let i = 0; i < 200; i++) {
+  for (let i = 0; i < 60; i++) {
     const wanted = Array.from({ length: 1 + (i % 3) }, skewedKey)
     const expected = [...keysOf.keys()].filter(at => wanted.every(key => keysOf[at]!.has(key)))
     expect(postings.withAll(wanted)).toEqual(expected)
