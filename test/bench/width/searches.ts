@@ -156,4 +156,4 @@ export const searchOperations: Operation[] = [
     return () => world.logic.historyBefore(member, { group: general }, before, 50)
   }),
   ...inLanguages.flatMap(searcher => laterSearches(searcher, true))
-]
+].map(operation => ({ ...operation, needsNoTeam: true }))
