@@ -92,6 +92,11 @@ test('drops the keys of expired messages', () => {
 test('scans while the index has no room, within its memory limit', () => {
   const world = new SearchWorld({ searchSegmentMessages: 8, searchMemoryBytes: 1_000 })
   world.files.isFull = true
+  // As in an imported group, the first message is newer than the history that follows it.
+  const { env: clock } = world.leader('s1')
+  const early = vi.spyOn(clock, 'wallMs').mockReturnValue(clock.wallMs() + 3_600_000)
+  world.write(p2pSession(ann, ann), ann, 'created')
+  early.mockRestore()
   for (let i = 0; i < 60; i++) world.write(p2pSession(ann, world.users[i % 4]!), ann, `note ${i}`)
   expect(world.found(ann, { words: 'note', limit: 7 })).toEqual(
     world.scanned(ann, { words: 'note' })

@@ -39,7 +39,6 @@ export class ScannedCandidates implements CandidateSource {
       const { place, entry, isOpen } = head
       const source = this.#reach.open(entry.session)
       if (source === undefined) continue
-      if (!isOpen) entry.oldestMs ||= source.oldestMs()
       const next = source.following(isOpen ? place : this.#after)
       if (next !== undefined) this.#heads.push({ place: source.placeOf(next), entry, isOpen: true })
       // Read the message again, because it may have been recalled since.
@@ -52,13 +51,11 @@ export class ScannedCandidates implements CandidateSource {
 
   *#start(): Steps {
     this.#isStarted = true
-    const afterMs = this.#after?.atMs ?? Number.POSITIVE_INFINITY
     const sessions = new Set<string>()
     for (const scope of this.#reach.scopes()) {
       for (const entry of scope.entries.values()) {
         if (scope.long.has(entry.session) || sessions.has(entry.session)) continue
         if (sessions.add(entry.session).size % entriesPerStep === 0) yield
-        if (entry.oldestMs > afterMs) continue
         this.#heads.push({ place: startOf(entry.newestMs), entry, isOpen: false })
       }
     }

@@ -86,15 +86,9 @@ export class SearchedSession {
       .filter(({ from }) => from < first)
       .map(({ from, to }) => ({ from, to: Math.min(to, first - 1) }))
     if (ranges.length === 0 || !machine.retention.hasBase(rows, this.row)) return undefined
-    const newestMs = this.oldestMs() || Number.POSITIVE_INFINITY
+    const oldest = firstMessage(rows, this.row.slot, session, first, this.row.latest)
+    const newestMs = oldest ? decodeMessage(oldest.row).atMs : Number.POSITIVE_INFINITY
     return { session, ranges, first, horizon: this.horizon, newestMs }
-  }
-
-  /** The time of the oldest stored message; 0 for none. */
-  oldestMs(): number {
-    const { slot, session, first, latest } = this.row
-    const stored = firstMessage(this.#parts.rows, slot, session, first, latest)
-    return stored === undefined ? 0 : decodeMessage(stored.row).atMs
   }
 
   mayRead(msgid: number): boolean {
@@ -186,7 +180,8 @@ export function lastMessageWith(
   test = (_: Message): boolean => true
 ): Message | undefined {
   let last: Message | undefined
-  for (let low = from, high = to, at = to; low <= high; at = low + Math.floor((high - low) / 2)) {
+  // Round up, because the events that create an imported group are newer than its history.
+  for (let low = from, high = to, at = to; low <= high; at = low + Math.ceil((high - low) / 2)) {
     const stored = firstMessage(rows, slot, session, at, high)
     const message = stored && decodeMessage(stored.row)
     if (message !== undefined && test(message)) [last, low] = [message, message.msgid + 1]

@@ -26,8 +26,6 @@ export interface Entry {
   plannedTo: number
   /** The time of message `plannedTo`. */
   newestMs: number
-  /** No stored message is older than this. 0 if it is not known. */
-  oldestMs: number
   /** Maps each edited message to its newest edit, as far as the edits were seen. */
   edits: Map<number, number> | undefined
   /** The blocks in which a text was removed since the last purge. */

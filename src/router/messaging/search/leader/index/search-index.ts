@@ -202,8 +202,14 @@ export class SearchIndex {
   }
 
   #addEntry(scope: Scope, session: string): Entry {
-    const times = { newestMs: 0, oldestMs: 0 }
-    const entry = { scope, session, plannedTo: 0, ...times, edits: undefined, removed: undefined }
+    const entry = {
+      scope,
+      session,
+      plannedTo: 0,
+      newestMs: 0,
+      edits: undefined,
+      removed: undefined
+    }
     scope.entries.set(session, entry)
     this.#entriesOf.set(session, (this.#entriesOf.get(session) ?? []).concat(entry))
     this.#weight++
