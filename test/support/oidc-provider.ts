@@ -20,6 +20,8 @@ export class TestProvider {
   readonly sessions: unknown[] = []
   /** Accepts only `client_secret_basic`, and refuses UserInfo, as AD FS may. */
   isStrict = false
+  /** How long ago the user entered credentials, which a later sign-in then reports. */
+  sessionAgeSeconds = 0
   readonly #server = createServer()
   /** A copy, because Node 20 can deadlock if it exports a generated key as JWK. */
   readonly #key = createPrivateKey(
@@ -110,7 +112,8 @@ export class TestProvider {
           grant_types: ['authorization_code', 'refresh_token'],
           backchannel_logout_uri: `${publicUrl}/v1/oidc/logout`,
           backchannel_logout_session_required: true,
-          id_token_signed_response_alg: 'ES256'
+          id_token_signed_response_alg: 'ES256',
+          require_auth_time: true
         }
       ],
       jwks: { keys: [this.#key.export({ format: 'jwk' })] },
@@ -146,7 +149,10 @@ export class TestProvider {
     const { params } = await provider.interactionDetails(request, response)
     const grant = new provider.Grant({ accountId, clientId: 'ringset' })
     grant.addOIDCScope(params.scope as string)
-    const result = { login: { accountId }, consent: { grantId: await grant.save() } }
+    const result = {
+      login: { accountId, ts: Math.floor(Date.now() / 1_000) - this.sessionAgeSeconds },
+      consent: { grantId: await grant.save() }
+    }
     await provider.interactionFinished(request, response, result)
   }
 }

@@ -120,8 +120,10 @@ export class Operators {
   /** Rejects with SIGN_IN_TOO_OLD. */
   async requireRecent(request: FastifyRequest, action: Action | Issue): Promise<void> {
     if (this.#config.entry.signIn === 'demo' || harmless.includes(action.do)) return
-    const { signInId } = await this.#callers.authenticate(request)
-    if (this.#parts.clock.wallMs() - signInId > recentSignInMs)
+    const caller = await this.#callers.authenticate(request)
+    const hasProvider = this.#config.entry.signIn === 'oidc'
+    const provedAtMs = hasProvider ? await this.#callers.provedAtMs(caller) : caller.signInId
+    if (this.#parts.clock.wallMs() - provedAtMs > recentSignInMs)
       throw new RingsetError('SIGN_IN_TOO_OLD')
   }
 

@@ -141,7 +141,9 @@ const signIn = z.object({
   isRoleWithdrawn: z.boolean().optional(),
   used: generationSchema.optional(),
   proof: z.string().optional(),
-  session: z.string().optional()
+  session: z.string().optional(),
+  /** The identity provider did not ask the user for credentials. */
+  isResumed: z.boolean().optional()
 })
 
 export type StoredSignIn = z.output<typeof signIn>

@@ -108,7 +108,7 @@ export async function startEntryServer(options: EntryServerOptions): Promise<Ent
   })
   const signIns = new SignInHooks()
   const devices: Devices = new Devices(options, signIns, uid => callers.forget(uid))
-  const callers = new Callers(options, caller => devices.roleOf(caller))
+  const callers = new Callers(options, devices)
   const users = { callers, signIns, devices }
   await app.register(api => addServices(api, http, options, users), { prefix: '/v1' })
   await app.register(async page => {

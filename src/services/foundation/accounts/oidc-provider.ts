@@ -9,9 +9,16 @@ import type { UserRole } from '@ringset/protocol/records/account-records.ts'
 import { createRemoteJWKSet, customFetch, jwtVerify } from 'jose'
 import * as oidc from 'openid-client'
 import { userClaims, type VerifiedUser } from '../sign-in/user-verifier.ts'
+import {
+  type Claims,
+  hasVerifiedAddress,
+  isFresh,
+  isOverage,
+  refreshRefusals,
+  scopeParameters
+} from './oidc-dialects.ts'
 
 type Settings = ClusterConfig['entry']['oidc']
-type Claims = Readonly<Record<string, unknown>>
 type Authenticated = <T>(client: oidc.Configuration, grant: () => Promise<T>) => Promise<T>
 
 const clientRefusals = ['invalid_client', 'unauthorized_client']
@@ -23,6 +30,8 @@ const providerTimeoutMs = 5_000
 const discoveryMs = 3_600_000
 /** The maximum number of sign-ins waiting for the provider. */
 const exchangesMax = 256
+/** The console asks the provider to authenticate a user again after this time. */
+const maxAgeSeconds = 300
 
 export const callbackPath = '/oidc/callback'
 /** The `state` prefix of a sign-in that returns to the console. */
@@ -91,14 +100,13 @@ export class OidcProvider {
   /** The address at which the user signs in. Rejects with UNREACHABLE. */
   async start(key: Buffer, secret: string, redirectUri: string, statePrefix = ''): Promise<string> {
     const { state, nonce, verifier } = flowOf(key, secret)
-    return oidc.buildAuthorizationUrl(await this.client(), {
+    const client = await this.client()
+    return oidc.buildAuthorizationUrl(client, {
       redirect_uri: redirectUri,
-      scope: this.#settings.scopes,
+      ...scopeParameters(client.serverMetadata(), this.#settings.scopes),
       state: statePrefix + state,
       nonce,
-      // OpenID Connect Core 1.0, section 11.
-      ...(this.isOffline && { prompt: 'consent' }),
-      ...(statePrefix === consoleState && { max_age: '300' }),
+      ...(statePrefix === consoleState && { max_age: `${maxAgeSeconds}` }),
       code_challenge: await oidc.calculatePKCECodeChallenge(verifier),
       code_challenge_method: 'S256'
     }).href
@@ -125,7 +133,12 @@ export class OidcProvider {
       { ...flow, state },
       this.#authenticated
     ).finally(() => this.#exchanges--)
-    const user = { ...providerUser(this.#settings, claims), session: sessionOf(claims) ?? '' }
+    const isResumed = !isFresh(client.serverMetadata(), claims, maxAgeSeconds)
+    // Anybody can remove `max_age` from the address (OpenID Connect Core 1.0, section 3.1.3.7).
+    if (isResumed && state.startsWith(consoleState))
+      throw refused(new Error('the claim "auth_time" is missing or too old'))
+    const session = sessionOf(claims) ?? ''
+    const user = { ...providerUser(this.#settings, claims), session, isResumed }
     return this.isOffline ? { ...user, refreshToken } : user
   }
 
@@ -144,7 +157,7 @@ export class OidcProvider {
     const client = await this.client()
     const grant = () => oidc.refreshTokenGrant(client, given)
     const tokens = await this.#authenticated(client, grant).catch(error => {
-      if (error.error !== 'invalid_grant') throw unavailable(error)
+      if (!refreshRefusals.includes(error.error)) throw unavailable(error)
     })
     if (!tokens) return undefined
     const refreshToken = tokens.refresh_token ?? given
@@ -279,6 +292,11 @@ async function claimsOf(
 /** Throws NOT_ADMITTED. */
 export function providerUser(settings: Settings, claims: Claims): ProviderUser {
   const { admission, roles } = settings
+  const omitted = decidingClaims(settings).find(name => isOverage(claims, name))
+  if (omitted !== undefined) {
+    const remedy = 'use app roles, or send only the groups that are assigned to the application'
+    throw notAdmitted(`the provider left out the claim "${omitted}", which is too long: ${remedy}`)
+  }
   const provider = { issuer: claims.iss as string, subject: claims.sub as string }
   const has = (claim: string, wanted: readonly string[]): boolean =>
     valuesOf(claims, claim).some(value => wanted.includes(value))
@@ -342,7 +360,7 @@ function shortHash(values: readonly unknown[]): string {
 /** `name` is a claim, or a path with dots such as `realm_access.roles`. */
 function valuesOf(claims: Claims, name: string): string[] {
   // Ignore an unverified address, because many providers let users enter any address.
-  if (name === 'email' && `${claims.email_verified}` !== 'true') return []
+  if (name === 'email' && !hasVerifiedAddress(claims)) return []
   const nested = (): unknown =>
     name.split('.').reduce<unknown>((at, part) => (at as Claims | undefined)?.[part], claims)
   return [claims[name] ?? nested()]

@@ -42,6 +42,12 @@ interface Request {
 /** The per-sign-in allowance for `Route.isRecovery` routes once the user's limit is exhausted. */
 const recoveryRequestsPerMinute = 30
 
+interface SignInFacts {
+  /** Undefined if the token does not come from a sign-in. */
+  roleOf(caller: Caller): Promise<UserRole | undefined>
+  provedAtMs(caller: Caller): Promise<number>
+}
+
 /** Authenticates requests by their connect token, and limits them per user or per address. */
 export class Callers {
   readonly #options: CallerOptions
@@ -50,18 +56,11 @@ export class Callers {
   readonly #ofSignIn: Limiter
   readonly #tokens: ConnectTokens
   readonly #roles: RecentAnswers<UserRole>
-  readonly #roleOfSignIn: (caller: Caller) => Promise<UserRole | undefined>
+  readonly #signIns: SignInFacts
   readonly #roleSources: ((uid: string) => Promise<UserRole>)[] = []
   #condition = async (_: Caller): Promise<boolean> => true
 
-  /**
-   * @param roleOfSignIn returns the sign-in's role, or undefined if the token does not come from a
-   * sign-in.
-   */
-  constructor(
-    options: CallerOptions,
-    roleOfSignIn: (caller: Caller) => Promise<UserRole | undefined>
-  ) {
+  constructor(options: CallerOptions, signIns: SignInFacts) {
     const { settings, clock } = options
     const { env } = options.budgets
     this.#options = options
@@ -72,7 +71,7 @@ export class Callers {
     )
     this.#ofUser = new Limiter('userRequests', env, () => settings.requestsPerMinutePerUser)
     this.#ofSignIn = new Limiter('recoveryRequests', env, recoveryRequestsPerMinute)
-    this.#roleOfSignIn = roleOfSignIn
+    this.#signIns = signIns
     this.#roles = new RecentAnswers(clock.nowMs)
     this.#tokens = new ConnectTokens(options)
   }
@@ -181,6 +180,11 @@ export class Callers {
     this.#roleSources.push(source)
   }
 
+  /** When the caller last entered credentials; 0 if that is unknown. */
+  provedAtMs(caller: Caller): Promise<number> {
+    return this.#signIns.provedAtMs(caller)
+  }
+
   /**
    * The highest role of an authenticated caller. A token issued by a back end has none: the
    * permission to issue tokens must not include control of the cluster.
@@ -190,7 +194,7 @@ export class Callers {
     if (!caller.isSignedIn) return Promise.resolve('none')
     return this.#roles.get(`${signInId} ${uid}`, async () => {
       const { signIn, administrators, viewers } = this.#options.settings
-      const own = signIn === 'none' ? 'none' : await this.#roleOfSignIn(caller)
+      const own = signIn === 'none' ? 'none' : await this.#signIns.roleOf(caller)
       // Guests never have a role, because it would show them all users and groups.
       if (own === undefined || (await this.isGuest(caller))) return 'none'
       const roles = [own, ...(await Promise.all(this.#roleSources.map(source => source(uid))))]

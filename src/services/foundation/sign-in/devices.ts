@@ -152,7 +152,8 @@ export class Devices {
     requireCredential({ uid, issuedAtMs }, this.#table, access && { ...access, endedSignIns: [] })
     await this.#hooks.begin({ uid, ...user.claims })
     if (access === undefined) return unlisted
-    const value = { ...this.#useOf(request), role, proof, session, ...(name && { name }) }
+    const rare = { ...(name && { name }), ...(user.isResumed && { isResumed: true }) }
+    const value = { ...this.#useOf(request), role, proof, session, ...rare }
     const signInId = await this.#add({ uid, signInId: nowMs, untilMs }, value, access).catch(
       tolerate
     )
@@ -333,6 +334,11 @@ export class Devices {
    */
   async withdrawRole({ uid, signInId }: Caller): Promise<void> {
     await this.#list.update(uid, `${signInId}`, now => now && { ...now, isRoleWithdrawn: true })
+  }
+
+  /** When the user last entered credentials for a sign-in; 0 if that is unknown. */
+  async provedAtMs({ uid, signInId }: Caller): Promise<number> {
+    return (await this.#list.get(uid, `${signInId}`))?.value.isResumed ? 0 : signInId
   }
 
   /** Returns a sign-in's role, or undefined if the sign-in does not exist or cannot have a role. */

@@ -27,6 +27,8 @@ export interface VerifiedUser {
   readonly proof?: string | undefined
   /** Identifies the session at an identity provider. */
   readonly session?: string | undefined
+  /** The provider resumed an earlier session of the browser, so the user has proved nothing now. */
+  readonly isResumed?: boolean | undefined
   /** Set if the credentials derive from an API key. The sign-in inherits it. */
   readonly keyStamp?: KeyStamp | undefined
   /** Rechecks credentials that can change. Called once the sign-in is in the device list. */
