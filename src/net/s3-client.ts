@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
 import { Readable } from 'node:stream'
 import { reasonOf } from '@ringset/base/errors.ts'
@@ -31,6 +32,15 @@ export interface S3Request {
   readonly body?: Uint8Array | Readable
 }
 
+/** Where a URL's objects are. */
+export interface BucketPlace {
+  readonly name: string
+  /** The address of the bucket itself. */
+  readonly url: string
+  /** The common start of the keys: empty, or ending in a slash. It is percent-encoded. */
+  readonly prefix: string
+}
+
 /** Transient failures, which even healthy stores return at times and expect clients to retry. */
 const temporaryStatuses = [408, 429, 500, 502, 503, 504]
 const temporaryCodes = [
@@ -52,10 +62,17 @@ export class S3Failure extends Error {
   /** The store's error code, such as `NoSuchKey`, or a system error code. It may be empty. */
   readonly code: string
 
-  constructor(status: number, code: string, cause?: unknown) {
-    super(status === 0 ? reasonOf(cause) : `status ${status} ${code}`.trim(), { cause })
+  /** @param said the store's own explanation. */
+  constructor(status: number, code: string, cause?: unknown, said = '') {
+    const answer = `status ${status} ${code}`.trim() + (said && `: ${said}`)
+    super(status === 0 ? reasonOf(cause) : answer, { cause })
     this.status = status
     this.code = code
+  }
+
+  /** Whether an upload was refused because it had no checksum, as under Object Lock. */
+  get lacksChecksum(): boolean {
+    return this.status === 400 && /Content-MD5|x-amz-checksum/i.test(this.message)
   }
 
   get isTemporary(): boolean {
@@ -84,6 +101,37 @@ export class S3Client {
     })
   }
 
+  /**
+   * Finds the bucket of a URL, whose name can be in the host or in the path. Only the store knows
+   * which, so this asks it for a listing in each way. Rejects with `S3Failure`.
+   */
+  async locate(address: string): Promise<BucketPlace> {
+    const { origin, pathname } = new URL(address)
+    const parts = pathname.split('/').filter(part => part !== '')
+    const failures: S3Failure[] = []
+    for (const inPath of parts.length > 0 ? [1, 0] : [0]) {
+      const url = [origin, ...parts.slice(0, inPath)].join('/')
+      const prefix = parts
+        .slice(inPath)
+        .map(part => `${part}/`)
+        .join('')
+      const query = `?list-type=2&max-keys=1&prefix=${encodeURIComponent(decodeURIComponent(prefix))}`
+      const answer = await this.request(url + query, { method: 'GET' }).catch(
+        (failure: S3Failure) => {
+          if (failure.status === 0 || failure.isTemporary) throw failure
+          failures.push(failure)
+        }
+      )
+      const name = /<ListBucketResult\b.*?<Name>([^<]+)</s.exec(`${answer?.body}`)?.[1]
+      if (name !== undefined && (inPath === 0 || name === parts[0])) return { name, url, prefix }
+    }
+    // A wrong guess looks like a request for an object that does not exist.
+    throw (
+      failures.find(({ code }) => code !== 'NoSuchKey') ??
+      new S3Failure(404, 'NoSuchBucket', undefined, 'the address has no bucket that can be listed')
+    )
+  }
+
   /** Creates a presigned GET URL. Rejects with `S3Failure`. */
   async presign(url: URL, lifetimeSeconds: number): Promise<string> {
     const expiring = new URL(url)
@@ -109,7 +157,10 @@ export class S3Client {
 
   async #exchange(url: string, { method, headers = {}, body }: S3Request): Promise<HttpAnswer> {
     const { silenceMs, attemptMs, answerBytes } = this.#options
-    const signed = await this.#sign({ url, method, headers })
+    const checksum = body instanceof Uint8Array && {
+      'content-md5': createHash('md5').update(body).digest('base64')
+    }
+    const signed = await this.#sign({ url, method, headers: { ...headers, ...checksum } })
     if (body instanceof Readable && body.errored) throw body.errored
     const options = { method, headers: Object.fromEntries(signed.headers), timeout: silenceMs }
     const request = this.#connections.request(signed.url, options)
@@ -148,7 +199,10 @@ async function readAnswer(
   // Look for an error in the body, because a copy that fails late returns status 200.
   const text = method === 'GET' && status < 300 ? '' : body.toString('utf8', 0, 4_096)
   const code = /<Error\b.*?<Code>(\w+)</s.exec(text)?.[1] ?? ''
-  if (status >= 300 || code !== '') throw new S3Failure(status, code)
+  const said = /<Error\b.*?<Message>([^<]{0,300})/s
+    .exec(text)?.[1]
+    ?.replace(/&(quot|apos|#3[49]);/g, "'")
+  if (status >= 300 || code !== '') throw new S3Failure(status, code, undefined, said)
   if (isCut) throw new Error(`the response exceeds ${limitBytes} bytes`)
   return { status, headers: response.headers, body }
 }

@@ -29,7 +29,8 @@ const uploadRemedies: Partial<Record<RingsetError['code'], string>> = {
 }
 
 /**
- * Uploads a file through the public address, downloads it as a device would, and deletes it.
+ * Uploads a file through the public address, copies it, downloads the copy as a device would, and
+ * deletes both.
  * Without a public address, it is downloaded through each entry point.
  */
 export async function fileChecks(
@@ -44,13 +45,15 @@ export async function fileChecks(
   const clients = [...new Set(urls)].map(entry => createClient({ uid, token, entry }))
   const places = clients.map(client => ({ url: client.entry!, files: new Files(client) }))
   const { url, files } = places[0]!
-  let file: Attachment | undefined
+  const stored: Attachment[] = []
   try {
     const { maxBytes, types } = await files.limits()
     // Content that looks like a picture passes the file type check, whatever types are allowed.
     const content = randomBytes(Math.min(probeBytes, maxBytes)).fill('GIF89a', 0, 6)
     const type = types[0]?.replace('*', 'x-probe')
-    file = await files.upload(session, new Blob([content]), { type, timeoutMs })
+    stored.push(await files.upload(session, new Blob([content]), { type, timeoutMs }))
+    stored.push(...(await files.copy(session, stored, session)))
+    const file = stored[1]!
     for (const place of places) {
       const problem = await downloadProblem(place, file, content)
       if (problem !== undefined) return [problem]
@@ -60,7 +63,7 @@ export async function fileChecks(
     if (!(error instanceof RingsetError)) throw error
     return uploadFindings(url, error)
   } finally {
-    if (file !== undefined) await files.discard(session, file).catch(() => {})
+    for (const file of stored) await files.discard(session, file).catch(() => {})
     await Promise.all(clients.map(client => client.close()))
   }
 }

@@ -3,7 +3,13 @@ import { RingsetError } from '@ringset/base/errors.ts'
 import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
 import { readKeyFile } from '@ringset/control/config/secrets.ts'
 import type { HttpAnswer } from '@ringset/net/http-client.ts'
-import { S3Client, type S3Failure, type S3Request } from '@ringset/net/s3-client.ts'
+import {
+  type BucketPlace,
+  S3Client,
+  type S3Failure,
+  type S3Request
+} from '@ringset/net/s3-client.ts'
+import { checksummedUpload } from './checksummed-upload.ts'
 import { markerName, type Presentation, type RawStore } from './file-store.ts'
 
 type S3Settings = ClusterConfig['files']['s3']
@@ -14,6 +20,7 @@ const silenceMs = 60_000
 const answerBytesMax = 2 * 1024 * 1024
 /** Retry backoff for requests without a body. */
 const backoff = { retries: 3, minTimeout: 70, factor: 4, randomize: true } as const
+const copiedBytes = 1_024 * 1_024
 const temporary = { retryAfterMs: 500 }
 
 /**
@@ -26,6 +33,9 @@ export class S3Store implements RawStore {
   readonly #client: S3Client
   /** The most recent response that contained the ownership marker. */
   #marker: HttpAnswer | undefined
+  #place: BucketPlace | undefined
+  /** Set once the store has asked for checksums. Not all stores can read one after the content. */
+  #needsChecksums = false
 
   constructor(settings: S3Settings) {
     this.#settings = settings
@@ -43,20 +53,39 @@ export class S3Store implements RawStore {
   async checkRoom(): Promise<void> {}
 
   async put(id: string, content: Readable, sizeBytes: number): Promise<void> {
+    const request: S3Request = this.#needsChecksums
+      ? checksummedUpload(content, sizeBytes)
+      : { method: 'PUT', headers: { 'content-length': `${sizeBytes}` }, body: content }
     // Use a harmless content type in case the bucket is accidentally made public.
-    const headers = { 'content-length': `${sizeBytes}`, 'content-type': 'application/octet-stream' }
-    await this.#request(id, { method: 'PUT', headers, body: content })
+    const headers = { ...request.headers, 'content-type': 'application/octet-stream' }
+    await this.#request(id, { ...request, headers })
   }
 
   async copy(fromId: string, toId: string): Promise<void> {
-    const { hostname, pathname } = objectUrl(this.location, fromId)
-    // In a virtual-hosted address, the bucket is the part of the host before `.s3.` or `.s3-`.
-    const bucket = /^(.+?)\.s3[.-]/.exec(hostname)?.[1]
-    const source = bucket === undefined ? pathname : `/${bucket}${pathname}`
-    await this.#request(toId, {
-      method: 'PUT',
-      headers: { 'x-amz-copy-source': source }
+    this.#place ??= await this.#client.locate(this.location).catch((failure: S3Failure) => {
+      if (failure.status === 0 || failure.isTemporary) throw storeError(failure)
+      return undefined
     })
+    if (this.#place === undefined) return await this.#copyThroughNode(fromId, toId)
+    const { name, prefix } = this.#place
+    const headers = { 'x-amz-copy-source': `/${name}/${prefix}${fromId}` }
+    await this.#request(toId, { method: 'PUT', headers })
+  }
+
+  /** A key that may not list the bucket cannot learn its name, which a copy by the store needs. */
+  async #copyThroughNode(fromId: string, toId: string): Promise<void> {
+    const sizeBytes = await this.sizeOf(fromId)
+    if (sizeBytes === undefined) throw new RingsetError('FILE_NOT_FOUND')
+    const read = (offset: number) =>
+      this.read(fromId, offset, Math.min(copiedBytes, sizeBytes - offset))
+    async function* pieces(): AsyncGenerator<Buffer> {
+      for (let offset = 0; offset < sizeBytes!; offset += copiedBytes) {
+        const piece = await read(offset)
+        if (piece === undefined) throw new RingsetError('FILE_NOT_FOUND')
+        yield piece
+      }
+    }
+    await this.put(toId, Readable.from(pieces(), { objectMode: false }), sizeBytes)
   }
 
   async remove(id: string): Promise<void> {
@@ -112,6 +141,10 @@ export class S3Store implements RawStore {
       // An upload stream fails with its own error code, for example on a size mismatch.
       const own = request.body instanceof Readable && request.body.errored
       if (own instanceof RingsetError && failure.cause === own) throw own
+      if (failure.lacksChecksum && !this.#needsChecksums) {
+        this.#needsChecksums = true
+        throw new RingsetError('FILE_STORE_FAILED', 'the store needs a checksum', temporary)
+      }
       throw isAbsent(request.method, failure)
         ? new RingsetError('FILE_NOT_FOUND')
         : storeError(failure)
@@ -136,8 +169,15 @@ function unlessAbsent(error: RingsetError): undefined {
 const objectUrl = (bucketUrl: string, id: string): URL =>
   new URL(`${bucketUrl.replace(/\/+$/, '')}/${id}`)
 
-function storeError({ status, code, cause, isTemporary }: S3Failure): RingsetError {
-  // Users see the error message, so the store's address appears only in the cause.
-  const text = status === 0 ? undefined : `the store returned ${status} ${code}`.trim()
-  return new RingsetError('FILE_STORE_FAILED', text, isTemporary ? temporary : {}, cause)
+function storeError(failure: S3Failure): RingsetError {
+  const { status, message, isTemporary } = failure
+  // Users see the error message, so the store's addresses and accounts appear only in the cause.
+  const said = message.replace('status ', '').replace(/(arn:|https?:)\S+/g, '…')
+  const text = status === 0 ? undefined : `the store returned ${said}`
+  return new RingsetError(
+    'FILE_STORE_FAILED',
+    text,
+    isTemporary ? temporary : {},
+    failure.cause ?? failure
+  )
 }

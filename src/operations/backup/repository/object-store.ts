@@ -13,7 +13,7 @@ import { RingsetError } from '@ringset/base/errors.ts'
 import type { BackupSettings } from '@ringset/control/config/schema/backup-schema.ts'
 import { readKeyFile } from '@ringset/control/config/secrets.ts'
 import { replaceFile, syncFolder } from '@ringset/control/config/whole-file.ts'
-import { S3Client, type S3Failure } from '@ringset/net/s3-client.ts'
+import { type BucketPlace, S3Client, type S3Failure } from '@ringset/net/s3-client.ts'
 import { mustHaveRoom } from '../backup-folder.ts'
 
 /** A store for objects that fit in memory. Names consist of letters, digits and `._-/`. */
@@ -131,15 +131,11 @@ async function giveToOwner(root: string, name: string): Promise<void> {
 
 class Bucket implements ObjectStore {
   readonly #url: string
-  /** The common key prefix: empty, or ending in a slash. */
-  readonly #prefix: string
+  #place: BucketPlace | undefined
   readonly #client: S3Client
 
-  constructor({ origin, hostname, pathname }: URL, region: string, credentials: string) {
-    const parts = pathname.split('/').filter(part => part !== '')
-    const isVirtualHosted = /\.s3[.-]/.test(hostname) || parts.length === 0
-    this.#url = isVirtualHosted ? origin : `${origin}/${parts.shift()}`
-    this.#prefix = parts.map(part => `${part}/`).join('')
+  constructor({ origin, pathname }: URL, region: string, credentials: string) {
+    this.#url = [origin, ...pathname.split('/').filter(part => part !== '')].join('/')
     this.#client = new S3Client({
       region,
       credentials: () => credentials,
@@ -153,21 +149,22 @@ class Bucket implements ObjectStore {
   }
 
   async put(name: string, content: Buffer): Promise<void> {
-    await this.#request('PUT', `/${this.#prefix}${name}`, content)
+    await this.#request('PUT', `${this.#url}/${name}`, content)
   }
 
   get(name: string): Promise<Buffer | undefined> {
-    return this.#request('GET', `/${this.#prefix}${name}`)
+    return this.#request('GET', `${this.#url}/${name}`)
   }
 
   async remove(name: string): Promise<void> {
-    await this.#request('DELETE', `/${this.#prefix}${name}`)
+    await this.#request('DELETE', `${this.#url}/${name}`)
   }
 
   async list(prefix: string): Promise<string[]> {
     const names: string[] = []
-    const base = decodeURIComponent(this.#prefix)
-    let query = `?list-type=2&prefix=${encodeURIComponent(base + prefix)}`
+    this.#place ??= await this.#client.locate(this.#url).catch(failure => this.#fail(failure))
+    const base = decodeURIComponent(this.#place.prefix)
+    let query = `${this.#place.url}?list-type=2&prefix=${encodeURIComponent(base + prefix)}`
     for (const first = query; ; ) {
       const page = `${await this.#request('GET', query)}`
       const values = (tag: string): string[] =>
@@ -182,13 +179,16 @@ class Bucket implements ObjectStore {
   }
 
   /** Sends a request and returns the response body, or undefined if the object does not exist. */
-  async #request(method: string, path: string, body?: Buffer): Promise<Buffer | undefined> {
+  async #request(method: string, url: string, body?: Buffer): Promise<Buffer | undefined> {
     try {
-      return (await this.#client.request(this.#url + path, { method, ...(body && { body }) })).body
+      return (await this.#client.request(url, { method, ...(body && { body }) })).body
     } catch (error) {
-      const { code, message } = error as S3Failure
-      if (code === 'NoSuchKey' && method !== 'PUT') return undefined
-      throw new RingsetError('REPOSITORY_FAILED', `${this.#url}: ${message}`)
+      if ((error as S3Failure).code === 'NoSuchKey' && method !== 'PUT') return undefined
+      return this.#fail(error as S3Failure)
     }
+  }
+
+  #fail({ message }: S3Failure): never {
+    throw new RingsetError('REPOSITORY_FAILED', `${this.#url}: ${message}`)
   }
 }
