@@ -8,13 +8,16 @@ import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
 import { installed } from '@ringset/control/config/data-folder.ts'
+import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
 import { readCredential } from '@ringset/control/config/secrets.ts'
 import { textOf } from '@ringset/control/config/text-of.ts'
+import { DialingAgent } from '@ringset/net/dial/dialing-agent.ts'
 import { outboundFetch } from '@ringset/net/http-client.ts'
 import { proxyFor, TunnelAgent } from '@ringset/net/http-proxy.ts'
 import { calculateJwkThumbprint } from 'jose'
 import { hostOfUrl, pathsOf, type Setup, write } from './deploy-folder.ts'
 import { isTemporary } from './public-certificate.ts'
+import { certificateAt, pemOf, sharedKey } from './shared-certificate.ts'
 
 export const letsEncrypt = 'https://acme-v02.api.letsencrypt.org/directory'
 
@@ -22,25 +25,34 @@ type Account = NonNullable<Setup['acme']> & {
   readonly name: string
   readonly formerName?: string | undefined
   readonly key: string
+  /** The public port of each machine. */
+  readonly machines: readonly { readonly host: string; readonly port: number }[]
 }
 
 function newKey(): string {
   const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
-  return String(privateKey.export({ type: 'pkcs8', format: 'pem' }))
+  return pemOf(privateKey)
 }
 
 /**
  * The ACME account that all machines share. The response to an HTTP challenge depends only on its
  * token and the account, so any machine's proxy can serve it. Creates its key on the first call.
  */
-export async function acmeAccount(directory: string, { acme, formerUrl }: Setup, name: string) {
+export async function acmeAccount(
+  directory: string,
+  { acme, formerUrl }: Setup,
+  { entry, nodes }: ClusterConfig
+) {
+  const name = hostOfUrl(entry.publicUrl!)
+  const port = Number(new URL(entry.publicUrl!).port) || 443
   const path = pathsOf(directory).acmeKey
   if (!existsSync(path)) write(path, newKey())
   const account: Account = {
     ...acme!,
     name,
     formerName: formerUrl && hostOfUrl(formerUrl),
-    key: readCredential(path)
+    key: readCredential(path),
+    machines: [...new Set(nodes.map(({ host }) => host))].map(host => ({ host, port }))
   }
   return {
     thumbprint: await calculateJwkThumbprint(createPublicKey(account.key)),
@@ -74,13 +86,7 @@ export async function renewCertificate(
   const account: Account = JSON.parse(readCredential(path))
   const renewed = force || isDue(textOf(installed.issued), account.name, Date.now())
   if (renewed) {
-    const { name, formerName = name } = account
-    // Tolerate a failure for the former name, which may no longer resolve to this machine.
-    const ordered = order(account, [name, formerName]).catch(error => {
-      if (formerName === name) throw error
-      return order(account, [name])
-    })
-    const pem = await ordered.catch(cause => {
+    const pem = await nextCertificate(account, force).catch(cause => {
       const text = `no certificate for ${account.name} from ${account.server}: ${reasonOf(cause)}`
       throw new RingsetError('ACME_FAILED', text, {}, cause)
     })
@@ -92,9 +98,29 @@ export async function renewCertificate(
   return { renewed, expires: new Date(validTo).toISOString() }
 }
 
+/**
+ * Copies the certificate of a machine that has renewed already, or else orders one.
+ * @param isForced orders one with a random key, because the present key may have leaked.
+ */
+export async function nextCertificate(account: Account, isForced: boolean): Promise<string> {
+  const { name, formerName = name, machines, key: accountKey } = account
+  const served = await Promise.all(
+    (isForced ? [] : machines).map(to => certificateAt(to, name, accountKey).catch(() => undefined))
+  )
+  const renewed = served.find(pem => !isDue(pem, name, Date.now()))
+  if (renewed !== undefined) return renewed
+  const key = isForced ? newKey() : pemOf(sharedKey(accountKey, Date.now()))
+  // Tolerate a failure for the former name, which may no longer resolve to this machine.
+  return await order(account, [name, formerName], key).catch(error => {
+    if (formerName === name) throw error
+    return order(account, [name], key)
+  })
+}
+
 async function order(
   { server, email, name, key: accountKey }: Account,
-  names: string[]
+  names: string[],
+  key: string
 ): Promise<string> {
   // Check connectivity directly, because the library hides the cause when a request gets no
   // response.
@@ -103,8 +129,8 @@ async function order(
   })
   const { Client, crypto, axios } = (await import('acme-client')).default
   const proxy = proxyFor(new URL(server))
-  Object.assign(axios.defaults, { proxy: false, httpsAgent: proxy && new TunnelAgent(proxy) })
-  const key = newKey()
+  const httpsAgent = proxy ? new TunnelAgent(proxy) : new DialingAgent('https:')
+  Object.assign(axios.defaults, { proxy: false, httpsAgent })
   const [, csr] = await crypto.createCsr({ altNames: [...new Set(names)] }, key)
   const nothing = async () => {}
   const chain = await new Client({ directoryUrl: server, accountKey, backoffMin: 1_000 }).auto({

@@ -138,7 +138,7 @@ export async function updateDeployment(directory: string): Promise<Deployment> {
   const paths = pathsOf(directory)
   const { config, text, setup } = readDeployment(directory)
   const publicUrl = config.entry.publicUrl!
-  const acme = setup.acme && (await acmeAccount(directory, setup, hostOfUrl(publicUrl)))
+  const acme = setup.acme && (await acmeAccount(directory, setup, config))
   const shared = { ...sharedFiles(directory, config), ...acme?.files, 'cluster.yaml': text }
   const pki = new Pki(directory)
   const monitoring = await planMonitoring(directory, config, setup)

@@ -1,13 +1,15 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import { request } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { dirname, join } from 'node:path'
 import { text as readAll } from 'node:stream/consumers'
+import { connect } from 'node:tls'
 import { freePorts } from '@ringset/operations/launch/free-ports.ts'
 import { expect, onTestFinished } from 'vitest'
+import { certificateFiles } from '../certificates.ts'
 import { programPath } from '../programs.ts'
 
 const soon = { timeout: 60_000, interval: 250 }
@@ -128,6 +130,19 @@ export async function checkDrains(
   await expectUsed(...ids)
   table = `5 ${nodesOf(first)} ${nodesOf(second)}`
   await expectUsed(third)
+  if (existsSync(join(folder, 'public'))) {
+    const { certificate, key } = certificateFiles('second')
+    copyFileSync(key, join(folder, 'public', 'tls.key'))
+    copyFileSync(certificate, join(folder, 'public', 'tls.crt'))
+    const served = async () => {
+      const socket = connect({ host: '127.0.0.1', port: https!, rejectUnauthorized: false })
+      await once(socket, 'secureConnect')
+      const name = socket.getPeerCertificate().subject.CN
+      socket.destroy()
+      return name
+    }
+    await expect.poll(served, soon).toBe('ringset test second')
+  }
   for (const response of held) response.end('still open')
   expect(await open).toBe('still open')
 
