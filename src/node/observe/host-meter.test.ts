@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { inheritedLimitBytes } from './host-meter.ts'
+import { inheritedLimitBytes, reclaimableBytes } from './host-meter.ts'
 
 it('finds the memory limit of a parent control group', () => {
   const files: Record<string, string> = {
@@ -9,4 +9,15 @@ it('finds the memory limit of a parent control group', () => {
   }
   expect(inheritedLimitBytes(path => files[path] ?? '')).toBe(2 ** 29)
   expect(inheritedLimitBytes(() => '')).toBe(Number.POSITIVE_INFINITY)
+})
+
+it('counts the file cache of macOS as available', () => {
+  const output = `Mach Virtual Memory Statistics: (page size of 16384 bytes)
+Pages free:                                4000.
+Pages inactive:                          300000.
+Pages purgeable:                           2000.
+File-backed pages:                       250000.
+`
+  expect(reclaimableBytes(output)).toBe(256_000 * 16_384)
+  expect(reclaimableBytes('')).toBeUndefined()
 })

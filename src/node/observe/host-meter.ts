@@ -1,3 +1,4 @@
+import { execFile } from 'node:child_process'
 import { availableParallelism, cpus, freemem, totalmem } from 'node:os'
 import { controlGroupOf, type ReadKernel } from '@ringset/control/config/machine/proc.ts'
 import { textOf } from '@ringset/control/config/text-of.ts'
@@ -33,9 +34,35 @@ export function readHost(): HostReading {
     memoryBytes: isLimited ? limitBytes : totalmem(),
     // Use the RSS rather than the cgroup's usage, which includes reclaimable page cache.
     availableBytes: isLimited
-      ? Math.max(0, Math.min(freemem(), limitBytes - process.memoryUsage.rss()))
-      : freemem()
+      ? Math.max(0, Math.min(freeBytes(), limitBytes - process.memoryUsage.rss()))
+      : freeBytes()
   }
+}
+
+const vmStatEveryMs = 5_000
+const vmStat = { atMs: Number.NEGATIVE_INFINITY, bytes: undefined as number | undefined }
+
+/**
+ * The memory that programs can get without swapping. On macOS, `freemem` counts only unused pages,
+ * of which a healthy machine has few, so this returns the latest figure of `vm_stat`.
+ */
+function freeBytes(): number {
+  if (process.platform === 'darwin' && performance.now() - vmStat.atMs > vmStatEveryMs) {
+    vmStat.atMs = performance.now()
+    execFile('/usr/bin/vm_stat', (_, output) => {
+      vmStat.bytes = reclaimableBytes(output)
+    })
+  }
+  return vmStat.bytes ?? freemem()
+}
+
+/** Reads the output of `vm_stat`: the free pages, the file cache, and purgeable memory. */
+export function reclaimableBytes(output: string): number | undefined {
+  const pages = ['Pages free', 'File-backed pages', 'Pages purgeable'].map(name =>
+    Number(new RegExp(`^${name}: +(\\d+)`, 'm').exec(output)?.[1])
+  )
+  const pageBytes = Number(/page size of (\d+) bytes/.exec(output)?.[1])
+  return pages.reduce((sum, count) => sum + count * pageBytes, 0) || undefined
 }
 
 /**
