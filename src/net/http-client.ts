@@ -130,10 +130,10 @@ export class HttpClient {
       const sent = this.#connections.request(url, { method, headers, signal, lookup }, address)
       sent
         .on('socket', socket => {
+          // Only the TLS handshake in a proxy's tunnel can still be pending.
           const isTls = socket instanceof TLSSocket
-          if (sent.reusedSocket || (isTls ? socket.authorized : !socket.connecting))
-            request.onConnected()
-          else socket.once(isTls ? 'secureConnect' : 'connect', request.onConnected)
+          if (sent.reusedSocket || !isTls || socket.authorized) request.onConnected()
+          else socket.once('secureConnect', request.onConnected)
         })
         .on('information', () => {
           if (budget.take(0)) return

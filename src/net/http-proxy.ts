@@ -1,11 +1,11 @@
-import { type ClientRequest, Agent as HttpAgent, request as httpRequest } from 'node:http'
+import { type ClientRequest, request as httpRequest } from 'node:http'
 import { Agent as HttpsAgent, request as httpsRequest, type RequestOptions } from 'node:https'
 import { isIP, type Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { type ConnectionOptions, connect } from 'node:tls'
 import { hostPort, isLoopback } from '@ringset/base/host-port.ts'
 import { NetworkBlock } from './clients/network-block.ts'
-import type { Abortable } from './dial/dialing-agent.ts'
+import { type Abortable, DialingAgent } from './dial/dialing-agent.ts'
 import { closeOnError } from './transports/socket-transport.ts'
 
 /** The idle timeout is below the 5 s after which many servers close an idle connection. */
@@ -61,8 +61,8 @@ function covers(entry: string, url: URL): boolean {
 
 /** A pool of HTTP connections that honours the proxy environment variables. */
 export class HttpConnections {
-  readonly #http = new HttpAgent(agentOptions)
-  readonly #https = new HttpsAgent(agentOptions)
+  readonly #http = new DialingAgent('http:')
+  readonly #https = new DialingAgent('https:')
   readonly #keepsProxy: boolean
   #tunnels: TunnelAgent | undefined
 
@@ -91,7 +91,7 @@ export class HttpConnections {
     const forwarded = {
       ...options,
       ...toProxy(proxy, headers),
-      ...(!this.#keepsProxy && { agent: false }),
+      ...(!this.#keepsProxy && { agent: new DialingAgent(proxy.protocol, false) }),
       path,
       auth: userOf(url)
     }
@@ -104,9 +104,10 @@ export class HttpConnections {
   }
 
   #send(url: URL, options: RequestOptions): ClientRequest {
+    const abortable: Abortable = { dialSignal: options.signal }
     return url.protocol === 'https:'
-      ? httpsRequest(url, { agent: this.#https, ...options })
-      : httpRequest(url, { agent: this.#http, ...options })
+      ? httpsRequest(url, { agent: this.#https, ...abortable, ...options })
+      : httpRequest(url, { agent: this.#http, ...abortable, ...options })
   }
 }
 
@@ -117,10 +118,7 @@ function userOf({ username, password }: URL): string | undefined {
 function toProxy(proxy: URL, headers: object): RequestOptions {
   const user = userOf(proxy)
   const proof = user && { 'proxy-authorization': `Basic ${Buffer.from(user).toString('base64')}` }
-  // Set the server name explicitly. By default, Node would expect a certificate for the name in
-  // `host`.
-  const servername = isIP(bare(proxy.hostname)) ? '' : proxy.hostname
-  return { headers: { ...headers, ...proof }, servername }
+  return { headers: { ...headers, ...proof } }
 }
 
 /** TLS inside a CONNECT tunnel (RFC 9110, 9.3.6). */
@@ -155,10 +153,17 @@ export function openTunnel(
     signal?.throwIfAborted()
     const path = hostPort(host, port)
     const send = proxy.protocol === 'https:' ? httpsRequest : httpRequest
-    const tunnel = { ...toProxy(proxy, { host: path }), method: 'CONNECT', path, agent: false }
+    const dialing = new AbortController()
+    const direct = { agent: new DialingAgent(proxy.protocol, false), dialSignal: dialing.signal }
+    const tunnel = { ...toProxy(proxy, { host: path }), method: 'CONNECT', path, ...direct }
     const request = send(proxy.origin, tunnel)
-    const timer = setTimeout(() => request.destroy(new Error('no answer')), timeoutMs)
-    const abort = (): void => void request.destroy(new Error('aborted'))
+    const giveUp = (why: string): void => {
+      fail(why)
+      dialing.abort()
+      request.destroy()
+    }
+    const timer = setTimeout(giveUp, timeoutMs, 'no answer')
+    const abort = (): void => giveUp('aborted')
     signal?.addEventListener('abort', abort)
     const stopWaiting = (): void => {
       clearTimeout(timer)

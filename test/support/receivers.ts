@@ -1,7 +1,16 @@
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import { chmodSync, chownSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  appendFileSync,
+  chmodSync,
+  chownSync,
+  mkdtempSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  writeFileSync
+} from 'node:fs'
 import { createServer, type Server } from 'node:http'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
@@ -12,6 +21,7 @@ import { freePorts } from '@ringset/operations/launch/free-ports.ts'
 import type { PublicEvent } from '@ringset/services/foundation/events/event-format.ts'
 import pg from 'pg'
 import { Webhook } from 'standardwebhooks'
+import { certificateFiles } from './certificates.ts'
 import { eventually } from './eventually.ts'
 import { programPath } from './programs.ts'
 
@@ -81,6 +91,25 @@ export class Postgres extends ServerProcess {
     } finally {
       await client.end()
     }
+  }
+
+  /** Makes the next start offer TLS, with a self-signed certificate for loopback. */
+  offerTls(): void {
+    const { certificate, key } = certificateFiles('first')
+    for (const [from, name] of [
+      [certificate, 'server.crt'],
+      [key, 'server.key']
+    ] as const) {
+      writeFileSync(join(this.directory, name), readFileSync(from), { mode: 0o600 })
+      if (this.#user) chownSync(join(this.directory, name), this.#user.uid, this.#user.gid)
+    }
+    appendFileSync(join(this.directory, 'postgresql.conf'), 'ssl = on\n')
+  }
+
+  /** Runs a query with `psql`, and returns its output. */
+  psql(url: string, query: string): string {
+    const words = ['--tuples-only', '--no-align', `--command=${query}`, url]
+    return `${execFileSync(`${this.#programs}/psql`, words, { stdio: 'pipe' })}`.trim()
   }
 
   /** The archive as SQL. */

@@ -7,6 +7,7 @@ import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
 import type { Clock } from '@ringset/base/ports.ts'
 import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
 import { readKeyFile } from '@ringset/control/config/secrets.ts'
+import { dialServer } from '@ringset/net/dial/dial-server.ts'
 import type { HttpAnswer } from '@ringset/net/http-client.ts'
 import { proxyFor, TunnelAgent } from '@ringset/net/http-proxy.ts'
 import type { PushPayload } from '@ringset/protocol/push/payload.ts'
@@ -108,8 +109,8 @@ export class ApnsClient implements PushClient {
 
   async #connect(): Promise<ClientHttp2Session> {
     const url = new URL(this.#config.apns.url ?? 'https://api.push.apple.com')
-    const tunnel = await tunnelTo(url)
-    const session = connect(url, tunnel && { createConnection: () => tunnel })
+    const socket = await socketTo(url)
+    const session = connect(url, { createConnection: () => socket })
     const own = this.#session
     const forget = (): void => {
       if (this.#session === own) this.#session = undefined
@@ -118,15 +119,12 @@ export class ApnsClient implements PushClient {
   }
 }
 
-/** Opens a tunnel through the HTTP proxy. Returns undefined if no proxy applies. */
-async function tunnelTo(url: URL): Promise<Duplex | undefined> {
+/** Connects directly, or through the HTTP proxy. */
+async function socketTo(url: URL): Promise<Duplex> {
   const proxy = proxyFor(url)
-  if (proxy === undefined) return undefined
-  const options = {
-    host: url.hostname,
-    port: url.port || 443,
-    servername: url.hostname,
-    ALPNProtocols: ['h2']
-  }
+  const tls = url.protocol === 'https:' ? { ALPNProtocols: ['h2'] } : undefined
+  const to = { host: url.hostname.replace(/^\[|\]$/g, ''), port: Number(url.port) || 443 }
+  if (proxy === undefined) return await dialServer(to, tls)
+  const options = { ...to, ...tls, servername: url.hostname }
   return await promisify<Duplex>(done => new TunnelAgent(proxy).createConnection(options, done))()
 }

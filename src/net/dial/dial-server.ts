@@ -8,15 +8,15 @@ import { dial } from './dial.ts'
 const connectTimeoutMs = 5_000
 
 /**
- * Connects a client to a public port. Resolves when data can be sent. Rejects like `dial`, or with
+ * Connects to a public port, or to another system's server. Resolves when data can be sent. Rejects like `dial`, or with
  * the error of the TLS handshake.
  * @param tls the TLS options, or undefined for plain TCP. The server's certificate must be valid
  *   for the host.
  */
 export async function dialServer(
   to: HostPort,
-  tls: Pick<ConnectionOptions, 'secureContext'> | undefined,
-  tcp: Pick<TcpNetConnectOpts, 'onread' | 'localAddress'> = {},
+  tls: Pick<ConnectionOptions, 'secureContext' | 'ALPNProtocols'> | undefined,
+  { lookup, ...tcp }: Pick<TcpNetConnectOpts, 'onread' | 'localAddress' | 'lookup'> = {},
   signal?: AbortSignal
 ): Promise<Socket> {
   const identity: ConnectionOptions = {
@@ -25,7 +25,9 @@ export async function dialServer(
   }
   const connect = (at: HostPort): Socket =>
     tls ? connectTls({ ...at, ...tcp, ...tls, ...identity }) : connectTcp({ ...at, ...tcp })
-  const socket = (await dial(to, { connect, timeoutMs: connectTimeoutMs, signal })).setNoDelay()
+  const socket = (
+    await dial(to, { connect, timeoutMs: connectTimeoutMs, signal, lookup })
+  ).setNoDelay()
   return tls === undefined ? socket : await secured(socket, signal)
 }
 

@@ -1,11 +1,11 @@
 /*
- * Opens the TCP connections of nodes, logic clients and the Node SDK, as in RFC 8305 ("Happy
+ * Opens the outbound TCP connections of nodes, tools and the Node SDKs, as in RFC 8305 ("Happy
  * Eyeballs"). Node's own `autoSelectFamily` abandons each address when it starts the next one, so
  * it never connects if a round trip takes longer than that delay and the last address is unusable.
  */
 
 import type { LookupAddress } from 'node:dns'
-import { isIP, type Socket } from 'node:net'
+import { isIP, type LookupFunction, type Socket } from 'node:net'
 import type { HostPort } from '../address.ts'
 import { HostNames } from './host-names.ts'
 
@@ -24,6 +24,8 @@ export interface DialOptions<S extends Socket> {
   /** The TCP handshake timeout per address, excluding name resolution. */
   readonly timeoutMs: number
   readonly signal?: AbortSignal | undefined
+  /** Replaces name resolution, for a caller that may use only some addresses. */
+  readonly lookup?: LookupFunction | undefined
 }
 
 /** Thrown when none of a host's addresses accepted a connection. */
@@ -51,8 +53,18 @@ export class DialError extends Error {
  */
 export async function dial<S extends Socket>(to: HostPort, options: DialOptions<S>): Promise<S> {
   if (isIP(to.host)) return await race([to], false, options)
-  const { addresses, isStale } = await hostNames.resolve(to.host)
+  const { addresses, isStale } = options.lookup
+    ? { addresses: await allOf(options.lookup, to.host), isStale: false }
+    : await hostNames.resolve(to.host)
   return await race(ordered(addresses, to.port), isStale, options)
+}
+
+function allOf(lookup: LookupFunction, host: string): Promise<LookupAddress[]> {
+  return new Promise((resolve, reject) => {
+    lookup(host, { all: true }, (error, found) =>
+      error ? reject(error) : resolve(found as LookupAddress[])
+    )
+  })
 }
 
 /**

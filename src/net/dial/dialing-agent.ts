@@ -19,8 +19,8 @@ export class DialingAgent extends Agent {
   defaultPort: number
 
   /** @param protocol `http:` or `https:`. All requests must trust the same CAs. */
-  constructor(protocol: string) {
-    super({ keepAlive: true, timeout: idleMs })
+  constructor(protocol: string, keepAlive = true) {
+    super({ keepAlive, timeout: idleMs })
     this.protocol = protocol
     this.defaultPort = protocol === 'https:' ? 443 : 80
   }
@@ -29,9 +29,9 @@ export class DialingAgent extends Agent {
     options: ClientRequestArgs & Abortable & Pick<ConnectionOptions, 'secureContext'>,
     done?: (error: Error | null, socket: Duplex) => void
   ): undefined {
-    const { host, port, secureContext, dialSignal } = options
+    const { host, port, secureContext, lookup, dialSignal } = options
     const tls = this.protocol === 'https:' ? { secureContext } : undefined
-    dialServer({ host: host!, port: Number(port) }, tls, {}, dialSignal).then(
+    dialServer({ host: host!, port: Number(port) }, tls, { lookup }, dialSignal).then(
       socket => done!(null, socket),
       error => done!(error, undefined as never)
     )

@@ -1,5 +1,6 @@
 import { addressOf } from '@ringset/control/config/secrets.ts'
 import pg from 'pg'
+import { connectionSettings } from './database-connection.ts'
 
 export interface DatabaseOptions {
   /** The address of the database, or a file that contains it. */
@@ -97,7 +98,7 @@ export class Database {
     // 2⁵³.
     types.setTypeParser(pg.types.builtins.INT8, Number)
     const pool = new pg.Pool({
-      connectionString: addressOf(this.#options),
+      ...connectionSettings(addressOf(this.#options)),
       application_name: 'ringset',
       connectionTimeoutMillis: timeoutMs,
       query_timeout: timeoutMs + answerMs,

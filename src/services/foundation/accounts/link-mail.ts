@@ -1,7 +1,9 @@
+import { isIP } from 'node:net'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { isLoopback, withAsciiDomain } from '@ringset/base/host-port.ts'
 import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
 import { addressOf } from '@ringset/control/config/secrets.ts'
+import { dialServer } from '@ringset/net/dial/dial-server.ts'
 import { userNameOf } from '@ringset/protocol/session.ts'
 
 /** The timeout for each step of the SMTP exchange. */
@@ -56,16 +58,17 @@ export async function mailLink(
   const host = hostname.replace(/^\[|\]$/g, '')
   const isPlain = mail.allowPlaintext || isLoopback(host)
   const { createTransport } = await import('nodemailer')
+  const server = { host, port: Number(port) || (protocol === 'smtps:' ? 465 : 587) }
   const transport = createTransport({
-    host,
-    port: Number(port) || (protocol === 'smtps:' ? 465 : 587),
+    ...server,
+    connection: await dialServer(server, undefined),
+    name: greetingName(page),
     secure: protocol === 'smtps:',
     requireTLS: !isPlain,
     ignoreTLS: isPlain,
     auth: username
       ? { user: decodeURIComponent(username), pass: decodeURIComponent(password) }
       : undefined,
-    dnsTimeout: stepMs / 4,
     connectionTimeout: stepMs,
     greetingTimeout: stepMs,
     socketTimeout: stepMs
@@ -73,4 +76,14 @@ export async function mailLink(
   await transport
     .sendMail({ from: mail.from, to: withAsciiDomain(to), subject, text })
     .finally(() => transport.close())
+}
+
+/**
+ * The name after EHLO (RFC 5321, 4.1.3). A machine's own name often has no domain, and large mail
+ * services refuse the loopback address that would be sent instead.
+ */
+function greetingName(publicUrl: string): string {
+  const { hostname } = new URL(publicUrl)
+  if (hostname.startsWith('[')) return `[IPv6:${hostname.slice(1)}`
+  return isIP(hostname) ? `[${hostname}]` : hostname
 }
