@@ -6,12 +6,20 @@ import type { HeldFiles } from '../held-files.ts'
 import { superKey } from '../keys.ts'
 import type { Level } from '../level.ts'
 import { type ManifestEdit, ManifestReader, type PlacedTable } from '../recovery/level-manifest.ts'
-import { runRead, runReadSync, type TableRead } from '../recovery/level-table.ts'
+import { type Extent, runRead, runReadSync, type TableRead } from '../recovery/level-table.ts'
 import { FileThread } from './file-thread.ts'
 import { IndexCache } from './index-cache.ts'
 import { RecentKeys } from './recent-keys.ts'
 import { TableLevels } from './table-levels.ts'
-import { hashOf, readIndex, readVersion, type TableIndex, type Version } from './table-search.ts'
+import {
+  hashOf,
+  readDataBlock,
+  readIndex,
+  readVersion,
+  type TableIndex,
+  type Version,
+  versionIn
+} from './table-search.ts'
 
 export interface PointReadsOptions {
   readonly level: Level
@@ -52,6 +60,8 @@ export class PointReads {
   readonly #levels = new TableLevels()
   readonly #recent: RecentKeys
   readonly #thread = new FileThread()
+  /** The block of the last synchronous read. It has `content` once it was read twice in a row. */
+  #last: { table: PlacedTable; offset: number; content?: Buffer } | undefined
   readonly #indexes: IndexCache
   readonly #loading = new Map<PlacedTable, Promise<TableIndex>>()
   /** LevelDB's newest sequence number when it was opened. Undefined until the manifest is read. */
@@ -194,13 +204,24 @@ export class PointReads {
         }
         const block = index.blockOf(key, hash)
         if (block === undefined) continue
-        takeNewer(found, this.#readSync(table, readVersion(table, block, key)))
+        takeNewer(found, versionIn(this.#blockSync(table, block), key))
       }
       return found
     } catch (error) {
       this.#failed(error)
       return undefined
     }
+  }
+
+  /** Consecutive keys, such as those of a history, share a block, which is then verified once. */
+  #blockSync(table: PlacedTable, extent: Extent): Buffer {
+    const last = this.#last
+    const isSame = last?.table === table && last.offset === extent.offset
+    if (isSame && last.content) return last.content
+    const content = this.#readSync(table, readDataBlock(table, extent))
+    if (isSame) last.content = Buffer.from(content)
+    else this.#last = { table, offset: extent.offset }
+    return content
   }
 
   /** Searches the tables that exist at the time of the call, all at once. */

@@ -181,8 +181,18 @@ export function* readVersion(
   extent: Extent,
   key: Buffer
 ): TableRead<Version | undefined> {
+  return versionIn(yield* readDataBlock(table, extent), key)
+}
+
+/** The next read may overwrite the result. Throws the same errors as `readIndex`. */
+export function* readDataBlock(table: LiveTable, extent: Extent): TableRead<Buffer> {
   const block = yield* readBlock(table, extent)
   if (block === compressedBlock) throw unsupported(table)
+  return block
+}
+
+/** Like `readVersion`, in a block that has been read. */
+export function versionIn(block: Buffer, key: Buffer): Version | undefined {
   if (!seek(block, key) || compareTo(key, entryKey, 0, entryKeyEnd) !== 0) return undefined
   const sequence = entryKey.readUIntLE(entryKeyEnd + 1, 6)
   if (entryKey[entryKeyEnd] !== valueType) return { sequence, value: undefined }
