@@ -173,3 +173,28 @@ test('a leader looks for rooms once, and notices each room that keeps a message 
   erase(world, bob)
   for (const room of [cid, dan]) expect(world.get(room, 'ROOM_READ', { room }).messages).toEqual([])
 })
+
+test('an erasure examines only the part of a long group in which its user has written', () => {
+  const [few, many] = [400, 1_000].map(length => {
+    const world = new GroupWorld()
+    world.change(ann, 'create', { uids: [bob, cid, dan] })
+    const target = world.send(ann, 'kept') as number
+    for (let i = 0; i < length; i++) {
+      if (i === 100) world.send(dan, '👍', { ...plainHeader, kind: messageKinds.reaction, target })
+      world.send(ann, 'filler')
+    }
+    const stepsOf = (uid: string): number => {
+      const steps = () => world.carried.filter(({ packet }) => packet.kind === 'ERASE').length
+      const before = steps()
+      erase(world, uid)
+      return steps() - before
+    }
+    // The first erasure of a term has to find out who has written.
+    expect(stepsOf(bob)).toBeLessThan(10)
+    const steps = [stepsOf(cid), stepsOf(dan)]
+    const read = { uid: ann, session: world.session, from: target, limit: 1, copy: true }
+    expect(world.get(ann, 'HISTORY_READ', read).messages[0]!.header?.status?.reactions).toEqual([])
+    return steps
+  })
+  expect(many).toEqual(few)
+})

@@ -25,6 +25,7 @@ import { memberRefusal } from '../../groups/state/group-rules.ts'
 import type { SenderPage } from '../../retention/leader/archive.ts'
 import type { Eraser } from './eraser.ts'
 import { RoomSlots, roomsRange } from './room-slots.ts'
+import { SenderSpans } from './sender-spans.ts'
 
 type Request = Packet<'ERASE'> | Packet<'USER_ROOMS'>
 type Scanned = PayloadOf<'USER_ROOMS_OK'>['scanned']
@@ -50,14 +51,17 @@ function modeOf({ session, inArchive }: PayloadOf<'ERASE'>): EraseMode {
 export class ErasureRequests {
   readonly #ports: Ports
   readonly #roomSlots: RoomSlots
+  readonly #senders: SenderSpans
 
   constructor(ports: Ports) {
     this.#ports = ports
     this.#roomSlots = new RoomSlots(ports.parts)
+    this.#senders = new SenderSpans(ports.parts)
   }
 
   onLeadership(): void {
     this.#roomSlots.onLeadership()
+    this.#senders.onLeadership()
   }
 
   /** Throws RingsetError for malformed input. */
@@ -139,10 +143,16 @@ export class ErasureRequests {
   }
 
   #eraseMessages(from: EndpointId, request: Packet<'ERASE'>): void {
-    const { replies } = this.#ports
+    const { parts, replies } = this.#ports
     const { slot, slotEpoch, payload } = request
+    const row = parts.machine.sessions.get(parts.rows, slot, payload.session)
+    const { msgid, isDue } = this.#senders.next(row, payload.uid, payload.from)
+    if (!isDue) {
+      replies.ok(from, request, 'ERASE_OK', { next: msgid, latest: row.latest })
+      return
+    }
     const targetSets = this.#targetSets(request)
-    const command = { slot, slotEpoch, targetSets, ...payload }
+    const command = { slot, slotEpoch, targetSets, ...payload, from: msgid }
     const write = (writer: ByteWriter): void => writeCommand(writer, 'eraseMessages', command)
     this.#ports.proposer.propose<PayloadOf<'ERASE_OK'>>(from, request, write, answer =>
       replies.ok(from, request, 'ERASE_OK', answer)

@@ -168,6 +168,12 @@ export const erasureCommands = {
   })
 }
 
+/** Whether a message is of a kind that an erasure withdraws. */
+export function isWithdrawable(message: Message): boolean {
+  const kind = message.header?.kind
+  return isContent(message) || kind === messageKinds.edit || kind === messageKinds.reaction
+}
+
 /** Returns the amendment that withdraws a message, unless it is already fully withdrawn. */
 function withdrawalOf(
   { amendments }: RouterState,
@@ -177,6 +183,7 @@ function withdrawalOf(
 ):
   | { readonly kind: number; readonly target: number; readonly body: Buffer; readonly late?: [] }
   | undefined {
+  if (!isWithdrawable(message)) return undefined
   const { msgid, from, header, body } = message
   // Recalling a message erases its edits, so a remaining edit must belong to an expired message.
   // Recall it separately.
