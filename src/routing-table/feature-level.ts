@@ -47,6 +47,8 @@ export const featureLevels = {
   // Version 5.0.0.
   /** The replicas of a group compare hashes of their rows. */
   comparedReplicas: 11,
+  /** The stored session of an MQTT or HTTP client can have a start time instead of cursors. */
+  storedStartTimes: 11,
   /** A message can go to more than 255 other sets. */
   wideAppends: 11,
   /** A group records who created it, and has application data. */

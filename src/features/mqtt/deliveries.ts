@@ -2,7 +2,8 @@ import { randomInt } from 'node:crypto'
 import { RingsetError } from '@ringset/base/errors.ts'
 import type { Clock, Metrics } from '@ringset/base/ports.ts'
 import { isBreak, lastBefore, missedRange } from '@ringset/protocol/eras.ts'
-import type { Cursor, Message, Page } from '@ringset/protocol/packets/layouts.ts'
+import type { Cursor, Message } from '@ringset/protocol/packets/layouts.ts'
+import type { Packet } from '@ringset/protocol/packets/packet.ts'
 import type { RoomMessage } from '@ringset/protocol/packets/room-kinds.ts'
 import { p2pSession } from '@ringset/protocol/session.ts'
 import { Inbox } from '@ringset/sdk/client/receiving/inbox.ts'
@@ -98,8 +99,12 @@ export class Deliveries {
     this.#isOpen = false
   }
 
-  admit(pages: Page[]): Page[] {
-    return this.#waiting.admit(pages, this.inbox)
+  /** Calls `pass` for a packet from the gateway, as fast as the client takes messages. */
+  admit(received: Packet, pass: () => void): void {
+    if (received.kind === 'PUSH') {
+      received.payload.pages = this.#waiting.admit(received.payload.pages, this.inbox)
+    }
+    this.#waiting.pace(received, this.#parts.clock.nowMs(), pass)
   }
 
   /** Returns false if the packet identifier is not in use. */
@@ -116,15 +121,17 @@ export class Deliveries {
   flush(): void {
     this.#writeUnsent()
     for (const [session, message] of this.#waiting) {
-      if (!this.#hasRoom()) return
+      if (!this.#hasRoom()) break
       this.#waiting.delete(session)
       this.#write(session, message)
       this.inbox.settled(session)
     }
+    this.#waiting.resume(this.#parts.clock.nowMs())
   }
 
   tick(): void {
     const { clock, wire } = this.#parts
+    this.#waiting.resume(clock.nowMs())
     if (this.isIdle && this.#waiting.size === 0) this.#progressAtMs = clock.nowMs()
     else if (this.#isOpen && clock.nowMs() - this.#progressAtMs > stalledMs) {
       wire.fail(new RingsetError('SLOW_CONSUMER'))

@@ -125,6 +125,8 @@ export class MqttSession {
     const stored = await this.#open(connected.payload)
     if (this.#phase === 'ended') return false
     this.#stored = stored
+    const { position } = this.deliveries.inbox
+    position.startMs = stored ? stored.startMs : 0
     if (stored?.isResumed) {
       this.deliveries.restore(stored.cursors)
       this.#subscriptions.restore(stored.subscriptions)
@@ -134,6 +136,7 @@ export class MqttSession {
         this.#onStarted = resolve
         this.#gateway!.onPacket(connected)
       })
+      if (position.startMs) stored?.setHistory({ startMs: position.startMs })
       await this.#save()
     }
     if (this.#phase === 'starting') this.#phase = 'started'
@@ -161,11 +164,10 @@ export class MqttSession {
   /** Pushes before the start are ignored: the first PING finds their messages. */
   onGatewayPacket(received: Packet): void {
     if (this.#core.state !== 'connected') return
-    if (received.kind === 'PUSH') {
-      received.payload.pages = this.deliveries.admit(received.payload.pages)
-    }
-    this.#gateway!.onPacket(received)
-    if (this.#core.isCurrent) this.deliveries.caughtUp()
+    this.deliveries.admit(received, () => {
+      this.#gateway!.onPacket(received)
+      if (this.#core.isCurrent) this.deliveries.caughtUp()
+    })
   }
 
   /** SUBACK is sent only after rooms are joined and a persistent session is saved. */

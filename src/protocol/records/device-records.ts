@@ -31,6 +31,8 @@ const mqttSession = z.object({
    * Identifies the sync positions that an HTTP client has acknowledged, by a counter and a hash.
    */
   revision: z.object({ count: z.number(), digest: z.string() }).optional(),
+  /** The `startMs` of PING, if the session has started from a time. */
+  startMs: z.number().optional(),
   /** After a reset, the HTTP client may already have the messages up to this time. */
   skipToMs: z.number().optional(),
   /** The most recent programs to poll under this HTTP client name; the current one is last. */

@@ -1,7 +1,7 @@
 import { RingsetError } from '@ringset/base/errors.ts'
 import type { Random } from '@ringset/base/ports.ts'
 import { breakAt, isBreak, lastBefore } from '@ringset/protocol/eras.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
+import type { Message, Page } from '@ringset/protocol/packets/layouts.ts'
 import { isSummary } from '@ringset/protocol/packets/message-header.ts'
 import type { Packet } from '@ringset/protocol/packets/packet.ts'
 import { ClientCore } from '@ringset/sdk/client/client-core.ts'
@@ -174,6 +174,7 @@ export class SyncDevice {
       new Outbox(nowMs(), 1, 1, 1, defaultOutboxOptions)
     )
     const { position } = this.#inbox
+    position.startMs = stored.startMs
     if (subscription.include.size > 0) this.#states = new DeviceStates(parts, this.#core, position)
   }
 
@@ -223,6 +224,7 @@ export class SyncDevice {
   }
 
   tick(): void {
+    this.#waiting.resume(this.#parts.context.clock.nowMs())
     this.#core.tick()
     this.#states?.tick()
   }
@@ -350,6 +352,7 @@ export class SyncDevice {
   }
 
   #takeWaiting(): Step | undefined {
+    this.#waiting.resume(this.#parts.context.clock.nowMs())
     const [next] = this.#waiting
     if (next === undefined) return undefined
     const [session, message] = next
@@ -378,14 +381,15 @@ export class SyncDevice {
    */
   async #readSkipped(session: string): Promise<Step[]> {
     const { context, uid, stored } = this.#parts
-    const { skipToMs = 0 } = stored.history
+    const { skipToMs = 0, startMs = 0 } = stored.history
+    const sinceMs = Math.max(skipToMs, startMs)
     const after = this.#reached(session)
     const last = this.#inbox.cursor(session)
     const nowMs = context.clock.wallMs()
     const range = { session, copy: true, received: true }
     const read: ReadReceived = (from, limit) =>
       context.asUser(uid).request(uid, 'HISTORY_READ', { ...range, from, limit })
-    const { messages, to } = await readMissed(read, after, last + 1, skipToMs, nowMs).catch(
+    const { messages, to } = await readMissed(read, after, last + 1, sinceMs, nowMs).catch(
       error => {
         // Tolerate an unavailable archive, so that it does not block the other conversations.
         if (error.code !== 'ARCHIVE_UNAVAILABLE') throw error
@@ -402,8 +406,9 @@ export class SyncDevice {
   }
 
   #dial(events: DialEvents): void {
-    const { forwarder, uid } = this.#parts
-    const onPacket = (received: Packet): void => this.#onPacket(received, events)
+    const { context, forwarder, uid } = this.#parts
+    const onPacket = (received: Packet): void =>
+      this.#waiting.pace(received, context.clock.nowMs(), () => this.#onPacket(received, events))
     forwarder
       .open(uid, 'client', () => !this.hasEnded)
       .then(stream => linkGateway(stream, { ...events, onPacket }), events.onClose)
@@ -412,6 +417,7 @@ export class SyncDevice {
   #onPacket(received: Packet, events: DialEvents): void {
     const { kind } = received
     if (kind === 'PUSH') {
+      this.#skipToStart(received.payload.pages)
       received.payload.pages = this.#waiting.admit(received.payload.pages, this.#inbox)
     }
     if (kind === 'KICK') this.#isTakenOver = received.payload.reason === 'same-device'
@@ -420,6 +426,15 @@ export class SyncDevice {
     if (kind === 'NOTICE' || (kind === 'PONG' && wasCurrent && this.isCurrent)) return
     this.#parts.onActivity()
     this.#parts.onChange()
+  }
+
+  /** Gives a session that started from a time the cursors that its set has found for that time. */
+  #skipToStart(pages: readonly Page[]): void {
+    if (!this.#inbox.position.startMs) return
+    for (const { session, wantedFrom = 0 } of pages) {
+      if (this.#reached(session) === 0)
+        this.#parts.stored.advance([{ session, msgid: wantedFrom - 1 }])
+    }
   }
 
   #onCluster(cluster: ConnectedCluster): void {
@@ -442,6 +457,8 @@ export class SyncDevice {
   }
 
   #onStarted(): void {
+    const { startMs } = this.#inbox.position
+    if (startMs) this.#parts.stored.setHistory({ startMs })
     this.#parts.stored.advance(this.#inbox.takeChanged())
     this.isStarted = true
   }

@@ -11,6 +11,7 @@ import {
   storedSessionRecords
 } from '@ringset/protocol/records/device-records.ts'
 import { prices } from '@ringset/protocol/work/work.ts'
+import { featureLevels } from '@ringset/routing-table/feature-level.ts'
 import type { ConnectedCluster } from '@ringset/sdk/client/core-env.ts'
 import { currentWork } from '../budgets/call-work.ts'
 import type { Collection, Item } from '../records/collection.ts'
@@ -168,7 +169,10 @@ interface Chunk {
  * The session fields that identify the cluster history and the client program to which the cursors
  * belong.
  */
-type SessionHistory = Pick<SessionValue, 'clusterId' | 'revision' | 'skipToMs' | 'pollers'>
+type SessionHistory = Pick<
+  SessionValue,
+  'clusterId' | 'revision' | 'skipToMs' | 'startMs' | 'pollers'
+>
 
 /** A persistent session, held by one connection. */
 export class StoredSession {
@@ -212,6 +216,16 @@ export class StoredSession {
   /** The session's secret. Only `Sync` devices have one. */
   get secret(): string {
     return this.#value.secret!
+  }
+
+  /**
+   * The `startMs` of the device's PINGs. A new session asks for a start time with 0, unless an
+   * older node could resume it, which would deliver the whole history.
+   */
+  get startMs(): number | undefined {
+    if (this.isResumed) return this.#value.startMs
+    const level = this.#store.records.sets?.level ?? 0
+    return this.#value.startMs ?? (level >= featureLevels.storedStartTimes ? 0 : undefined)
   }
 
   get history(): SessionHistory {
