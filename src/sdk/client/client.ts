@@ -243,7 +243,9 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
     if (signal?.aborted) return Promise.reject(aborted(signal))
     if (this.#firstConnection !== undefined) return this.#firstConnection
     const late = (): RingsetError => connectTimeout(this.#status.error)
-    this.#firstConnection = withTimeout(this.#connect(), timeoutMs, late)
+    // Only the default timeout waits for a device that is still finding its start positions.
+    const progress = (): number => (options.timeoutMs ? 0 : this.#receiver.inbox.moves)
+    this.#firstConnection = withTimeout(this.#connect(), timeoutMs, late, progress)
       .catch(async error => {
         const reason = asRingsetError(error)
         this.#end(reason, reason)

@@ -2,14 +2,22 @@ import { RingsetError } from '@ringset/base/errors.ts'
 import { whenAborted } from '@ringset/base/wait.ts'
 import { aborted } from './client-ended.ts'
 
-/** Rejects with `late()` when the promise does not settle within `ms`. */
+/**
+ * Rejects with `late()` when the promise does not settle within `ms`.
+ * @param progress a counter. Each period in which it has changed is followed by another.
+ */
 export function withTimeout<T>(
   promise: Promise<T>,
   ms: number,
-  late: () => RingsetError = () => new RingsetError('TIMEOUT')
+  late: () => RingsetError = () => new RingsetError('TIMEOUT'),
+  progress: () => number = () => 0
 ): Promise<T> {
   return new Promise((resolve, reject) => {
-    const timer = setTimeout(() => reject(late()), ms)
+    let timer: ReturnType<typeof setTimeout>
+    const wait = (before: number): void => {
+      timer = setTimeout(() => (progress() === before ? reject(late()) : wait(progress())), ms)
+    }
+    wait(progress())
     promise.then(resolve, reject).finally(() => clearTimeout(timer))
   })
 }

@@ -52,7 +52,8 @@ export class SecondFactor extends PlainSecondFactor {
 
 /**
  * Signs a user in and connects. Rejects with SIGN_IN_REFUSED, BAD_TOKEN or BANNED if the user is
- * refused, with NO_ENTRY_POINT or NO_GATEWAY after `timeoutMs` (default 30 s), and with
+ * refused, with NO_ENTRY_POINT or NO_GATEWAY after `timeoutMs` (default: 30 s without
+ * progress), and with
  * INVALID_ARGUMENT.
  * @example
  * ```ts
