@@ -59,6 +59,10 @@ export interface RouterLimits {
   readonly indexedChanges: number
   /** If a user has at most this many conversations, list requests and new devices scan them all. */
   readonly scannedSessions: number
+  /** The changed sessions that one response to SYNC reports. */
+  readonly changedSessions: number
+  /** The maximum clock skew between two nodes. `ringset doctor` fails if it is exceeded. */
+  readonly clockMarginMs: number
   /** The conversations that one request for an inbox examines. The next request continues. */
   readonly inboxSteps: number
   /**
@@ -151,6 +155,8 @@ export const defaultRouterLimits: RouterLimits = {
    * leader caches their ordering, and new devices start from a timestamp.
    */
   scannedSessions: 32,
+  changedSessions: 1_000,
+  clockMarginMs: 60_000,
   inboxSteps: 5_000,
   /**
    * Conversations per user without a stored ordering. At the limit: each direct message also

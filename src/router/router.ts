@@ -166,6 +166,7 @@ export class Router implements Role {
         this.#leader.notifier.appended(row, msgid, message)
         this.loads.count(row.slot)
       },
+      stored: (session, atMs) => this.#leader.startTimes.stored(session, atMs),
       changed: (row, members, isReceipt) => {
         const sinceMs = isReceipt ? this.#leader.receipts.unknownSinceMs(row, members) : 0
         this.#leader.notices.changed(row, members, this.#isLeader(), sinceMs)

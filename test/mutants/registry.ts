@@ -1,4 +1,5 @@
 import { reachingCore } from './core-of.ts'
+import { startMutants } from './device-starts.ts'
 import { groupMutants } from './groups.ts'
 import { handlerMutants } from './handlers.ts'
 import { historyMutants } from './history-reads.ts'
@@ -40,6 +41,7 @@ export const mutants: readonly Mutant[] = [
   ...groupMutants,
   ...tableMutants,
   ...pushMutants,
+  ...startMutants,
   ...requestMutants,
   ...handlerMutants,
   ...connectionMutants

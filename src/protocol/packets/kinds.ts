@@ -424,7 +424,9 @@ export const kinds = {
       changes: added(
         optional(record({ cursor: writeLogCursor, backlog: uint(), isReset: bool() })),
         undefined
-      )
+      ),
+      /** The requests per second that the answering set serves. The caller paces itself by it. */
+      requestRate: added(optional(uint()), undefined)
     })
   ),
   /**

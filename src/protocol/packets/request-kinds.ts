@@ -158,7 +158,15 @@ const syncRequest = struct({
   position: optional(position),
   skip: uint(),
   startMs,
-  shown
+  shown,
+  /**
+   * Set if a slot's new set asks the old one for the sessions that changed after `position`. `seal`
+   * is the entry that sealed the slot, and `groups` are the user's groups.
+   */
+  former: added(
+    optional(record({ seal: position, groups: list(session, hardLimits.listItems) })),
+    undefined
+  )
 })
 /**
  * Only the first part contains the changes since the log position. `next` is the `skip` value for

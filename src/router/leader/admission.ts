@@ -28,6 +28,7 @@ import type { RowReader } from '../state/rows/row-table.ts'
 import type { RowWork } from '../state/rows/row-work.ts'
 import type { LeaderHints } from './leader-hints.ts'
 import { MoveThrottle } from './move-throttle.ts'
+import { RequestRate } from './request-rate.ts'
 import type { SetCalls } from './set-calls.ts'
 
 /** The `push` section of the configuration. The values may change while the router runs. */
@@ -83,6 +84,7 @@ export function isBehind({ env, machine, rows }: RouterParts): boolean {
 /** The checks that request handlers make before they read or propose. */
 export class Admission {
   readonly throttle: MoveThrottle
+  readonly #rate = new RequestRate()
   readonly #parts: RouterParts
 
   constructor(parts: RouterParts) {
@@ -97,6 +99,7 @@ export class Admission {
    */
   refusal(request: PacketHeader, slot: number): ErrorCode | undefined {
     const { replica, machine, rows } = this.#parts
+    this.#rate.count++
     if (request.slot !== slot) return this.#misrouted(request, slot)
     const asked = request.slotEpoch
     if (!replica.leading()) {
@@ -132,6 +135,11 @@ export class Admission {
     const slot = env.table().slotOf(uid)
     if (machine.ownership.state(rows, slot) !== 'owned') return false
     return machine.access.isLockedOut(rows, slot, uid, env.wallMs())
+  }
+
+  /** The requests per second that have recently been checked. */
+  requestRate(): number {
+    return Math.round(this.#rate.perSecond(this.#parts.env.nowMs()))
   }
 
   /** Returns DISK_NEARLY_FULL if commands that need significant disk space must be rejected. */

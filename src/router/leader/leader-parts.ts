@@ -61,6 +61,7 @@ import { SessionRoutes } from './session-routes.ts'
 import type { SharedPorts } from './shared-ports.ts'
 import { BranchStart } from './sync/branch-start.ts'
 import { ChangeIndex } from './sync/change-index.ts'
+import { FormerChanges } from './sync/former-changes.ts'
 import { StartTimes } from './sync/start-times.ts'
 
 /**
@@ -115,7 +116,7 @@ export type LeaderParts = ReturnType<typeof createLeaderParts>['leader']
  * parts, in their order in `leader`.
  */
 export function createLeaderParts(ports: LeaderPorts) {
-  const { parts, limits, admission, replies, survives, arbiterReachable } = ports
+  const { parts, limits, admission, replies } = ports
   const { env, replica, machine, rows } = parts
   const routes = new SessionRoutes(parts)
   const proposals: Proposals = new Proposals({
@@ -187,7 +188,7 @@ export function createLeaderParts(ports: LeaderPorts) {
     erasureRequests: new ErasureRequests({ ...shared, groups, eraser }),
     initialOwnership: new InitialOwnership(parts, proposals),
     balancer: new LeaderBalancer(parts, ports.balance),
-    ...createMoves({ ...shared, ...fencing, survives, arbiterReachable }, puller, ports.arbiters)
+    ...createMoves({ ...ports, ...shared, ...fencing, ...indexes }, puller, ports.arbiters)
   } satisfies Record<string, LeaderPart>
   const handlers: HandlerTable = createHandlerTable({ ...shared, ...leader })
   return { leader, handlers }
@@ -261,6 +262,7 @@ function createIndexes(shared: SharedPorts) {
   const changes = new ChangeIndex(parts, limits.indexedChanges)
   const orders = new OrderCache(parts, limits, changes, leftGroups)
   const inboxes = new InboxCache(parts, limits, orders)
-  const startTimes = new StartTimes(parts, clock)
-  return { changes, orders, inboxes, orderBuilder, leftGroups, startTimes }
+  const startTimes = new StartTimes(parts, clock, limits.clockMarginMs)
+  const formerChanges = new FormerChanges(parts, limits, changes)
+  return { changes, formerChanges, orders, inboxes, orderBuilder, leftGroups, startTimes }
 }

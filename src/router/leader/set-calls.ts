@@ -16,6 +16,7 @@ export type CallKind =
   | 'CHANNEL'
   | 'HISTORY_READ'
   | 'SLOT_READ'
+  | 'SYNC'
   | 'ERASE'
   | 'USER_ROOMS'
   | 'RESTRICT'

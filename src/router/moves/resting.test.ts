@@ -54,7 +54,8 @@ class Stage {
         open: () => new ByteWriter(64),
         own: (done: (result: unknown) => void) => this.logged.push(done)
       },
-      background: new BackgroundWork(),
+      background: new BackgroundWork(() => 1_000),
+      formerChanges: { forget() {} },
       reserveSeal: () => true,
       turn: () => {},
       replan: () => {}

@@ -103,7 +103,8 @@ export class SlotMover {
     const turn = (): void => {
       this.hasWork = true
     }
-    this.#ports = { ...ports, background: new BackgroundWork(), turn, replan: this.#replan }
+    const background = new BackgroundWork(() => ports.admission.requestRate())
+    this.#ports = { ...ports, background, turn, replan: this.#replan }
     this.source = new SlotSource(ports)
     this.#puller = puller
     const { env, calls } = ports.parts

@@ -257,7 +257,13 @@ export class SlotSource {
 
   #answer(from: EndpointId, request: SlotRead, answer: Partial<Answer>): void {
     const sealed = this.#isFrozen(request) || request.payload.ofCopies === true
-    this.#ports.replies.ok(from, request, 'SLOT_READ_OK', { ...empty, ...answer, sealed })
+    const requestRate = this.#ports.admission.requestRate()
+    this.#ports.replies.ok(from, request, 'SLOT_READ_OK', {
+      ...empty,
+      ...answer,
+      sealed,
+      requestRate
+    })
   }
 
   /** Whether the data of every requested slot is frozen. */

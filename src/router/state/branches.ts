@@ -140,6 +140,13 @@ export class FormerLogs extends SlotTable<FormerLogsRow> {
     this.touch(row)
   }
 
+  /** The entry that sealed the slot in its last set, if that set had it in this epoch. */
+  lastSeal(rows: RowReader, slot: number, slotEpoch: number): LogPosition | undefined {
+    const log = this.ofSlot(rows, slot, `${slot}`).logs.at(-1)
+    const branch = log?.slotEpoch === slotEpoch ? log.branches.at(-1)?.id : undefined
+    return branch === undefined ? undefined : { slotEpoch, branch, index: log!.sealIndex }
+  }
+
   /** Whether any set that owned the slot was resumed after `slotEpoch`. */
   wasResumedAfter(rows: RowReader, slot: number, slotEpoch: number): boolean {
     const { logs } = this.ofSlot(rows, slot, `${slot}`)

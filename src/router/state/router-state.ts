@@ -56,6 +56,8 @@ export interface MachineListener extends RecordListener {
    * modify `message`.
    */
   appended(row: SessionRow, msgid: number, message: Message): void
+  /** Called for each message that is stored, even if it is not visible yet, with `storedAtMs`. */
+  stored?(session: string, atMs: number): void
   /**
    * Called when a session's read cursors or receipts change.
    * @param members a bitmask in which bit i is set if member i sees the change.

@@ -189,7 +189,7 @@ class Run {
     rollback?.run()
     if (rollback instanceof TimeTravel) return
     for (const device of world.devices) device.sending = false
-    for (const backend of world.backends) backend.working = false
+    for (const worker of [...world.backends, ...world.newDevices]) worker.working = false
     world.groups?.stop()
     if (world.handlers !== undefined) world.handlers.working = false
     if (world.amender !== undefined) world.amender.working = false
@@ -211,6 +211,7 @@ class Run {
     }
     world.transferWatch?.check()
     world.history.presence.confirm()
+    for (const device of world.newDevices) device.uninstall()
     checkService(world)
     this.#compareReplicas(world, settledByMs() + writtenMs)
     this.#compareCopies(world, rollback)
@@ -285,6 +286,7 @@ class Run {
       const waits = unserved(world, device)
       if (waits !== undefined) return waits
     }
+    for (const { problem } of world.newDevices) if (problem !== undefined) return problem
     if (world.backends.some(backend => backend.busy)) return 'a backend is waiting for a response'
     if (world.backends.some(backend => !backend.hasTable)) return 'a backend has no routing table'
     if (world.replayer?.isBusy) return 'a replayed message is waiting for a response'

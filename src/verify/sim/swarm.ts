@@ -135,6 +135,11 @@ export interface Swarm extends ClusterShape {
   readonly replays?: boolean
   /** Whether the users of `amendments` search. Like `replays`, it is never enabled at random. */
   readonly searches?: boolean
+  /**
+   * Whether users install new devices that start at the newest messages. It needs a world without
+   * rollbacks, retention and clock jumps.
+   */
+  readonly newDevices?: boolean
   /** Whether additional users chat in groups. */
   readonly groups: boolean
   /** If true, a group counts as large as soon as it has three members. */

@@ -28,6 +28,7 @@ import { checkedSwarm, defaultShape, drawSwarm, type Swarm } from './swarm.ts'
 import type { Tampering, Variant } from './tampering.ts'
 import { Topology } from './topology.ts'
 import type { Trace } from './trace.ts'
+import { NewDevice } from './users/new-device.ts'
 import { ContactWatch } from './users/presence-follower.ts'
 import { RoomWatch } from './users/room-listener.ts'
 import { SendingOrder } from './users/sending-order.ts'
@@ -66,6 +67,7 @@ export class World {
   readonly nodes: SimProcess[] = []
   readonly backends: SimBackend[] = []
   readonly devices: SimDevice[] = []
+  readonly newDevices: NewDevice[] = []
   readonly groups: SimGroups | undefined
   readonly handlers: SimHandlers | undefined
   amender: SimAmender | undefined
@@ -173,10 +175,11 @@ export class World {
     }
     for (const uid of uids.slice(0, 3)) this.#addSession(uid, 'bot')
     for (const uid of uids) {
+      const own = this.sessions.filter(session => this.#membersOf.get(session)!.includes(uid))
+      if (this.swarm.newDevices) this.newDevices.push(new NewDevice(this, uid, addresses, own))
       const classes = random.float() < this.swarm.secondDevices ? 2 : 1
       for (const deviceClass of (['mobile', 'desktop'] as const).slice(0, classes)) {
         const who = { uid, deviceId: deviceClass, class: deviceClass }
-        const own = this.sessions.filter(session => this.#membersOf.get(session)!.includes(uid))
         for (const session of own) {
           const member = { session, uid, device: deviceClass, from: 1 }
           this.history.add('members', 'ok', 'member', session, member)

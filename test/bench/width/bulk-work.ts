@@ -131,9 +131,28 @@ function fileOperation(direction: 'upload' | 'download'): Operation {
   return { name: `${direction} a file`, via: 'SDK', unit: 'MiB', prepare }
 }
 
+/** 500 users write to each other. To a random recipient, most messages start a conversation. */
+function chatter(name: string, contacts: number): Operation {
+  const users = 500
+  const count = 20_000
+  async function prepare(world: World) {
+    const round = (prefix: string): Promise<number> =>
+      sendMany(world, count, i => {
+        const to = (i + 1 + world.random.below(contacts)) % users
+        return { uid: `${prefix}-${i % users}`, to: `${prefix}-${to}`, body: text }
+      })
+    const prefix = world.freshName()
+    await round(prefix)
+    return () => round(prefix)
+  }
+  return { name, via: 'LogicClient', unit: 'message', prepare }
+}
+
 export const bulkOperations: Operation[] = [
   ...sendInBulk('send in bulk to one conversation', ['u9']),
   ...sendInBulk('send in bulk to 50 conversations', people.slice(100, 150)),
+  chatter('send to ten contacts', 5),
+  chatter('send to random recipients', 499),
   ...wholeLists,
   fileOperation('upload'),
   fileOperation('download'),

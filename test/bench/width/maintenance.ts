@@ -28,7 +28,7 @@ async function exportUser(world: World, uid: string): Promise<number> {
 
 async function erase(world: World, uid: string): Promise<number> {
   await world.logic.eraseUser(uid)
-  await world.until(async () => (await world.logic.erasure(uid)).state !== 'running', 100)
+  await world.until(async () => (await world.logic.erasure(uid)).state !== 'running', 400)
   return 1
 }
 

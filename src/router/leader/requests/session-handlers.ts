@@ -49,8 +49,15 @@ export function sessionHandlers(ports: Ports) {
   const sync = new DeviceSync(ports, pages)
   return {
     SYNC: {
-      admit: request => atUser(ports, request),
+      admit(request) {
+        const verdict = atUser(ports, request)
+        // A set answers for its former users, whose slot it no longer owns.
+        return request.payload.former ? { ...verdict, code: ports.admission.leadership() } : verdict
+      },
+      refusal: ({ payload }, from) =>
+        payload.former && !isFrom(from, 'router') ? 'FORBIDDEN' : undefined,
       steps({ payload }, from) {
+        if (payload.former) return ports.formerChanges.answer(payload, payload.former)
         const isHeartbeat = actorOf(from) === 'user'
         if (isHeartbeat) activeUsers.add(payload.uid, parts.env.wallMs())
         return sync.answer(payload)

@@ -6,8 +6,8 @@
  * *position*, the place in this set's log up to which it knows all changes, and only some *cursors*
  * (the msgid up to which it has a session). The response contains a new position, a *head* (the
  * newest msgid) for sessions that changed, and the messages after the cursors. If the position is
- * too old or from another log, the response says `compare`. The device then reports all its
- * cursors, one *share* (a hash partition of its sessions) at a time.
+ * too old or unknown (see former-changes.ts), the response says `compare`. The device then reports
+ * all its cursors, one *share* (a hash partition of its sessions) at a time.
  *
  * Invariants:
  * - A change is either covered by the response, or comes after the returned position.
@@ -35,6 +35,7 @@ import type { Receipts } from '../delivery/receipts.ts'
 import type { SessionRoute } from '../session-routes.ts'
 import type { SharedPorts } from '../shared-ports.ts'
 import type { ChangeIndex } from './change-index.ts'
+import type { FormerChanges } from './former-changes.ts'
 import { type MessagePages, messageOverheadBytes, type ReadPage } from './message-pages.ts'
 import { type StartTimes, skipBeforeStart } from './start-times.ts'
 
@@ -44,6 +45,7 @@ type Answer = PayloadOf<'SYNC_OK'>
 export interface SyncPorts extends SharedPorts {
   readonly receipts: Receipts
   readonly changes: ChangeIndex
+  readonly formerChanges: FormerChanges
   readonly startTimes: StartTimes
   readonly leftGroups: LeftGroups
 }
@@ -62,8 +64,6 @@ interface Found {
 
 /** The work budget for one part of a SYNC. */
 const partWorkBytes = 128 * 1024
-/** With more changed sessions than this, the device compares all of its sessions. */
-const changedSessionsMax = 1_000
 /** The `share` of a request that compares only the sessions whose cursors it reports. */
 const noShare = 0
 
@@ -118,30 +118,29 @@ export class DeviceSync {
   }
 
   /**
-   * Starts a new device whose user has too many sessions to send a cursor for each. It gets cursors
-   * only for recently changed sessions. In all others, it skips the messages up to `startMs`.
+   * Starts a new device from a time: see start-times.ts.
    * @returns false if the device has to compare all sessions instead.
    */
   *#startByTime(found: Found, request: Request): Generator<void, boolean> {
-    const { machine, rows } = this.#ports.parts
-    const { slot, uid } = userOf(this.#ports.parts, request.uid)
+    const { parts, limits, changes, startTimes } = this.#ports
+    const { machine, rows } = parts
+    const { slot, uid } = userOf(parts, request.uid)
     const { sessionCount, groupCount } = machine.users.counts(rows, slot, uid)
-    const start =
-      sessionCount + groupCount > this.#ports.limits.scannedSessions &&
-      this.#ports.startTimes.now(slot)
+    const count = sessionCount + groupCount
+    const start = count > limits.scannedSessions && startTimes.now(slot)
     if (!start) return false
     const ofUser = machine.users.groups(rows, slot, uid)
-    const recent = yield* this.#ports.changes.changesOf(
-      uid,
-      start.index,
-      changedSessionsMax,
-      ofUser
-    )
-    if (recent.sessions === undefined) return false
-    for (const session of new Set([...recent.sessions, ...recent.groups])) {
-      yield
-      yield* this.#compare(found, request, session, 0)
-    }
+    const recent =
+      start.index === undefined
+        ? undefined
+        : yield* changes.changesOf(uid, start.index, limits.changedSessions, ofUser)
+    if (recent?.sessions !== undefined) {
+      for (const session of new Set([...recent.sessions, ...recent.groups])) {
+        yield
+        yield* this.#compare(found, request, session, 0)
+      }
+    } else if (count > limits.changedSessions) startTimes.remember(uid, start.startMs)
+    else return false
     found.startMs = start.startMs
     return true
   }
@@ -161,14 +160,16 @@ export class DeviceSync {
     const isOfThisLog =
       since.slotEpoch === slotEpoch &&
       (!branch || machine.branches.contains(rows, { branch, index: since.index }, machine.index))
+    const moved = isOfThisLog ? undefined : yield* this.#ports.formerChanges.changesOf(uid, since)
+    if (moved === 'pending') {
+      Object.assign(found, { position: since, more: true })
+      return
+    }
     const sinceIndex = isOfThisLog ? since.index : Number.POSITIVE_INFINITY
     const ofUser = machine.users.groups(rows, slot, uid)
-    const changes = yield* this.#ports.changes.changesOf(
-      uid,
-      sinceIndex,
-      changedSessionsMax,
-      ofUser
-    )
+    const { changedSessions } = this.#ports.limits
+    const changes =
+      moved ?? (yield* this.#ports.changes.changesOf(uid, sinceIndex, changedSessions, ofUser))
     const { index, sessions, groups } = changes
     found.position = { slotEpoch, index, branch: machine.branches.current(rows) }
     found.compare = sessions === undefined
@@ -229,7 +230,10 @@ export class DeviceSync {
     const cursor = this.#cursorOf(reported, latest)
     const needsReceipt = this.#takeReceipt(uid, row, cursor)
     let skipped = fromNewest && cursor === 0 ? latest : cursor
-    if (startMs) skipped = skipBeforeStart(this.#ports.parts.rows, participant, skipped, startMs)
+    if (startMs) {
+      const oldToMs = this.#ports.startTimes.oldToMs(uid, startMs)
+      skipped = skipBeforeStart(this.#ports.parts.rows, participant, skipped, oldToMs)
+    }
     const skips = cursor < latest && skipped === latest && found.roomBytes > 0
     if ((latest !== cursor && !skips) || needsReceipt) {
       found.heads.push({ session, msgid: latest })

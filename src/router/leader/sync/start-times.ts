@@ -1,39 +1,68 @@
+/*
+ * Starts a new device whose user has too many conversations to send it a cursor for each. The
+ * device gets a *start time*, and skips the messages up to that time in all conversations in which
+ * it has no cursor. Because of clock skew, the start time must lie a margin before the present. The
+ * messages within that margin are old too, and there are two ways to skip them:
+ *
+ * - The device gets cursors for the conversations that have changed recently.
+ * - If those are too many or unknown, the leader remembers the start. It then skips up to the true
+ *   time of the start, or to just before the earliest timestamp that it has stored since.
+ *
+ * Invariant: no message that is stored after a start is skipped. A leader that does not remember a
+ * start skips less, so the messages within the margin may arrive as new.
+ */
+
 import { restMs } from '@ringset/base/collections/tick-list.ts'
 import { decodeMessage, storedAtMs } from '@ringset/protocol/content/stored-message.ts'
+import { isGroup, memberIndexOf } from '@ringset/protocol/session.ts'
 import type { DeletionClock } from '../../messaging/retention/leader/deletion-clock.ts'
 import type { Participant } from '../../state/participants/participant.ts'
 import type { RowReader } from '../../state/rows/row-table.ts'
 import { firstMessage, readMessage } from '../../state/sessions/timelines.ts'
 import type { RouterParts } from '../admission.ts'
 
-/** The maximum clock skew between two nodes. `ringset doctor` fails if it is exceeded. */
-const clockMarginMs = 60_000
-const sampleEveryMs = 5_000
+const samplesPerMargin = 12
+/** The starts that a leader remembers. Only very large accounts cause them. */
+const startsMax = 256
 
-/**
- * Chooses the time from which a new device gets messages, if its user has too many conversations to
- * send it a cursor for each.
- */
 interface StartTime {
   /** A wall-clock time. All future messages have a later time, by the clock of any set. */
   readonly startMs: number
-  /** A Raft log index. No message up to this entry has a timestamp after `startMs`. */
-  readonly index: number
+  /**
+   * A Raft log index. No message up to this entry has a timestamp after `startMs`. Undefined early
+   * in a term, and shortly after the slot has arrived.
+   */
+  readonly index: number | undefined
 }
 
-/** Remembers how far the log was applied in the last few minutes of this term. */
+interface Start {
+  readonly uid: string
+  readonly startMs: number
+  readonly slotEpoch: number
+  /** No message of the user that was stored after the start has a timestamp in (startMs, oldToMs]. */
+  oldToMs: number
+}
+
 export class StartTimes {
   readonly #parts: RouterParts
   readonly #clock: DeletionClock
+  readonly #marginMs: number
+  /** How far the log was applied in the last few minutes of this term. */
   #samples: { readonly atMs: number; readonly index: number; readonly epoch: number }[] = []
+  #starts: Start[] = []
+  /** The highest `oldToMs`, so that most messages need only one comparison. */
+  #newestMs = 0
 
-  constructor(parts: RouterParts, clock: DeletionClock) {
+  constructor(parts: RouterParts, clock: DeletionClock, marginMs: number) {
     this.#parts = parts
     this.#clock = clock
+    this.#marginMs = marginMs
   }
 
   onLeadership(): void {
     this.#samples = []
+    this.#starts = []
+    this.#newestMs = 0
   }
 
   tick(): number {
@@ -45,28 +74,63 @@ export class StartTimes {
     const { env, replica } = this.#parts
     const atMs = env.nowMs()
     const last = this.#samples.at(-1)
-    if (last !== undefined && atMs < last.atMs + sampleEveryMs) return
+    if (last !== undefined && atMs < last.atMs + this.#marginMs / samplesPerMargin) return
+    // Ask for the clocks of the other replicas, so that the first device need not wait for them.
+    if (last === undefined) this.#clock.majorityMs()
     this.#samples.push({ atMs, index: replica.status().applied, epoch: env.table().epoch })
     while (this.#isOldEnough(1)) this.#samples.shift()
   }
 
-  /**
-   * Returns the start time for a new device in a slot. Returns undefined early in a term, shortly
-   * after the slot has arrived, and while no majority confirms the leader's clock.
-   */
+  /** The start time for a new device. Undefined while no majority confirms the leader's clock. */
   now(slot: number): StartTime | undefined {
     const { env, machine, rows } = this.#parts
-    if (!this.#isOldEnough(0)) return undefined
-    const { index, epoch } = this.#samples[0]!
-    if (machine.ownership.slotEpoch(rows, slot) > epoch) return undefined
     const wallMs = this.#clock.wallMs()
-    if (env.wallMs() - wallMs > sampleEveryMs) return undefined
-    return { startMs: wallMs - clockMarginMs, index }
+    if (env.wallMs() - wallMs > this.#marginMs / samplesPerMargin) return undefined
+    const sample = this.#isOldEnough(0) ? this.#samples[0] : undefined
+    const hasIndex = sample && machine.ownership.slotEpoch(rows, slot) <= sample.epoch
+    return { startMs: wallMs - this.#marginMs, index: hasIndex ? sample.index : undefined }
+  }
+
+  /** Records that a device starts now, without cursors. */
+  remember(uid: string, startMs: number): void {
+    // Of two starts with the same time, the earlier one is safe for both devices.
+    if (this.#find(uid, startMs) !== undefined) return
+    const oldToMs = Math.floor(this.#parts.env.wallMs())
+    if (
+      this.#starts.push({ uid, startMs, slotEpoch: this.#slotEpochOf(uid), oldToMs }) > startsMax
+    ) {
+      this.#starts.shift()
+    }
+    this.#newestMs = Math.max(this.#newestMs, oldToMs)
+  }
+
+  /** Call for each message that this replica stores. */
+  stored(session: string, atMs: number): void {
+    if (atMs > this.#newestMs) return
+    for (const start of this.#starts) {
+      if (atMs <= start.startMs || atMs > start.oldToMs) continue
+      if (isGroup(session) || memberIndexOf(session, start.uid) >= 0) start.oldToMs = atMs - 1
+    }
+  }
+
+  /** The time up to which a device with this start time skips messages. */
+  oldToMs(uid: string, startMs: number): number {
+    const start = this.#find(uid, startMs)
+    return start?.slotEpoch === this.#slotEpochOf(uid) ? start.oldToMs : startMs
+  }
+
+  #find(uid: string, startMs: number): Start | undefined {
+    return this.#starts.find(start => start.startMs === startMs && start.uid === uid)
+  }
+
+  #slotEpochOf(uid: string): number {
+    const { env, machine, rows } = this.#parts
+    return machine.ownership.slotEpoch(rows, env.table().slotOf(uid))
   }
 
   #isOldEnough(sample: number): boolean {
     const atMs = this.#samples[sample]?.atMs
-    return atMs !== undefined && atMs <= this.#parts.env.nowMs() - 2 * clockMarginMs
+    return atMs !== undefined && atMs <= this.#parts.env.nowMs() - 2 * this.#marginMs
   }
 }
 

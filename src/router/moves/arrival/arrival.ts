@@ -26,6 +26,7 @@ import { cursorOf } from '../../leader/channels/base-pieces.ts'
 import type { Proposals } from '../../leader/proposals.ts'
 import type { SessionRoutes } from '../../leader/session-routes.ts'
 import type { SetCall } from '../../leader/set-calls.ts'
+import type { FormerChanges } from '../../leader/sync/former-changes.ts'
 import type { RouterLimits } from '../../limits.ts'
 import { slotGroupRows } from '../../messaging/groups/state/group-copies.ts'
 import { firstAfter, isPiece } from '../../messaging/retention/state/bases.ts'
@@ -33,6 +34,7 @@ import type { ArrivingSlot, MovedSession } from '../../state/commands/slot-comma
 import { writeCommand } from '../../state/commands.ts'
 import { slotPrefix } from '../../state/rows/row-keys.ts'
 import { isCopied } from '../../state/rows/row-kind.ts'
+import { knowsMore } from '../../state/sessions/session-state.ts'
 import type { BackgroundWork } from '../background-work.ts'
 import { isDone } from '../step-proposal.ts'
 import { sessionStateBytes } from '../write-log-reader.ts'
@@ -57,6 +59,7 @@ export interface ArrivalPorts {
   readonly routes: SessionRoutes
   readonly proposals: Proposals
   readonly background: BackgroundWork
+  readonly formerChanges: Pick<FormerChanges, 'begin' | 'forget' | 'noteAhead'>
   /**
    * Reports that a step is complete, so that the next one starts in this turn, not at the next
    * tick.
@@ -80,6 +83,7 @@ const rangesMax = 200
 export const pauseMs = 30
 /** The maximum number of imports in flight. Further data waits. */
 const importsMax = 4
+const overlapLoadMax = 0.25
 /** The maximum size of the existing rows that one entry modifies. */
 const changeBytes = 16 * 1024
 const deleted = Buffer.alloc(0)
@@ -117,6 +121,7 @@ export abstract class Arrival {
     this.ports = ports
     this.isSealed = source.lost
     this.#onStage = onStage
+    ports.formerChanges.forget(head.slot)
   }
 
   /** The size of the current pass. The slot may be sealed after a pass of at most 1. */
@@ -223,7 +228,10 @@ export abstract class Arrival {
     const { parts, background } = this.ports
     // A small slot has one page, unless its users have long conversations with other slots.
     const share = this.#hasHadSlice ? 1 : this.source.share
-    const hasBegun = this.imports === 0 && background.begin(this, parts.env.nowMs(), share)
+    const nowMs = parts.env.nowMs()
+    // Unless users need the time, a page is read while the previous one is logged.
+    const importsBefore = background.load(nowMs) < overlapLoadMax ? 1 : 0
+    const hasBegun = this.imports <= importsBefore && background.begin(this, nowMs, share)
     this.#hasHadSlice ||= hasBegun
     return hasBegun
   }
@@ -323,9 +331,11 @@ export abstract class Arrival {
       writeCommand(writer, 'importSessions', { ...this.head, sessions })
     this.import(task, write, done, () => {
       const { machine, rows } = this.ports.parts
-      for (const { slot, session } of sessions) {
-        const { latest } = machine.sessions.get(rows, slot, session)
-        if (this.held.get(session)! <= latest) this.held.delete(session)
+      for (const { slot, session, latest, state } of sessions) {
+        const row = machine.sessions.get(rows, slot, session)
+        if (this.held.get(session)! <= row.latest) this.held.delete(session)
+        if (row.latest <= latest && !knowsMore(row, state)) continue
+        this.ports.formerChanges.noteAhead(this.head.slot, session)
       }
     })
   }
@@ -416,6 +426,7 @@ export abstract class Arrival {
       if (!this.#tasks.includes(task)) return
       if (typeof result === 'string') this.#pause()
       else if (result.sealed || !this.isSealed) {
+        this.ports.background.noteSource(env.nowMs(), result.requestRate)
         this.onPage(bytesOf(result), request.part, result)
         onAnswer(result)
       } else {

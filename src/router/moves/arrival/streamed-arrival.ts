@@ -105,6 +105,7 @@ export class StreamedArrival extends Arrival {
     const { slot, move } = this.head
     const step = this.#progress === undefined ? 'rows' : 'clear'
     if (step === 'clear') this.ports.parts.env.log.warn('slot_copy_restarted', { slot, move })
+    this.ports.formerChanges.begin(slot)
     const source = this.source.setId
     this.#progress = { move, source, ...cursor, step, after: '', copiedBytes: 0, servedAtMs: 0 }
   }

@@ -14,7 +14,7 @@
  */
 
 import { assert } from '@ringset/base/errors.ts'
-import { decodeMessage } from '@ringset/protocol/content/stored-message.ts'
+import { decodeMessage, storedAtMs } from '@ringset/protocol/content/stored-message.ts'
 import { isNext } from '@ringset/protocol/eras.ts'
 import type { Message } from '@ringset/protocol/packets/layouts.ts'
 import {
@@ -54,15 +54,13 @@ export function applyMessage(
   const decoded = messageIn(stored)
   assert(decoded.msgid === msgid, 'a message is stored under its own msgid')
   assert(isNext(decoded, row.latest), 'msgids are contiguous, except across a break')
-  const isPlain = isContent(decoded) && decoded.header?.thread === undefined
-  storeMessage(state, entry, row, msgid, stored, isPlain)
+  storeMessage(state, entry, row, msgid, stored, decoded)
   publishMessage(state, entry, row, localMembers, msgid, decoded)
 }
 
 /**
  * The first step of applying a message: it writes the rows that depend only on the message. Readers
  * do not see them yet. A slot move runs this step early, and may repeat it.
- * @param isPlain whether the message is known to be a content message outside any thread.
  */
 export function storeMessage(
   state: RouterState,
@@ -70,11 +68,12 @@ export function storeMessage(
   row: SessionRow,
   msgid: number,
   stored: Buffer,
-  isPlain = false
+  decoded = messageIn(stored)
 ): void {
   const { rows } = entry
   putMessage(rows, row.slot, row.session, msgid, stored)
-  if (isPlain) return
+  state.listener.stored?.(row.session, storedAtMs(decoded))
+  if (isContent(decoded) && decoded.header?.thread === undefined) return
   const message = stored.subarray(1)
   if (state.storedBytes.countsAny(rows) && kindOf(message) === messageKinds.recall) {
     freeRecalled(state, entry, row, decodeMessage(message).header!)

@@ -33,6 +33,7 @@ import type { TransferWatch } from '../invariants/transfer-watch.ts'
 import { exponential } from '../swarm.ts'
 import type { Site, Tampering } from '../tampering.ts'
 import { arbiterGroup, type NodePlan, type RolePlan, slotCount } from '../topology.ts'
+import { simClockMarginMs } from '../users/new-device.ts'
 import { simEvents } from '../users/sim-exporter.ts'
 import { LaterVersion } from './later-version.ts'
 import type { SimGates } from './sim-gates.ts'
@@ -90,6 +91,9 @@ const tinyLimits = {
   channelWindow: 1,
   movedChanges: 64
 }
+
+/** Every account counts as large, and some as busy. */
+const startLimits = { scannedSessions: 0, changedSessions: 3, clockMarginMs: simClockMarginMs }
 
 /**
  * There is no edit window, since clocks may jump. New conversations are counted but never refused.
@@ -188,6 +192,7 @@ function addRouter(process: NodeProcess, plan: PlanOf<'router'>, identity: Ident
     },
     limits: {
       ...(tiny && tinyLimits),
+      ...(process.world.swarm.newDevices && startLimits),
       // Some runs move slots without a write log, as a recovery does.
       ...(process.world.swarm.mixed && { movedChanges: 0 }),
       ...(largeGroups && { largeGroupAbove: 2 }),

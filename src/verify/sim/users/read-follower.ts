@@ -170,11 +170,12 @@ export class ReadFollower {
   #learn(state: ReadState): void {
     const { session, peerDeliveredTo } = state
     const held = this.#heldByPeer(session)
-    // A device also acknowledges the expired messages that it skips.
-    const { retention, keptMessages } = this.#world.swarm
+    // A device also acknowledges the messages that it skips, as expired or as before its start.
+    const { retention, keptMessages, newDevices } = this.#world.swarm
     if (
       peerDeliveredTo > held &&
       !this.#world.invariants.mayFork &&
+      !newDevices &&
       !(retention && keptMessages > 0)
     ) {
       const text = `${session} counts as delivered up to ${peerDeliveredTo} instead of ${held}`
