@@ -1,6 +1,7 @@
 """Bursts in virtual time, against a set that needs a second for each request."""
 
 import asyncio
+import random
 import selectors
 import unittest
 from unittest.mock import patch
@@ -144,14 +145,54 @@ class Outages(unittest.TestCase):
 
 class Bursts(unittest.TestCase):
     def test_complete_beyond_the_default_timeout(self):
-        self.assertEqual(burst([1] * 20), (20, 20))
+        self.assertEqual(burst([1] * 640), (640, 5))
         self.assertEqual(burst(range(2000))[0], 2000)
 
     def test_fail_together_without_progress(self):
         self.assertEqual(burst([1] * 20, latency_s=60), (0, 2.5))
 
     def test_keep_an_explicit_timeout(self):
-        self.assertEqual(burst([1] * 20, timeout_s=3.5), (3, 3.5))
+        self.assertEqual(burst([1] * 640, timeout_s=3.5), (384, 3.5))
+
+
+class Order(unittest.TestCase):
+    def test_is_kept_when_messages_are_lost_or_abandoned(self):
+        async def run(rng):
+            stored, attempts = [], []
+
+            async def attempt(request, _table, _router):
+                number, order = request.payload
+                attempts.append(number)
+                self.assertLessEqual(order.window, 128)
+                is_early = order.after > (stored[-1][1] if stored else 0)
+                code = "OVERLOADED" if rng.random() < 0.005 else is_early and "OUT_OF_ORDER"
+                if not code:
+                    stored.append((number, order.position))
+                await asyncio.sleep(0.01)
+                if code:
+                    return Refusal(RingsetError(code))
+                request.answer = frame("APPEND_OK").payload
+
+            calls = new_calls()
+            calls._routing._attempt = attempt
+            for set_id in calls._routing.table.routers:
+                calls._routing.table.routers[set_id] = [Router(1, "n1", "a:1", True, True)]
+            sends = [calls.append("z", "group/g", str(i), None, 60) for i in range(600)]
+            tasks = [asyncio.create_task(send) for send in sends]
+            await asyncio.sleep(0.025)
+            abandoned = {i for i in rng.sample(range(600), 20) if tasks[i].cancel()}
+            await asyncio.wait(tasks)
+            numbers = [number for number, _ in stored]
+            self.assertEqual(numbers, sorted(set(numbers)))
+            self.assertLessEqual(set(range(600)) - abandoned, set(numbers))
+            self.assertLess(len(attempts), 3 * 600)
+
+        def encode(*fields):
+            return int(fields[-2]), fields[-1]
+
+        for seed in range(3):
+            with self.subTest(seed=seed), patch("ringset.packets.append", encode):
+                self.assertLess(in_virtual_time(run(random.Random(seed)))[1], 1.5)
 
 
 if __name__ == "__main__":

@@ -108,7 +108,7 @@ class Flow(unittest.TestCase):
             await asyncio.sleep(30)
             self.assertEqual([task for task in others if not task.done()], [])
             self.assertEqual(world.routing._pending, {})
-            self.assertEqual([lock for lock in world.calls._turns.values() if lock.locked()], [])
+            self.assertEqual([it for it in world.calls._send_windows.values() if it.open], [])
             world.state = "silent"
             last = [world.note(i, None, True) for i in range(300)]
             await asyncio.sleep(0.1)

@@ -42,7 +42,7 @@ describe('the logic client for Python', () => {
 
   it('queues a burst for as long as its set makes progress, and handles outages', async () => {
     const { stderr } = await python(join(root, 'test/integration/python/bursts_test.py'))
-    expect(stderr).toMatch(/Ran 6 tests.*OK/s)
+    expect(stderr).toMatch(/Ran 7 tests.*OK/s)
   })
 
   it('drains its queues after any sequence of faults, and fails fast like Node', async () => {

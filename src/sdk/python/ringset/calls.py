@@ -1,12 +1,12 @@
 """The calls of a client in one process. They run in its I/O thread."""
 
 import asyncio
-import itertools
 import secrets
 import uuid
 from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
+from functools import partial
 from typing import TypeVar
 from weakref import WeakValueDictionary
 
@@ -17,7 +17,8 @@ from .errors import RingsetError
 from .handlers import Handlers
 from .instance import Instance, Options
 from .packets import Device, Kind, Order
-from .routing import Deadline, Route, Routing
+from .routing import Deadline, Queue, Request, Route, Routing
+from .send_window import Place, SendWindow
 from .sessions import FIRST_KEY_ID, checked, checked_uid, id_of_key, routing_key
 from .wire import Reader
 
@@ -62,8 +63,7 @@ class _Identity:
 
     def __init__(self) -> None:
         self.device_id = str(uuid.uuid4())
-        self._stream = secrets.randbits(48)
-        self._positions = itertools.count(1)
+        self.stream = secrets.randbits(48)
         self._last_id = 0
         self._key_device_id = self.device_id
         self._used_keys: set[tuple[str, int]] = set()
@@ -83,9 +83,6 @@ class _Identity:
         self._used_keys.add((session, key_id))
         return self._key_device_id
 
-    def next_order(self) -> Order:
-        return Order(self._stream, next(self._positions))
-
 
 class Calls:
     """See `LogicClient`."""
@@ -99,7 +96,8 @@ class Calls:
         self._timeout_s = settings.timeout_s
         self._waits_for_set = settings.wait_for_set
         self._identity: _Identity | None = None
-        self._turns: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
+        self._send_windows: WeakValueDictionary[str, SendWindow] = WeakValueDictionary()
+        self._last_position = 0
 
     async def ready(self, timeout_s: float | None) -> None:
         await self._routing.ready(self._deadline(timeout_s).at)
@@ -160,7 +158,8 @@ class Calls:
             raise RingsetError("INVALID_ARGUMENT", "the key must be str")
         key_id = None if key is None else id_of_key(checked(key, _KEY_BYTES))
         checked_uid(uid)
-        async with self._turn(session, deadline) as deadline:
+        window = self._send_windows.setdefault(session, SendWindow(self._last_position))
+        async with self._turn(window, route_key, deadline) as deadline:
             if self._identity is None or not self._identity.has_ids:
                 self._identity = _Identity()
             identity = self._identity
@@ -168,14 +167,16 @@ class Calls:
                 ids = identity.device_id, identity.next_id()
             else:
                 ids = identity.device_for_key(session, key_id), key_id
-            payload = packets.append(session, uid, *ids, body, identity.next_order())
-            try:
-                request = await self._routing.finished(route_key, Kind.APPEND, payload, deadline)
-            except RingsetError as error:
-                # Only a copy of this process can have stored a later message of the identity.
-                if error.code == "DUPLICATE_EXPIRED" and self._identity is identity:
-                    self._identity = None
-                raise
+            with window.place(identity.stream) as place:
+                self._last_position = max(self._last_position, place.position)
+                encode = partial(packets.append, session, uid, *ids, body)
+                try:
+                    request = await self._send_in_order(route_key, place, encode, deadline)
+                except RingsetError as error:
+                    # Only a copy of this process can have stored a later message of the identity.
+                    if error.code == "DUPLICATE_EXPIRED" and self._identity is identity:
+                        self._identity = None
+                    raise
         answer = packets.read_append_ok(Reader(request.answer or b""))
         if not answer.duplicate or key is None or (request.in_doubt and answer.same_device):
             return Sent(answer.msgid, False, answer.at_ms)
@@ -217,16 +218,32 @@ class Calls:
             raise RingsetError("INVALID_ARGUMENT", f"a list can have at most {_LIST_ITEMS} items")
         return await read_batch(self._routing, kind, keys, read, deadline)
 
+    async def _send_in_order(
+        self, key: str, place: Place, encode: Callable[[Order], bytes], deadline: Deadline
+    ) -> Request:
+        in_doubt = False
+        while True:
+            async with self._turn(place, key, deadline, in_doubt) as deadline:
+                request = await self._routing.finished(
+                    key, Kind.APPEND, encode(place.order()), deadline, in_doubt=in_doubt
+                )
+            if request.answer is not None:
+                return request
+            in_doubt = request.in_doubt
+
     @asynccontextmanager
-    async def _turn(self, session: str, deadline: Deadline) -> AsyncIterator[Deadline]:
+    async def _turn(
+        self, queue: Queue, key: str, deadline: Deadline, in_doubt: bool = False
+    ) -> AsyncIterator[Deadline]:
         """Waits for the earlier messages of a session, which may have later deadlines."""
-        queue = self._turns.setdefault(session, asyncio.Lock())
         try:
-            async with self._routing.turn(queue, routing_key(session), deadline) as renewed:
+            async with self._routing.turn(queue, key, deadline) as renewed:
                 yield renewed
         except TimeoutError:
-            overload = RingsetError("OVERLOADED", "earlier messages are still pending")
-            raise self._routing.outage(routing_key(session)) or overload from None
+            text = "earlier messages are still pending"
+            if in_doubt:
+                raise RingsetError("TIMEOUT", text) from None
+            raise self._routing.outage(key) or RingsetError("OVERLOADED", text) from None
 
     def _deadline(self, timeout_s: float | None, wait_for_set: bool | None = None) -> Deadline:
         if wait_for_set is not None and not isinstance(wait_for_set, bool):

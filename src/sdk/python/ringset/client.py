@@ -165,7 +165,7 @@ class LogicClient(_Client):
         """Adds a message to a session on behalf of the user `uid`.
 
         Calls with the same `key`, from any process, store one message. The messages of a session
-        are sent one at a time, in the order of the calls in this process.
+        are stored in the order of the calls in this process.
         """
         return await self._thread().run(
             Calls.append, uid, session, body, key, timeout_s, wait_for_set
@@ -267,7 +267,7 @@ class BlockingLogicClient(_Client):
         """Adds a message to a session on behalf of the user `uid`.
 
         Calls with the same `key`, from any process, store one message. The messages of a session
-        are sent one at a time, in the order of the calls in this process.
+        are stored in the order of the calls in this process.
         """
         return self._thread().run_blocking(
             Calls.append, uid, session, body, key, timeout_s, wait_for_set

@@ -52,6 +52,7 @@ class Link:
         self.is_open = False
         self._owner = owner
         self._writer: asyncio.StreamWriter | None = None
+        self._unsent: list[bytes] = []
         self._ping: asyncio.TimerHandle | None = None
         self._silent_pings = 0
         self.task = asyncio.create_task(self._run(dialer, hello))
@@ -59,13 +60,23 @@ class Link:
     @property
     def is_flushed(self) -> bool:
         """Whether all frames have left this process."""
-        return not (self.is_open and self._writer and self._writer.transport.get_write_buffer_size())
+        if not (self.is_open and self._writer):
+            return True
+        return not (self._unsent or self._writer.transport.get_write_buffer_size())
 
     def send(self, frame: Frame) -> None:
         if table := self._owner.table:
             frame = replace(frame, cluster_tag=table.cluster_tag, epoch=table.epoch)
-        if self._writer and not self._writer.is_closing():
-            self._writer.write(encode_frame(frame))
+        if self._writer:
+            if not self._unsent:
+                asyncio.get_running_loop().call_soon(self._write, self._writer)
+            self._unsent.append(encode_frame(frame))
+
+    def _write(self, writer: asyncio.StreamWriter) -> None:
+        """Writes the frames of one turn together, so that the node handles them as a batch."""
+        if not writer.is_closing():
+            writer.write(b"".join(self._unsent))
+        self._unsent.clear()
 
     async def _run(self, dialer: Dialer, hello: bytes) -> None:
         try:

@@ -78,6 +78,8 @@ class Request:
     """It ends after one of `SLOT_REFUSALS`, because only the caller can divide it."""
     in_doubt: bool = False
     """An attempt may have taken effect."""
+    is_early: bool = False
+    """It has ended with OUT_OF_ORDER, because only the caller knows when to send it again."""
     error: RingsetError = field(default_factory=lambda: RingsetError("OVERLOADED"))
     """Why it is not finished."""
     sequence: int = 0
@@ -94,7 +96,15 @@ class Request:
 
     @property
     def is_open(self) -> bool:
-        return self.answer is None and _now() < self.deadline
+        return self.answer is None and not self.is_early and _now() < self.deadline
+
+
+class Queue(Protocol):
+    async def acquire(self) -> object:
+        ...
+
+    def release(self) -> None:
+        ...
 
 
 class Listener(Protocol):
@@ -164,9 +174,7 @@ class Routing:
         return self.table.owners[self.table.slot_of(key)].set_id if self.table else ""
 
     @asynccontextmanager
-    async def turn(
-        self, queue: asyncio.Lock | asyncio.Semaphore, key: str, deadline: Deadline
-    ) -> AsyncIterator[Deadline]:
+    async def turn(self, queue: Queue, key: str, deadline: Deadline) -> AsyncIterator[Deadline]:
         """Holds a place in a queue, and yields the renewed deadline. Raises TimeoutError.
 
         A burst thus completes as long as its set makes progress, and fails together if it is down.
@@ -234,13 +242,19 @@ class Routing:
         return Reader(request.answer or b"")
 
     async def finished(
-        self, key: str, kind: Kind, payload: bytes, deadline: Deadline, spans_slots: bool = False
+        self,
+        key: str,
+        kind: Kind,
+        payload: bytes,
+        deadline: Deadline,
+        spans_slots: bool = False,
+        in_doubt: bool = False,
     ) -> Request:
-        """Like `call`, but returns the answered request."""
+        """Like `call`, but returns the request, which has its answer or `is_early`."""
         self._require_certificate()
         table = await self.ready(deadline.at)
         sequence = next(self._sequences)
-        request = Request(key, kind, payload, deadline.at, spans_slots, sequence=sequence)
+        request = Request(key, kind, payload, deadline.at, spans_slots, in_doubt, sequence=sequence)
         self.counters.requests += 1
         self._pending[request.sequence] = request
         try:
@@ -249,7 +263,7 @@ class Routing:
                     await self._ask_set(request, table, replace(deadline, at=request.deadline))
         finally:
             del self._pending[request.sequence]
-        if request.answer is not None:
+        if request.answer is not None or request.is_early:
             return request
         if request.in_doubt or request.link:
             raise RingsetError("TIMEOUT", f"no answer; attempts: {request.sends}")
@@ -385,6 +399,9 @@ class Routing:
         router = max(untried, key=lambda each: (each.replica_id == leader.replica_id, each.is_up))
         refusal = await self._attempt(request, table, router)
         if refusal is None:
+            return
+        request.is_early = refusal.error.code == "OUT_OF_ORDER"
+        if request.is_early:
             return
         request.error = error = refusal.error
         request.in_doubt |= error.outcome == "unknown"
