@@ -3,6 +3,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { openApiText } from './openapi.ts'
 import { dartFiles } from './sdk-types/dart-types.ts'
+import { pythonMethods } from './sdk-types/python-methods.ts'
 import { typeScriptFiles } from './sdk-types/typescript-types.ts'
 
 const root = join(import.meta.dirname, '../..')
@@ -14,3 +15,4 @@ for (const [path, text] of Object.entries(dartFiles(description))) {
 for (const [path, text] of Object.entries(typeScriptFiles(description))) {
   writeFileSync(join(root, 'src/sdk', path), text)
 }
+writeFileSync(join(root, 'src/sdk/python/ringset/api_methods.py'), pythonMethods(description))

@@ -10,6 +10,7 @@ import {
 } from 'node:fs'
 import { connect } from 'node:net'
 import { dirname, join } from 'node:path'
+import { SettingsOperator } from '@ringset/operations/operators/settings-operator.ts'
 import pMap from 'p-map'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { HandlerError } from '../../src/sdk/backend/backend.ts'
@@ -95,6 +96,11 @@ it('passes its tests against a cluster', async () => {
   await pMap(Array(2_500).keys(), i => logic.append({ uid: 'ned', to: 'ola', body: `${i}` }), {
     concurrency: 200
   })
+  await new SettingsOperator(cluster.cluster.control).set({
+    'permissions.default': 'all',
+    'permissions.namespaces': [{ prefix: 'order-', allow: ['presence'] }]
+  })
+  await logic.group('order-1').create({ members: ['cat', 'dan'] })
   await logic.append({ uid: 'ned', to: 'pia', body: 'root' })
   await pMap(Array(119).keys(), i =>
     logic.append({ uid: 'ned', to: 'pia', body: { text: `${i}`, thread: 1 } })

@@ -32,3 +32,7 @@ export interface Description {
 
 export const nameOf = ({ $ref = '' }: Schema): string => $ref.split('/').at(-1)!
 export const schemaOf = (body: Body): string => nameOf(body.content['application/json'].schema)
+
+/** Whether a call may be retried although its outcome is unknown. */
+export const isRepeatable = (operation: Operation): boolean =>
+  operation.parameters === undefined || operation['x-deduplicated'] === true

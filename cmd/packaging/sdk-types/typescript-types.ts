@@ -1,6 +1,6 @@
 /** Derives the types and the method table of `createApiClient` from the OpenAPI description. */
 
-import { type Description, nameOf, type Operation, type Schema, schemaOf } from './description.ts'
+import { type Description, isRepeatable, nameOf, type Schema, schemaOf } from './description.ts'
 
 const header = '// `npm run gen` writes this file. Do not edit it.\n'
 
@@ -32,10 +32,6 @@ function interfaceOf(
     return `${comment(description)}export type ${name} = Record<string, never>\n`
   return `${comment(description)}export interface ${name} {\n${fields.join('')}}\n`
 }
-
-/** Whether a call may be retried although its outcome is unknown. */
-const isRepeatable = (operation: Operation): boolean =>
-  operation.parameters === undefined || operation['x-deduplicated'] === true
 
 /** The generated files, by their paths in src/sdk. @param openApi the text of openapi.json. */
 export function typeScriptFiles(openApi: string): Record<string, string> {

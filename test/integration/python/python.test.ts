@@ -5,7 +5,9 @@ import { promisify } from 'node:util'
 import { dataFolder } from '@ringset/control/config/data-folder.ts'
 import { p2pSession, parseSession } from '@ringset/protocol/session.ts'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import { CommandLine } from '../../support/command-line.ts'
 import { withEqualEntropy } from '../../support/equal-entropy.ts'
+import { startOneNode } from '../../support/one-node.ts'
 import { programPath } from '../../support/programs.ts'
 import { pythonConsole, pythonEnv, pythonPackage } from '../../support/python.ts'
 import { builtProgram, TestCluster } from '../../support/test-cluster.ts'
@@ -48,6 +50,22 @@ describe('the logic client for Python', () => {
   it('drains its queues after any sequence of faults, and fails fast like Node', async () => {
     const { stderr } = await python(join(root, 'test/integration/python/flow_test.py'))
     expect(stderr).toMatch(/Ran 2 tests.*OK/s)
+  })
+
+  it('retries calls of the server API only where that is safe', async () => {
+    const { stderr } = await python(join(root, 'test/integration/python/api_test.py'))
+    expect(stderr).toMatch(/Ran 3 tests.*OK/s)
+  })
+
+  it("runs its page's program for the server API", async () => {
+    const node = await startOneNode(undefined)
+    onTestFinished(() => node.test.close())
+    const cli = new CommandLine(node.test.directory, node.test.directory)
+    const { key } = await cli.json<{ key: string }>('app', 'key', 'create', 'a', '--scope', 'all')
+    const program = blocks(readText('docs/build/python.md'), 'python')
+      .find(text => text.includes('ApiClient'))!
+      .replace('"http://127.0.0.1:7090", key', `"http://127.0.0.1:${node.ports.api}", "${key}"`)
+    expect((await python('-c', program)).stdout).toBe("1 [{'state': 'paid'}]\n")
   })
 
   it('has correct types', async () => {

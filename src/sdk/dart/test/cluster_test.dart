@@ -108,6 +108,14 @@ Future<void> groups(Directory folder) async {
   await catChat.send('the plan', files: [file], mentions: ['dan']);
   final root = await danChat.hasText('the plan');
   await danChat.shows((one) => one.unreadMentions == 1 && one.memberCount == 2);
+  final inbox = await dan.api.listConversations(prefix: 'te', unreadOnly: true);
+  same([inbox.conversations.single.group, inbox.totals!.messages], ['team', 1]);
+  await danChat.markRead();
+  await catChat.snapshots.until((shown) => shown.receipts['dan'] == root.msgid);
+  await cat.chat(team).snapshots.until((shown) => shown.receipts['dan'] == root.msgid);
+  // The cluster allows presence in this group, whose members have never written to each other.
+  cat.people.watch(['dan'], groups: ['order-1']);
+  await cat.people.online.until((online) => online.contains('dan'));
   final copy = File('${folder.path}/copy');
   await danChat.files.download(root.content!.files.single.id, copy);
   same(copy.readAsBytesSync(), sent.readAsBytesSync());

@@ -1,5 +1,6 @@
 """A logic client for ringset. See docs/build/python.md."""
 
+from .api import ApiClient
 from .batch import Batch
 from .calls import Sent
 from .client import BlockingLogicClient, LogicClient
@@ -10,6 +11,7 @@ from .routing import Counters, Route
 from .sessions import group_session, p2p_session
 
 __all__ = [
+    "ApiClient",
     "Batch",
     "BlockingLogicClient",
     "Counters",

@@ -97,8 +97,7 @@ export const groupMethods = {
     names: groupName,
     async run(request, call) {
       const group = groupOf(request, call)
-      if (request.msgid === 0)
-        return { read: [], unread: [], receipts: await group.receipts() }
+      if (request.msgid === 0) return { read: [], unread: [], receipts: await group.receipts() }
       return { ...(await group.readBy(request.msgid)), receipts: [] }
     }
   },

@@ -20,6 +20,9 @@ import 'value.dart';
 
 const _pageMessages = 50;
 
+/// The server sends receipts only in groups of up to this many members.
+const _receiptMembers = 10;
+
 /// An open chat reads older messages by itself until it has this many.
 const _initialMessages = 30;
 
@@ -38,6 +41,7 @@ final class ChatSnapshot with Value {
     this.outbox = const [],
     this.conversation,
     this.typing = const {},
+    this.receipts = const {},
     this.hasOlder = true,
     this.hasNewer = false,
     this.isLoading = true,
@@ -56,6 +60,10 @@ final class ChatSnapshot with Value {
 
   /// The users who are typing.
   final Set<String> typing;
+
+  /// In a group of at most ten: the msgid up to which each other member has read. A member who has
+  /// read nothing is missing. It is not stored on the device.
+  final Map<String, int> receipts;
 
   /// Whether the server may have messages before [messages]. [Chat.loadOlder] reads them. Offline,
   /// this is where the copy of the device ends.
@@ -76,6 +84,7 @@ final class ChatSnapshot with Value {
     'outbox': outbox,
     'conversation': conversation,
     'typing': typing,
+    'receipts': receipts,
     'hasOlder': hasOlder,
     'hasNewer': hasNewer,
     'isLoading': isLoading,
@@ -197,6 +206,10 @@ final class OpenChat implements Chat {
 
   final ChatHost _host;
   final _typing = <String, Timer>{};
+  final _receipts = <String, int>{};
+
+  /// The size of the group when its receipts were last requested; null if they must be read again.
+  int? _receiptsOf;
   final _sinceTyping = Stopwatch();
   final _closing = Cancellation();
   List<Message> _messages = const [];
@@ -352,8 +365,48 @@ final class OpenChat implements Chat {
     if (wasTyping != isTyping) publish();
   }
 
+  /// Writing can move a member's cursor without a receipt. The server knows whether it has.
+  void onWritten(String uid) {
+    if (_receiptsOf == null || uid.isEmpty || uid == _replica.device.uid) return;
+    if (!_messages.any((one) => one.from != uid && one.msgid > (_receipts[uid] ?? 0))) return;
+    _receiptsOf = null;
+    publish();
+  }
+
+  /// A member has read up to a message.
+  void onReceipt(String uid, int msgid) {
+    final isNew = uid.isNotEmpty && uid != _replica.device.uid && msgid > (_receipts[uid] ?? 0);
+    if (!isNew || _receiptsOf == null) return;
+    _receipts[uid] = msgid;
+    publish();
+  }
+
+  /// The server does not repeat a lost receipt, so all are read after each change of the members.
+  void _followReceipts(Conversation? conversation) {
+    final count = conversation?.memberCount ?? 0;
+    final isSmall = conversation?.membership == 'member' && count <= _receiptMembers;
+    if (!isSmall || thread != null) {
+      _receipts.clear();
+      _receiptsOf = null;
+    } else if (_host.isOnline && _receiptsOf != count) {
+      _receiptsOf = count;
+      Api(_host.calls.api).listGroupReaders(group: conversation!.group!).then((answer) {
+        for (final one in answer.receipts) {
+          onReceipt(one.uid, one.msgid);
+        }
+      }).ignore();
+    }
+  }
+
+  /// These members have left the group.
+  void onLeft(List<String> uids) {
+    _receipts.removeWhere((uid, _) => uids.contains(uid));
+    publish();
+  }
+
   /// The client has gone online, or the user's access may have changed.
   void retryLoading() {
+    _receiptsOf = null;
     _error = null;
     _automaticPages = 0;
     publish();
@@ -377,6 +430,7 @@ final class OpenChat implements Chat {
     if (needsPage && _host.isOnline && _loading == null && _automaticPages++ < _initialPages) {
       loadOlder().ignore();
     }
+    _followReceipts(_host.conversationOf(session));
     snapshots.value = ChatSnapshot(
       messages: _messages,
       outbox: List.unmodifiable(
@@ -384,6 +438,7 @@ final class OpenChat implements Chat {
       ),
       conversation: _host.conversationOf(session),
       typing: Set.unmodifiable(_typing.keys),
+      receipts: Map.unmodifiable(_receipts),
       hasOlder: hasOlder,
       hasNewer: _excerpt != null,
       isLoading: _loading != null || _target != null,

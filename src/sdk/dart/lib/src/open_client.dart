@@ -418,6 +418,9 @@ final class OpenClient implements RingsetClient, ReceiverListener, ChatHost {
       for (final chat in _chats.where((chat) => chat.session == event.session)) {
         if (event.type == 'typing') chat.onTyping(event.from, event.typing == true);
         if (event.type == 'message') chat.onTyping(event.from, false);
+        if (event.type == 'read') chat.onReceipt(event.from, event.target ?? 0);
+        if (event.type == 'message') chat.onWritten(event.from);
+        if (event.action == 'leave' || event.action == 'remove') chat.onLeft(event.uids);
         if (event.type == 'group' && event.uids.contains(uid)) chat.retryLoading();
       }
     }
@@ -431,6 +434,7 @@ final class OpenClient implements RingsetClient, ReceiverListener, ChatHost {
     final shown = {...newestFirst.map((chat) => chat.session).where(isGroup)};
     return (
       watch: watch.take(watchedMax).toList()..sort(),
+      watchGroups: people.watchedGroups,
       shown: shown.take(_shownMax).toList()..sort(),
     );
   }

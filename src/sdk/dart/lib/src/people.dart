@@ -14,6 +14,7 @@ const _usersPerRequest = 100;
 
 /// The users whose presence and profiles a device can follow.
 const watchedMax = 200;
+const _groupsMax = 50;
 
 /// Profiles and presence.
 abstract interface class People {
@@ -27,7 +28,10 @@ abstract interface class People {
 
   /// Follows the presence and the profiles of up to 200 users, such as the visible rows of a list,
   /// instead of the earlier ones. The other user of an open chat is always watched.
-  void watch(Iterable<String> uids);
+  ///
+  /// The members of up to 50 [groups] are shown even if they have not written to this user,
+  /// if the group has at most ten and its namespace allows `presence`.
+  void watch(Iterable<String> uids, {Iterable<String> groups = const []});
 
   /// The name in the profile, or the uid if the device has no profile of that user.
   String nameOf(String uid);
@@ -56,6 +60,9 @@ final class KnownPeople implements People {
   /// The users that the application has named.
   List<String> watched = const [];
 
+  /// The groups that the application has named.
+  List<String> watchedGroups = const [];
+
   @override
   final LiveValue<Map<String, Profile>> profiles = LiveValue(const {});
 
@@ -63,11 +70,14 @@ final class KnownPeople implements People {
   final LiveValue<Set<String>> online = LiveValue(const {});
 
   @override
-  void watch(Iterable<String> uids) {
+  void watch(Iterable<String> uids, {Iterable<String> groups = const []}) {
+    final names = groups.map(checkName).toSet();
+    if (names.length > _groupsMax) throw invalidArgument('at most $_groupsMax groups can be named');
     final checked = uids.map(checkName).toSet();
     if (checked.length > watchedMax)
       throw invalidArgument('at most $watchedMax users can be watched');
     watched = checked.toList();
+    watchedGroups = names.toList()..sort();
     _onWatch();
   }
 

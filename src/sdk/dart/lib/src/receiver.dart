@@ -21,7 +21,7 @@ const _catchUpAnswers = 20;
 const _clockToleranceMs = 5000;
 
 /// The users and the conversations that the application shows.
-typedef Interests = ({List<String> watch, List<String> shown});
+typedef Interests = ({List<String> watch, List<String> watchGroups, List<String> shown});
 
 /// What a [Receiver] reports.
 abstract interface class ReceiverListener {
@@ -170,6 +170,7 @@ final class Receiver {
       'include': const ['conversations', 'typing', 'presence', 'profiles'],
       'passive': true,
       'watch': interests.watch,
+      if (interests.watchGroups.isNotEmpty) 'watchGroups': interests.watchGroups,
       'shown': interests.shown,
     };
     try {
