@@ -21,7 +21,10 @@ interface Operation {
 
 /** The routes that need an action. The policy must not refuse any other. */
 const needs: Partial<Record<Action, string[]>> = {
-  send: ['send-message', 'send-typing', 'schedule-message', 'create-webhook', 'calls/start'],
+  send: [
+    ...['send-message', 'send-typing', 'schedule-message', 'create-webhook'],
+    ...['calls/start', 'calls/answer']
+  ],
   edit: ['edit-message'],
   recall: ['recall-message'],
   react: ['add-reaction', 'remove-reaction'],
@@ -56,7 +59,8 @@ const values = (group: string): Record<string, unknown> => ({
   maxCount: 50,
   device: 'd',
   id: 'a'.repeat(24),
-  leg: 'a'.repeat(32),
+  leg: 'a'.repeat(12),
+  hasVideo: false,
   thread: 2,
   link: 'https://example.invalid/',
   waitSeconds: 0,
