@@ -47,7 +47,7 @@ export const featureLevels = {
   // Version 5.0.0.
   /** The replicas of a group compare hashes of their rows. */
   comparedReplicas: 11,
-  /** The stored session of an MQTT or HTTP client can have a start time instead of cursors. */
+  /** The stored session of an MQTT or HTTP client can have a start time and a log position. */
   storedStartTimes: 11,
   /** A message can go to more than 255 other sets. */
   wideAppends: 11,

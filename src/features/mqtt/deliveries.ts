@@ -2,7 +2,7 @@ import { randomInt } from 'node:crypto'
 import { RingsetError } from '@ringset/base/errors.ts'
 import type { Clock, Metrics } from '@ringset/base/ports.ts'
 import { isBreak, lastBefore, missedRange } from '@ringset/protocol/eras.ts'
-import type { Cursor, Message } from '@ringset/protocol/packets/layouts.ts'
+import type { Cursor, LogPosition, Message } from '@ringset/protocol/packets/layouts.ts'
 import type { Packet } from '@ringset/protocol/packets/packet.ts'
 import type { RoomMessage } from '@ringset/protocol/packets/room-kinds.ts'
 import { p2pSession } from '@ringset/protocol/session.ts'
@@ -77,8 +77,15 @@ export class Deliveries {
     return this.#inFlight.size === 0 && this.#unsent.length === 0
   }
 
-  /** Resumes from a stored session's cursors. */
-  restore(cursors: Iterable<Cursor>): void {
+  /** Whether the client has acknowledged every message that the inbox has. */
+  get isDrained(): boolean {
+    return this.isIdle && this.#waiting.size === 0
+  }
+
+  /** Resumes from a stored session. */
+  restore(cursors: Iterable<Cursor>, position: LogPosition | undefined): void {
+    this.inbox.position.restart(position)
+    if (position !== undefined) this.inbox.position.compared()
     this.inbox.restore(cursors)
     this.inbox.takeChanged()
     this.#mayRepeat = true
@@ -132,7 +139,7 @@ export class Deliveries {
   tick(): void {
     const { clock, wire } = this.#parts
     this.#waiting.resume(clock.nowMs())
-    if (this.isIdle && this.#waiting.size === 0) this.#progressAtMs = clock.nowMs()
+    if (this.isDrained) this.#progressAtMs = clock.nowMs()
     else if (this.#isOpen && clock.nowMs() - this.#progressAtMs > stalledMs) {
       wire.fail(new RingsetError('SLOW_CONSUMER'))
     }

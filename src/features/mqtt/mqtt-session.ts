@@ -128,7 +128,7 @@ export class MqttSession {
     const { position } = this.deliveries.inbox
     position.startMs = stored ? stored.startMs : 0
     if (stored?.isResumed) {
-      this.deliveries.restore(stored.cursors)
+      this.deliveries.restore(stored.cursors, stored.position)
       this.#subscriptions.restore(stored.subscriptions)
       this.#gateway!.onPacket(connected)
     } else {
@@ -248,6 +248,9 @@ export class MqttSession {
 
   async #save(isLast = false): Promise<void> {
     this.#stored?.advance(this.deliveries.takeAcknowledged())
+    if (this.#stored && this.#core.isCurrent && this.deliveries.isDrained) {
+      this.#stored.position = this.deliveries.inbox.position.current
+    }
     await this.#stored?.save(this.#subscriptions.all, isLast)
   }
 

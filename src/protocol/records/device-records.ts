@@ -33,6 +33,10 @@ const mqttSession = z.object({
   revision: z.object({ count: z.number(), digest: z.string() }).optional(),
   /** The `startMs` of PING, if the session has started from a time. */
   startMs: z.number().optional(),
+  /** With `startMs`: a place in the set's log, up to which the client has acknowledged everything. */
+  position: z
+    .object({ slotEpoch: z.number(), index: z.number(), branch: z.number().optional() })
+    .optional(),
   /** After a reset, the HTTP client may already have the messages up to this time. */
   skipToMs: z.number().optional(),
   /** The most recent programs to poll under this HTTP client name; the current one is last. */

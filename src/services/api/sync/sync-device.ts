@@ -144,7 +144,9 @@ export class SyncDevice {
     // Do not let the inbox report missed messages. `#readSkipped` looks for them, because the
     // archive may have them.
     const options = { ...defaultInboxOptions, reportsMissed: false }
-    this.#inbox = new Inbox(deliver, stored.cursors, options)
+    // A client that follows states brings its own position.
+    const from = subscription.include.size > 0 ? undefined : stored.position
+    this.#inbox = new Inbox(deliver, stored.cursors, options, from)
     if (typeof presented !== 'string') {
       this.#inbox.highWaterMark = new HighWaterMark(presented.basis?.mark)
     }
@@ -280,6 +282,7 @@ export class SyncDevice {
    */
   async save(): Promise<void> {
     const { stored } = this.#parts
+    if (this.#given.size === 0 && this.isDrained) stored.position = this.#inbox.position.current
     if (!stored.needsSave) return
     await stored.save([]).catch(error => {
       if (error.code !== 'DEVICE_REPLACED') throw error

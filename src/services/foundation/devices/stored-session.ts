@@ -2,7 +2,7 @@ import { randomBytes, randomInt } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { eraMessages } from '@ringset/protocol/eras.ts'
-import type { Cursor } from '@ringset/protocol/packets/layouts.ts'
+import type { Cursor, LogPosition } from '@ringset/protocol/packets/layouts.ts'
 import { type RecordChange, recordLimits } from '@ringset/protocol/packets/record-kinds.ts'
 import type { ValueOfCollection } from '@ringset/protocol/records/declaration.ts'
 import {
@@ -179,6 +179,11 @@ export class StoredSession {
   readonly isResumed: boolean
   /** How long the session lives after a disconnect. */
   seconds: number
+  /**
+   * The log position up to which the client has acknowledged all messages. It saves a large account
+   * from comparing all its conversations on resuming. Changing it does not cause a save.
+   */
+  position: LogPosition | undefined
   readonly #store: SessionStore
   readonly #uid: string
   readonly #deviceId: string
@@ -207,6 +212,7 @@ export class StoredSession {
     const blank = { id: randomId(), expiresAtMs: 0, subscriptions: [], secret }
     this.#value = { ...(found?.value ?? blank), writer: randomId() }
     this.#version = found?.version ?? 0
+    this.position = found?.value.position
   }
 
   get subscriptions(): readonly MqttSubscription[] {
@@ -280,6 +286,7 @@ export class StoredSession {
       }
       this.#value = { ...found.value, writer: this.#value.writer }
       this.#version = found.version
+      this.position = found.value.position
     }
     for await (const { key, value } of chunks.all(this.#uid, `${this.#value.id}/`)) {
       currentWork()?.debit(value.length * prices.resumedCursor)
@@ -315,13 +322,14 @@ export class StoredSession {
   async #save(subscriptions: MqttSubscription[], isLast: boolean): Promise<void> {
     const { chunks, wallMs } = this.#store
     const changed = [...this.#changed]
+    const position = this.#value.startMs ? this.position : undefined
     this.#changed.clear()
     try {
       const left = changed.map(({ key, cursors }) => chunks.putting(key, [...cursors]))
       while (left.length >= recordLimits.changes) {
         await this.#write(left.splice(0, recordLimits.changes - 1), this.#value.expiresAtMs)
       }
-      this.#value = { ...this.#value, subscriptions }
+      this.#value = { ...this.#value, subscriptions, ...(position && { position }) }
       const endMs = wallMs() + this.seconds * 1_000
       await this.#write(left, isLast ? endMs : this.#expiryWhileConnected())
       if (!this.#isCounted) await this.#store.keepLimit(this.#uid, this.#deviceId)
