@@ -33,7 +33,7 @@ const mqttSession = z.object({
   revision: z.object({ count: z.number(), digest: z.string() }).optional(),
   /** The `startMs` of PING, if the session has started from a time. */
   startMs: z.number().optional(),
-  /** With `startMs`: a place in the set's log, up to which the client has acknowledged everything. */
+  /** With `startMs`: the log position up to which the client has acknowledged everything. */
   position: z
     .object({ slotEpoch: z.number(), index: z.number(), branch: z.number().optional() })
     .optional(),

@@ -5,7 +5,7 @@
 const pauseFactor = 3
 /** Requests per second from which a set counts as busy. Below that, the pauses shrink linearly. */
 const busyRate = 200
-/** Shorter pauses are added up, because a worker that has to wait is woken only by the next tick. */
+/** Shorter pauses are added up, because a waiting worker is woken only by the next tick. */
 const pauseMinMs = 20
 const pauseMaxMs = 1_000
 /** Timeout of a slice, so that a worker which never calls `end` cannot block the others. */

@@ -1,4 +1,4 @@
-/* The accounts that the operations work on. Each grows with `world.size`, and varies by the seed. */
+/* The accounts that the operations work on. Each grows with the size, and varies by the seed. */
 
 import { hashValue } from '@ringset/base/text-hash.ts'
 import type { AppendOptions } from '@ringset/sdk/backend/backend.ts'

@@ -39,7 +39,7 @@ interface Start {
   readonly uid: string
   readonly startMs: number
   readonly slotEpoch: number
-  /** No message of the user that was stored after the start has a timestamp in (startMs, oldToMs]. */
+  /** None of the user's messages since the start has a timestamp in (startMs, oldToMs]. */
   oldToMs: number
 }
 
