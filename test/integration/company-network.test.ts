@@ -12,7 +12,7 @@ import { singleConsoleConfig } from '../support/console.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
 const proxy = new Tinyproxy()
-const mail = new MailServer()
+const mail = Object.assign(new MailServer(), { greeting: '[127.0.0.1]' })
 const clickHouse = new ClickHouse()
 const patiently = { timeout: 40_000 }
 /** Reaches this machine, but does not count as loopback. */
@@ -122,6 +122,14 @@ it('links arrive by mail, never without TLS from afar, and a failure is reported
   const afar = { ...config, mail: { ...config.mail, url: distant(mail.url) } }
   const link = { uid: 'dana', code: 'c', expiresAtMs: 0, isReset: true }
   await expect(mailLink(afar, 'dana@example.com', link)).rejects.toThrow(/TLS/)
+  const relay = await new MailServer().start()
+  onTestFinished(() => relay.close())
+  const entry = { ...config.entry, publicUrl: 'https://chat.example.com' }
+  await mailLink(
+    { ...config, entry, mail: { ...config.mail, url: relay.url } },
+    'a@example.com',
+    link
+  )
   await mail.kill()
   expect(await cli.run('user', 'reset', 'dana', '--email', 'dana@example.com')).toMatchObject({
     code: 1,

@@ -24,7 +24,9 @@ async function urlOf(server: Server): Promise<string> {
 
 /**
  * Stand-ins for APNs and FCM. Each refuses its first credential as expired. A device token that
- * begins with `dead` is unregistered, and one with `bad` belongs to another environment.
+ * begins with `dead` is unregistered, and one with `bad` belongs to another environment. They
+ * refuse what Apple's "Handling notification responses from APNs" and the `Message` and `ErrorCode`
+ * pages of the FCM HTTP v1 reference list.
  */
 export async function startAppPushServices(folder: string) {
   const apple = generateKeyPairSync('ec', { namedCurve: 'P-256' })
@@ -40,6 +42,11 @@ export async function startAppPushServices(folder: string) {
     firstToken ??= token
     if (token === firstToken) return [403, { reason: 'ExpiredProviderToken' }]
     if (protectedHeader.kid !== 'K' || headers['apns-topic'] !== 'app') return [400, {}]
+    if (Buffer.byteLength(`${headers['apns-collapse-id']}`) > 64)
+      return [400, { reason: 'BadCollapseId' }]
+    if (!/^\d+$/.test(`${headers['apns-expiration']}`))
+      return [400, { reason: 'BadExpirationDate' }]
+    if (headers['apns-push-type'] !== 'alert') return [400, { reason: 'InvalidPushType' }]
     if (Buffer.byteLength(body) > 4_096) return [413, { reason: 'PayloadTooLarge' }]
     if (url!.startsWith('/3/device/dead')) return [410, { reason: 'Unregistered' }]
     if (url!.startsWith('/3/device/bad')) return [400, { reason: 'BadDeviceToken' }]
@@ -58,7 +65,13 @@ export async function startAppPushServices(folder: string) {
       return [401, { error: { status: 'UNAUTHENTICATED' } }]
     const { token, ...message } = JSON.parse(body).message
     const error = { status: 'NOT_FOUND' }
-    if (Buffer.byteLength(JSON.stringify(message)) > 4_096) return [400, {}]
+    const texts = [message.data, message.apns.headers].flatMap(Object.values)
+    const isValid =
+      Buffer.byteLength(JSON.stringify(message)) <= 4_096 &&
+      texts.every(value => typeof value === 'string') &&
+      !Object.keys(message.data).some(key => /^(from$|message_type$|google|gcm)/.test(key)) &&
+      Number(/^(\d+)s$/.exec(message.android.ttl)?.[1]) <= 28 * 86_400
+    if (!isValid) return [400, { error: { status: 'INVALID_ARGUMENT' } }]
     if (token.startsWith('dead'))
       return [404, { error: { ...error, details: [{ errorCode: 'UNREGISTERED' }] } }]
     if (token.startsWith('bad') || url !== '/v1/projects/p/messages:send') return [404, { error }]

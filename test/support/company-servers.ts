@@ -80,8 +80,24 @@ export class Squid extends TcpServer {
   }
 }
 
+/**
+ * Like Google's relay, it refuses a greeting that does not name a public host:
+ * github.com/twentyhq/twenty/pull/24932.
+ */
+const strictMailbox = (greeting: string): string => `from aiosmtpd.handlers import Mailbox
+class Strict(Mailbox):
+    async def handle_MAIL(self, server, session, envelope, address, options):
+        if session.host_name != '${greeting}':
+            return '421 4.7.0 Try again later, closing connection. (EHLO)'
+        envelope.mail_from = address
+        return '250 OK'
+`
+
 /** Debian's `aiosmtpd`, without TLS. */
 export class MailServer extends TcpServer {
+  /** The host that clients must greet with. */
+  greeting = 'chat.example.com'
+
   get url(): string {
     return `smtp://127.0.0.1:${this.port}`
   }
@@ -93,9 +109,11 @@ export class MailServer extends TcpServer {
   }
 
   protected spawn(): ChildProcess {
-    const options = ['-n', '-l', `127.0.0.1:${this.port}`, '-c', 'aiosmtpd.handlers.Mailbox']
+    const options = ['-n', '-l', `127.0.0.1:${this.port}`, '-c', 'strict.Strict']
+    this.file('strict.py', strictMailbox(this.greeting))
     return spawn(programPath('aiosmtpd'), [...options, join(this.directory, 'mail')], {
-      stdio: 'ignore'
+      stdio: 'ignore',
+      env: { ...process.env, PYTHONPATH: this.directory }
     })
   }
 }

@@ -37,6 +37,13 @@ export class PushEndpoint {
     this.#server = createServer(async (request, response) => {
       const device = request.url!.slice(1)
       const body = await buffer(request)
+      // RFC 8030, sections 5.2 to 5.4 and 7.2. Microsoft's service also refuses a TTL of 0.
+      const { ttl, topic = '', urgency = 'normal' } = request.headers
+      const isValid =
+        /^[1-9]\d*$/.test(`${ttl}`) &&
+        /^[\w-]{0,32}$/.test(`${topic}`) &&
+        /^(very-low|low|normal|high)$/.test(`${urgency}`)
+      if (!isValid || body.length > 4_096) return void response.writeHead(isValid ? 413 : 400).end()
       const key = await this.#verify(request.headers.authorization!)
       const payload = JSON.parse(this.#decrypt(device, body))
       const push = { device, payload, headers: request.headers, key, sizeBytes: body.length }

@@ -1,10 +1,13 @@
 import { once } from 'node:events'
 import { mkdir } from 'node:fs/promises'
+import type { IncomingMessage } from 'node:http'
 import { join } from 'node:path'
+import { Readable } from 'node:stream'
 import { counted } from '@ringset/base/counted.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { visibleJson } from '@ringset/base/visible-json.ts'
 import { pause, waitUntil } from '@ringset/base/wait.ts'
+import { HttpConnections } from '@ringset/net/http-proxy.ts'
 import type { ApiCalls } from '@ringset/net/rpc/api-calls.ts'
 import { destructive } from '@ringset/operations/cli/confirm.ts'
 import { exitCodes } from '@ringset/operations/cli/failure.ts'
@@ -92,6 +95,8 @@ interface ExportedMessage {
  * Downloads the attachments and sets each file's `path`, which is null if the file no longer
  * exists. Works even if the user is banned.
  */
+const connections = new HttpConnections()
+
 async function saveFiles(
   api: ApiCalls,
   messages: readonly object[],
@@ -123,10 +128,12 @@ async function fetchFile(
       if (error?.code !== 'FILE_NOT_FOUND') throw error
     })
     if (!address) return {}
-    const answer = await fetch(address.url).catch(() => undefined)
-    if (answer?.ok) return { content: answer.body! }
-    await answer?.body?.cancel()
-    if (answer?.status === 429) return false
+    const sent = connections.request(new URL(address.url), {}).end()
+    const [answer] = (await once(sent, 'response').catch(() => [])) as [IncomingMessage?]
+    sent.on('error', () => {})
+    if (answer?.statusCode === 200) return { content: Readable.toWeb(answer) as ReadableStream }
+    answer?.destroy()
+    if (answer?.statusCode === 429) return false
     throw new RingsetError('UNREACHABLE', `the download of the file ${id} failed`)
   }
   return (await waitUntil(look, { intervalMs: progressMs }))?.content

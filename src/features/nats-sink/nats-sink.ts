@@ -5,7 +5,7 @@ import {
   jetstreamManager,
   type StreamInfo
 } from '@nats-io/jetstream'
-import { connect, credsAuthenticator, type NatsConnection } from '@nats-io/transport-node'
+import { credsAuthenticator, type NatsConnection } from '@nats-io/transport-node'
 import { getOrInsert } from '@ringset/base/collections/lookup.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
 import {
@@ -28,6 +28,7 @@ import {
   type PublicEvent,
   passesType
 } from '@ringset/services/foundation/events/event-format.ts'
+import { connectToNats } from './nats-connection.ts'
 import { streamFault, streamProblem } from './nats-stream.ts'
 
 /** The deduplication window of a stream that the sink creates. */
@@ -172,7 +173,7 @@ export class NatsSink implements Sink {
       .split(',')
       .map(address => new URL(address.trim()))
     const [user, pass] = [urls[0]!.username, urls[0]!.password].map(decodeURIComponent)
-    const connection = await connect({
+    const connection = await connectToNats({
       servers: urls.map(url => url.host),
       name: 'ringset',
       reconnect: false,

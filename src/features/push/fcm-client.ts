@@ -48,6 +48,7 @@ export class FcmClient implements PushClient {
   async send({ address }: Subscription, payload: PushPayload): Promise<Delivery> {
     const { fcm } = this.#config
     const ttlMs = lifetimeMsOf(payload, this.#clock.wallMs())
+    const expiresAt = ttlMs && Math.ceil((this.#clock.wallMs() + ttlMs) / 1_000)
     const tag = collapseKeyOf(payload)
     const message = fittedAlert(payload, (notification, facts) => ({
       notification,
@@ -57,7 +58,11 @@ export class FcmClient implements PushClient {
         ttl: `${Math.floor(ttlMs / 1_000)}s`,
         notification: { tag }
       },
-      apns: { headers: { 'apns-collapse-id': tag } }
+      // The settings for Android do not apply to an iPhone that is reached through FCM.
+      apns: {
+        headers: { 'apns-collapse-id': tag, 'apns-expiration': `${expiresAt}` },
+        payload: { aps: payload.type === 'withdrawn' ? {} : { sound: 'default' } }
+      }
     }))
     const token = this.#token.get(this.#clock.wallMs())
     const headers = { authorization: `Bearer ${await token}`, 'content-type': 'application/json' }

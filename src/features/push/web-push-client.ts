@@ -65,7 +65,8 @@ export class WebPushClient implements PushClient {
     const headers = {
       authorization,
       topic,
-      ttl: Math.floor(lifetimeMsOf(payload, this.#options.clock.wallMs()) / 1_000),
+      // Microsoft's service refuses 0.
+      ttl: Math.max(1, Math.floor(lifetimeMsOf(payload, this.#options.clock.wallMs()) / 1_000)),
       urgency: payload.type === 'withdrawn' && !payload.call ? 'normal' : 'high',
       'content-type': 'application/octet-stream',
       'content-encoding': 'aes128gcm'

@@ -5,7 +5,7 @@ import type { HostPort } from '../address.ts'
 import { dial } from './dial.ts'
 
 /** The timeout that applies separately to the TCP and TLS handshakes. */
-const connectTimeoutMs = 5_000
+export const connectTimeoutMs = 5_000
 
 /**
  * Connects to a public port, or to another system's server. Resolves when data can be sent. Rejects like `dial`, or with
@@ -15,7 +15,9 @@ const connectTimeoutMs = 5_000
  */
 export async function dialServer(
   to: HostPort,
-  tls: Pick<ConnectionOptions, 'secureContext' | 'ALPNProtocols'> | undefined,
+  tls:
+    | Pick<ConnectionOptions, 'secureContext' | 'ALPNProtocols' | 'ca' | 'rejectUnauthorized'>
+    | undefined,
   { lookup, ...tcp }: Pick<TcpNetConnectOpts, 'onread' | 'localAddress' | 'lookup'> = {},
   signal?: AbortSignal
 ): Promise<Socket> {

@@ -26,11 +26,14 @@ export class DialingAgent extends Agent {
   }
 
   override createConnection(
-    options: ClientRequestArgs & Abortable & Pick<ConnectionOptions, 'secureContext'>,
+    options: ClientRequestArgs &
+      Abortable &
+      Pick<ConnectionOptions, 'secureContext' | 'rejectUnauthorized'>,
     done?: (error: Error | null, socket: Duplex) => void
   ): undefined {
-    const { host, port, secureContext, lookup, dialSignal } = options
-    const tls = this.protocol === 'https:' ? { secureContext } : undefined
+    const { host, port, secureContext, rejectUnauthorized, lookup, dialSignal } = options
+    const trust = { secureContext, ...(rejectUnauthorized === false && { rejectUnauthorized }) }
+    const tls = this.protocol === 'https:' ? trust : undefined
     dialServer({ host: host!, port: Number(port) }, tls, { lookup }, dialSignal).then(
       socket => done!(null, socket),
       error => done!(error, undefined as never)

@@ -1,6 +1,8 @@
 import { type ClientHttp2Session, connect as connectHttp2 } from 'node:http2'
 import { connect as connectTls, type TLSSocket } from 'node:tls'
 import { parseAddress, parseDialed } from '../address.ts'
+import { dial } from '../dial/dial.ts'
+import { connectTimeoutMs } from '../dial/dial-server.ts'
 import type { Credential } from '../tls/credential.ts'
 import { dialOptions, handshakeError } from '../tls/tls-dial.ts'
 import { ignoreError } from '../transports/socket-transport.ts'
@@ -41,7 +43,8 @@ export class RelayLink {
   /** Round-trip time of the last heartbeat; 0 before the first. */
   roundTripMs = 0
   readonly #options: RelayLinkOptions
-  readonly #socket: TLSSocket
+  readonly #dialing = new AbortController()
+  #socket: TLSSocket | undefined
   /** The client transports, keyed by stream id. */
   readonly #clients = new Map<number, Transport>()
   #session: ClientHttp2Session | undefined
@@ -53,11 +56,23 @@ export class RelayLink {
     this.#options = options
     const { address, nodeId: name } = parseDialed(options.target)
     const security = dialOptions(options.credential, 'relay', name, options.role)
-    this.#socket = connectTls({ ...parseAddress(address), ...security }).setNoDelay()
-    this.#socket.on('error', error => this.#fail((handshakeError(error, 'relay') ?? error).message))
-    this.#socket.on('close', () => this.#fail('the connection was closed'))
-    this.#socket.once('secureConnect', () => this.#start())
+    dial(parseAddress(address), {
+      connect: at => connectTls({ ...at, ...security }),
+      timeoutMs: connectTimeoutMs,
+      signal: this.#dialing.signal
+    }).then(
+      socket => this.#adopt(socket),
+      error => this.#fail(error.message)
+    )
     this.#awaitAnswer()
+  }
+
+  #adopt(socket: TLSSocket): void {
+    this.#socket = socket.setNoDelay()
+    socket.on('error', error => this.#fail((handshakeError(error, 'relay') ?? error).message))
+    socket.on('close', () => this.#fail('the connection was closed'))
+    socket.once('secureConnect', () => this.#start(socket))
+    if (this.#isClosed) socket.destroy()
   }
 
   /** The number of open client connections. */
@@ -109,11 +124,12 @@ export class RelayLink {
     this.#isClosed = true
     clearTimeout(this.#timer)
     this.#session?.destroy()
-    this.#socket.destroy()
+    this.#dialing.abort()
+    this.#socket?.destroy()
   }
 
-  #start(): void {
-    const options = { ...sessionOptions, createConnection: () => this.#socket }
+  #start(socket: TLSSocket): void {
+    const options = { ...sessionOptions, createConnection: () => socket }
     const session = connectHttp2('https://ringset.internal', options)
     this.#session = session
     session.on('error', error => this.#fail(error.message))

@@ -1,4 +1,4 @@
-import { connect, type TLSSocket } from 'node:tls'
+import type { TLSSocket } from 'node:tls'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { silentLog } from '@ringset/base/ports.ts'
 import { timeUnits } from '@ringset/base/units/units.ts'
@@ -8,6 +8,7 @@ import { shortList } from '@ringset/control/health/guarantee-checks.ts'
 import { publicWarningDays } from '@ringset/control/health/security-checks.ts'
 import type { ClusterSample } from '@ringset/control/interface/cluster-control.ts'
 import { Certificate } from '@ringset/net/certificate.ts'
+import { dialServer } from '@ringset/net/dial/dial-server.ts'
 import { userVerifier } from '@ringset/services/foundation/sign-in/sign-in.ts'
 import { fail, ok, orOk, warn } from './finding.ts'
 import { isHere } from './port-checks.ts'
@@ -57,29 +58,19 @@ interface Presented {
   readonly refusal?: string | undefined
 }
 
-function present(address: string, ca: readonly string[] | undefined): Promise<Presented> {
+async function present(address: string, ca: readonly string[] | undefined): Promise<Presented> {
   const { hostname, port } = new URL(address)
-  const host = hostname.replace(/^\[|\]$/g, '')
-  return new Promise(resolve => {
-    const socket: TLSSocket = connect({
-      host,
-      port: Number(port || 443),
-      ...(ca === undefined ? {} : { ca: [...ca] }),
-      ...(/^[\d.]+$|:/.test(host) ? {} : { servername: host }),
-      rejectUnauthorized: false
-    })
-    const end = (presented: Presented): void => {
-      socket.destroy()
-      resolve(presented)
-    }
-    socket.setTimeout(connectMs, () => end({}))
-    socket.once('error', () => end({}))
-    socket.once('secureConnect', () => {
-      const untilMs = Date.parse(socket.getPeerCertificate().valid_to)
-      const refusal = socket.authorizationError as unknown
-      end({ untilMs, refusal: refusal ? String(refusal) : undefined })
-    })
-  })
+  const to = { host: hostname.replace(/^\[|\]$/g, ''), port: Number(port || 443) }
+  const trust = { ...(ca && { ca: [...ca] }), rejectUnauthorized: false }
+  const opened = await dialServer(to, trust, {}, AbortSignal.timeout(connectMs)).catch(
+    () => undefined
+  )
+  if (opened === undefined) return {}
+  const socket = opened as TLSSocket
+  const untilMs = Date.parse(socket.getPeerCertificate().valid_to)
+  const refusal = socket.authorizationError as unknown
+  socket.destroy()
+  return { untilMs, refusal: refusal ? String(refusal) : undefined }
 }
 
 function judge({ untilMs, refusal }: Presented, nowMs: number): Finding {

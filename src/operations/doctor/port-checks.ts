@@ -1,9 +1,9 @@
-import { createConnection } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { hostPort } from '@ringset/base/host-port.ts'
 import { type NodePort, portsOf } from '@ringset/control/config/node-ports.ts'
 import type { NodeConfig } from '@ringset/control/config/schema/schema.ts'
 import type { Finding } from '@ringset/control/health/finding.ts'
+import { dialServer } from '@ringset/net/dial/dial-server.ts'
 import { isUsed } from '../launch/used-ports.ts'
 import { fail, orOk } from './finding.ts'
 
@@ -61,16 +61,10 @@ function taken({ node, host, port, use }: Port): Finding {
 }
 
 function connects({ host, port }: Port): Promise<boolean> {
-  return new Promise(resolve => {
-    const socket = createConnection({ host, port })
-    const end = (connected: boolean): void => {
-      socket.destroy()
-      resolve(connected)
-    }
-    socket.setTimeout(connectMs, () => end(false))
-    socket.once('connect', () => end(true))
-    socket.once('error', () => end(false))
-  })
+  return dialServer({ host, port }, undefined, {}, AbortSignal.timeout(connectMs)).then(
+    socket => Boolean(socket.destroy()),
+    () => false
+  )
 }
 
 /** Whether the host is an address of this machine. */

@@ -9,6 +9,7 @@ import type { Finding } from '@ringset/control/health/finding.ts'
 import { adviceFor } from '@ringset/control/health/guarantee-checks.ts'
 import type { ClusterSample } from '@ringset/control/interface/cluster-control.ts'
 import { clusterStatus, listedSets } from '@ringset/control/interface/cluster-status.ts'
+import { type Abortable, DialingAgent } from '@ringset/net/dial/dialing-agent.ts'
 import { proxyFor, TunnelAgent } from '@ringset/net/http-proxy.ts'
 import { fail, ok } from './finding.ts'
 
@@ -89,12 +90,13 @@ async function ask(url: URL, address: string | undefined, isWebSocket: boolean):
   const fixed: LookupFunction = (_, { all }, done) =>
     setImmediate(() => done(null, all ? [{ address: address!, family }] : address!, family))
   const options: RequestOptions = {
-    agent: proxy ? new TunnelAgent(proxy) : false,
+    agent: proxy ? new TunnelAgent(proxy) : new DialingAgent(url.protocol, false),
     headers: isWebSocket ? upgrade : {},
     rejectUnauthorized: false,
     ...(address && { lookup: fixed })
   }
-  const sent = (isTls ? httpsRequest : httpRequest)(url, options).end()
+  const abortable: Abortable = { dialSignal: AbortSignal.timeout(timeoutMs) }
+  const sent = (isTls ? httpsRequest : httpRequest)(url, { ...options, ...abortable }).end()
   const timer = setTimeout(() => sent.destroy(new Error('no response')), timeoutMs)
   try {
     const [response] = await Promise.race([once(sent, 'response'), once(sent, 'upgrade')])

@@ -1,8 +1,8 @@
 import { createHash, createHmac, randomBytes } from 'node:crypto'
 import { createSocket } from 'node:dgram'
 import { on } from 'node:events'
-import { connect, isIP, isIPv6 } from 'node:net'
-import { connect as connectTls } from 'node:tls'
+import { isIPv6 } from 'node:net'
+import { dialServer } from '@ringset/net/dial/dial-server.ts'
 
 /* The minimal subset of TURN (RFC 8656) needed to probe a server. */
 
@@ -65,7 +65,7 @@ function statusOf(answer: Attributes): number {
   return 100 * hundreds + rest
 }
 
-function open(address: string) {
+async function open(address: string) {
   const url = new URL(address.replace(':', '://'))
   const isTls = url.protocol === 'turns:'
   const host = url.hostname.replace(/^\[|\]$/g, '')
@@ -73,9 +73,7 @@ function open(address: string) {
   const signal = AbortSignal.timeout(timeoutMs)
   const ignore = (): void => {}
   if (isTls || url.search.endsWith('tcp')) {
-    const stream = isTls
-      ? connectTls({ host, port, ...(!isIP(host) && { servername: host }) })
-      : connect(port, host)
+    const stream = await dialServer({ host, port }, isTls ? {} : undefined, {}, signal)
     return {
       chunks: on(stream.on('error', ignore), 'data', { signal }),
       send: (bytes: Buffer) => void stream.write(bytes),
@@ -96,7 +94,7 @@ export async function probeTurn(
   user: string,
   password: string
 ): Promise<{ reachesPrivate: boolean }> {
-  const link = open(address)
+  const link = await open(address)
   let unread = Buffer.alloc(0)
   const read = async (): Promise<Buffer> => {
     while (unread.length < 4 || unread.length < headerBytes + unread.readUInt16BE(2))

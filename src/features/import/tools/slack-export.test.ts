@@ -60,6 +60,16 @@ it.for<[string, object, ((bytes: Buffer) => Buffer)?]>([
   })
 })
 
+it('does not stop at a number of entries that has wrapped around, as macOS writes it', async () => {
+  const withCount = (bytes: Buffer) => {
+    bytes.writeUInt16LE(2, bytes.lastIndexOf('PK\x05\x06') + 10)
+    return bytes
+  }
+  const files = { ...valid, '设计/2020-01-01.json': [message('1.0')] }
+  // A real archive would have 65,536 more. This one is refused, instead of being read in part.
+  await expect(scanned(files, withCount)).rejects.toMatchObject({ code: 'EXPORT_INVALID' })
+})
+
 it('orders messages across files, and reports those that it leaves out', async () => {
   const { source, losses } = await scanned({
     ...valid,

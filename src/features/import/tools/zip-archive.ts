@@ -1,5 +1,5 @@
 import { once } from 'node:events'
-import { stat } from 'node:fs/promises'
+import { open as openFile, stat } from 'node:fs/promises'
 import type { Readable } from 'node:stream'
 import { promisify } from 'node:util'
 import { crc32 } from 'node:zlib'
@@ -44,7 +44,7 @@ export class ZipArchive {
       // flag.
       const options = { lazyEntries: true, autoClose: false, decodeStrings: false }
       archive = new ZipArchive(await promisify<string, object, ZipFile>(open)(path, options))
-      await archive.#list(zipLimits.expansion * size + zipLimits.jsonBytes)
+      await archive.#list(path, zipLimits.expansion * size + zipLimits.jsonBytes)
       return archive
     } catch (error) {
       archive?.close()
@@ -104,12 +104,12 @@ export class ZipArchive {
     this.#zip.close()
   }
 
-  async #list(limitBytes: number): Promise<void> {
+  async #list(path: string, limitBytes: number): Promise<void> {
     const zip = this.#zip
-    if (zip.entryCount > zipLimits.entries)
-      throw new Error('the archive has too many files; export shorter periods')
     let totalBytes = 0
-    for (let i = 0; i < zip.entryCount; i++) {
+    for (let i = 0; i < zip.entryCount || (await hasUncounted(zip, path)); i++) {
+      if (zip.entryCount > zipLimits.entries)
+        throw new Error('the archive has too many files; export shorter periods')
       const next = once(zip, 'entry')
       zip.readEntry()
       const [entry] = (await next) as [Entry]
@@ -128,6 +128,19 @@ export class ZipArchive {
       if (!name.endsWith('/') && !name.startsWith('__MACOSX/')) this.#entries.set(name, entry)
     }
   }
+}
+
+/**
+ * Whether the directory continues after its stated number of entries, and if so, corrects that
+ * number. macOS writes it modulo 65,536, so a large export that was packed again would lose days.
+ */
+async function hasUncounted(zip: ZipFile, path: string): Promise<boolean> {
+  const file = await openFile(path)
+  const position = Number(zip.readEntryCursor)
+  const { buffer } = await file.read(Buffer.alloc(4), 0, 4, position).finally(() => file.close())
+  if (buffer.toString('latin1') !== 'PK\x01\x02') return false
+  zip.entryCount += 65_536
+  return true
 }
 
 /**

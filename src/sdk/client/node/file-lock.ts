@@ -1,5 +1,5 @@
 import { createHash, randomBytes } from 'node:crypto'
-import { type FileHandle, link, open, readdir, unlink } from 'node:fs/promises'
+import { link, open, readdir, realpath, symlink, unlink } from 'node:fs/promises'
 import { connect, createServer, type Server } from 'node:net'
 import { hostname } from 'node:os'
 import { basename, dirname, join, resolve } from 'node:path'
@@ -32,12 +32,12 @@ export class FileLock {
    */
   static async acquire(file: string): Promise<FileLock> {
     const path = resolve(file)
-    const folder = await open(dirname(path), 'r')
+    const folder = await shortPathTo(dirname(path))
     const holder = JSON.stringify({ pid: process.pid, host: hostname() })
     const server = createServer(socket =>
       socket.on('error', () => {}).end(holder, () => socket.destroy())
     )
-    const own = shortPath(path, folder, `.lock.${randomBytes(9).toString('base64url')}`)
+    const own = join(folder.path, `.lock.${randomBytes(9).toString('base64url')}`)
     try {
       await new Promise<void>((listening, fail) => {
         // Set `exclusive`, or a `node:cluster` worker would let its primary process open the
@@ -45,7 +45,7 @@ export class FileLock {
         server.once('error', fail).listen({ path: own, exclusive: true }, listening)
       })
       server.unref()
-      await take(path, folder, own)
+      await take(path, folder.path, own)
       return new FileLock(server)
     } catch (error) {
       server.close()
@@ -62,8 +62,8 @@ export class FileLock {
 }
 
 /** Gives the socket `own` the next free number. */
-async function take(path: string, folder: FileHandle, own: string): Promise<void> {
-  const socketOf = (number: number) => shortPath(path, folder, `${prefixOf(path)}${number}`)
+async function take(path: string, folder: string, own: string): Promise<void> {
+  const socketOf = (number: number) => join(folder, `${prefixOf(path)}${number}`)
   for (;;) {
     const last = Math.max(0, ...(await numbers(path)))
     const holder = last > 0 ? await holderOf(socketOf(last)) : undefined
@@ -126,12 +126,18 @@ function lockedError(path: string, holder: string): RingsetError {
 }
 
 /**
- * Returns a short path to a socket, because socket paths are limited to about 100 characters. On
- * Linux, a folder handle provides one for any folder.
+ * Returns a short path to a folder, because the path of a socket is limited to about 100 bytes. On
+ * Linux, a folder handle provides one. Elsewhere, it is a symbolic link.
  */
-function shortPath(path: string, folder: FileHandle, name: string): string {
-  const start = process.platform === 'linux' ? `/proc/self/fd/${folder.fd}` : dirname(path)
-  return join(start, name)
+async function shortPathTo(folder: string): Promise<{ path: string; close(): Promise<void> }> {
+  if (process.platform === 'linux') {
+    const handle = await open(folder, 'r')
+    return { path: `/proc/self/fd/${handle.fd}`, close: () => handle.close() }
+  }
+  // The temporary folder of a macOS user has a long path itself.
+  const path = `/tmp/ringset-${randomBytes(9).toString('base64url')}`
+  await symlink(await realpath(folder), path)
+  return { path, close: () => unlink(path) }
 }
 
 function codeOf(error: unknown): string | undefined {
