@@ -39,7 +39,7 @@ export function configureWidth(command: Command, program: string): void {
       /./
     )
     .option('--seed <number>', 'varies the data', wholeNumber(0, 2 ** 32), 1)
-    .option('--calls <count>', 'repetitions of a single call', wholeNumber(1, 100), 20)
+    .option('--calls <count>', 'how often a single call is made', wholeNumber(1, 100), 20)
     .option('--memory <MiB>', 'memory limit of the node, set by prlimit', wholeNumber(512, 65_536))
     .option('--against <file>', 'ringset.js of another build: measure it alternately, with ratios')
     .action((options: WidthOptions) => benchWidth(options, program))

@@ -68,7 +68,7 @@ export class World {
     this.#options = options
     this.#checkout = resolve(options.program, '../../..')
     this.size = options.size
-    this.patienceMs = 30_000 + options.size / 2
+    this.patienceMs = 180_000 + options.size / 2
     this.calls = options.calls
     this.random = new Prng(options.seed)
   }
