@@ -1,4 +1,4 @@
-/* An application's chat: a seller with a group for each order, which all have an unread message. */
+/* An application's chat: a seller whose conversations all have an unread message. */
 
 import pMap from 'p-map'
 import { exactly, type Operation, range, repeated } from './operation.ts'
@@ -9,6 +9,8 @@ const uid = 'seller'
 const group = 'order-0'
 /** The groups of another kind. They are the oldest, so a filter cannot find them by paging. */
 const tickets = 20
+/** The other conversations are direct ones, which are several times faster to set up. */
+const groups = 100
 
 /** @returns the number of conversations: 100 at the size 1,000, and 100,000 at 1,000,000. */
 async function orders(world: World): Promise<number> {
@@ -16,8 +18,12 @@ async function orders(world: World): Promise<number> {
   const nameOf = (i: number): string => (i < tickets ? `help-${i}` : `order-${i - tickets}`)
   const create = (i: number) =>
     world.logic.group(nameOf(i)).create({ members: [`client${i}`, uid], data: { state: 'paid' } })
-  await pMap(range(count), create, { concurrency: 256 })
-  return await sendMany(world, count, i => ({ uid: `client${i}`, group: nameOf(i), body: 'Hello' }))
+  await pMap(range(Math.min(count, groups)), create, { concurrency: 32 })
+  return await sendMany(world, count, i => ({
+    uid: `client${i}`,
+    ...(i < groups ? { group: nameOf(i) } : { to: uid }),
+    body: 'Hello'
+  }))
 }
 
 async function seller(world: World) {
@@ -60,8 +66,10 @@ const coldInbox: Operation = {
   unit: 'conversation',
   async prepare(world) {
     await world.once(orders)
-    return async () =>
-      (await world.api.HTTP.listConversations({ uid, prefix: 'order-' })).totals!.conversations
+    return async () => {
+      const { totals } = await world.api.HTTP.listConversations({ uid, withTotals: true })
+      return totals!.conversations
+    }
   }
 }
 
