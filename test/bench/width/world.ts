@@ -1,5 +1,4 @@
 import { execFile } from 'node:child_process'
-import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdtempSync, readFileSync } from 'node:fs'
 import { Agent, request as httpRequest, type IncomingMessage } from 'node:http'
@@ -13,7 +12,7 @@ import { Client, credentials, Metadata } from '@grpc/grpc-js'
 import { silentLog } from '@ringset/base/ports.ts'
 import { Prng } from '@ringset/base/prng.ts'
 import { pause, waitUntil } from '@ringset/base/wait.ts'
-import { type ApiCalls, apiCalls, idempotencyHeader } from '@ringset/net/rpc/api-calls.ts'
+import { type ApiCalls, apiCalls } from '@ringset/net/rpc/api-calls.ts'
 import { decodePlain, encodePlain, grpcPathOf } from '@ringset/net/rpc/plain.ts'
 import { removeAtExit } from '@ringset/operations/launch/at-exit.ts'
 import { freePorts } from '@ringset/operations/launch/free-ports.ts'
@@ -58,7 +57,8 @@ export class World {
   readonly ports: Record<string, number> = {}
   readonly #options: WorldOptions
   readonly #checkout: string
-  readonly #agent = new Agent({ keepAlive: true })
+  // It closes idle connections before the server does, which would reset a request.
+  readonly #agent = new Agent({ keepAlive: true, timeout: 2_000 })
   readonly #made = new Map<unknown, Promise<unknown>>()
   readonly #cleanups: (() => unknown)[] = [removeAtExit(this.data)]
   #key = ''
@@ -187,7 +187,7 @@ export class World {
   /** Retries as a well-behaved client does, so a rate limit shows as wall time. */
   async #post(method: DescMethod, body: object, bearer: string): Promise<unknown> {
     const path = `/v1/${method.localName.replace(/[A-Z]/g, letter => `-${letter.toLowerCase()}`)}`
-    const headers = { authorization: `Bearer ${bearer}`, ...keyOf(method) }
+    const headers = { authorization: `Bearer ${bearer}` }
     const options = { host: '127.0.0.1', port: this.ports.apiPort, agent: this.#agent, headers }
     for (;;) {
       const sent = httpRequest({ ...options, method: 'POST', path }).end(JSON.stringify(body))
@@ -209,7 +209,7 @@ export class World {
       this.defer(() => made.close())
       return made
     }, 'gRPC')
-    const headers = { authorization: `Bearer ${this.#key}`, ...keyOf(method) }
+    const headers = { authorization: `Bearer ${this.#key}` }
     return new Promise((done, fail) =>
       client.makeUnaryRequest(
         grpcPathOf(method),
@@ -221,8 +221,4 @@ export class World {
       )
     )
   }
-}
-
-function keyOf({ localName }: DescMethod): Record<string, string> {
-  return localName.startsWith('sendMessage') ? { [idempotencyHeader]: randomUUID() } : {}
 }
