@@ -10,7 +10,7 @@ import { SearchHistory, SearchWorld } from '../support/search-world.ts'
 
 const [ann, cid] = near
 const [bob] = far
-const seeds = Number(process.env.SEARCH_SEEDS ?? 4)
+const seeds = Number(process.env.RINGSET_SEARCH_SEEDS ?? 4)
 
 afterEach(() => vi.restoreAllMocks())
 

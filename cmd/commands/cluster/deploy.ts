@@ -18,7 +18,7 @@ import {
   printText,
   tableLines
 } from '@ringset/operations/cli/terminal.ts'
-import { letsEncrypt } from '@ringset/operations/deploy/acme.ts'
+import { letsEncrypt } from '@ringset/operations/deploy/certificates/acme.ts'
 import {
   type Deployment,
   initDeployment,

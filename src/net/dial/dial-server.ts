@@ -8,8 +8,8 @@ import { dial } from './dial.ts'
 export const connectTimeoutMs = 5_000
 
 /**
- * Connects to a public port, or to another system's server. Resolves when data can be sent. Rejects like `dial`, or with
- * the error of the TLS handshake.
+ * Connects to a public port, or to another system's server. Resolves when data can be sent. Rejects
+ * like `dial`, or with the error of the TLS handshake.
  * @param tls the TLS options, or undefined for plain TCP. The server's certificate must be valid
  *   for the host.
  */

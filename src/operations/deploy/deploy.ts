@@ -14,7 +14,13 @@ import type { ClusterConfig, NodeConfig } from '@ringset/control/config/schema/s
 import { readCredential } from '@ringset/control/config/secrets.ts'
 import { Pki } from '@ringset/control/pki/pki.ts'
 import { Certificate, type CertificateFiles } from '@ringset/net/certificate.ts'
-import { acmeAccount } from './acme.ts'
+import { acmeAccount } from './certificates/acme.ts'
+import {
+  certificateWarnings,
+  checkGivenCertificate,
+  keepValidCertificate,
+  writeTemporaryCertificate
+} from './certificates/public-certificate.ts'
 import { createTurnSecret, turnFields, turnFiles } from './coturn.ts'
 import {
   changeSetup,
@@ -30,12 +36,6 @@ import { edited, withPublicAddresses } from './edits.ts'
 import { planMonitoring } from './monitoring.ts'
 import { foreignFiles, operatorFiles } from './named-files.ts'
 import { proxyFiles } from './nginx.ts'
-import {
-  certificateWarnings,
-  checkGivenCertificate,
-  keepValidCertificate,
-  writeTemporaryCertificate
-} from './public-certificate.ts'
 import { addRecoveryKey, bundleName, encryptBundle, missingKeyAdvice } from './recovery-key.ts'
 import { recordRevision } from './revisions.ts'
 import { storeFiles } from './seaweedfs.ts'

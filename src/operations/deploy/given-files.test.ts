@@ -7,8 +7,8 @@ import { readCredential, readKeyFile } from '@ringset/control/config/secrets.ts'
 import { certificateFiles } from '@ringset/test/support/certificates.ts'
 import { generateIdentity, identityToRecipient } from 'age-encryption'
 import { afterAll, describe, expect, it } from 'vitest'
+import { checkGivenCertificate } from './certificates/public-certificate.ts'
 import { readSetup } from './deploy-folder.ts'
-import { checkGivenCertificate } from './public-certificate.ts'
 import { deriveSigningKeys, identitiesIn, retirementLines } from './signing-keys.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'ringset-given-'))

@@ -10,8 +10,12 @@ import { readCredential } from '@ringset/control/config/secrets.ts'
 import { replaceFile } from '@ringset/control/config/whole-file.ts'
 import { Pki } from '@ringset/control/pki/pki.ts'
 import { Certificate, type CertificateFiles } from '@ringset/net/certificate.ts'
+import {
+  checkGivenCertificate,
+  isValidFor,
+  keepValidCertificate
+} from './certificates/public-certificate.ts'
 import { hostOfUrl } from './deploy-folder.ts'
-import { checkGivenCertificate, isValidFor, keepValidCertificate } from './public-certificate.ts'
 import { render } from './templates.ts'
 
 export interface RelayFolderOptions {

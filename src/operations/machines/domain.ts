@@ -3,17 +3,17 @@ import { isIP } from 'node:net'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { readCredential } from '@ringset/control/config/secrets.ts'
 import { textOf } from '@ringset/control/config/text-of.ts'
-import { turnFields } from '../deploy/coturn.ts'
-import { addressesOf, readDeployment } from '../deploy/deploy.ts'
-import { hostOfUrl, hostsOf, pathsOf, write } from '../deploy/deploy-folder.ts'
-import { edited } from '../deploy/edits.ts'
-import { webServerBlock } from '../deploy/nginx.ts'
 import {
   checkGivenCertificate,
   isTemporary,
   isValidFor,
   writeTemporaryCertificate
-} from '../deploy/public-certificate.ts'
+} from '../deploy/certificates/public-certificate.ts'
+import { turnFields } from '../deploy/coturn.ts'
+import { addressesOf, readDeployment } from '../deploy/deploy.ts'
+import { hostOfUrl, hostsOf, pathsOf, write } from '../deploy/deploy-folder.ts'
+import { edited } from '../deploy/edits.ts'
+import { webServerBlock } from '../deploy/nginx.ts'
 import { type Plan, type Request, rollStep } from './plan.ts'
 
 type Domain = NonNullable<Request['domain']>

@@ -6,7 +6,7 @@ import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
 import { readCredential } from '@ringset/control/config/secrets.ts'
 import { textOf } from '@ringset/control/config/text-of.ts'
 import { Certificate, type CertificateFiles, chainIn } from '@ringset/net/certificate.ts'
-import { hostOfUrl, pathsOf, write } from './deploy-folder.ts'
+import { hostOfUrl, pathsOf, write } from '../deploy-folder.ts'
 
 const temporaryDays = 30
 

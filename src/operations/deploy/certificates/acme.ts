@@ -15,7 +15,7 @@ import { DialingAgent } from '@ringset/net/dial/dialing-agent.ts'
 import { outboundFetch } from '@ringset/net/http-client.ts'
 import { proxyFor, TunnelAgent } from '@ringset/net/http-proxy.ts'
 import { calculateJwkThumbprint } from 'jose'
-import { hostOfUrl, pathsOf, type Setup, write } from './deploy-folder.ts'
+import { hostOfUrl, pathsOf, type Setup, write } from '../deploy-folder.ts'
 import { isTemporary } from './public-certificate.ts'
 import { certificateAt, pemOf, sharedKey } from './shared-certificate.ts'
 
