@@ -5,6 +5,9 @@ import { quotes, readPart, trimmed, Unreadable, unquoted } from './unreadable.ts
 
 export const uidBytes = 64
 
+/** The names that mention all members when they follow an `@`. They never name a user. */
+export const namesOfAll = ['all', 'channel', 'here', 'everyone', '所有人', '全体成员']
+
 /** A user as somebody has named them. Only the cluster knows whether that user exists. */
 export interface TypedUser {
   /** A uid, or a handle without its `@`. */

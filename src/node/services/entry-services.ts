@@ -7,6 +7,7 @@ import { SessionStore } from '@ringset/services/foundation/devices/stored-sessio
 import { directoryService } from '@ringset/services/foundation/directory/directory-service.ts'
 import type { ExamineField } from '@ringset/services/foundation/routes/examine-field.ts'
 import type { EntryService } from '@ringset/services/foundation/routes/service.ts'
+import { Guests } from '@ringset/services/foundation/users/guests.ts'
 import { hasLinkSource } from '@ringset/services/foundation/users/link-sources.ts'
 import { currentUid } from '@ringset/services/foundation/users/retired-uids.ts'
 import { defaultGroups } from '@ringset/services/team/default-groups.ts'
@@ -30,6 +31,11 @@ export function entryServices(
   const features = context.enabledFeatures
   const welcome = defaultGroups(context)
   return [
+    ({ signIns }) => {
+      // The provider's guests join their groups only at the first sign-in.
+      if (config.entry.signIn !== 'accounts') return
+      signIns.beforeBegin(({ uid }) => new Guests(context).revokeWithdrawnGroups(uid))
+    },
     directoryService({ directory, config, http, log, clock, examine, features, welcome }),
     () => new SessionStore(records, clock.wallMs).handleExpiry(),
     accountService({

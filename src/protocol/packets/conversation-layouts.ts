@@ -137,8 +137,8 @@ export const inboxFilter = record(
 export type InboxFilter = ValueOf<typeof inboxFilter>
 
 /**
- * What a user has not read. `conversations` have unread messages or are marked as unread. `notified`
- * counts the `messages` that the notification levels select, except in requests.
+ * What a user has not read. `conversations` have unread messages or are marked as unread.
+ * `notified` counts the `messages` that the notification levels select, except in requests.
  */
 export const unreadTotals = record(
   { conversations: uint(), messages: uint(), notified: uint() },

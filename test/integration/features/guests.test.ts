@@ -107,6 +107,22 @@ describe('the invitation', () => {
 })
 
 describe('a guest', () => {
+  it('who is removed before the first sign-in sees nothing of that group', async () => {
+    for (const group of ['wrong', 'right']) {
+      await api.createGroup({ group, owner: 'ann', settings: { history: 'all' } })
+      await api.sendMessage({ from: 'ann', group, text: `${group} history` })
+    }
+    const { code } = await api.inviteGuest({ uid: 'wes', groups: ['wrong', 'right'] })
+    await api.removeGroupMembers({ group: 'wrong', uids: ['wes'] })
+    await signIn(code)
+    const client = await connected('wes')
+    const shown = async (group: string) =>
+      (await client.history({ group }, { from: 1 })).messages.map(({ text }) => text).join()
+    await eventually(() => shown('right')).toContain('right history')
+    expect(await shown('wrong')).not.toContain('history')
+    expect((await client.search('history')).results).toHaveLength(1)
+  })
+
   it('cannot widen their own access, and neither can a member', async () => {
     const { client, group, token } = await newGuest('max')
     await ann.group(group).update({ adding: 'members' })

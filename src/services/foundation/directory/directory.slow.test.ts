@@ -87,6 +87,11 @@ describe('a handle', () => {
     )
   })
 
+  it.each(['all', 'Here', '@channel', 'ｅveryone', '所有人'])('cannot be %s', handle => {
+    expect(() => checkedHandle(handle)).toThrow('mentions everyone')
+    expect(handlesFor({ uid: 'u1', userName: handle })[0]).toBe('u1')
+  })
+
   it('has one user, however the requests of several entry points are ordered', async () => {
     const property = fc.asyncProperty(fc.scheduler(), async scheduler => {
       const { store, directory, open, find, runTasks } = setUp()

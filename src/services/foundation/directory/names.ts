@@ -1,5 +1,6 @@
 import { randomInt } from 'node:crypto'
 import { RingsetError } from '@ringset/base/errors.ts'
+import { namesOfAll } from '@ringset/base/input/user.ts'
 import { normalized } from '@ringset/protocol/search/normal-form.ts'
 import unhomoglyph from 'unhomoglyph'
 
@@ -88,6 +89,8 @@ function handleFault(handle: string): string | undefined {
   if (!handlePattern.test(handle) || /\p{Default_Ignorable_Code_Point}/u.test(handle)) {
     return 'must consist of letters and digits, with single dots, underscores or hyphens between them'
   }
+  if (namesOfAll.includes(handle))
+    return `cannot be ${handle}, because @${handle} mentions everyone`
   const scripts = similarScripts.filter(script => script.test(handle))
   const isMixed = scripts.length > 1 || (ofCommonScript.test(handle) && ofRareScript.test(handle))
   return isMixed ? 'must not mix scripts such as Latin and Cyrillic' : undefined

@@ -17,9 +17,15 @@ export interface SigningIn extends UserClaims {
 
 /** Lets services hook into the start and end of sign-ins. */
 export class SignInHooks {
+  readonly #checks: ((user: SigningIn) => Promise<void>)[] = []
   readonly #begins: ((user: SigningIn) => Promise<void>)[] = []
   readonly #ends: ((signIn: Caller) => Promise<void>)[] = []
   readonly #cancels: ((uid: string) => Promise<void>)[] = []
+
+  /** Like `onBegin`, but those handlers run only after this one has resolved. */
+  beforeBegin(handler: (user: SigningIn) => Promise<void>): void {
+    this.#checks.push(handler)
+  }
 
   /** Called before a user gets the first token. If the handler rejects, the sign-in fails. */
   onBegin(handler: (user: SigningIn) => Promise<void>): void {
@@ -45,6 +51,7 @@ export class SignInHooks {
   }
 
   async begin(user: SigningIn): Promise<void> {
+    await Promise.all(this.#checks.map(handler => handler(user)))
     await Promise.all(this.#begins.map(handler => handler(user)))
   }
 

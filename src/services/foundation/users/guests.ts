@@ -183,6 +183,22 @@ export class Guests {
     })
   }
 
+  /**
+   * Prepares a guest's first sign-in. A former member normally keeps what they could read. But a
+   * guest who was removed before ever signing in was invited by mistake, and must see nothing.
+   */
+  async revokeWithdrawnGroups(uid: string): Promise<void> {
+    if (!(await this.has(uid))) return
+    if ((await this.#context.directory.fullProfile(uid))?.state !== 'invited') return
+    const groups = await this.#groupsOf(uid)
+    if (groups.every(({ isMember }) => isMember)) return
+    await confineToGroups(
+      this.#context,
+      uid,
+      groups.flatMap(one => (one.isMember ? one.name : []))
+    )
+  }
+
   /** Makes a guest an ordinary user. Rejects with ACCOUNT_NOT_FOUND. */
   promote(uid: string): Promise<void> {
     return compareAndSet<void>(async () => {

@@ -1,4 +1,5 @@
 import { computed, effect, type Signal, signal, untracked } from '@preact/signals'
+import { namesOfAll } from '@ringset/base/input/user.ts'
 import type {
   BasicClient,
   CallOptions,
@@ -17,7 +18,7 @@ import { PageError } from './explanation.ts'
 import type { Uploads } from './files/uploads.ts'
 import { requestPreview } from './link-previews.ts'
 import type { Notices } from './notices.ts'
-import { loadedMax, loadNames, mentionNames, nameOf, namesOfAll, people } from './people/names.ts'
+import { loadedMax, loadNames, mentionNames, nameOf, people } from './people/names.ts'
 import { KeptSubject, type Subject } from './unsent/subject.ts'
 import { editKey, type UnsentWork } from './unsent/unsent-work.ts'
 
@@ -228,11 +229,7 @@ export class OpenConversation {
   /** The mentions in a text that address all members. A member's handle takes precedence. */
   namesOfAllIn(text: string): string[] {
     if (!this.live.group || !text.includes('@')) return []
-    const taken = this.#mentionable()
-    return mentionsIn(
-      text,
-      namesOfAll.filter(name => !taken.has(name))
-    )
+    return mentionsIn(text, namesOfAll)
   }
 
   /** Whether the edit in the composer adds a mention, which notifies no one. */

@@ -1,4 +1,5 @@
 import { signal } from '@preact/signals'
+import { namesOfAll } from '@ringset/base/input/user.ts'
 import type { Feature, Profile } from '@ringset/sdk/client'
 import { isolated } from '../../text/event-text.ts'
 import { foldedName, type People } from './people.ts'
@@ -62,10 +63,12 @@ export function mentionOf(uid: string): string {
 
 /** Maps mention names (the handle, or else the uid) to users. */
 export function mentionNames(uids: readonly string[]): Map<string, string> {
-  return new Map([
+  const names = [
     ...uids.map(uid => [uid, uid] as const),
     ...uids.map(uid => [mentionOf(uid), uid] as const)
-  ])
+  ]
+  // Older handles, and uids, can be such a name.
+  return new Map(names.filter(([name]) => !namesOfAll.includes(name.toLowerCase())))
 }
 
 /** The maximum profiles loaded for a list. Users beyond this are found with a `PeopleSearch`. */
@@ -75,9 +78,6 @@ export const loadedMax = 1_000
 export function loadNames(uids: readonly string[]): void {
   for (const uid of uids.slice(0, loadedMax)) profileOf(uid)
 }
-
-/** The names that mention all members when they follow an `@`. */
-export const namesOfAll = ['all', 'channel', 'here', 'everyone', '所有人', '全体成员']
 
 /** The name used for the page itself, and as the actor of system changes. */
 export function teamName(): string {

@@ -1,17 +1,11 @@
 import { signal } from '@preact/signals'
+import { namesOfAll } from '@ringset/base/input/user.ts'
 import { type MessageItem, scheduleNotices } from '@ringset/sdk/client'
 import type { ComponentChildren } from 'preact'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
 import { filesText } from '../../model/files/file-kind.ts'
-import {
-  handleOf,
-  labelOf,
-  loadNames,
-  mentionNames,
-  nameOf,
-  namesOfAll
-} from '../../model/people/names.ts'
+import { handleOf, labelOf, loadNames, mentionNames, nameOf } from '../../model/people/names.ts'
 import { callText } from '../../text/call-text.ts'
 import {
   type Block,
@@ -93,7 +87,7 @@ export function MessageText({ text, mentions = [], mentionsAll, chat, isWhole }:
   const byName = mentionNames(mentions)
   // `@Ann Lee` mentions the handle `ann`. Match the full name, so `Lee` is not shown twice.
   for (const uid of mentions) if (!byName.has(nameOf(uid))) byName.set(nameOf(uid), uid)
-  for (const name of mentionsAll ? namesOfAll : []) if (!byName.has(name)) byName.set(name, '')
+  for (const name of mentionsAll ? namesOfAll : []) byName.set(name, '')
   const groups = /(?<![\w/&])#\p{L}/u.test(text) ? chat.groups.linkable() : []
   const parse = parserFor(text)
   const codes: string[] = []
