@@ -144,7 +144,14 @@ const layers = {
     ...foundation,
     ...userServices
   ],
-  'services/adapters/archive': ['base', 'routing-table', 'protocol', 'control/config', 'router'],
+  'services/adapters/archive': [
+    'base',
+    'routing-table',
+    'protocol',
+    'net',
+    'control/config',
+    'router'
+  ],
   'services/foundation/parsing': ['base', 'net', 'control/config'],
   'services/adapters/events': [
     'router',

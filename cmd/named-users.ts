@@ -2,6 +2,7 @@ import { RingsetError } from '@ringset/base/errors.ts'
 import { Unreadable } from '@ringset/base/input/unreadable.ts'
 import { readUser, type TypedUser } from '@ringset/base/input/user.ts'
 import type { ApiCalls } from '@ringset/net/rpc/api-calls.ts'
+import { withoutSecrets } from '@ringset/operations/cli/input/secrets-in-text.ts'
 import { clean, note } from '@ringset/operations/cli/terminal.ts'
 import type { Argument, Command, Option } from 'commander'
 
@@ -66,7 +67,7 @@ async function refuseMistake(api: ApiCalls, uid: string, hasExact: boolean): Pro
     const advice = `did you mean ${clean(found.similarUid)}? If not, ${way}`
     throw new RingsetError('USER_UNKNOWN', `${text}; ${advice}`)
   }
-  if (hasExact) note(`warning: ${text}; see \`ringset user list\``)
+  if (hasExact) note(`warning: ${withoutSecrets(text)}; see \`ringset user list\``)
 }
 
 const hasExact = ({ options }: Command): boolean => options.some(({ long }) => long === '--exact')
@@ -79,7 +80,7 @@ function userValuesOf(command: Command): UserValue[] {
     return [
       {
         isActor: label === '--as',
-        users: [value as string | TypedUser].flat().map(one => read(label, one)),
+        users: [value as string | TypedUser].flat().map(one => read(label, one, isList)),
         // The cluster itself refuses an unknown sender or recipient, so a plain one needs no call.
         needsCheck: ({ name, kind }) =>
           kind === 'uid' &&
@@ -106,11 +107,12 @@ function userValuesOf(command: Command): UserValue[] {
   return [...ofOptions, ...ofArguments]
 }
 
-function read(label: string, given: string | TypedUser): TypedUser {
+function read(label: string, given: string | TypedUser, isList: boolean): TypedUser {
   try {
     return typeof given === 'string' ? readUser(given) : given
   } catch (error) {
     if (!(error instanceof Unreadable)) throw error
-    throw new RingsetError('USAGE', `${label} is invalid: ${error.message}`)
+    const remedy = isList ? 'Separate several users with spaces.' : undefined
+    throw new RingsetError('USAGE', `${label} is invalid: ${error.message}`, { remedy })
   }
 }

@@ -101,6 +101,7 @@ describe('a command', () => {
     ['status', '--connect', `https://ann:${secret}@example.org`],
     ['status', '--credential', `wJalr/${secret}`],
     ['backup', 'list', '--recovery-key', `AGE-SECRET-KEY-1${secret}`],
+    ['backup', 'list', '--s3-credentials', `id:${secret}.!`],
     ['config', 'check', `rsk_${secret}`],
     ['config', 'check', `x -----BEGIN PRIVATE KEY-----\n${secret}`],
     ['api', `xoxb-${secret}`],

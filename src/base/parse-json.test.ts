@@ -44,3 +44,7 @@ it('finds halves of surrogate pairs in keys and values, at any depth', () => {
   const found = ['"\\ud83d"', '{"\\ude00": 1}', '{"😀": "\\ud83d\\ude00"}'].map(deep)
   expect(found.map(hasLoneSurrogate)).toEqual([true, true, false])
 })
+
+it('an error does not quote the text', () => {
+  expect(() => parseExactJson('{"password": hunter2}')).toThrow(/^(?!.*hunter).*not valid JSON/)
+})

@@ -66,12 +66,22 @@ function* partsOf(whole: unknown): Generator<[key: string | undefined, value: un
   }
 }
 
+/** Some of the parser's errors quote the text around the fault, which may be a password. */
+function parseWithoutQuoting(json: string): unknown {
+  try {
+    return JSON.parse(json)
+  } catch (error) {
+    if (!(error as Error).message.endsWith('is not valid JSON')) throw error
+    throw new SyntaxError('the text is not valid JSON: a value lacks its quotes, or is missing')
+  }
+}
+
 /**
  * Like `JSON.parse`, but it also throws a SyntaxError where that would lose data: for a number that
  * a double cannot hold, and for a duplicate key (RFC 7493, sections 2.2 and 2.3).
  */
 export function parseExactJson(json: string): unknown {
-  const value = JSON.parse(json)
+  const value = parseWithoutQuoting(json)
   let keys = 0
   for (const [token] of tokensOf(json)) {
     if (token === ':') keys++

@@ -106,7 +106,7 @@ export class S3Client {
    * which, so this asks it for a listing in each way. Rejects with `S3Failure`.
    */
   async locate(address: string): Promise<BucketPlace> {
-    const { origin, pathname } = new URL(address)
+    const { origin, pathname } = new URL(withEncodedPlus(address))
     const parts = pathname.split('/').filter(part => part !== '')
     const failures: S3Failure[] = []
     for (const inPath of parts.length > 0 ? [1, 0] : [0]) {
@@ -152,7 +152,12 @@ export class S3Client {
     const [accessKeyId = '', secretAccessKey = ''] = credentials().split(/\s+/)
     if (this.#signingKeys.size > signingKeysMax) this.#signingKeys.clear()
     const account = { accessKeyId, secretAccessKey, region, cache: this.#signingKeys }
-    return await new AwsV4Signer({ ...request, ...account, service: 's3' }).sign()
+    return await new AwsV4Signer({
+      ...request,
+      url: withEncodedPlus(request.url),
+      ...account,
+      service: 's3'
+    }).sign()
   }
 
   async #exchange(url: string, { method, headers = {}, body }: S3Request): Promise<HttpAnswer> {
@@ -188,6 +193,10 @@ export class S3Client {
     }
   }
 }
+
+/** Stores disagree about whether a plus sign in a path is a space. */
+const withEncodedPlus = (url: string): string =>
+  url.replace(/^[^?]*/, path => path.replaceAll('+', '%2B'))
 
 async function readAnswer(
   method: string,

@@ -17,7 +17,7 @@ describe.for([
   { isVirtualHosted: true, path: '/pre' },
   { isVirtualHosted: true, path: '/chat' },
   { isVirtualHosted: true, path: '' },
-  { isVirtualHosted: false, path: '/pre' },
+  { isVirtualHosted: false, path: '/a+b' },
   { isVirtualHosted: false, path: '' }
 ])(
   'a bucket with Object Lock, virtual-hosted: $isVirtualHosted, at $path',

@@ -33,7 +33,11 @@ export async function strictBucket(rules: BucketRules) {
     if (source !== undefined && !source.startsWith('/chat/'))
       return refusal(404, 'NoSuchBucket', 'The specified bucket does not exist')
     const isChunked = headers['content-encoding'] === 'aws-chunked'
-    const body = source ? objects.get(source.slice(6)) : isChunked ? unchunked(sent) : sent
+    const body = source
+      ? objects.get(decodeURIComponent(source.slice(6)))
+      : isChunked
+        ? unchunked(sent)
+        : sent
     if (body === undefined) return refusal(400, 'InvalidRequest', 'The source or body is wrong')
     const md5 = headers['content-md5']
     if (md5 !== undefined && md5 !== createHash('md5').update(body).digest('base64'))
@@ -52,7 +56,8 @@ export async function strictBucket(rules: BucketRules) {
     const [bucket, ...rest] = `${rules.isVirtualHosted ? 'chat/' : ''}${pathname.slice(1)}`.split(
       '/'
     )
-    const key = rest.join('/')
+    // Amazon reads a plus sign in a path as a space.
+    const key = decodeURIComponent(rest.join('/').replaceAll('+', ' '))
     if (bucket === '') return [200, '<ListAllMyBucketsResult><Name>chat</Name>']
     if (bucket !== 'chat')
       return refusal(404, 'NoSuchBucket', 'The specified bucket does not exist')

@@ -24,7 +24,7 @@ export function refuseDeletion(before: ClusterConfig, after: ClusterConfig): voi
         tenant
       )
     )
-    .map(what => (hasArchive ? `${what} from the routers (only the history keeps them)` : what))
+    .map(what => (hasArchive ? `${what} from the routers (only the archive keeps them)` : what))
   deleted.push(...stricterJournal(before.events, after.events, sinks.length > 0))
   if (after.retention.archiveRemoved && !before.retention.archiveRemoved) {
     deleted.push(

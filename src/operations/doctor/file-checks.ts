@@ -58,6 +58,13 @@ export async function fileChecks(
       const problem = await downloadProblem(place, file, content)
       if (problem !== undefined) return [problem]
     }
+    for (const one of stored.splice(0)) {
+      const failure = await files.discard(session, one).then(() => undefined, reasonOf)
+      if (failure === undefined) continue
+      const remedy =
+        'allow the key to delete objects; until then, erased attachments stay in the store'
+      return [fail(check, `a file cannot be deleted: ${failure}`, remedy)]
+    }
     return [ok(check, `uploaded and downloaded a file through ${url}`)]
   } catch (error) {
     if (!(error instanceof RingsetError)) throw error

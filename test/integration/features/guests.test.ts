@@ -120,7 +120,7 @@ describe('a guest', () => {
       (await client.history({ group }, { from: 1 })).messages.map(({ text }) => text).join()
     await eventually(() => shown('right')).toContain('right history')
     expect(await shown('wrong')).not.toContain('history')
-    expect((await client.search('history')).results).toHaveLength(1)
+    expect((await client.search('history')).messages).toHaveLength(1)
   })
 
   it('cannot widen their own access, and neither can a member', async () => {

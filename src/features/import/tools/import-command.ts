@@ -124,7 +124,8 @@ async function confirm(plan: ImportPlan, options: ImportOptions): Promise<boolea
   show(
     `Messages: ${plan.messages}, with ${counted(plan.files.count, 'file')} of ${(plan.files.sizeBytes / 1e6).toFixed(1)} MB`
   )
-  show('Public channels become open groups. An import cannot be undone.')
+  if (plan.conversations.channel) show('Public channels become open groups.')
+  show('An import cannot be undone.')
   for (const warning of plan.warnings) show(`Warning: ${clean(warning)}`)
   return await isConfirmed(options)
 }

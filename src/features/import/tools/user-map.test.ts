@@ -8,6 +8,7 @@ it.each([
   '"ann";"ann@x.org"',
   "# Slack name: uid\nann ann@x.org # Ann's account",
   'ann -> ann@x.org',
+  'ann Ann Lee <ann@x.org>',
   '@ann=>ann@x.org',
   'ann: <ann@x.org>',
   'ann = “ann@x.org”\nann ann@x.org'

@@ -26,6 +26,10 @@ export function readUserMap(text: string): UserMap {
     const comment = items.findIndex(item => /^(#|\/\/)/.test(item))
     const fields = comment < 0 ? items : items.slice(0, comment)
     if (fields.length === 0) continue
+    // `Ann Lee <ann@example.org>` is one user.
+    const words = fields.slice(1, -1)
+    if (fields.at(-1)!.startsWith('<') && !words.join().includes('@'))
+      fields.splice(1, words.length)
     if (fields.length !== 2) {
       const advice = 'put a uid that contains a space in double quotes'
       throw refusedLine(

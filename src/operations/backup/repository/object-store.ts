@@ -162,7 +162,9 @@ class Bucket implements ObjectStore {
 
   async list(prefix: string): Promise<string[]> {
     const names: string[] = []
-    this.#place ??= await this.#client.locate(this.#url).catch(failure => this.#fail(failure))
+    this.#place ??= await this.#client
+      .locate(this.#url)
+      .catch(failure => this.#fail('list', failure))
     const base = decodeURIComponent(this.#place.prefix)
     let query = `${this.#place.url}?list-type=2&prefix=${encodeURIComponent(base + prefix)}`
     for (const first = query; ; ) {
@@ -184,11 +186,14 @@ class Bucket implements ObjectStore {
       return (await this.#client.request(url, { method, ...(body && { body }) })).body
     } catch (error) {
       if ((error as S3Failure).code === 'NoSuchKey' && method !== 'PUT') return undefined
-      return this.#fail(error as S3Failure)
+      return this.#fail(
+        url.includes('?list-type') ? 'list' : method.toLowerCase(),
+        error as S3Failure
+      )
     }
   }
 
-  #fail({ message }: S3Failure): never {
-    throw new RingsetError('REPOSITORY_FAILED', `${this.#url}: ${message}`)
+  #fail(operation: string, { message }: S3Failure): never {
+    throw new RingsetError('REPOSITORY_FAILED', `cannot ${operation} in ${this.#url}: ${message}`)
   }
 }

@@ -18,8 +18,8 @@ const secrets = [
 export const withoutSecrets = (text: string): string =>
   secrets.reduce((rest, pattern) => rest.replace(pattern, '$1***'), text)
 
-/** A long run of letters and digits that is not a path. */
-const random = /^(?![./~])(?=.*\d)(?=.*[a-z])[\w+/=:\s-]{24,}$/i
+/** A long run of letters and digits that is not a path, or the form `ID:SECRET`. */
+const random = /^(?![./~])(?=.*\d)(?=.*[a-z])[\w+/=:\s-]{24,}$|^\w+:\S+$/i
 
 /**
  * Throws USAGE if an option for a file with a secret has the secret itself, which the error about

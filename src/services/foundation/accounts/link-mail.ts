@@ -65,7 +65,9 @@ export async function mailLink(
     name: greetingName(page),
     secure: protocol === 'smtps:',
     requireTLS: !isPlain,
-    ignoreTLS: isPlain,
+    // Where plain text is allowed, any encryption that the server offers is better.
+    ...(isPlain &&
+      protocol === 'smtp:' && { opportunisticTLS: true, tls: { rejectUnauthorized: false } }),
     auth: username
       ? { user: decodeURIComponent(username), pass: decodeURIComponent(password) }
       : undefined,
