@@ -165,9 +165,3 @@ export const isBotUid = (uid: string): boolean => uid.endsWith(botSuffix)
 
 /** The user name of a built-in account. If an erased user had that name, the uid has a suffix. */
 export const userNameOf = (uid: string): string => uid.replace(/~\d{1,7}$/, '')
-
-/** Folds a name so that the spellings that differ only in case or normalization match. */
-export function foldName(name: string): string {
-  // The three case conversions also unify the forms of the sharp s.
-  return name.toLowerCase().toUpperCase().toLowerCase().normalize()
-}

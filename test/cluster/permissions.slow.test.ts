@@ -1,7 +1,7 @@
 /* Tries every HTTP route that a user can call, at both ports, under the denial of each action. */
 
 import { SettingsOperator } from '@ringset/operations/operators/settings-operator.ts'
-import { type Action, allActions } from '@ringset/protocol/permissions/policy.ts'
+import { type Action, allActions } from '@ringset/routing-table/access/policy.ts'
 import { type ApiClient, createApiClient } from '@ringset/sdk/backend/backend.ts'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { CommandLine } from '../support/command-line.ts'

@@ -1,7 +1,7 @@
+import { foldName } from '@ringset/base/input/fold-name.ts'
 import { tenantOf } from '@ringset/routing-table/slot-of.ts'
 import type { Tenant } from '@ringset/routing-table/table.ts'
 import * as z from 'zod'
-import { foldName } from '../session.ts'
 import { collection, exporters, keyIn } from './declaration.ts'
 
 const teamLink = z.looseObject({

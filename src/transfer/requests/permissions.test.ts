@@ -4,13 +4,13 @@ import { type KindName, requestsWith } from '@ringset/protocol/packets/kinds.ts'
 import { messageKinds, plainHeader } from '@ringset/protocol/packets/message-header.ts'
 import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
 import { authorize, uses } from '@ringset/protocol/permissions/permissions.ts'
+import { p2pSession } from '@ringset/protocol/session.ts'
 import {
   type Action,
   actions,
   openPolicy,
   type Policy
-} from '@ringset/protocol/permissions/policy.ts'
-import { p2pSession } from '@ringset/protocol/session.ts'
+} from '@ringset/routing-table/access/policy.ts'
 import { packetSamples } from '@ringset/test/support/packet-samples.ts'
 import { page, TransferHarness } from '@ringset/test/support/transfer-harness.ts'
 import { describe, expect, it } from 'vitest'

@@ -6,7 +6,7 @@ import {
   allActions,
   foldPrefix,
   type Policy
-} from '@ringset/protocol/permissions/policy.ts'
+} from '@ringset/routing-table/access/policy.ts'
 import { z } from 'zod'
 import { type FieldNote, prefix, withNote } from './fields.ts'
 
