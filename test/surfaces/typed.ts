@@ -45,6 +45,8 @@ class Declarations {
   addExport(exported: ts.Symbol): void {
     const isAlias = exported.flags & ts.SymbolFlags.Alias
     const symbol = isAlias ? this.#checker.getAliasedSymbol(exported) : exported
+    // The one namespace holds the server API's messages, which have a surface of their own.
+    if (symbol.flags & ts.SymbolFlags.Module) return
     this.#addType(symbol)
     if (symbol.flags & ts.SymbolFlags.Value) {
       this.#describe(`value ${exported.name}`, this.#checker.getTypeOfSymbol(symbol))
