@@ -26,9 +26,10 @@ async function openOrder(api, { id, item, buyer, seller }) {
     })
 }
 
-async function setState(api, id, state) {
+/** `changeId` identifies this change, and stays the same in a retry. A state can recur. */
+async function setState(api, id, state, changeId) {
   const group = `order-${id}`
-  const options = { idempotencyKey: `${group}-${state}` }
+  const options = { idempotencyKey: `${group}-${changeId}` }
   await api.updateGroup({ group, settings: { data: { state } } }, options)
   await api.sendMessage({ group, text: `The order is ${state}`, notice: true }, options)
 }
@@ -100,7 +101,7 @@ const mailed = once(mail, 'to ann')
 await bob.send(order, 'Today.')
 const logic = new LogicClient(cluster.backend)
 await cluster.killLeader((await logic.route(order.group)).set)
-await setState(api, 3, 'shipped')
+await setState(api, 3, 'shipped', 'change-1')
 const [reminder] = await mailed
 console.log(`mail to ann: ${reminder.from} wrote "${reminder.text}"`)
 

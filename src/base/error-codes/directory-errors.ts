@@ -43,6 +43,6 @@ export const directoryErrors = {
   DIRECTORY_SEARCH_OFF: refusal(
     533,
     'People search is disabled.',
-    'Use the uid, or try the exact handle. Operators can enable `directory.search`.'
+    'Use the uid. Operators can allow `find` in `permissions.default`, and enable `directory.search`.'
   )
 } as const

@@ -118,7 +118,7 @@ export const requestErrors = {
   FORBIDDEN: refusal(
     43,
     'The caller is not a member of the session or lacks the required permission.',
-    'Make the request as a user who has this permission, such as a member of the session.'
+    'If the message names a rule, an operator can allow the action under `permissions`. Otherwise, make the request as a user who has this permission.'
   ),
   WRONG_CLUSTER: refusal(
     44,

@@ -302,6 +302,9 @@ describe('each cross-field rule', () => {
     'namespace-prefix-unique': config => {
       config.permissions = { namespaces: ['a-', 'A-'].map(prefix => ({ prefix, allow: [] })) }
     },
+    'namespace-prefix-literal': config => {
+      config.permissions = { namespaces: [{ prefix: 'a-*', allow: [] }] }
+    },
     'presence-needs-closed-groups': config => {
       config.permissions = { namespaces: [{ prefix: 'a-', allow: ['presence', 'manage'] }] }
     },

@@ -238,6 +238,9 @@ export class BackendCalls {
    * omitted. `join` and `leave` need a user. With `key`, the same sequence of changes takes effect
    * once, even if several processes make it, and a different sequence rejects with
    * MESSAGE_ID_REUSED. Throws BAD_SESSION.
+   *
+   * The role of `uid` applies, but the `permissions` section does not, because a back end is
+   * trusted. A group that the handle creates counts as a back end's.
    */
   group(name: string, options: GroupOptions = {}): Group {
     return backendGroup(this.#link, this.path, name, options)

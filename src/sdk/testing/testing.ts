@@ -33,10 +33,10 @@ export interface TestCluster extends AsyncDisposable {
   /** The entry point's URL, for `connect`. Undefined if the configuration has none. */
   readonly entry: string | undefined
   /**
-   * The options for `createApiClient`, with a key that has the scopes of `all`. Undefined if the
-   * configuration has no API server.
+   * The options for `createApiClient`, with a key that has the scopes of `all`. Reading it throws
+   * INVALID_ARGUMENT if the configuration has no API server.
    */
-  readonly api: { readonly url: string; readonly key: string } | undefined
+  readonly api: { readonly url: string; readonly key: string }
   /** Waits until a set has a leader, kills its process with SIGKILL, and returns its node. */
   killLeader(set: string): Promise<string>
   /** Runs a `ringset` command on this cluster, such as `'node', 'start', id`. Returns its JSON. */
@@ -113,7 +113,12 @@ export async function startTestCluster(options: TestClusterOptions = {}): Promis
   return {
     backend: { addresses, credentialFile: join(directory, 'credential') },
     entry: web[0],
-    api,
+    get api() {
+      if (api !== undefined) return api
+      throw new RingsetError('INVALID_ARGUMENT', 'the configuration has no API server', {
+        argument: 'config'
+      })
+    },
     killLeader: set => killLeader(run, set),
     run,
     stop,

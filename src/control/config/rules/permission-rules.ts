@@ -13,6 +13,14 @@ export const permissionRules: Readonly<Record<string, Rule>> = {
       report(['permissions', 'namespaces', i, 'prefix'], 'is already used')
     }
   },
+  'namespace-prefix-literal': ({ permissions }, report) => {
+    for (const [i, { prefix }] of permissions.namespaces.entries()) {
+      if (!prefix.includes('*')) continue
+      const text =
+        'is not a pattern: omit the *, because a prefix covers all names that begin with it'
+      report(['permissions', 'namespaces', i, 'prefix'], text)
+    }
+  },
   'presence-needs-closed-groups': ({ permissions }, report) => {
     const lists = [
       { allow: permissions.default, path: ['default'] },

@@ -50,7 +50,11 @@ const textOrEmpty =
     value === '' ? value : rules.text(limitBytes)(value, name)
 const groupData: rules.Rule<GroupData> = (value, name) => {
   if (isGroupData(value)) return value
-  throw rules.invalid(name, `a JSON object of at most ${groupLimits.dataBytes} bytes`, value)
+  const wanted = `a JSON object of at most ${groupLimits.dataBytes} bytes`
+  if (typeof value !== 'object' || value === null || Array.isArray(value))
+    throw rules.invalid(name, wanted, value)
+  const message = `${name} is too large or has no JSON form: it must be ${wanted}`
+  throw new RingsetError('INVALID_ARGUMENT', message, { argument: name })
 }
 const settingFields = {
   data: optional(groupData),
