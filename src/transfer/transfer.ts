@@ -546,7 +546,7 @@ export class Transfer implements TransferRole {
     } else if (command.kind === 'DELIVER') this.#deliver(from, command.payload)
     else if (command.kind === 'EVICT') this.#evict(command.payload)
     else if (command.kind === 'UNWATCH')
-      this.#requests.watches.remove(command.payload, this.#connections)
+      this.#requests.watches.blockChanged(command.payload, this.#connections)
     else this.#requests.notices.forward(command.payload, this.#connections)
   }
 

@@ -196,6 +196,17 @@ export const conversationKinds = {
     struct({ refused: users, newPeers: addedUsers, unknown: addedUsers }),
     { ...fromLogics, effect: 'none', routing: 'explicit' }
   ),
-  /** Router → gateway: these connections must not see the presence of `uid` any more. */
-  UNWATCH: kind(174, struct({ transferBootId: id48(), connIds: list(uint(), 1_000), uid }))
+  /**
+   * Router → gateway: `uid` has blocked the user of these connections, which must not see the
+   * presence of `uid` any more. With `isLifted`, that block has ended.
+   */
+  UNWATCH: kind(
+    174,
+    struct({
+      transferBootId: id48(),
+      connIds: list(uint(), 1_000),
+      uid,
+      isLifted: added(optional(bool()), undefined)
+    })
+  )
 } as const

@@ -64,6 +64,16 @@ export const groupKinds = {
     { ...fromUsers, effect: 'none', routing: 'session' }
   ),
   /**
+   * Asks a group's home whether the group can grant presence to `uid`'s connection: it exists, and
+   * is not known to have been created by a user, who could have added strangers.
+   */
+  ...request('GROUP_ORIGIN', 58, struct({ uid, session }), struct({ isTrusted: bool() }), {
+    ...fromClients,
+    gateways: true,
+    effect: 'none',
+    routing: 'session'
+  }),
+  /**
    * Lists the members in no particular order. `after` is 0 for the first page, and `next` is 0 on
    * the last. Reading roster rows stops once the page has `enough` members.
    */

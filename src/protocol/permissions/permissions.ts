@@ -102,6 +102,7 @@ export const uses: { readonly [K in UserKind]: Use | ((payload: PayloadOf<K>) =>
   SYNC: 'other',
   CONTACTS: 'other',
   ONLINE: 'other',
+  GROUP_ORIGIN: 'other',
   GUEST_SCOPE: 'other'
 }
 

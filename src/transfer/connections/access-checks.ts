@@ -91,13 +91,19 @@ export class AccessChecks {
       watches.setHidden(connection, false)
       this.confirm(connection, issuedAtMs)
     }
-    const groups = watches.permitted(watch?.groups ?? [])
-    this.#ask(connection, 'CONTACTS', { uid, uids, issuedAtMs, groups }, ({ contacts }) => {
-      if (!connection.isGuest || contacts.length === 0) return finish(contacts)
-      this.#ask(connection, 'GUEST_SCOPE', presenceQuestion(uid, contacts), scope =>
-        finish(contacts.filter(other => mayWatch(scope, uid, other)))
-      )
-    })
+    const groups = watches.permitted(connection, watch?.groups ?? [])
+    this.#ask(
+      connection,
+      'CONTACTS',
+      { uid, uids, issuedAtMs, groups },
+      ({ contacts, excluded = [] }) => {
+        for (const other of excluded) watches.block(connection, other)
+        if (!connection.isGuest || contacts.length === 0) return finish(contacts)
+        this.#ask(connection, 'GUEST_SCOPE', presenceQuestion(uid, contacts), scope =>
+          finish(contacts.filter(other => mayWatch(scope, uid, other)))
+        )
+      }
+    )
   }
 
   #ask<K extends 'CONTACTS' | 'GUEST_SCOPE'>(

@@ -24,10 +24,16 @@ export interface Watch {
   readonly connection: Connection
   /** The sessions of the groups that the client has named, whether or not the policy allows it. */
   readonly groups: readonly string[]
+  /** Those of `groups` whose homes have confirmed that no user created them. */
+  readonly trusted: Set<string>
   /** The watched users who have written to the connection's user, or share one of `groups`. */
   readonly contacts: Watched[]
   /** The remaining watched users, whose presence is not sent. */
   readonly others: Set<string>
+  /** The watched users who have blocked the connection's user. They are in neither list above. */
+  readonly blockers: Set<string>
+  /** If true, the first list waits for the homes of `groups`. */
+  isIncomplete: boolean
   /** If true, the connection gets an empty list, because its permissions could not be checked. */
   isHidden?: boolean
   end(): void

@@ -102,7 +102,7 @@ describe('a connection that watches contacts', () => {
     expect(harness.take('CONTACTS')).toEqual([])
   })
 
-  it('loses a contact who has blocked the user, and does not regain it by a message', () => {
+  it('loses a contact who has blocked the user, and regains it only when the block ends', () => {
     online = ['bob']
     watch(['bob'], ['bob'])
     const unwatch = {
@@ -121,6 +121,13 @@ describe('a connection that watches contacts', () => {
     harness.deliver([connId], [{ ...written, messages }])
     pass(3_000)
     expect(lists()).toEqual([[]])
+
+    harness.transfer.onPacket('router/s1/1', packet('UNWATCH', { ...unwatch, isLifted: true }))
+    pass(500)
+    const restored = { contacts: online, visible: true, changes: 0 }
+    harness.reply(harness.take('CONTACTS')[0]!, 'CONTACTS_OK', restored)
+    answer()
+    expect(lists()).toEqual([['bob']])
   })
 
   it('shares the requests with other connections, which end with the last of them', () => {

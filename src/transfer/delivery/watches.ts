@@ -30,6 +30,8 @@ interface Subscribing {
   readonly others: Set<string>
   /** The users who have blocked the subscriber since the request was sent. */
   readonly excluded: Set<string>
+  /** The users whose block has ended since then. */
+  readonly lifted: Set<string>
 }
 
 /**
@@ -51,6 +53,10 @@ export class Watches {
 
   /** Connections whose watched groups may have other members, or other permissions. */
   readonly #regrouped = new Set<Connection>()
+  /** Connections with groups whose homes are being asked. */
+  readonly #vetting = new Set<Connection>()
+  /** Connections with a group whose home has not answered, and when to ask again. */
+  readonly #unvetted = new Map<Connection, number>()
   readonly #limits: Pick<TransferLimits, 'policy'>
 
   constructor(
@@ -79,31 +85,53 @@ export class Watches {
     const others = new Set(uids)
     const inProgress = this.#subscribing.get(connection) ?? new Set()
     const excluded = new Set<string>()
-    const subscribing = { others, excluded }
+    const lifted = new Set<string>()
+    const trusted = new Set(groups.filter(session => connection.watch?.trusted.has(session)))
+    const subscribing = { others, excluded, lifted }
     this.#subscribing.set(connection, inProgress.add(subscribing))
     return answer => {
       inProgress.delete(subscribing)
       if (inProgress.size === 0) this.#subscribing.delete(connection)
       if (answer === undefined) return
       connection.watch?.end()
-      const watch: Watch = { connection, groups, contacts: [], others, end: () => this.#end(watch) }
+      const watch: Watch = {
+        connection,
+        groups,
+        trusted,
+        contacts: [],
+        others,
+        blockers: new Set(),
+        isIncomplete: this.#allowed(groups).some(session => !trusted.has(session)),
+        end: () => this.#end(watch)
+      }
       connection.watch = watch
       const contacts = new Set([...answer.contacts, ...uids.filter(uid => !others.has(uid))])
       for (const uid of [...excluded, ...(answer.excluded ?? [])]) {
         contacts.delete(uid)
         others.delete(uid)
+        if (uids.includes(uid)) watch.blockers.add(uid)
       }
+      if (watch.isIncomplete) this.recheckGroups(connection)
       this.#add(watch, [...contacts])
+      for (const uid of lifted) this.#unblock(connection, uid)
     }
   }
 
-  /** Returns those groups in which the policy allows presence; undefined if there are none. */
-  permitted(groups: readonly string[]): string[] | undefined {
-    const permitted = groups.filter(session => {
+  /**
+   * Returns those groups that grant presence; undefined if there are none. A group that a user has
+   * created grants none, even if a namespace has come to cover its name.
+   */
+  permitted({ watch }: Connection, groups: readonly string[]): string[] | undefined {
+    const permitted = this.#allowed(groups).filter(session => watch?.trusted.has(session))
+    return permitted.length > 0 ? permitted : undefined
+  }
+
+  /** Returns those groups in which the policy allows presence. */
+  #allowed(groups: readonly string[]): string[] {
+    return groups.filter(session => {
       const parts = readSession(session)
       return parts?.type === 'group' && allows(this.#limits.policy, 'presence', parts.routingKey)
     })
-    return permitted.length > 0 ? permitted : undefined
   }
 
   /** Asks again who shares the watched groups with the connection's user. */
@@ -112,12 +140,34 @@ export class Watches {
       this.#regrouped.add(connection)
   }
 
-  /** Removes a contact who has blocked the user of these connections. */
-  remove({ connIds, uid }: PayloadOf<'UNWATCH'>, connections: ConnectionTable): void {
+  /** Applies a block against the user of these connections, or its end. */
+  blockChanged(
+    { connIds, uid, isLifted }: PayloadOf<'UNWATCH'>,
+    connections: ConnectionTable
+  ): void {
     for (const connId of connIds) {
       const connection = connections.get(connId)
-      if (connection !== undefined) this.drop(connection, uid)
+      if (connection === undefined) continue
+      if (isLifted) this.#unblock(connection, uid)
+      else this.block(connection, uid)
     }
+  }
+
+  /** Stops sending this user's presence to the connection until the block ends. */
+  block(connection: Connection, uid: string): void {
+    for (const { lifted } of this.#subscribing.get(connection) ?? []) lifted.delete(uid)
+    const { watch } = connection
+    if (watch?.others.has(uid) || watch?.contacts.some(user => user.uid === uid))
+      watch.blockers.add(uid)
+    this.drop(connection, uid)
+  }
+
+  #unblock(connection: Connection, uid: string): void {
+    for (const { lifted } of this.#subscribing.get(connection) ?? []) lifted.add(uid)
+    if (!connection.watch?.blockers.delete(uid)) return
+    connection.watch.others.add(uid)
+    this.#queueRecheck(connection, [uid])
+    this.recheckGroups(connection)
   }
 
   /** Stops sending this user's presence to the connection. */
@@ -180,13 +230,42 @@ export class Watches {
       if (this.#subscribing.has(connection)) this.#queueRecheck(connection, [...uids])
       else this.#recheck(connection, this.#unconfirmed(connection, [...uids]))
     }
+    for (const [connection, dueMs] of this.#unvetted) {
+      if (dueMs > nowMs) continue
+      this.#unvetted.delete(connection)
+      this.#regrouped.add(connection)
+    }
     for (const connection of [...this.#regrouped].slice(0, rechecksPerTurn)) {
-      if (this.#subscribing.has(connection)) continue
+      if (this.#subscribing.has(connection) || this.#vetting.has(connection)) continue
       this.#regrouped.delete(connection)
-      this.#regroup(connection)
+      this.#vet(connection)
     }
     this.#sendLists()
     return turnMs
+  }
+
+  /** Asks the homes of the groups that are not yet trusted who created them, and then regroups. */
+  #vet(connection: Connection): void {
+    const { uid, watch } = connection
+    if (connection.phase !== 'open' || watch === undefined) return
+    const open = new Set(this.#allowed(watch.groups).filter(one => !watch.trusted.has(one)))
+    if (open.size === 0) {
+      this.#regroup(connection)
+      return
+    }
+    this.#vetting.add(connection)
+    for (const session of [...open]) {
+      this.#caller.request('GROUP_ORIGIN', { uid, session }, deadlineMs, (result, workBytes) => {
+        this.#links.charge(uid, workBytes)
+        if (result instanceof RingsetError)
+          this.#unvetted.set(connection, this.#env.nowMs() + intervalMs)
+        else if (result.payload.isTrusted) watch.trusted.add(session)
+        open.delete(session)
+        if (open.size > 0) return
+        this.#vetting.delete(connection)
+        if (connection.watch === watch) this.#regroup(connection)
+      })
+    }
   }
 
   /** Adds the watched users who have become contacts, and removes those who no longer are. */
@@ -195,15 +274,19 @@ export class Watches {
     if (connection.phase !== 'open' || !watch?.groups.length) return
     const before = watch.contacts.map(user => user.uid)
     const uids = [...before, ...watch.others]
-    const question = { uid, uids, groups: this.permitted(watch.groups) }
+    const question = { uid, uids, groups: this.permitted(connection, watch.groups) }
     this.#caller.request('CONTACTS', question, deadlineMs, (result, workBytes) => {
       this.#links.charge(uid, workBytes)
       if (connection.phase !== 'open' || connection.watch !== watch) return
+      watch.isIncomplete = false
       if (result instanceof RingsetError) return this.recheckGroups(connection)
       const { contacts, excluded = [] } = result.payload
       for (const other of before.filter(other => !contacts.includes(other))) {
-        this.drop(connection, other)
-        if (!excluded.includes(other)) watch.others.add(other)
+        if (excluded.includes(other)) this.block(connection, other)
+        else if (!watch.blockers.has(other)) {
+          this.drop(connection, other)
+          watch.others.add(other)
+        }
       }
       const added = contacts.filter(contact => watch.others.has(contact))
       if (added.length > 0) this.#add(watch, added)
@@ -301,7 +384,7 @@ export class Watches {
   /** Sends the presence lists, including those that a slow connection dropped earlier. */
   #sendLists(): void {
     for (const watch of this.#outdated) {
-      if (watch.contacts.some(({ online }) => online === undefined)) continue
+      if (watch.isIncomplete || watch.contacts.some(({ online }) => online === undefined)) continue
       const shown = watch.isHidden ? [] : watch.contacts
       const online = shown.filter(user => user.online).map(({ uid }) => uid)
       const sent = this.#links.send(watch.connection.connId, packet('PRESENCE', { online }))

@@ -363,7 +363,11 @@ export class ClientRequests {
     } else if (request.kind === 'WATCH') {
       const { uids, groups = [] } = request.payload
       const subscribed = this.watches.subscribe(connection, uids, groups)
-      const question = { uid: connection.uid, uids, groups: this.watches.permitted(groups) }
+      const question = {
+        uid: connection.uid,
+        uids,
+        groups: this.watches.permitted(connection, groups)
+      }
       this.#ask(read, 'CONTACTS', question, 'WATCH_OK', subscribed)
     } else this.#ask(read, request.kind, request.payload, answerTo[request.kind])
   }

@@ -113,12 +113,18 @@ it("a user's own notes need no permission", () => {
   expect(refused).toEqual({})
 })
 
-it('presence in a group follows the policy and the members, without a new WATCH', () => {
+it.each([
+  ['follows the policy and the members, without a new WATCH', true],
+  ["is not granted by a user's group", false]
+])('presence in a group %s', (_, isTrusted) => {
   const harness = new TransferHarness({ policy: namespace([]) })
   const connId = harness.online()
   let members = ['bob']
+  let online: readonly string[] | undefined
   const shown = (): unknown => {
     for (let i = 0; i < 30; i++) {
+      for (const asked of harness.take('GROUP_ORIGIN'))
+        harness.reply(asked, 'GROUP_ORIGIN_OK', { isTrusted })
       for (const asked of harness.take('CONTACTS')) {
         const contacts = asked.packet.payload.groups?.join() === 'group/order-3' ? members : []
         harness.reply(asked, 'CONTACTS_OK', { contacts, visible: true, changes: 0 })
@@ -129,18 +135,25 @@ it('presence in a group follows the policy and the members, without a new WATCH'
       }
       harness.pass(50)
     }
-    return harness.links.take(connId, 'PRESENCE').at(-1)?.payload.online
+    online = harness.links.take(connId, 'PRESENCE').at(-1)?.payload.online ?? online
+    return online
   }
   const watch = { uids: ['bob', 'cid'], groups: ['group/order-3', 'group/club'] }
   harness.client(connId, packet('WATCH', watch, { bootId: 9, sequence: 1 }))
   expect(shown()).toEqual([])
   harness.limits.policy = namespace(['presence'])
-  expect(shown()).toEqual(['bob'])
+  expect(shown()).toEqual(isTrusted ? ['bob'] : [])
   members = ['cid']
   const event = page('group/order-3', 1, 1)
   const header = { ...plainHeader, kind: messageKinds.membership }
   harness.deliver([connId], [{ ...event, messages: [{ ...event.messages[0]!, header }] }])
-  expect(shown()).toEqual(['cid'])
+  expect(shown()).toEqual(isTrusted ? ['cid'] : [])
+  const { transferBootId } = harness.transfer
+  for (const isLifted of [false, true]) {
+    const unwatch = { transferBootId, connIds: [connId], uid: 'cid', isLifted }
+    harness.transfer.onPacket('router/s1/1', packet('UNWATCH', unwatch))
+    expect(shown()).toEqual(isTrusted && isLifted ? ['cid'] : [])
+  }
   harness.limits.policy = namespace([])
   expect(shown()).toEqual([])
 })

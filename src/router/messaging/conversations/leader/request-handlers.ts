@@ -1,6 +1,6 @@
 import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import type { Packet } from '@ringset/protocol/packets/packet.ts'
-import { checkUid, p2pSession } from '@ringset/protocol/session.ts'
+import { checkUid, isGroup, p2pSession } from '@ringset/protocol/session.ts'
 import { atAllUsers, atHome, atKey, atMemberOrHome, atUser } from '#leader/requests/admit.ts'
 import type { Answer, HandlerTable } from '#leader/requests/handler.ts'
 import type { SharedPorts } from '#leader/shared-ports.ts'
@@ -13,8 +13,8 @@ import { findAddRefusals, readPins, readReactions } from './conversation-reads.t
 import { guestScope } from './guest-scope.ts'
 import type { Quotas } from './quotas.ts'
 import {
+  announceBlock,
   checkedKey,
-  hidePresence,
   privacyCommand,
   restrictCommand,
   settingsCommand
@@ -40,7 +40,7 @@ export function conversationHandlers(ports: Ports) {
       admit: request => atKey(ports, request, checkedKey(request)),
       command: request => admission.room() ?? restrictCommand(request),
       answer({ payload }) {
-        if (payload.blocked) hidePresence(parts, payload)
+        if (!isGroup(payload.session)) announceBlock(parts, payload)
         return {}
       }
     },

@@ -3,6 +3,7 @@ import { transferEndpoint } from '@ringset/protocol/endpoint.ts'
 import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
 import { checkUid, p2pSession, parseSession, peerOf } from '@ringset/protocol/session.ts'
+import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
 import type { RouterParts } from '#leader/admission.ts'
 import type { Command } from '#leader/requests/handler.ts'
 import { writeCommand } from '#state/commands.ts'
@@ -57,15 +58,25 @@ export function settingsCommand(
   return writer => writeCommand(writer, name, command)
 }
 
-/** Shows the user as offline to a blocked user, who may already be watching their presence. */
-export function hidePresence(parts: RouterParts, { uid, session }: PayloadOf<'RESTRICT'>): void {
+/** Reports a block, or its end, to the gateways of the peer, who may be watching the user. */
+export function announceBlock(
+  parts: RouterParts,
+  { uid, session, blocked }: PayloadOf<'RESTRICT'>
+): void {
   const { env, machine, rows } = parts
   const peer = userOf(parts, peerOf(parseSession(session), uid)!)
-  // The user may have been unblocked since the request was sent.
-  if (!machine.settings.isBlocked(rows, peer, session, uid)) return
+  // Older gateways would take the end of a block for a block.
+  if (!blocked && !hasLevel(env.table().table, featureLevels.applicationGroups)) return
+  // A later request may have overtaken this one.
+  if (machine.settings.isBlocked(rows, peer, session, uid) !== blocked) return
   for (const route of machine.presence.routes(rows, peer.slot, peer.uid)) {
     const { transferId, transferBootId, connId } = route
-    const unwatch = packet('UNWATCH', { transferBootId, connIds: [connId], uid })
+    const unwatch = packet('UNWATCH', {
+      transferBootId,
+      connIds: [connId],
+      uid,
+      ...(!blocked && { isLifted: true })
+    })
     env.send(transferEndpoint(transferId), unwatch)
   }
 }

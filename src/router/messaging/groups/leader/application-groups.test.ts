@@ -1,5 +1,5 @@
 import { blankChange } from '@ringset/protocol/packets/group-layouts.ts'
-import { groupSession } from '@ringset/protocol/session.ts'
+import { groupSession, routingKeyOf } from '@ringset/protocol/session.ts'
 import { far, GroupWorld, near } from '@ringset/test/support/group-world.ts'
 import { describe, expect, it } from 'vitest'
 
@@ -13,6 +13,9 @@ function asBackEnd<T>(made: GroupWorld, work: () => T): T {
   return result
 }
 
+const originOf = (made: GroupWorld): unknown =>
+  made.request(routingKeyOf(made.session), 'GROUP_ORIGIN', { uid: bob, session: made.session })
+
 describe("a back end's creation of a group", () => {
   it.each([
     ['other members', [shop, bob]],
@@ -22,13 +25,16 @@ describe("a back end's creation of a group", () => {
     made.change(eve, 'create', { uids: [bob, ann] })
     expect(asBackEnd(made, () => made.change('', 'create', { uids }))).toBe('GROUP_NAME_TAKEN')
     expect(made.change(ann, 'create')).toBe('GROUP_EXISTS')
+    expect(originOf(made)).toEqual({ isTrusted: false })
   })
 
   it.each(['', shop])('recognizes the group that it has created as %j', uid => {
     const made = new GroupWorld()
     const create = (as: string, uids: string[]) =>
       asBackEnd(made, () => made.change(as, 'create', { uids }))
+    expect(originOf(made)).toEqual({ isTrusted: false })
     expect(create(uid, [shop, bob])).toBe('changed')
+    expect(originOf(made)).toEqual({ isTrusted: true })
     expect(create('', [shop, bob])).toBe('unchanged')
     expect(create('', [shop, ann])).toBe('GROUP_EXISTS')
   })

@@ -7,6 +7,7 @@ import type { HandlerTable, Verdict } from '#leader/requests/handler.ts'
 import type { SharedPorts } from '#leader/shared-ports.ts'
 import type { StorageQuota } from '../../retention/leader/storage-quota.ts'
 import type { TenantQuota } from '../../retention/leader/tenant-quota.ts'
+import { isCreatedByUser } from '../state/group-records.ts'
 import { ChangeBudget } from './change-budget.ts'
 import { GroupReads } from './group-reads.ts'
 import {
@@ -44,6 +45,17 @@ export function groupHandlers(ports: Ports) {
     GROUP_MEMBERS: {
       admit: request => atHomeOrCopy(ports, reads, request),
       steps: ({ payload }) => reads.members(payload)
+    },
+    GROUP_ORIGIN: {
+      admit(request) {
+        homeOfGroup(ports, request.payload.session)
+        return atHome(ports, request)
+      },
+      read({ payload: { session } }) {
+        const group = { slot: homeOfGroup(ports, session), session }
+        const exists = parts.machine.groups.info(parts.rows, group).version > 0
+        return { isTrusted: exists && !isCreatedByUser(parts.machine, parts, group, '') }
+      }
     },
     GROUP_READERS: {
       admit(request) {

@@ -46,6 +46,12 @@ it('a blocked or removed member gets no receipts and no presence', () => {
   expect([contactsOf(world, local), contactsOf(world, cid)]).toEqual([[ann], []])
 })
 
+it('the gateways of a blocked user learn when the block ends', () => {
+  const world = worldWith()
+  for (const blocked of [true, false]) world.change(bob, p2pSession(bob, local), { blocked })
+  expect(world.take('UNWATCH').map(({ payload }) => payload.isLifted)).toEqual([undefined, true])
+})
+
 it('a group of eleven has neither', () => {
   const world = worldWith(...Array.from({ length: 7 }, (_, i) => `other${i}`))
   world.state(bob, session, 2)

@@ -5,6 +5,7 @@ import { teamRecords } from '@ringset/protocol/records/team-records.ts'
 import { parseSession } from '@ringset/protocol/session.ts'
 import type { AppliedEntry } from '#state/commands/command.ts'
 import type { RouterState } from '#state/router-state.ts'
+import type { RowReader } from '#state/rows/row-table.ts'
 import { getMessage } from '#state/sessions/timelines.ts'
 import type { GroupRef } from './groups.ts'
 
@@ -59,7 +60,7 @@ export const otherSpellingRefusal = (caller: Creator | undefined): ErrorCode =>
  */
 export function isCreatedByUser(
   { records }: RouterState,
-  { rows }: AppliedEntry,
+  { rows }: { readonly rows: RowReader },
   group: GroupRef,
   actor: string
 ): boolean {
