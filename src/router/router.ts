@@ -474,6 +474,9 @@ export class Router implements Role {
       case 'CHANNEL':
         this.#leader.receiver.onChannel(from, received)
         break
+      case 'CHANNEL_END':
+        this.#leader.barrier.onQuestion(from, received)
+        break
       case 'WITNESS':
         this.#leader.witness.onQuestion(from, received)
         break

@@ -96,6 +96,10 @@ it('search, export and erasure cover the messages that are only in the archive',
   await poll(() => found(bob, '上海')).toEqual([])
   await poll(() => bob.reactors(to, ofBob.msgid, '+')).toEqual([])
 
+  const lastWord = ['chat', 'search', '--as', bob.uid, 'newest']
+  expect(await cli.json(...lastWord, '--open-groups')).toHaveLength(1)
+
   await postgres.kill()
+  expect(await cli.run(...lastWord, '--json')).toMatchObject({ code: 5 })
   expect(await found(bob, 'newest')).toEqual(expect.arrayContaining(['newest', 'partial']))
 })

@@ -29,6 +29,7 @@ test('finds what a plain scan finds, in random histories', { timeout: 1_200_000 
       if (step % 2 === 0) continue
       const uid = history.pick(world.users)
       const query = history.query(uid)
+      world.fillGaps(uid)
       const before = world.scanned(uid, query)
       const found = world.found(uid, query)
       // Messages can expire between the pages.

@@ -72,6 +72,60 @@ test('follows edits, recalls, memberships, blocks and cleared messages', () => {
   expect(found(world, cid, 'note')).toHaveLength(3)
 })
 
+/** Starts a search of Bob's, and returns a function that reads its response. */
+function startSearch(world: GroupWorld, words: string) {
+  const request = { uid: bob, words, session: '', limit: 10, after: '' }
+  const sequence = world.post(world.leader('s2').endpoint, 'SEARCH', request, world.routedBy(bob))
+  return () => {
+    const { results, isPartial } = world.answer(sequence).payload as PayloadOf<'SEARCH_OK'>
+    return { texts: results.map(({ message }) => message.body.toString()), isPartial }
+  }
+}
+
+test('reflects what another set has acknowledged, although its copy lags', () => {
+  const world = new GroupWorld()
+  world.change(ann, 'create', { uids: [bob] })
+  world.pass(500)
+  const { env, endpoint } = world.leader('s1')
+  const take = env.take.bind(env)
+  const foundAfter = (write: () => unknown) => {
+    const held: ReturnType<typeof take> = []
+    env.take = () => take().filter(sent => sent.packet.kind !== 'CHANNEL' || !held.push(sent))
+    write()
+    const read = startSearch(world, 'word')
+    world.pass(50)
+    expect(held).not.toEqual([])
+    env.take = take
+    for (const { to, packet, epoch } of held) {
+      world.nodes.get(to)!.router.onPacket(endpoint, { ...packet, epoch })
+    }
+    world.pass(50)
+    return read()
+  }
+  const amend = (kind: number, text: string) => () =>
+    world.send(bob, text, { ...plainHeader, kind, target: 2 })
+  const complete = (...texts: string[]) => ({ texts, isPartial: false })
+  expect(foundAfter(() => world.send(bob, 'word old'))).toEqual(complete('word old'))
+  expect(foundAfter(amend(messageKinds.edit, 'word new'))).toEqual(complete('word new'))
+  expect(foundAfter(amend(messageKinds.recall, ''))).toEqual(complete())
+})
+
+test('is partial while another set is down, and then waits for it only briefly', () => {
+  const world = new GroupWorld()
+  send(world, bob, far[1], 'word')
+  const foundWithin = (ms: number) => {
+    const read = startSearch(world, 'word')
+    world.pass(ms)
+    return read()
+  }
+  for (const id of [1, 2, 3]) world.cut.add(world.node('s1', id).endpoint)
+  expect(foundWithin(1_200)).toEqual({ texts: ['word'], isPartial: true })
+  expect(foundWithin(400)).toEqual({ texts: ['word'], isPartial: true })
+  world.cut.clear()
+  world.pass(12_000)
+  expect(foundWithin(1_200)).toEqual({ texts: ['word'], isPartial: false })
+})
+
 test('shows of an open group only what the user could read by joining it', async () => {
   const world = new GroupWorld()
   const [other] = far.slice(1) as [string]
@@ -109,6 +163,10 @@ test('shows of an open group only what the user could read by joining it', async
   }
   for (const limit of [1, 4, 100]) expect(await foundBy(limit)).toBe('c2 o2 g2 c1 o1 g1 c0 o0 g0')
 
+  const named = { in: { group: world.name } }
+  const visited = await searchMessages(withOpenGroups(call, named, {}), bob, 'plan', named)
+  expect(visited.messages.map(({ text }) => text)).toEqual(['plan g2', 'plan g1', 'plan g0'])
+
   const inGroup = async () => (await foundBy(100, [world.name])).includes('g')
   for (const settings of [
     { history: 'joined' },
@@ -123,6 +181,9 @@ test('shows of an open group only what the user could read by joining it', async
     world.change(ann, 'update', { settings: open })
   }
   world.change(bob, 'join')
+  const ofNewMember = startSearch(world, 'g2')
+  world.pass(500)
+  expect(ofNewMember()).toEqual({ texts: ['plan g2'], isPartial: false })
   expect(await foundBy(100, [world.name])).toBe('c2 g2 c1 g1 c0 g0')
   world.change(ann, 'remove', { uids: [bob] })
   world.send(ann, 'plan secret')

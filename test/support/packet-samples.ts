@@ -434,6 +434,8 @@ export const packetSamples: { readonly [K in KindName]: PayloadOf<K> } = {
     items: [{ session, message: encodeMessage(hello) }]
   },
   CHANNEL_OK: { position: 500, mark: setMark },
+  CHANNEL_END: {},
+  CHANNEL_END_OK: { position: 500 },
   TENANT_STORAGE: { prefix: 'acme-', usedBytes: 2_048 },
   TENANT_STORAGE_OK: { usedBytes: 4_096 },
   WITNESS: { mark: setMark },

@@ -83,6 +83,13 @@ export class SearchWorld extends GroupWorld {
     this.pass(200)
   }
 
+  /** Lets time pass while a copy of the user's has a gap, because a search would wait for it. */
+  fillGaps(uid: string): void {
+    const { replica } = this.leader(this.view.owner(this.view.slotOf(uid))!.setId)
+    const hasGap = (session: string) => replica.getRow('group/gaps')?.includes(session)
+    for (let i = 0; i < 100 && this.sessionsOf(uid).some(hasGap); i++) this.pass(10)
+  }
+
   /** The results of all pages. */
   found(uid: string, { words, session = '', from, limit = 100 }: Query): string[] {
     const lines: string[] = []

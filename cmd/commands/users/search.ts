@@ -1,5 +1,6 @@
 import { counted } from '@ringset/base/counted.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
+import { exitCodes } from '@ringset/operations/cli/failure.ts'
 import { startTimeMs } from '@ringset/operations/cli/input/typed-values.ts'
 import { bodyText, messageJson } from '@ringset/operations/cli/message-text.ts'
 import { wholeNumber, withCluster } from '@ringset/operations/cli/options.ts'
@@ -51,13 +52,19 @@ interface Found extends SearchPage {
 }
 
 async function search(words: string, options: SearchOptions): Promise<void> {
-  const found = await withClient(options, client =>
-    withProgress('Ctrl-C stops', (line, stop) => findAll(client, words, options, line, stop))
+  const found = await withClient(
+    options,
+    client =>
+      withProgress('Ctrl-C stops', (line, stop) => findAll(client, words, options, line, stop)),
+    { usesEntry: options.openGroups }
   )
   const { messages, next, isCancelled } = found
   if (options.json) printJson(messages.map(messageJson))
   else for (const message of messages) print(resultLine(message, options.as))
-  if (found.partial) note('the archive or a set is not available, so messages may be missing')
+  if (found.partial) {
+    note('the archive or a set is not available, so messages may be missing')
+    process.exitCode = exitCodes.degraded
+  }
   if (isCancelled)
     throw new RingsetError('CANCELLED', `the search was stopped: ${progressOf(found)}`)
   const more = next === undefined ? '' : '; a higher --limit may find older ones'

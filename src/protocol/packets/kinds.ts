@@ -451,6 +451,10 @@ export const kinds = {
   ),
   /** Acknowledges that the target has applied everything up to `position`. */
   CHANNEL_OK: kind(99, struct({ position: uint(), mark: senderMark })),
+  /** Asks a set how far its channel to the caller's set extends. A quorum confirms the response. */
+  CHANNEL_END: kind(196, empty),
+  /** `position` is that of the last item, or 0 if the outbox is empty. */
+  CHANNEL_END_OK: kind(197, struct({ position: uint() })),
   ...witnessKinds,
 
   // Any process and the arbiter

@@ -72,7 +72,8 @@ export const userDataKinds = {
    * or `hasFiles` is set.
    *
    * Paginated like CONVERSATIONS, and an empty page may still have a `next`. `isPartial` is true if
-   * the archive was not searched. For `costBytes`, see SYNC.
+   * the archive was not searched, or another set's newest messages may be missing. For
+   * `costBytes`, see SYNC.
    */
   ...request(
     'SEARCH',

@@ -38,6 +38,7 @@ import type { EventOptions } from '../router-options.ts'
 import type { Admission, RouterParts } from './admission.ts'
 import { ChannelReceiver } from './channels/channel-receiver.ts'
 import { ChannelSender } from './channels/channel-sender.ts'
+import { CopyBarrier } from './channels/copy-barrier.ts'
 import { GapPuller } from './channels/gap-puller.ts'
 import { Delivery } from './delivery/delivery.ts'
 import { Notices } from './delivery/notices.ts'
@@ -224,7 +225,8 @@ function createChannels(
   fencing: ReturnType<typeof createFencing>
 ) {
   const sender = new ChannelSender(shared, fencing)
-  return { sender, receiver: new ChannelReceiver(shared, plans, fencing) }
+  const receiver = new ChannelReceiver(shared, plans, fencing)
+  return { sender, receiver, barrier: new CopyBarrier(shared) }
 }
 
 function createMoves(ports: MoverPorts, puller: GapPuller, arbiters: LeaderPorts['arbiters']) {

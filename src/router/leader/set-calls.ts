@@ -14,6 +14,7 @@ import type { LeaderHints } from './leader-hints.ts'
 
 export type CallKind =
   | 'CHANNEL'
+  | 'CHANNEL_END'
   | 'HISTORY_READ'
   | 'SLOT_READ'
   | 'SYNC'

@@ -22,7 +22,7 @@ import type { ConversationId, History, Sent } from '../client/api.ts'
 import { callOptions, sessionOf } from '../client/client-arguments.ts'
 import type { ReadPage } from '../client/conversations/page-before.ts'
 import { exchangeRetention } from '../client/conversations/retention.ts'
-import { type ReadResults, searchMessages } from '../client/conversations/search.ts'
+import { orAsVisitor, type ReadResults, searchMessages } from '../client/conversations/search.ts'
 import type { Group } from '../client/groups/group-api.ts'
 import type {
   CallOptions,
@@ -442,7 +442,12 @@ export class BackendCalls {
   ): Promise<SearchPage> {
     return this.path.run('search', options, call => {
       if (prefix !== undefined) rules.text(32)(prefix, 'search.prefix')
-      const read: ReadResults = request => call.request(uid, 'SEARCH', { ...request, prefix })
+      const read: ReadResults = async request => {
+        const own = await call.request(uid, 'SEARCH', { ...request, prefix })
+        return await orAsVisitor({ ...request, prefix }, own, (group, open) =>
+          call.request(group, 'SEARCH_OPEN', open)
+        )
+      }
       return searchMessages(read, rules.uid(uid, 'search.uid'), words, range, options?.onProgress)
     })
   }

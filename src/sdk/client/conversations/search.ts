@@ -9,7 +9,7 @@ import {
   placeMsMax,
   placeText
 } from '@ringset/protocol/search/position.ts'
-import { groupSession } from '@ringset/protocol/session.ts'
+import { groupSession, isGroup, parseSession } from '@ringset/protocol/session.ts'
 import type { Call } from '../calls.ts'
 import { sessionOf } from '../client-arguments.ts'
 import type { CallOptions, SearchOptions, SearchPage, SearchRange } from '../message-api.ts'
@@ -80,12 +80,38 @@ export function withOpenGroups(call: Call, range: SearchRange, given: SearchOpti
     const options = remaining()
     const sessions = names.map(name => groupSession(name))
     const wanted = sessions.filter(session => [session, ''].includes(request.session))
-    if (wanted.length === 0) return await call('SEARCH', request, options)
+    if (wanted.length === 0) {
+      const own = await call('SEARCH', request, options)
+      return await orAsVisitor(request, own, (_, query) => call('SEARCH_OPEN', query, remaining()))
+    }
     const [own, open] = await Promise.all([
       call('SEARCH', request, options),
       readOpen(request, wanted, options)
     ])
     return merged([own, ...open], request.limit)
+  }
+}
+
+/**
+ * Searches a group in its home set if the user's set has found nothing in it, because the user may
+ * be able to read it without having joined.
+ */
+export async function orAsVisitor(
+  { session, prefix = '', ...request }: PayloadOf<'SEARCH'>,
+  own: Answer,
+  read: (group: string, query: PayloadOf<'SEARCH_OPEN'>) => Promise<PayloadOf<'SEARCH_OPEN_OK'>>
+): Promise<Answer> {
+  const isEmpty = own.results.length === 0 && own.next === '' && !own.isPartial
+  if (!isEmpty || !isGroup(session)) return own
+  const group = parseSession(session).routingKey
+  if (!group.startsWith(prefix)) return own
+  try {
+    const { others, ...open } = await read(group, { ...request, sessions: [session] })
+    return { ...open, isPartial: open.isPartial || others.length > 0 }
+  } catch (error) {
+    // A guest may not visit groups.
+    if (error instanceof RingsetError && error.code === 'FORBIDDEN') return own
+    throw error
   }
 }
 

@@ -9,7 +9,11 @@ import { searchLimits } from '@ringset/protocol/packets/user-data-kinds.ts'
 import { checkUid, namesOfSession } from '@ringset/protocol/session.ts'
 import { emojiRule } from '@ringset/sdk/client/conversations/amendments.ts'
 import type { ReadPage } from '@ringset/sdk/client/conversations/page-before.ts'
-import { type ReadResults, searchResults } from '@ringset/sdk/client/conversations/search.ts'
+import {
+  orAsVisitor,
+  type ReadResults,
+  searchResults
+} from '@ringset/sdk/client/conversations/search.ts'
 import { currentWork } from '../../foundation/budgets/call-work.ts'
 import { mapPaced, shownMessage } from '../answers/shown-message.ts'
 import { contentAfter, contentBefore, type MessagePage } from '../message-pages.ts'
@@ -275,7 +279,12 @@ export const messageMethods = {
       // Let the router filter by tenant. Filtering the page here would reveal that other tenants
       // have matches.
       const prefix = call.caller.tenant?.prefix
-      const read: ReadResults = query => call.actor.request(uid, 'SEARCH', { ...query, prefix })
+      const read: ReadResults = async query => {
+        const own = await call.actor.request(uid, 'SEARCH', { ...query, prefix })
+        return await orAsVisitor({ ...query, prefix }, own, (group, open) =>
+          call.actor.request(group, 'SEARCH_OPEN', open)
+        )
+      }
       const startMs = performance.now()
       const { results, next, ...page } = await searchResults(read, uid, words, range, found => {
         const elapsedMs = performance.now() - startMs

@@ -46,6 +46,11 @@ export class Reach {
     }
   }
 
+  /** Whether a session is searched, as of the last `update`. */
+  has(session: string): boolean {
+    return (this.#own?.entries ?? this.#wanted.sessions!).has(session) && this.#includes(session)
+  }
+
   /** Opens a session once per request. Undefined if it belongs to another tenant. */
   open(session: string): SearchedSession | undefined {
     if (!this.#includes(session)) return undefined

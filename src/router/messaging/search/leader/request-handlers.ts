@@ -1,13 +1,16 @@
 import { checkUid } from '@ringset/protocol/session.ts'
+import type { CopyBarrier } from '#leader/channels/copy-barrier.ts'
 import { atSlot, atUser } from '#leader/requests/admit.ts'
 import type { HandlerTable } from '#leader/requests/handler.ts'
 import type { SharedPorts } from '#leader/shared-ports.ts'
 import type { SearchIndex } from './index/search-index.ts'
 import { checkOpenSearch, checkSearch, search, searchOpenGroups } from './search.ts'
 
-export function searchHandlers(ports: SharedPorts & { readonly searchIndex: SearchIndex }) {
-  const { parts, limits, searchIndex: index } = ports
-  const searchPorts = () => ({ parts, index, limitBytes: limits.pageBytes })
+export function searchHandlers(
+  ports: SharedPorts & { readonly searchIndex: SearchIndex; readonly barrier: CopyBarrier }
+) {
+  const { parts, limits, barrier, searchIndex: index } = ports
+  const searchPorts = () => ({ parts, index, barrier, limitBytes: limits.pageBytes })
   return {
     SEARCH: {
       admit(request) {

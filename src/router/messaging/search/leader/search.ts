@@ -18,6 +18,7 @@ import {
 import { SearchQuery } from '@ringset/protocol/search/words.ts'
 import { isGroup, parseSession } from '@ringset/protocol/session.ts'
 import type { RouterParts } from '#leader/admission.ts'
+import type { CopyBarrier } from '#leader/channels/copy-barrier.ts'
 import { mayVisit } from '../../conversations/leader/access.ts'
 import { sessionRowOf } from '../../conversations/leader/user-views.ts'
 import { type Member, newcomer } from '../../groups/state/member.ts'
@@ -37,6 +38,7 @@ type Answer = PayloadOf<'SEARCH_OK'>
 export interface SearchPorts {
   readonly parts: RouterParts
   readonly index: SearchIndex
+  readonly barrier: CopyBarrier
   readonly limitBytes: number
 }
 
@@ -64,8 +66,19 @@ export function checkOpenSearch({ words, sessions, after, ...filters }: OpenRequ
 export function* search(ports: SearchPorts, request: Request): Steps<Answer> {
   const { uid, session, prefix } = request
   const sessions = session === '' ? undefined : new Map([[session, undefined]])
+  const hasChannels = yield* ports.barrier.channels(session)
   const reach = new Reach(ports.parts, ports.index, { uid, sessions, prefix })
-  return yield* searchIn(ports, reach, request)
+  const isCurrent = hasChannels && (yield* awaitGaps(ports, reach))
+  const answer = yield* searchIn(ports, reach, request)
+  return { ...answer, isPartial: answer.isPartial || !isCurrent }
+}
+
+/** Waits for the searched copies that lack messages. @returns false if some still do. */
+function* awaitGaps({ parts, barrier }: SearchPorts, reach: Reach): Steps<boolean> {
+  const gaps = () => parts.machine.gaps.all(parts.rows)
+  if (gaps().size === 0) return true
+  yield* reach.update(parts.env.nowMs() + waitMaxMs)
+  return yield* barrier.gaps([...gaps().keys()].filter(session => reach.has(session)))
 }
 
 /** Serves SEARCH_OPEN in a set that is home to some of the requested groups. */
