@@ -31,7 +31,9 @@ import { type Entry, messagesIn, Scope, type Segment } from './scope.ts'
 import { type Built, SegmentBuilder } from './segment-builder.ts'
 import { SegmentStore } from './segment-store.ts'
 
-/** @limit Messages: time until a removed text leaves the search index (ms) → its keys are discarded */
+/**
+ * @limit Messages: time until a removed text leaves the search index (ms) → its keys are discarded
+ */
 const purgeEveryMs = 300_000
 /** A scope that nobody has searched for this long is dropped. */
 const unusedMaxMs = 7 * 86_400_000
