@@ -97,6 +97,7 @@ export const limitTable = {
   uploads: perSecond('concurrent uploads per user', 1_000),
   contentParsing: perSecond('file and page parsing time per user', 10_000),
   groupSearches: perMinute('group searches per user'),
+  exports: perMinute('data exports per user'),
   profileChanges: perMinute('profile changes')
 } as const satisfies Record<string, LimitRule>
 

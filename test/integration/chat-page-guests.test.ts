@@ -1,6 +1,8 @@
+import { readFileSync } from 'node:fs'
 import type { Browser } from '@ringset/tools/playwright.ts'
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
-import { launchBrowser } from '../support/browser.ts'
+import { launchBrowser, openSettings } from '../support/browser.ts'
+import { post } from '../support/entry-harness.ts'
 import { fillTeam, teamDirectory } from '../support/lived-in-team.ts'
 import { type Person, visit } from '../support/page-person.ts'
 import { isLongRun } from '../support/sample.ts'
@@ -150,4 +152,104 @@ it('a member who becomes a guest loses the other groups, also on an open page', 
   await api().addGroupMembers({ group: 'legal', uids: ['kim@studio.example'] })
   await kim.listed(/^legal/).waitFor()
   await kim.page.locator('footer .guest-label').waitFor({ state: 'detached' })
+})
+
+const guestNamed = async (name: string) =>
+  (await api().listGuests({})).guests.find(({ uid }) => uid === name)
+const linkOf = (label: string) => ann.dialog.getByLabel(label, { exact: true }).inputValue()
+const isValid = async (link: string) =>
+  (await post(`${url}/v1/invitation`, { code: link.split('=')[1] })).status === 200
+
+it('an untouched date keeps an expiry from another time zone, and a group can be unticked', async () => {
+  const untilMs = Date.now() + 10 * 86_400_000 + 12_345
+  await api().inviteGuest({ uid: 'lou', groups: ['legal', 'design'], untilMs })
+  await ann.page.reload()
+  await ann.choose('Team menu', 'Guests', 'Change access: lou')
+  await ann.dialog.getByLabel(/^legal/).uncheck()
+  await ann.choose('Save')
+  await expect.poll(() => guestNamed('lou')).toMatchObject({ untilMs, groups: ['design'] })
+  await api().inviteGuest({ uid: 'max', groups: ['design'], untilMs })
+  expect(await api().inviteGuest({ uid: 'max', groups: ['design'] })).toHaveProperty('code')
+  expect(await guestNamed('max')).toMatchObject({ untilMs })
+})
+
+it('the links of guests stay, until their invitation is revoked', async () => {
+  for (const name of ['gia', 'gus']) {
+    await ann.dialog.getByLabel('Email address or username').fill(name)
+    await ann.dialog.getByLabel(/^legal/).check()
+    await ann.choose('Invite guest')
+    await ann.dialog.getByLabel(`Revoke: ${name}`).waitFor()
+  }
+  const link = await linkOf('gia')
+  expect(await isValid(link)).toBe(true)
+  await ann.choose('Revoke: gia', 'Revoke invitation')
+  await ann.page.getByLabel('Revoke: gia').waitFor({ state: 'detached' })
+  expect(await isValid(link)).toBe(false)
+  expect((await api().listGroupMembers({ group: 'legal', uids: ['gia'] })).members).toEqual([])
+  await ann.page.keyboard.press('Escape')
+})
+
+it('pending invitations are listed, keep their links, and can be issued again', async () => {
+  await ann.choose('Team menu', 'Invite people')
+  const people = ann.dialog.getByLabel('Email addresses or usernames')
+  await people.fill('una, gus')
+  await ann.choose('Invite')
+  await ann.dialog.getByText('This person is a guest.').waitFor()
+  expect(await people.inputValue()).toBe('gus\n')
+  await ann.dialog.getByLabel('New link: una').waitFor()
+  await inspect(ann, 'invitations')
+  const first = await linkOf('una')
+  await ann.page.keyboard.press('Escape')
+  await ann.choose('Team menu', 'Invite people')
+  expect(await linkOf('una')).toBe(first)
+  await ann.choose('New link: una')
+  await expect.poll(() => linkOf('una')).not.toBe(first)
+  const second = await linkOf('una')
+  expect([await isValid(first), await isValid(second)]).toEqual([false, true])
+  expect(await ann.dialog.getByLabel('New link: gus').count()).toBe(0)
+  await ann.choose('Revoke: una', 'Revoke invitation')
+  await ann.page.getByLabel('New link: una').waitFor({ state: 'detached' })
+  expect(await isValid(second)).toBe(false)
+  await expect(api().revokeInvitation({ uid: 'ann' })).rejects.toMatchObject({
+    code: 'ACCOUNT_EXISTS'
+  })
+  await ann.page.keyboard.press('Escape')
+})
+
+it('the back button closes only the top layer, and passes over a closed one', async () => {
+  const dialogs = () => ann.page.locator('dialog').count()
+  const back = () => ann.page.evaluate('history.back()')
+  await ann.listed(/^finance/).click()
+  await ann.listed(/^legal/).click()
+  await ann.choose('Team menu', 'Guests', 'Change access: lou')
+  await expect.poll(dialogs).toBe(2)
+  await back()
+  await expect.poll(dialogs).toBe(1)
+  await back()
+  await expect.poll(dialogs).toBe(0)
+  await ann.choose('Team menu')
+  await ann.page.keyboard.press('Escape')
+  await expect.poll(dialogs).toBe(0)
+  expect(await ann.page.getByRole('main', { name: 'Group legal' }).count()).toBe(1)
+  await back()
+  await ann.page.getByRole('main', { name: 'Group finance' }).waitFor()
+})
+
+it('an owner is told that a group with only a guest left will be deleted', async () => {
+  await api().createGroup({ group: 'pitch', owner: 'ann' })
+  await api().updateGuest({ uid: 'lou', groups: ['pitch'] })
+  await ann.listed(/^pitch/).click()
+  await ann.choose('Members and settings', 'Leave group')
+  await ann.dialog.getByText('The group will be deleted for everyone').waitFor()
+  await ann.choose('Leave')
+  await ann.sees('You left, and the group was deleted')
+})
+
+it('a member downloads the same data as the operator exports', async () => {
+  await openSettings(ann.page, 'Privacy')
+  const download = ann.page.waitForEvent('download')
+  await ann.choose('Download my data')
+  const data = JSON.parse(readFileSync(await (await download).path(), 'utf8'))
+  expect(data).toMatchObject({ format: 'ringset-user-export', user: { uid: 'ann' } })
+  expect(JSON.stringify(data.messages)).toContain('I will send it on Thursday')
 })

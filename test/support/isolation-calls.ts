@@ -105,6 +105,11 @@ export const isolationCalls: Record<string, (survivors: Survivors) => Promise<vo
       await atEntry('admin/revoke-team-link', { id: link.id }, token)
       await api('revoke-team-link', { id: other.id })
     }
+    await api('list-invitations')
+    await atEntry('admin/list-invitations', {}, token)
+    await api('revoke-invitation', { uid: nameOf('pam') })
+    await atEntry('admin/revoke-invitation', { uid: nameOf('pam') }, token)
+    await atEntry('export-user', {}, token)
     await atEntry('admin/list-team-links', {}, token)
     await atEntry('admin/team', { name: uid }, token)
     await api('list-team-links')

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { counted } from '@ringset/base/counted.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
-import { visibleJson } from '@ringset/base/visible-json.ts'
+import { type ExportPage, writeExport } from '@ringset/base/output/user-export.ts'
 import { pause, waitUntil } from '@ringset/base/wait.ts'
 import { HttpConnections } from '@ringset/net/http-proxy.ts'
 import type { ApiCalls } from '@ringset/net/rpc/api-calls.ts'
@@ -50,7 +50,6 @@ export function addUserDataCommands(user: Command): void {
   withCluster(erasing, 'ringset user erase ann --yes').action(erase)
 }
 
-/** Prints one document, with a line for each entry. Only one page is in memory at a time. */
 async function printExport(
   api: ApiCalls,
   uid: string,
@@ -59,24 +58,12 @@ async function printExport(
   const write = async (text: string): Promise<void> => {
     if (!process.stdout.write(text)) await once(process.stdout, 'drain')
   }
-  let page = await api.exportUser({ uid, exact })
-  const exportedAt = new Date().toISOString()
-  const head = { format: 'ringset-user-export', version: 1, exportedAt, user: page.user }
-  await write(visibleJson(head).slice(0, -1))
-  let isPartial = false
-  const lists = ['conversations', 'messages', 'roomMessages'] as const
-  for (const [i, name] of lists.entries()) {
-    await write(`,\n"${name}":[`)
-    for (let count = 0; ; page = await api.exportUser({ uid, pageToken: page.nextPageToken })) {
-      if (files !== undefined && name === 'messages') await saveFiles(api, page.messages, files)
-      await write(page[name].map(one => `${count++ > 0 ? ',' : ''}\n${visibleJson(one)}`).join(''))
-      isPartial ||= page.isPartial
-      const hasLaterList = lists.slice(i + 1).some(later => page[later].length > 0)
-      if (hasLaterList || page.nextPageToken === undefined) break
-    }
-    await write('\n]')
+  const read = async (pageToken?: string): Promise<ExportPage> => {
+    const page = await api.exportUser({ uid, exact, pageToken })
+    if (files !== undefined) await saveFiles(api, page.messages, files)
+    return page
   }
-  await write(`,\n"isPartial":${isPartial}}\n`)
+  const { isPartial } = await writeExport(read, write)
   if (isPartial) notePartial('the export is missing its rooms; retry it when the set is back')
 }
 

@@ -48,6 +48,8 @@ export const apiMethodPaths = {
   createTeamLink: '/ringset.api.v1.ServerApi/CreateTeamLink',
   listTeamLinks: '/ringset.api.v1.ServerApi/ListTeamLinks',
   revokeTeamLink: '/ringset.api.v1.ServerApi/RevokeTeamLink',
+  listInvitations: '/ringset.api.v1.ServerApi/ListInvitations',
+  revokeInvitation: '/ringset.api.v1.ServerApi/RevokeInvitation',
   listAccounts: '/ringset.api.v1.ServerApi/ListAccounts',
   inviteGuest: '/ringset.api.v1.ServerApi/InviteGuest',
   listGuests: '/ringset.api.v1.ServerApi/ListGuests',

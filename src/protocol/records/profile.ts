@@ -41,6 +41,8 @@ export interface OwnProfile extends Profile {
   readonly refusesUnknownUsers: boolean
   /** The required prefix for the user's group and room names. Empty without tenant isolation. */
   readonly namePrefix: string
+  /** Whether the user may download their data with `POST /v1/export-user`. */
+  readonly mayExport?: boolean
   /** Whether the user may invite people with `Team`. */
   readonly mayInvite?: boolean
   /**

@@ -48,7 +48,8 @@ const rules: { readonly [Name in MethodName]?: Row } = {
   revokeGroupInvitation: [user, ''],
   dissolveGroup: [user, ''],
 
-  // Users access profiles and upload files only at an entry point.
+  // Users access profiles, upload files and export their data only at an entry point.
+  exportUser: [[], 'uid'],
   findProfiles: [[], 'uid'],
   updateProfile: [[], 'uid'],
   getProfilePicture: [[], ''],

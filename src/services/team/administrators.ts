@@ -23,7 +23,8 @@ export function administratorMethods(context: ServiceContext): ServedMethods {
   const access = ['uid', 'groups', 'untilMs']
   const ofGuests: ServedMethods = {
     inviteGuest: { ...inviting, fields: [...access, 'name'] },
-    updateGuest: { fields: access, complete },
+    updateGuest: { fields: [...access, 'removedGroups'], complete },
+    revokeInvitation: { fields: ['uid'], complete },
     demoteMember: { fields: access, complete },
     promoteGuest: { fields: ['uid'], complete },
     listGuests: { fields: ['pageToken'] }
@@ -32,6 +33,7 @@ export function administratorMethods(context: ServiceContext): ServedMethods {
   return {
     ...ofGuests,
     inviteAccount: { ...inviting, fields: ['uid', 'name'] },
+    listInvitations: { fields: ['pageToken'] },
     createTeamLink: {
       fields: ['limit', 'ttlSeconds'],
       complete: (request, { uid }) => ({ ...request, prefix: directory.prefixOf(uid) })

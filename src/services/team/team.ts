@@ -24,6 +24,9 @@ interface TeamOptions extends ServiceContext {
 /** The rate limit for group searches, each of which queries every set. */
 const groupSearchesPerMinute = 120
 
+/** The rate limit for exports of a user's own data, each of which gets an audit log entry. */
+const exportsPerMinute = 2
+
 const text = z.string().max(256)
 
 const guestMethods: ServedMethods = {
@@ -39,8 +42,9 @@ export function teamService(options: TeamOptions): EntryService {
     new Guests(options).handleTasks()
     serveUserMethods(context, options)
     const { signIn } = options.config.entry
-    if (signIn === 'oidc' || signIn === 'accounts')
-      serveMethods(context, { access: 'administrator' }, administratorMethods(options))
+    if (signIn !== 'oidc' && signIn !== 'accounts') return
+    serveMethods(context, { access: 'administrator' }, administratorMethods(options))
+    serveExport(context, options)
     if (signIn !== 'accounts') return
     addJoining(context, options)
     addNaming(context, options)
@@ -58,6 +62,18 @@ function serveUserMethods(context: EntryContext, options: TeamOptions): void {
   }
   serveMethods(context, { access: 'user' }, { findGroups })
   serveMethods(context, { access: 'guest' }, guestMethods)
+}
+
+function serveExport(context: EntryContext, options: TeamOptions): void {
+  const exports = new Limiter('exports', limiterEnv(options), exportsPerMinute)
+  const exportUser: ServedMethod = {
+    fields: ['pageToken'],
+    complete(request, { uid }) {
+      if (!request.pageToken) exports.of(uid).take()
+      return { ...request, exact: true }
+    }
+  }
+  serveMethods(context, { access: 'user' }, { exportUser })
 }
 
 function addJoining({ routes }: EntryContext, options: TeamOptions): void {

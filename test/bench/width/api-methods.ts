@@ -81,6 +81,8 @@ export const apiMethods: { readonly [Name in MethodName]: Entry<Name> } = {
   listTeamLinks: none,
   revokeTeamLink: ['createTeamLink', ({ id }) => ({ id })],
   listAccounts: none,
+  listInvitations: none,
+  revokeInvitation: ['inviteAccount', ({ name }) => ({ uid: name })],
   inviteGuest: ({ name }) => ({ uid: name, groups: [group] }),
   listGuests: none,
   updateGuest: ['inviteGuest', ({ name }) => ({ uid: name, untilMs: 0 })],

@@ -146,6 +146,7 @@ const values: Readonly<Record<string, Values>> = {
   'DELETE /v1/devices/{id}.id': ({ world }) => [world.ids.signIn],
   'POST /v1/admin/invite-account.uid': always(victim),
   'POST /v1/admin/invite-guest.uid': always(victim),
+  'POST /v1/admin/revoke-invitation.uid': always(victim),
   'POST /v1/admin/revoke-team-link.id': ({ world }) => [world.ids.teamLink],
   ...Object.fromEntries(
     ['answer', 'decline', 'leave', 'sync', 'media'].map((route): [string, Values] => [
@@ -177,6 +178,8 @@ const values: Readonly<Record<string, Values>> = {
   'UpdateGuest.uid': always(spareGuest),
   'DemoteMember.uid': always(spareGuest),
   'PromoteGuest.uid': always(spareGuest),
+  'RevokeInvitation.uid': always('acme-new'),
+  'UpdateGuest.removedGroups': always([]),
   'RevokeTeamLink.id': ({ world }) => [world.ids.teamLink],
   prefix: optional(always('acme-')),
   ...Object.fromEntries(

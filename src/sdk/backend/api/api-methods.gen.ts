@@ -47,6 +47,8 @@ export const apiMethods = {
   createTeamLink: { path: '/v1/create-team-link', hasKey: true, isRepeatable: false },
   listTeamLinks: { path: '/v1/list-team-links', hasKey: false, isRepeatable: true },
   revokeTeamLink: { path: '/v1/revoke-team-link', hasKey: true, isRepeatable: false },
+  listInvitations: { path: '/v1/list-invitations', hasKey: false, isRepeatable: true },
+  revokeInvitation: { path: '/v1/revoke-invitation', hasKey: true, isRepeatable: false },
   listAccounts: { path: '/v1/list-accounts', hasKey: false, isRepeatable: true },
   inviteGuest: { path: '/v1/invite-guest', hasKey: true, isRepeatable: false },
   listGuests: { path: '/v1/list-guests', hasKey: false, isRepeatable: true },

@@ -1406,6 +1406,12 @@ export interface RevokeTeamLinkRequest {
   readonly id: string
 }
 
+/** Names an invitation. */
+export interface RevokeInvitationRequest {
+  /** The invited user. With OpenID Connect, the e-mail address of an invited guest. */
+  readonly uid: string
+}
+
 /** A new account. */
 export interface InviteAccountRequest {
   /** The user name: up to 64 of a-z, 0-9 and `. _ @ + ' = -`. Its lower-case form is the uid. */
@@ -1430,7 +1436,7 @@ export interface InviteGuestRequest {
   readonly name?: string | undefined
   /** The groups of the guest; at most 50. */
   readonly groups: ReadonlyArray<string>
-  /** When access expires, within ten years. Absent or 0: never. */
+  /** When access expires, within ten years. 0: never. Absent: as in the pending invitation, if any. */
   readonly untilMs?: number | undefined
   /** The lifetime of the link; at most 90 days. Default: `entry.accounts.linkMs`. */
   readonly ttlSeconds?: number | undefined
@@ -1446,6 +1452,8 @@ export interface UpdateGuestRequest {
   readonly untilMs?: number | undefined
   /** Further groups; at most 50. They need the scope `groups:write`. */
   readonly groups?: ReadonlyArray<string> | undefined
+  /** Groups that the guest leaves; at most 50. They need the scope `groups:write`. */
+  readonly removedGroups?: ReadonlyArray<string> | undefined
 }
 
 /** A member who becomes a guest. */
@@ -2553,13 +2561,17 @@ export interface Methods<Options> {
   readonly listTeamLinks: (request?: PageRequest, options?: Options) => Promise<ListTeamLinksResponse>
   /** Revokes a team link. Accounts created with it are not affected. Needs the scope `accounts:write`. */
   readonly revokeTeamLink: (request: RevokeTeamLinkRequest, options?: Options) => Promise<Done>
+  /** Lists the built-in accounts, except guests, whose invitation is unused or has expired. Needs the scope `accounts:read`. */
+  readonly listInvitations: (request?: PageRequest, options?: Options) => Promise<ListAccountsResponse>
+  /** Revokes the invitation of a member or a guest who has never signed in. A guest also leaves all groups. The user can be invited again. Needs the scope `accounts:write`. */
+  readonly revokeInvitation: (request: RevokeInvitationRequest, options?: Options) => Promise<Done>
   /** Lists the built-in accounts and the users of the identity provider, by uid. Needs the scope `accounts:read`. */
   readonly listAccounts: (request?: PageRequest, options?: Options) => Promise<ListAccountsResponse>
-  /** Creates the built-in account of a guest, who sees only the given groups and their members. For a guest who has not used the link yet, it replaces the link and the expiry. It also needs the scope `groups:write`. With OpenID Connect, `uid` is an e-mail address, and the response has no code: the user who first signs in with that address becomes the guest. Needs the scope `accounts:write`. */
+  /** Creates the built-in account of a guest, who sees only the given groups and their members. For a guest who has not used the link yet, it replaces the link. It also needs the scope `groups:write`. With OpenID Connect, `uid` is an e-mail address, and the response has no code: the user who first signs in with that address becomes the guest. Needs the scope `accounts:write`. */
   readonly inviteGuest: (request: InviteGuestRequest, options?: Options) => Promise<AccountLink>
   /** Lists the guests, by uid. Needs the scope `accounts:read`. */
   readonly listGuests: (request?: PageRequest, options?: Options) => Promise<ListGuestsResponse>
-  /** Changes the expiry of a guest, even after it has passed, or adds the guest to further groups. Needs the scope `accounts:write`. */
+  /** Changes the expiry of a guest, even after it has passed, or the guest's groups. Needs the scope `accounts:write`. */
   readonly updateGuest: (request: UpdateGuestRequest, options?: Options) => Promise<Done>
   /** Makes the user of an account a guest of the given groups. The user leaves all other groups, and permanently loses access to their past messages. It also needs the scope `groups:write`. Needs the scope `accounts:write`. */
   readonly demoteMember: (request: DemoteMemberRequest, options?: Options) => Promise<Done>

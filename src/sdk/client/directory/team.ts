@@ -35,6 +35,13 @@ export interface Guest {
   readonly groups: readonly string[]
 }
 
+/** The invitation of a member who has never signed in. */
+export interface PendingInvitation {
+  readonly uid: string
+  readonly name: string
+  readonly state: 'invited' | 'expired'
+}
+
 /** The scope and duration of a guest's access. */
 export interface GuestAccess {
   /** Up to 50 groups, in which the caller is a member who may add users. */
@@ -44,6 +51,7 @@ export interface GuestAccess {
 }
 
 type GuestPage = { guests: Guest[]; isPartial: boolean; nextPageToken?: string }
+type InvitationPage = { accounts: PendingInvitation[]; isPartial: boolean; nextPageToken?: string }
 type LinkPage = { links: TeamLink[]; isPartial: boolean; nextPageToken?: string }
 
 /** The timeout for an invitation. A slow mail server may take 8 s for each of several steps. */
@@ -110,7 +118,29 @@ export class Team {
     })
   }
 
-  /** Like `invite`, for a guest. Rejects with ACCOUNT_EXISTS, NOT_MEMBER and NOT_ADMIN. */
+  /**
+   * Lists up to 100 invitations of members, ordered by uid.
+   * @param after the `next` cursor from the previous page, even if that page was empty.
+   */
+  async invitations(
+    after?: string
+  ): Promise<{ invitations: PendingInvitation[]; next?: string; isPartial: boolean }> {
+    const page = await this.#post<InvitationPage>('admin/list-invitations', { pageToken: after })
+    const { accounts: invitations, isPartial, nextPageToken: next } = page
+    return { invitations, isPartial, ...(next && { next }) }
+  }
+
+  /**
+   * Revokes the invitation of a member or a guest. Rejects with ACCOUNT_EXISTS if it was accepted.
+   */
+  revokeInvitation(uid: string): Promise<unknown> {
+    return this.#client.request('POST', 'admin/revoke-invitation', { body: { uid } })
+  }
+
+  /**
+   * Like `invite`, for a guest. Without `untilMs`, a guest who is invited again keeps the expiry.
+   * Rejects with ACCOUNT_EXISTS, NOT_MEMBER and NOT_ADMIN.
+   */
   inviteGuest(user: string, access: GuestAccess, name?: string): Promise<PersonalLink> {
     return this.#client.request('POST', 'admin/invite-guest', {
       body: { uid: user, name, ...access },
@@ -129,10 +159,13 @@ export class Team {
   }
 
   /**
-   * Replaces the expiry, even after it has passed, or adds the guest to further groups. Rejects
-   * with ACCOUNT_NOT_FOUND, NOT_MEMBER and NOT_ADMIN.
+   * Replaces the expiry, even after it has passed, or adds the guest to further groups, or
+   * removes the guest from some. Rejects with ACCOUNT_NOT_FOUND, NOT_MEMBER and NOT_ADMIN.
    */
-  updateGuest(uid: string, change: Partial<GuestAccess>): Promise<unknown> {
+  updateGuest(
+    uid: string,
+    change: Partial<GuestAccess> & { readonly removedGroups?: readonly string[] }
+  ): Promise<unknown> {
     return this.#post('admin/update-guest', { uid, ...change })
   }
 

@@ -89,6 +89,11 @@ export function manages({ caller, directory }: Call, name: string): boolean {
     : caller.owns(name)
 }
 
+/** The prefix of the tenant that the caller is confined to. */
+export function managedPrefix({ caller, directory }: Call): string | undefined {
+  return caller.isOnChatPage ? directory.prefixOf(caller.uid!) : caller.tenant?.prefix
+}
+
 export const creatorOf = ({ caller, keyStamp }: Call): LinkCreator => ({
   creatorUid: caller.uid,
   keyHash: caller.key?.hash,
@@ -188,6 +193,9 @@ export const accountMethods = {
       const guard = linkGuard(call, uid)
       guard?.(role)
       const account = await call.accounts.get(uid)
+      // Elsewhere this gives a guest a new link. On the chat page it would seem to make a member.
+      if (call.caller.isOnChatPage && (await new Guests(call).has(uid)))
+        throw new RingsetError('ACCOUNT_EXISTS', `${uid} is a guest`, { reason: 'isGuest' })
       await refuseTakeover(call, uid, account)
       const mail = mailerOf(call, request.email, false)
       const text = invitationTexter(call, request.phone)

@@ -22,6 +22,7 @@ import {
   linkGuard,
   mailerOf,
   mailText,
+  managedPrefix,
   manages,
   nameLength,
   refuseTakeover,
@@ -49,6 +50,20 @@ function checkExpiry({ clock }: Call, untilMs: number): void {
   const leftMs = untilMs - clock.wallMs()
   if (untilMs === 0 || (leftMs > 0 && leftMs <= expiryMaxMs)) return
   throw new RingsetError('BAD_REQUEST', 'the expiry time must be within the next ten years')
+}
+
+/**
+ * The expiry for an invitation. If none is given, a guest who is invited again keeps theirs.
+ * Rejects with BAD_REQUEST.
+ */
+async function expiryToInvite(call: Call, uid: string, given: number | undefined): Promise<number> {
+  const untilMs = given ?? (await new Guests(call).expiryOf(uid))
+  if (given === undefined && (await new Guests(call).hasExpired(uid))) {
+    const text = `the access of ${uid} has expired: give a new expiry time, or 0 for none`
+    throw new RingsetError('BAD_REQUEST', text, { reason: 'guestExpired' })
+  }
+  checkExpiry(call, untilMs)
+  return untilMs
 }
 
 /**
@@ -88,7 +103,7 @@ async function checkGroup(call: Call, uid: string, name: string, by: string): Pr
  * verifies the address.
  */
 async function inviteAddress(call: Call, request: ApiRequest<'inviteGuest'>) {
-  const { uid, groups, untilMs = 0 } = request
+  const { uid, groups } = request
   requireIsolation(call)
   const { oidc } = call.config.entry
   if (oidc.roles.member === undefined || makesEveryoneMember(oidc)) {
@@ -108,7 +123,7 @@ async function inviteAddress(call: Call, request: ApiRequest<'inviteGuest'>) {
     )
   }
   const mail = mailerOf(call, request.email, false)
-  checkExpiry(call, untilMs)
+  const untilMs = await expiryToInvite(call, uid, request.untilMs)
   await checkGroups(call, request)
   const guests = new Guests(call)
   const isInUse = !(await guests.invitationOf(uid)) && (await isTaken(call, uid))
@@ -136,21 +151,21 @@ export const guestMethods = {
   inviteGuest: {
     audit: {
       of: 'all',
-      title: ({ uid, groups, untilMs = 0, email }) =>
-        `Invite ${uid} as a guest to ${groups.join(', ')}, ${untilText(untilMs)}${mailText(email)}`
+      title: ({ uid, groups, untilMs, email }) =>
+        `Invite ${uid} as a guest to ${groups.join(', ')}${untilMs === undefined ? '' : `, ${untilText(untilMs)}`}${mailText(email)}`
     },
     resolve,
     names: withGroups,
     async run(given, call) {
       const request = { ...given, uid: await uidToInvite(call, given.uid) }
       if (call.config.entry.signIn === 'oidc') return await inviteAddress(call, request)
-      const { uid, name = '', groups, untilMs = 0 } = request
+      const { uid, name = '', groups } = request
       const { accounts, caller } = call
       const guard = linkGuard(call, uid)
       const mail = mailerOf(call, request.email, false)
       const lifetimeMs = lifetimeOf(call, request.ttlSeconds)
       inRange('the length of name', name.length, 0, nameLength)
-      checkExpiry(call, untilMs)
+      const untilMs = await expiryToInvite(call, uid, request.untilMs)
       const by = await checkGroups(call, request)
       const guests = new Guests(call)
       const account = await accounts.get(uid)
@@ -168,10 +183,9 @@ export const guestMethods = {
   listGuests: {
     names: () => [],
     async run({ pageToken }, call) {
-      const { caller, directory } = call
-      const prefix = caller.isOnChatPage ? directory.prefixOf(caller.uid!) : caller.tenant?.prefix
+      const { caller } = call
       const page = await listPage(call, 'guests', pageToken, after =>
-        new Guests(call).list(after, prefix)
+        new Guests(call).list(after, managedPrefix(call))
       )
       const showsGroup = (group: string) => caller.hasScope('groups:read') && caller.owns(group)
       const guests = page.guests
@@ -183,11 +197,12 @@ export const guestMethods = {
   updateGuest: {
     audit: {
       of: 'all',
-      title: ({ uid, groups, untilMs }) =>
+      title: ({ uid, groups, removedGroups, untilMs }) =>
         [
           `Give the guest ${uid} access`,
           ...(groups.length > 0 ? [`to ${groups.join(', ')}`] : []),
-          ...(untilMs === undefined ? [] : [untilText(untilMs)])
+          ...(untilMs === undefined ? [] : [untilText(untilMs)]),
+          ...(removedGroups.length > 0 ? [`but no longer to ${removedGroups.join(', ')}`] : [])
         ].join(' ')
     },
     confirmation: {
@@ -195,13 +210,15 @@ export const guestMethods = {
       result: () => "The guest's access was updated."
     },
     resolve,
-    names: withGroups,
+    names: request => [...withGroups(request), ...request.removedGroups],
     async run(request, call) {
-      const { uid, groups, untilMs } = request
+      const { uid, groups, removedGroups, untilMs } = request
       await refuseRetired(call, uid)
+      if (removedGroups.length > 0) requireScope(call, 'groups:write', 'removing a guest')
       if (untilMs !== undefined) checkExpiry(call, untilMs)
       const by = await checkGroups(call, request)
       const guests = new Guests(call)
+      await guests.removeFromGroups(uid, removedGroups)
       if (untilMs !== undefined) await guests.setExpiry(uid, untilMs)
       await guests.addToGroups(uid, groups, by)
     }

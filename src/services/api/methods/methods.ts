@@ -9,6 +9,7 @@ import { accountMethods } from './account-methods.ts'
 import { conversationMethods } from './conversation-methods.ts'
 import { groupMethods } from './group-methods.ts'
 import { guestMethods } from './guest-methods.ts'
+import { invitationMethods } from './invitation-methods.ts'
 import { messageMethods } from './message-methods.ts'
 import { personalMethods } from './personal-methods.ts'
 import { profileMethods } from './profile-methods.ts'
@@ -20,6 +21,7 @@ const coreMethods: Partial<Methods> = {
   ...userMethods,
   ...accountMethods,
   ...guestMethods,
+  ...invitationMethods,
   ...messageMethods,
   ...conversationMethods,
   ...syncMethods,

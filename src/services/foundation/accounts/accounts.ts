@@ -74,6 +74,8 @@ export interface Link {
 
 /** The record owner of the account list. */
 const listOwner = 'accounts'
+/** The link of a revoked invitation. No code matches it. */
+const revokedLink = { hash: 'revoked', expiresAtMs: 0, isReset: false }
 /** The page size of `list`. */
 const pageAccounts = 100
 
@@ -95,6 +97,13 @@ export const newAccountId = (): string => randomBytes(9).toString('base64url')
 /** The code that appears after `#invitation=` in an account's link. */
 export function linkCode(uid: string, secret: Buffer): string {
   return [Buffer.from(uid), secret].map(part => part.toString('base64url')).join('.')
+}
+
+export const isRevoked = (account?: Account): boolean => account?.link?.hash === revokedLink.hash
+
+/** Whether the user has never signed in, and has an invitation, which may have expired. */
+export function isInvited(account: Account): boolean {
+  return account.link?.isReset === false && !isRevoked(account)
 }
 
 /** User accounts, stored as records. All methods also reject with router errors. */
@@ -147,6 +156,15 @@ export class Accounts {
       }
     })
     return secret
+  }
+
+  /** Disables the link of an invitation. Rejects with ACCOUNT_NOT_FOUND and ACCOUNT_EXISTS. */
+  async revokeInvitation(uid: string, guard?: AccountGuard): Promise<void> {
+    await this.change(uid, before => {
+      guard?.(before.role)
+      if (before.link?.isReset === false) return { ...before, link: revokedLink }
+      throw new RingsetError('ACCOUNT_EXISTS', `${uid} has already accepted the invitation`)
+    })
   }
 
   /** Deletes the password. The caller then signs the user out. Rejects with ACCOUNT_NOT_FOUND. */
@@ -237,7 +255,8 @@ export class Accounts {
    */
   async list(
     after?: string,
-    prefix = ''
+    prefix = '',
+    isSelected: (account: Account) => boolean = () => true
   ): Promise<{ accounts: AccountView[]; next: string | undefined; isPartial: boolean }> {
     const { items, next, isPartial } = await this.#listed.listAll(listOwner, {
       prefix,
@@ -246,7 +265,8 @@ export class Accounts {
       limit: pageAccounts
     })
     const { found, hasGaps } = await readAvailable(items, ({ key }) => this.#accounts.get(key))
-    const accounts = found.map(item => {
+    const selected = found.filter(({ value }) => isSelected(value))
+    const accounts = selected.map(item => {
       const { name, role, createdAtMs } = item.value
       const factors = [...new Set(item.value.factors?.map(({ kind }) => kind))]
       return { uid: item.owner, name, role, factors, createdAtMs, state: this.#stateOf(item.value) }

@@ -70,6 +70,7 @@ const ownProfile = z
     canSearch: z.boolean(),
     mayInvite: z.boolean().optional(),
     mayManageGuests: z.boolean().optional(),
+    mayExport: z.boolean().optional(),
     teamName: text('Missing unless an administrator has set it.').optional(),
     features: z.array(z.string()).meta({ description: 'The enabled features.' }).optional(),
     refusesUnknownUsers: z.boolean(),
@@ -109,6 +110,8 @@ function addOwnProfile(context: EntryContext, options: DirectoryServiceOptions):
       ...(config.entry.signIn === 'accounts' && { mayInvite: true })
     }),
     ...(config.directory.teamName && { teamName: config.directory.teamName }),
+    ...(['accounts', 'oidc'].includes(config.entry.signIn) &&
+      !(await callers.isGuest(caller)) && { mayExport: true }),
     features: options.features(),
     canSearch: allowsDirectorySearch(config) && !(await callers.isGuest(caller)),
     refusesUnknownUsers: refusesUnknownUsers(config),

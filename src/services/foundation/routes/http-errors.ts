@@ -116,6 +116,9 @@ export function failureOf({ code, message, remedy, facts }: RingsetError): objec
     remedy,
     ...(retryAfterMs === undefined ? {} : { retryAfterMs }),
     ...(ticket ? { ticket } : {}),
-    ...(reason === 'clock' || reason === 'isolated' ? { reason } : {})
+    ...(publicReasons.some(one => one === reason) ? { reason } : {})
   }
 }
+
+/** The reasons that a client can act on. Others may describe the cluster. */
+export const publicReasons = ['clock', 'isolated', 'isGuest', 'guestExpired'] as const

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { httpCodes } from './http-errors.ts'
+import { httpCodes, publicReasons } from './http-errors.ts'
 
 /** A random key that lets the original caller, and no one else, retry a single-use sign-in step. */
 export const attemptKey = z
@@ -25,10 +25,10 @@ const failure = z.object({
   remedy: z.string(),
   ticket: z.string().optional().describe('With SECOND_FACTOR_REQUIRED: continues the sign-in.'),
   reason: z
-    .enum(['clock', 'isolated'])
+    .enum(publicReasons)
     .optional()
     .describe(
-      '`clock`, with SECOND_FACTOR_REFUSED: the code is not valid at this time. `isolated`, with SET_UNAVAILABLE: this server cannot reach the cluster, but another may.'
+      '`clock`, with SECOND_FACTOR_REFUSED: the code is not valid at this time. `isolated`, with SET_UNAVAILABLE: this server cannot reach the cluster, but another may. `isGuest`, `guestExpired`: why an invitation was refused.'
     ),
   retryAfterMs: z.int().optional().describe('The same request may succeed after this time.')
 })

@@ -6,6 +6,7 @@ import type { RecordChange } from '@ringset/protocol/packets/record-kinds.ts'
 import { accountRecords } from '@ringset/protocol/records/account-records.ts'
 import { teamRecords } from '@ringset/protocol/records/team-records.ts'
 import { parseSession } from '@ringset/protocol/session.ts'
+import { isRevoked } from '../accounts/accounts.ts'
 import type { LinkCreator } from '../accounts/link-creator.ts'
 import type { ServiceContext } from '../context/context.ts'
 import { compareAndSet, conflict } from '../records/compare-and-set.ts'
@@ -67,8 +68,13 @@ export class Guests {
     return (await this.#guests.get(uid, uid)) !== undefined
   }
 
+  /** When the guest's access expires; 0 for never, and for other users. */
+  async expiryOf(uid: string): Promise<number> {
+    return (await this.#guests.get(uid, uid))?.value.untilMs ?? 0
+  }
+
   async hasExpired(uid: string): Promise<boolean> {
-    return this.#isPast((await this.#guests.get(uid, uid))?.value.untilMs ?? 0)
+    return this.#isPast(await this.expiryOf(uid))
   }
 
   /**
@@ -242,8 +248,39 @@ export class Guests {
     }
   }
 
+  /** Rejects with ACCOUNT_NOT_FOUND. */
+  async removeFromGroups(uid: string, groups: readonly string[]): Promise<void> {
+    const { value } = await this.#require(uid)
+    const without = (names?: string[]) => names?.filter(name => !groups.includes(name))
+    if (value.invitedTo ?? value.keeps) {
+      await this.#guests.update(
+        uid,
+        uid,
+        now => now && { ...now, invitedTo: without(now.invitedTo), keeps: without(now.keeps) }
+      )
+    }
+    if (value.invitedTo) return
+    for (const name of new Set(groups)) {
+      await this.#context
+        .asBackend()
+        .group(name)
+        .remove([uid])
+        .catch(ignoring('GROUP_DISSOLVED', 'GROUP_NOT_FOUND'))
+    }
+  }
+
+  /** Deletes the pending invitation of an address. Rejects with ACCOUNT_NOT_FOUND. */
+  revokeAddress(address: string): Promise<void> {
+    return compareAndSet<void>(async () => {
+      const { value, version } = await this.#require(address)
+      if (value.invitedTo === undefined) throw new RingsetError('ACCOUNT_EXISTS')
+      const isDeleted = await this.#change(address, [this.#guests.deleting(address, version)])
+      return isDeleted ? undefined : conflict
+    })
+  }
+
   /**
-   * Lists guests, sorted by uid.
+   * Lists guests, sorted by uid, except those whose invitation was revoked.
    * @param prefix restricts the list to the tenant with this prefix.
    */
   async list(after?: string, prefix = '') {
@@ -251,6 +288,7 @@ export class Guests {
     const { items, next, isPartial } = await this.#guests.find(range)
     const { found, hasGaps } = await readAvailable(items, async ({ owner: uid, value }) => {
       const profile = await this.#context.directory.fullProfile(uid)
+      if (profile?.state && isRevoked(await this.#context.accounts.get(uid))) return undefined
       const { sinceMs, untilMs, invitedBy } = value
       const hasEnded = this.#isPast(untilMs) || (value.creator && (await this.hasLostInviter(uid)))
       const state = hasEnded ? 'expired' : profile ? profile.state : 'invited'

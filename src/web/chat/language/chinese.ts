@@ -466,6 +466,8 @@ export const chinese: Texts = {
     leave: '退出群组',
     succession: '另一位成员将成为群主。',
     ending: '群组将解散。',
+    endingForOthers:
+      '群组将对所有人解散，因为访客、机器人和已停用的用户不能成为群主。如需保留，请先添加一位正式成员。',
     leaveQuestion: consequence => ({
       title: '退出群组？',
       text: `${consequence}你仍可查看此前的消息。`,
@@ -528,6 +530,7 @@ export const chinese: Texts = {
     added: users => `添加了 ${users}`,
     joined: '加入了群组',
     left: '退出了群组',
+    leftLast: '退出了群组，群组已解散',
     removed: users => `移出了 ${users}`,
     roles: {
       owner: users => `将 ${users} 设为群主`,

@@ -35,6 +35,11 @@ const english = {
     firstMessageChoices: { allow: 'Allow', request: 'Ask me first' },
     groupAdds: 'Who can add me to groups',
     groupAddsChoices: { everyone: 'Anyone', contacts: 'People I have messaged', none: 'No one' },
+    data: 'Your data',
+    dataHint:
+      'A file with your profile, settings and all messages that you can read. It lists attachments, but does not contain them.',
+    download: 'Download my data',
+    partialData: 'Some servers are down, so the file may be incomplete. Try again later.',
     blocked: 'Blocked',
     noneBlocked: 'You have not blocked anyone.',
     unblock: (name: string) => `Unblock ${name}`
@@ -113,6 +118,10 @@ const chinese: typeof english = {
     firstMessageChoices: { allow: '直接开始会话', request: '作为消息请求' },
     groupAdds: '谁可以将我加入群组',
     groupAddsChoices: { everyone: '任何人', contacts: '我联系过的人', none: '都不可以' },
+    data: '你的数据',
+    dataHint: '一个包含你的资料、设置和所有可读消息的文件。其中会列出附件，但不包含附件本身。',
+    download: '下载我的数据',
+    partialData: '部分服务器不可用，文件可能不完整。请稍后重试。',
     blocked: '已屏蔽',
     noneBlocked: '你没有屏蔽任何人。',
     unblock: name => `取消屏蔽 ${name}`

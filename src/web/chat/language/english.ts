@@ -506,6 +506,8 @@ export const english = {
     leave: 'Leave group',
     succession: 'Another member becomes the owner.',
     ending: 'The group will be deleted.',
+    endingForOthers:
+      'The group will be deleted for everyone, because guests, bots and deactivated users cannot own it. To keep it, add a member first.',
     leaveQuestion: (consequence: string) => ({
       title: 'Leave group?',
       text: `${consequence} You can still read the messages up to now.`,
@@ -575,6 +577,7 @@ export const english = {
     joined: 'joined',
     joinedTogether: (users: string) => `${users} joined`,
     left: 'left',
+    leftLast: 'left, and the group was deleted',
     removed: (users: string) => `removed ${users}`,
     roles: {
       owner: (users: string) => `made ${users} the owner`,

@@ -19,6 +19,7 @@ const english = {
   chooseGroup: 'Choose at least one group.',
   lastDay: 'Last day of access',
   lastDayHint: 'Leave empty for no expiry.',
+  keptLastDayHint: 'Leave empty for no expiry. A guest who is invited again keeps their last day.',
   invite: 'Invite guest',
   present: 'All guests',
   none: 'No guests yet.',
@@ -26,7 +27,6 @@ const english = {
   endless: 'No expiry',
   states: { invited: 'invited', expired: 'expired', deactivated: 'deactivated' },
   change: 'Change access',
-  furtherGroups: 'Add to more groups',
   promote: 'Make member',
   promoteQuestion: (name: string) => ({
     title: `Make ${name} a member?`,
@@ -54,6 +54,7 @@ const chinese: typeof english = {
   chooseGroup: '请至少选择一个群组。',
   lastDay: '访问权限的最后一天',
   lastDayHint: '留空表示永不到期。',
+  keptLastDayHint: '留空表示永不到期。再次邀请的访客保留原有期限。',
   invite: '邀请访客',
   present: '所有访客',
   none: '还没有访客。',
@@ -61,7 +62,6 @@ const chinese: typeof english = {
   endless: '永不到期',
   states: { invited: '已邀请', expired: '已到期', deactivated: '已停用' },
   change: '修改权限',
-  furtherGroups: '添加到其他群组',
   promote: '转为正式成员',
   promoteQuestion: name => ({
     title: `将 ${name} 转为正式成员？`,

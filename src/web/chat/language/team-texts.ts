@@ -27,6 +27,17 @@ const english = {
   linkState: (used: number, limit: number, until: string) =>
     `${used} of ${limit} used, valid until ${until}`,
   revoke: 'Revoke',
+  pending: 'Pending invitations',
+  linkExpired: 'link expired',
+  newLink: 'New link',
+  revokeQuestion: (name: string) => ({
+    title: `Revoke the invitation of ${name}?`,
+    text: 'The link stops working. You can invite this person again.',
+    action: 'Revoke invitation'
+  }),
+  notRevoked: 'This person has already signed in, or has a role. Use the console instead.',
+  isGuest: 'This person is a guest. Open Guests in the team menu, and choose Make member.',
+  guestExpired: 'This guest’s access has expired. Choose a new last day.',
   console: 'Manage people and groups in the console',
   welcome: 'Welcome! Create your account.',
   welcomeTo: (team: string) => `Welcome to ${team}`,
@@ -69,6 +80,17 @@ const chinese: typeof english = {
   createLink: '创建团队链接',
   linkState: (used, limit, until) => `已使用 ${used}/${limit}，有效期至 ${until}`,
   revoke: '撤销',
+  pending: '待接受的邀请',
+  linkExpired: '链接已过期',
+  newLink: '新链接',
+  revokeQuestion: name => ({
+    title: `撤销对 ${name} 的邀请？`,
+    text: '链接将失效。你可以再次邀请此人。',
+    action: '撤销邀请'
+  }),
+  notRevoked: '此人已经登录过，或拥有角色。请改用控制台。',
+  isGuest: '此人是访客。请在团队菜单中打开“访客”，然后选择“转为正式成员”。',
+  guestExpired: '此访客的访问权限已到期。请选择新的最后一天。',
   console: '在控制台中管理成员和群组',
   welcome: '欢迎！请创建你的账号。',
   welcomeTo: team => `欢迎来到 ${team}`,

@@ -33,7 +33,8 @@ export function eventText(
   }
   // Use neutral wording: a demotion also produces this event, so the user may not have chosen to
   // leave.
-  if (given.action === 'leave' && given.from === uid) return t.groupEvents.ownEnd
+  if (given.action === 'leave' && given.from === uid && given.owner !== '')
+    return t.groupEvents.ownEnd
   // An import keeps a group archived until its history is complete.
   if (
     given.action === 'update' &&
@@ -71,7 +72,7 @@ function predicateOf(event: GroupEvent, uid: string, labelOf: LabelOf): string {
     case 'join':
       return texts.joined
     case 'leave':
-      return texts.left
+      return event.owner === '' ? texts.leftLast : texts.left
     case 'remove':
       return texts.removed(users)
     case 'role':

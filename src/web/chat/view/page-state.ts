@@ -68,9 +68,42 @@ let followsList = false
 /** The number of navigations within the page. `replaceAddress` does not count. */
 export const navigations = signal(0)
 
+/**
+ * An open dialog or menu adds a history entry with the same URL, so that the back button closes it
+ * and nothing else. The entry has the state `layer`, and the one below has the same number as
+ * `under`. The entry stays after the dialog has closed, because removing it would race with a
+ * navigation. The back button then passes over it.
+ */
+let currentLayer: number | undefined = history.state?.layer
+
+/** Closes the topmost dialog or menu. Returns false if there is none. */
+let closeLayer = (): boolean => false
+
+/** Lets the back button call `close`, which must call this again if more layers are open. */
+export function closeOnBack(close: () => boolean): void {
+  closeLayer = close
+  if (currentLayer !== undefined) return
+  currentLayer = Math.random()
+  const { state } = history
+  history.replaceState({ ...state, under: currentLayer }, '')
+  history.pushState({ ...state, under: undefined, layer: currentLayer }, '')
+}
+
+/** Handles the step from a layer's entry to the one below. Returns false for any other step. */
+function leaveLayer(): boolean {
+  const left = currentLayer
+  currentLayer = history.state?.layer
+  if (left === undefined || history.state?.under !== left) return false
+  const place = placeInAddress.peek()
+  if (place) replaceAddress(place)
+  if (!closeLayer()) history.back()
+  return true
+}
+
 // Use `popstate`, because `hashchange` fires in a later task, and keystrokes before it would go to
 // the previous conversation.
 window.addEventListener('popstate', () => {
+  if (leaveLayer()) return
   navigations.value++
   // Only a new history entry has no state; see `claimAddress`.
   followsList = placeInAddress.peek() === undefined && history.state === null
@@ -79,7 +112,7 @@ window.addEventListener('popstate', () => {
 
 /** Shows the conversation list without a new entry in the browser's history. */
 export function returnToList(): void {
-  if (followsList) history.back()
+  if (followsList) history.go(currentLayer === undefined ? -1 : -2)
   else location.replace('#/')
   followsList = false
 }
@@ -105,7 +138,7 @@ export function claimAddress(uid: string): void {
   // Omit the uid when names are hidden, because the browser also stores the history state.
   const owner = hiddenPaths ? '' : uid
   const isOfOther = (history.state?.owner ?? owner) !== owner
-  history.replaceState({ owner }, '', isOfOther ? '#/' : undefined)
+  history.replaceState({ ...history.state, owner }, '', isOfOther ? '#/' : undefined)
   if (isOfOther) placeInAddress.value = undefined
 }
 

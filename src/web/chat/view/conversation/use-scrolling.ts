@@ -51,7 +51,7 @@ export function useScrolling({ chat, open }: ConversationProps, rows: readonly R
     resizes.observe(scroller.current!)
     return () => resizes.disconnect()
   }, [])
-  useLayoutEffect(() => handleKeys(scroller.current!), [])
+  useLayoutEffect(() => handleKeys(scroller.current!, () => void toEnd()), [])
   useKeptPosition({ chat, open }, scroller, () => isPlaced.peek() && !open.isSeeking, atEnd)
   const wasStored = useRef(false)
   /** The newest message that was visible at the initial scroll position. */
@@ -138,7 +138,7 @@ function useMarks(
  * to which the browser would scroll. End jumps without animation, so that the skipped messages do
  * not count as seen. Returns a cleanup function.
  */
-function handleKeys(scroller: HTMLElement): () => void {
+function handleKeys(scroller: HTMLElement, toEnd: () => void): () => void {
   const ended = new AbortController()
   const options = { signal: ended.signal, capture: true }
   const onKeyDown = (event: KeyboardEvent): void => {
@@ -146,7 +146,7 @@ function handleKeys(scroller: HTMLElement): () => void {
     const isInside = scroller.contains(target as Node)
     if (key === 'End' && isInside && !(target as Element).matches('input, audio, video')) {
       event.preventDefault()
-      scroller.scrollTo({ top: 0 })
+      toEnd()
     }
     if (key !== 'Tab' || (isInside && target !== scroller)) return
     const { scrollTop } = scroller

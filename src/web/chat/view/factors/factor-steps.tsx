@@ -28,6 +28,18 @@ interface StepProps {
   readonly run: (call: () => Promise<FactorState>) => void
 }
 
+/** A change that cannot be undone, and waits for the user's confirmation. */
+interface Question {
+  readonly warning: string
+  readonly action: string
+  call(): Promise<FactorState>
+}
+
+interface ChoiceProps extends StepProps {
+  onAddApp(): void
+  onAsk(question: Question): void
+}
+
 const hasPasskeys = (): boolean => !!globalThis.PublicKeyCredential?.parseRequestOptionsFromJSON
 
 /** The steps after the password, shared by sign-in, settings and the console. */
@@ -42,6 +54,7 @@ export function FactorSteps({
   const calls = useMemo(() => new SecondFactor(entry, ticket), [ticket])
   const shown = useSignal<FactorState | undefined>(undefined)
   const addsApp = useSignal(false)
+  const question = useSignal<Question | undefined>(undefined)
   const problem = useSignal('')
   const isBusy = useSignal(false)
   // After a lost response, the next click resumes from this verified state and its sign-in, without
@@ -61,6 +74,7 @@ export function FactorSteps({
         await onSignIn(signIn.current)
       } else shown.value = next
       addsApp.value = false
+      question.value = undefined
     } catch (error) {
       const { code, facts } = error as RingsetError
       const known =
@@ -76,22 +90,31 @@ export function FactorSteps({
   const Step = stepOf(state, addsApp.value)
   const root = useRef<HTMLDivElement>(null)
   useLayoutEffect(() => {
-    root.current?.querySelector<HTMLElement>('input, .button')?.focus({ preventScroll: true })
+    root.current
+      ?.querySelector<HTMLElement>(question.value ? '.leave' : 'input, .button')
+      ?.focus({ preventScroll: true })
     root.current?.scrollIntoView({ block: 'nearest' })
-  }, [Step, state])
+  }, [Step, state, question.value])
   const toggleApp = (): void => {
     addsApp.value = !addsApp.value
     problem.value = ''
   }
+  const onAsk = (next?: Question): void => {
+    question.value = next
+    problem.value = ''
+  }
+  const asked = question.value
+  const leave = asked ? () => onAsk() : addsApp.value ? toggleApp : onClose
   return (
     <div class="factors" ref={root} aria-busy={isBusy.value}>
-      {state && <Step {...{ calls, state, texts, run }} onAddApp={toggleApp} />}
+      {asked && <Confirmation question={asked} run={run} />}
+      {state && !asked && <Step {...{ calls, state, texts, run, onAsk }} onAddApp={toggleApp} />}
       <p class="problem" role="alert">
         {problem.value}
       </p>
       {(Step !== RecoveryCodes || problem.value !== '') && (
-        <button type="button" class="leave" onClick={addsApp.value ? toggleApp : onClose}>
-          {Step === Choices && !onSignIn ? texts.done : texts.cancel}
+        <button type="button" class="leave" onClick={leave}>
+          {Step === Choices && !onSignIn && !asked ? texts.done : texts.cancel}
         </button>
       )}
     </div>
@@ -102,6 +125,15 @@ function stepOf(state: FactorState | undefined, addsApp: boolean): typeof Choice
   if (state === undefined || state.needsProof) return Proof
   if (state.recoveryCodes.length > 0) return RecoveryCodes
   return addsApp ? NewApp : Choices
+}
+
+function Confirmation({ question, run }: Pick<StepProps, 'run'> & { question: Question }) {
+  return (
+    <>
+      <p role="alert">{question.warning}</p>
+      <Action text={question.action} onClick={() => run(question.call)} />
+    </>
+  )
 }
 
 function Proof({ calls, state, texts, run }: StepProps) {
@@ -129,8 +161,17 @@ function Proof({ calls, state, texts, run }: StepProps) {
   )
 }
 
-function Choices({ calls, state, texts, run, onAddApp }: StepProps & { onAddApp(): void }) {
+function Choices({ calls, state, texts, run, onAddApp, onAsk }: ChoiceProps) {
   const { factors, isRequired } = state
+  const remove = (id: string, kind: string): void => {
+    const isLast = factors.length === 1
+    const warning = isLast ? texts.lastRemovalWarning : texts.removalWarning(kind)
+    onAsk({ warning, action: isLast ? texts.turnOff : texts.remove, call: () => calls.remove(id) })
+  }
+  const replaceCodes = (): void => {
+    const call = (): Promise<FactorState> => calls.replaceRecoveryCodes()
+    onAsk({ warning: texts.newCodesWarning, action: texts.replaceCodes, call })
+  }
   const addPasskey = async (): Promise<FactorState> => {
     const options = state.passkeyCreation as PublicKeyCredentialCreationOptionsJSON
     const publicKey = PublicKeyCredential.parseCreationOptionsFromJSON(options)
@@ -153,7 +194,7 @@ function Choices({ calls, state, texts, run, onAddApp }: StepProps & { onAddApp(
               type="button"
               class="secondary"
               aria-label={`${texts.remove}: ${texts.kinds[kind]} ${name}`}
-              onClick={() => run(() => calls.remove(id))}
+              onClick={() => remove(id, texts.kinds[kind])}
             >
               {texts.remove}
             </button>
@@ -165,10 +206,7 @@ function Choices({ calls, state, texts, run, onAddApp }: StepProps & { onAddApp(
       )}
       <Action text={hasApp(state) ? texts.replaceApp : texts.addApp} onClick={onAddApp} />
       {factors.length > 0 && (
-        <Action
-          text={texts.newCodes(state.recoveryCodesLeft)}
-          onClick={() => run(() => calls.replaceRecoveryCodes())}
-        />
+        <Action text={texts.newCodes(state.recoveryCodesLeft)} onClick={replaceCodes} />
       )}
     </>
   )

@@ -26,6 +26,8 @@ const shownStep = 50
 const unsearchedMax = 10
 /** The maximum number of results that the directory returns for one search. */
 const searchedMax = 100
+/** The number of members among whom the page looks for the owner's successor. */
+const successorsChecked = 500
 const hourMs = 3_600_000
 
 interface PartProps {
@@ -275,17 +277,28 @@ function InvitationLink({ chat: { notices }, group, info }: PartProps) {
   )
 }
 
-function Endings({ group, info }: PartProps) {
+/** Whether a member can inherit the group. Guests, bots and deactivated users cannot. */
+async function hasSuccessor({ people, uid: own }: Chat, group: Group): Promise<boolean> {
+  for (const { uid } of await group.members({ limit: successorsChecked })) {
+    if (uid === own) continue
+    const profile = await people.directory.profile(uid)
+    if (!profile?.isGuest && !profile?.isBot && profile?.state !== 'deactivated') return true
+  }
+  return false
+}
+
+function Endings({ chat, group, info }: PartProps) {
   const isOwner = info.role === 'owner'
-  const succession = info.memberCount > 1 ? t.group.succession : t.group.ending
-  const leaveQuestion = t.group.leaveQuestion(isOwner ? succession : '')
+  const consequence = async (): Promise<string> => {
+    if (!isOwner) return ''
+    if (info.memberCount === 1) return t.group.ending
+    return (await hasSuccessor(chat, group)) ? t.group.succession : t.group.endingForOthers
+  }
+  const leave = async (): Promise<void> =>
+    confirmAction(t.group.leaveQuestion(await consequence()), () => group.leave())
   return (
     <div class="buttons endings">
-      <button
-        type="button"
-        class="secondary danger"
-        onClick={() => confirmAction(leaveQuestion, () => group.leave())}
-      >
+      <button type="button" class="secondary danger" onClick={() => chat.notices.attempt(leave)}>
         {t.group.leave}
       </button>
       {isOwner && (

@@ -6,7 +6,7 @@ import type { Chat } from '../../model/chat.ts'
 import type { Notices } from '../../model/notices.ts'
 import { IconButton } from '../icon-button.tsx'
 import { CloseIcon } from '../icons.tsx'
-import { navigations } from '../page-state.ts'
+import { closeOnBack, navigations } from '../page-state.ts'
 
 interface OpenOverlay {
   readonly key: number
@@ -24,6 +24,14 @@ const Overlay = createContext<{ chat: Chat; notices: Notices; close(): void } | 
 /** @param node an element that renders a `Dialog` or a `Menu` */
 export function showOverlay(node: VNode): void {
   overlays.value = [...overlays.peek(), { key: ++lastKey, node }]
+  closeOnBack(closeTopmost)
+}
+
+function closeTopmost(): boolean {
+  const open = overlays.peek()
+  overlays.value = open.slice(0, -1)
+  if (open.length > 1) closeOnBack(closeTopmost)
+  return open.length > 0
 }
 
 export function useOverlay() {

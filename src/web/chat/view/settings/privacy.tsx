@@ -6,6 +6,7 @@ import { t } from '../../language/language.ts'
 import { labelOf } from '../../model/people/names.ts'
 import { ChoiceField, SwitchField } from '../overlays/fields.tsx'
 import { Person } from '../overlays/profile-button.tsx'
+import { OwnData } from './own-data.tsx'
 import type { SectionProps } from './section-props.ts'
 
 /** Who may contact the user. Each change is stored at once. */
@@ -71,6 +72,7 @@ export function PrivacySettings({ chat }: SectionProps) {
           ))}
         </ul>
       </section>
+      {chat.people.own.value?.mayExport && <OwnData chat={chat} />}
     </>
   )
 }

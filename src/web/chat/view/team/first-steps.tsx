@@ -14,7 +14,7 @@ const AdministratorSteps = lazy(
   () => null
 )
 const GroupsDialog = lazyDialog(async () => (await teamScreens()).GroupsDialog)
-const InviteDialog = lazyDialog(async () => (await teamScreens()).InviteDialog)
+const InviteDialog = lazyDialog(async () => (await import('./invitations.tsx')).InviteDialog)
 const NameDialog = lazyDialog(async () => (await teamScreens()).NameDialog)
 const GuestsDialog = lazyDialog(async () => (await import('./guests.tsx')).GuestsDialog)
 const NewGroupDialog = lazyDialog(

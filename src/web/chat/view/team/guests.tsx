@@ -1,5 +1,5 @@
 import { useSignal } from '@preact/signals'
-import { type Guest, type RingsetError, Team } from '@ringset/sdk/client'
+import { type Guest, type GuestAccess, type RingsetError, Team } from '@ringset/sdk/client'
 import { useEffect } from 'preact/hooks'
 import { guestTexts } from '../../language/guest-texts.ts'
 import { locale, t } from '../../language/language.ts'
@@ -13,7 +13,15 @@ import { PeopleField, typedUser, uidsIn } from '../group/people-field.tsx'
 import { TextField } from '../overlays/fields.tsx'
 import { confirmAction, Dialog, showOverlay, useOverlay } from '../overlays/overlay.tsx'
 import { useRead } from '../personal/lists.tsx'
-import { linkOf, type Outcome, OutcomeItem, reasonOf, useSubmit } from './team.tsx'
+import {
+  explainRevocation,
+  ItemButton,
+  OutcomeList,
+  outcomeOf,
+  outcomesOf,
+  reasonOf,
+  useSubmit
+} from './outcomes.tsx'
 
 interface Props {
   readonly chat: Chat
@@ -66,35 +74,37 @@ export function GuestsDialog({ chat }: Props) {
   )
 }
 
-const accessOf = (values: FormData) => ({
-  groups: values.getAll('groups').map(String),
-  untilMs: endOfDay(`${values.get('lastDay')}`)
-})
+/**
+ * An untouched date leaves the expiry as it is. Read back in another time zone, it would be another
+ * time.
+ */
+function accessOf(values: FormData, guest?: Guest) {
+  const lastDay = `${values.get('lastDay')}`
+  const untilMs = lastDay === lastDayOf(guest) ? undefined : endOfDay(lastDay)
+  return { groups: values.getAll('groups').map(String), untilMs }
+}
+
+const lastDayOf = (guest?: Guest): string => (guest?.untilMs ? dayOf(guest.untilMs - 1) : '')
+
+async function invite(chat: Chat, label: string, access: GuestAccess, name?: string) {
+  const link = await new Team(chat.client).inviteGuest(label, access, name).catch(error => {
+    throw new PageError(reasonOf(error, teamTexts().hasAccount))
+  })
+  outcomesOf(chat, 'guests').add(outcomeOf(label, link), link.uid)
+}
 
 function InviteForm({ chat, onChange }: Changing) {
   const texts = guestTexts()
   const hasPasswords = chat.people.own.value?.mayInvite
-  const outcome = useSignal<Outcome | undefined>(undefined)
+  const count = useSignal(0)
   const form = useSubmit(async (values, element) => {
     const label = typedUser(`${values.get('user')}`).name
     const name = `${values.get('name') ?? ''}`.trim() || undefined
     const access = accessOf(values)
     if (access.groups.length === 0) throw new PageError(texts.chooseGroup)
-    const { mailed, notMailed, passOn, hasAccount } = teamTexts()
-    const invited = await new Team(chat.client)
-      .inviteGuest(label, access, name)
-      .catch((error: RingsetError) => {
-        throw new PageError(reasonOf(error, hasAccount))
-      })
+    await invite(chat, label, access, name)
     element.reset()
-    const note = invited.mailed
-      ? mailed
-      : invited.mailed === false
-        ? notMailed
-        : invited.code
-          ? passOn
-          : texts.signsIn
-    outcome.value = { label, note, link: linkOf(invited.code ? `invitation=${invited.code}` : '/') }
+    count.value++
     await onChange()
   })
   return (
@@ -107,7 +117,7 @@ function InviteForm({ chat, onChange }: Changing) {
         autofocus
       />
       {hasPasswords && <TextField label={t.accounts.fullName} name="name" maxLength={64} />}
-      <AccessFields key={outcome.value} chat={chat} />
+      <AccessFields key={count.value} chat={chat} hint={texts.keptLastDayHint} />
       <div class="buttons">
         <button type="submit" class="primary">
           {texts.invite}
@@ -120,20 +130,25 @@ function InviteForm({ chat, onChange }: Changing) {
           {texts.demote}
         </button>
       </div>
-      {outcome.value && <OutcomeItem {...outcome.value} />}
+      <OutcomeList outcomes={outcomesOf(chat, 'guests')} />
     </form>
   )
 }
 
 /** @param guest the guest whose access is being changed. */
-function AccessFields({ chat, guest }: Props & { readonly guest?: Guest }) {
+function AccessFields({ chat, guest, hint }: Props & { guest?: Guest; hint?: string }) {
   const texts = guestTexts()
-  const groups = chat.conversations.items.value
-    .flatMap(({ group }) => (group?.state === 'member' && !group.dissolved ? group : []))
-    .filter(({ name }) => !guest?.groups.includes(name))
-    .sort((a, b) => (a.title || a.name).localeCompare(b.title || b.name))
+  const own = new Map(
+    chat.conversations.items.value.flatMap(({ group }) =>
+      group?.state === 'member' && !group.dissolved ? [[group.name, group] as const] : []
+    )
+  )
+  const present = guest?.groups ?? []
+  const titleOf = (name: string): string => own.get(name)?.title || name
+  const groups = [...new Set([...present, ...own.keys()])].sort((a, b) =>
+    titleOf(a).localeCompare(titleOf(b))
+  )
   const chosen = useSignal<string[]>([])
-  const isCurrent = guest !== undefined && guest.untilMs > 0
   return (
     <>
       <fieldset
@@ -142,31 +157,38 @@ function AccessFields({ chat, guest }: Props & { readonly guest?: Guest }) {
           chosen.value = new FormData(currentTarget.form!).getAll('groups').map(String)
         }}
       >
-        <legend>{guest ? texts.furtherGroups : texts.groups}</legend>
+        <legend>{texts.groups}</legend>
         <div>
-          {groups.map(group => (
-            <label key={group.name}>
-              <input type="checkbox" name="groups" value={group.name} />
-              <bdi>{group.title || group.name}</bdi>
-              <Lock group={group} />
+          {groups.map(name => (
+            <label key={name}>
+              <input
+                type="checkbox"
+                name="groups"
+                value={name}
+                defaultChecked={present.includes(name)}
+              />
+              <bdi>{titleOf(name)}</bdi>
+              {own.has(name) && <Lock group={own.get(name)!} />}
             </label>
           ))}
         </div>
       </fieldset>
       <div class="guest-history" aria-live="polite">
-        {chosen.value.map(name => (
-          <HistoryNote key={name} chat={chat} name={name} />
-        ))}
+        {chosen.value
+          .filter(name => !present.includes(name))
+          .map(name => (
+            <HistoryNote key={name} chat={chat} name={name} />
+          ))}
       </div>
       <label class="field">
         {texts.lastDay}
         <input
           name="lastDay"
           type="date"
-          min={dayOf(Date.now())}
-          defaultValue={isCurrent ? dayOf(guest.untilMs - 1) : ''}
+          min={guest?.state === 'expired' ? undefined : dayOf(Date.now())}
+          defaultValue={lastDayOf(guest)}
         />
-        <span class="hint">{texts.lastDayHint}</span>
+        <span class="hint">{hint ?? texts.lastDayHint}</span>
       </label>
     </>
   )
@@ -210,6 +232,7 @@ function DemoteDialog({ chat, onChange }: Changing) {
 
 function GuestItem({ chat, guest, onChange }: Changing & { readonly guest: Guest }) {
   const texts = guestTexts()
+  const { notices } = useOverlay()
   const { uid, state, untilMs, groups } = guest
   const name = guest.name || uid
   const lastDay = new Date(untilMs - 1).toLocaleDateString(locale.value, { dateStyle: 'medium' })
@@ -222,10 +245,14 @@ function GuestItem({ chat, guest, onChange }: Changing & { readonly guest: Guest
     await new Team(chat.client).promoteGuest(uid)
     await onChange()
   }
-  const button = (verb: string, onClick: () => void) => (
-    <button type="button" class="secondary" aria-label={`${verb}: ${name}`} onClick={onClick}>
-      {verb}
-    </button>
+  const revoke = async (): Promise<void> => {
+    await new Team(chat.client).revokeInvitation(uid).catch(explainRevocation)
+    outcomesOf(chat, 'guests').remove(uid)
+    await onChange()
+  }
+  const { newLink, revoke: revokeVerb, revokeQuestion } = teamTexts()
+  const button = (verb: string, onClick: () => unknown) => (
+    <ItemButton verb={verb} name={name} onClick={onClick} />
   )
   return (
     <li>
@@ -238,6 +265,11 @@ function GuestItem({ chat, guest, onChange }: Changing & { readonly guest: Guest
           showOverlay(<AccessDialog chat={chat} guest={guest} onChange={onChange} />)
         )}
         {button(texts.promote, () => confirmAction(texts.promoteQuestion(isolated(name)), promote))}
+        {state === 'invited' &&
+          groups.length > 0 &&
+          button(newLink, () => notices.attempt(() => invite(chat, uid, { groups })))}
+        {state === 'invited' &&
+          button(revokeVerb, () => confirmAction(revokeQuestion(isolated(name)), revoke))}
       </div>
     </li>
   )
@@ -246,7 +278,13 @@ function GuestItem({ chat, guest, onChange }: Changing & { readonly guest: Guest
 function AccessDialog({ chat, guest, onChange }: Changing & { readonly guest: Guest }) {
   const { close } = useOverlay()
   const form = useSubmit(async values => {
-    await new Team(chat.client).updateGuest(guest.uid, accessOf(values))
+    const { groups, untilMs } = accessOf(values, guest)
+    if (untilMs && untilMs <= Date.now()) throw new PageError(teamTexts().guestExpired)
+    await new Team(chat.client).updateGuest(guest.uid, {
+      untilMs,
+      groups: groups.filter(name => !guest.groups.includes(name)),
+      removedGroups: guest.groups.filter(name => !groups.includes(name))
+    })
     await onChange()
     close()
   })

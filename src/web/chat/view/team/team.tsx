@@ -1,20 +1,12 @@
-import { signal, useSignal } from '@preact/signals'
-import {
-  Onboarding,
-  type OpenGroup,
-  type RingsetError,
-  randomSecret,
-  Team
-} from '@ringset/sdk/client'
+import { useSignal } from '@preact/signals'
+import { Onboarding, type OpenGroup, randomSecret, Team } from '@ringset/sdk/client'
 import { useEffect, useMemo, useRef } from 'preact/hooks'
-import { locale, t } from '../../language/language.ts'
+import { t } from '../../language/language.ts'
 import { isGivenName, teamTexts } from '../../language/team-texts.ts'
 import type { Chat } from '../../model/chat.ts'
-import { explanation, PageError } from '../../model/explanation.ts'
+import { PageError } from '../../model/explanation.ts'
 import { isolated } from '../../text/event-text.ts'
-import { inviteesMax, inviteesOf } from '../../text/invitees.ts'
 import { Avatar } from '../avatar.tsx'
-import { copyText } from '../clipboard.ts'
 import { OpenPlaceDialog } from '../group/group-forms.tsx'
 import { CheckIcon } from '../icons.tsx'
 import { TextField } from '../overlays/fields.tsx'
@@ -23,7 +15,7 @@ import { goTo } from '../page-state.ts'
 import { arrival, chosenName } from '../sign-in/arrival.ts'
 import { acceptLink, leaveIfInvalid, NewPassword, newPasswordOf } from '../sign-in/new-password.tsx'
 import { type MethodProps, SignInForm } from '../sign-in/sign-in-form.tsx'
-import { InviteePreview } from './invitee-preview.tsx'
+import { invitations, reasonOf } from './outcomes.tsx'
 import './team.css'
 
 interface Props {
@@ -31,7 +23,6 @@ interface Props {
 }
 
 const typingPauseMs = 250
-const daySeconds = 86_400
 
 const nameLength = 64
 
@@ -45,9 +36,6 @@ export function setUpTeam(chat: Chat): Promise<void> {
   const [firstName = ''] = (chosenName.peek() ?? chat.people.own.peek()!).name.split(' ')
   return nameTeam(chat, teamTexts().teamOf([...firstName].slice(0, 24).join('')), true)
 }
-
-/** Counts the invitations and team links created on this page, so that the steps are refreshed. */
-const invitations = signal(0)
 
 interface StepsProps extends Props {
   /** The steps: naming the team, inviting people and creating a group. */
@@ -230,208 +218,6 @@ function GroupItem({
       {button(isMember ? texts.open : texts.view, false)}
       {!isMember && button(texts.join, true)}
     </li>
-  )
-}
-
-export function reasonOf(error: unknown, taken: string): string {
-  const { badName, forbidden } = teamTexts()
-  const known: Record<string, string> = {
-    ACCOUNT_EXISTS: taken,
-    BAD_UID: badName,
-    BAD_REQUEST: badName,
-    FORBIDDEN: forbidden
-  }
-  return known[(error as RingsetError).code] ?? explanation(error)
-}
-
-export const linkOf = (fragment: string): string =>
-  `${location.origin}${location.pathname}#${fragment}`
-
-export interface Outcome {
-  readonly label: string
-  readonly note: string
-  /** The invitation link. Absent if the invitation was refused. */
-  readonly link?: string
-}
-
-export function OutcomeItem({ label, note, link }: Outcome) {
-  const { notices } = useOverlay()
-  const { copy } = teamTexts()
-  return (
-    <div class="field">
-      <b>{label}</b>
-      {link && (
-        <div class="team-row">
-          <input readOnly aria-label={label} value={link} />
-          <button
-            type="button"
-            class="secondary"
-            aria-label={`${copy}: ${label}`}
-            onClick={() => copyText(notices, link)}
-          >
-            {copy}
-          </button>
-        </div>
-      )}
-      <p class={link ? 'hint' : 'problem'} role="status">
-        {note}
-      </p>
-    </div>
-  )
-}
-
-/** Props for a form that runs `work`, one submission at a time. */
-export function useSubmit(work: (values: FormData, form: HTMLFormElement) => Promise<void>) {
-  const { notices } = useOverlay()
-  const isBusy = useSignal(false)
-  const onSubmit = async (event: SubmitEvent): Promise<void> => {
-    event.preventDefault()
-    if (isBusy.value) return
-    const form = event.currentTarget as HTMLFormElement
-    isBusy.value = true
-    await notices.attempt(() => work(new FormData(form), form))
-    isBusy.value = false
-  }
-  return { onSubmit, class: 'fields', 'aria-busy': isBusy.value }
-}
-
-export function InviteDialog({ chat }: Props) {
-  const texts = teamTexts()
-  const team = new Team(chat.client)
-  const outcomes = useSignal<Outcome[]>([])
-  const typed = useSignal('')
-  const invitees = inviteesOf(typed.value)
-  const form = useSubmit(async () => {
-    const { people } = invitees
-    if (people.length === 0) throw new PageError(texts.badName)
-    if (people.length > inviteesMax) throw new PageError(texts.peopleHint(inviteesMax))
-    typed.value = ''
-    for (const { user: label, name } of people) {
-      const outcome = await team.invite(label, name).then(
-        ({ code, mailed }) => ({
-          link: linkOf(`invitation=${code}`),
-          note: mailed ? texts.mailed : mailed === false ? texts.notMailed : texts.passOn
-        }),
-        error => ({ note: reasonOf(error, texts.hasAccount) })
-      )
-      outcomes.value = [
-        ...outcomes.value.filter(outcome => outcome.label !== label),
-        { label, ...outcome }
-      ]
-    }
-    invitations.value++
-  })
-  const lines = outcomes.value.flatMap(({ label, link }) => (link ? `${label}\t${link}` : []))
-  return (
-    <Dialog title={t.team.invite} class="team">
-      <form {...form}>
-        <div class="field">
-          <label for="invitees">{texts.people}</label>
-          <textarea
-            id="invitees"
-            name="people"
-            rows={4}
-            value={typed}
-            onInput={event => {
-              typed.value = event.currentTarget.value
-            }}
-            required
-            autofocus
-            autocapitalize="none"
-            spellcheck={false}
-            placeholder={'Ann Lee <ann@example.com>\nbob'}
-          />
-          <p class="hint">{texts.peopleHint(inviteesMax)}</p>
-        </div>
-        <InviteePreview {...invitees} texts={texts} />
-        <div class="buttons">
-          <button type="submit" class="primary">
-            {texts.invite}
-          </button>
-          {lines.length > 1 && (
-            <button
-              type="button"
-              class="secondary"
-              onClick={() => copyText(chat.notices, lines.join('\n'))}
-            >
-              {texts.copyAll}
-            </button>
-          )}
-        </div>
-        {outcomes.value.map(outcome => (
-          <OutcomeItem key={outcome.label} {...outcome} />
-        ))}
-      </form>
-      <TeamLinks team={team} />
-      <a class="text-button" href="console/#users" target="_blank" rel="noopener">
-        {texts.console}
-      </a>
-    </Dialog>
-  )
-}
-
-function TeamLinks({ team }: { readonly team: Team }) {
-  const { notices } = useOverlay()
-  const texts = teamTexts()
-  const listed = useSignal<Awaited<ReturnType<Team['links']>> | undefined>(undefined)
-  const created = useSignal<{ id: string; code: string } | undefined>(undefined)
-  const load = async (): Promise<void> => {
-    listed.value = await team.links()
-  }
-  useEffect(() => void notices.attempt(load), [])
-  const form = useSubmit(async values => {
-    created.value = await team.createLink({
-      limit: Number(values.get('limit')),
-      ttlSeconds: Number(values.get('days')) * daySeconds
-    })
-    invitations.value++
-    await load()
-  })
-  const revoke = async (id: string): Promise<void> => {
-    await team.revokeLink(id)
-    if (created.value?.id === id) created.value = undefined
-    await load()
-  }
-  return (
-    <form {...form}>
-      <div class="team-row">
-        <label class="field">
-          {texts.limit}
-          <input name="limit" type="number" min={1} max={5_000} defaultValue="30" required />
-        </label>
-        <label class="field">
-          {texts.days}
-          <input name="days" type="number" min={1} max={90} defaultValue="7" required />
-        </label>
-      </div>
-      <div class="buttons">
-        <button type="submit" class="secondary">
-          {texts.createLink}
-        </button>
-      </div>
-      {created.value && (
-        <OutcomeItem
-          label={texts.teamLink}
-          note={texts.teamLinkHint}
-          link={linkOf(`team=${created.value.code}`)}
-        />
-      )}
-      {listed.value?.links.map(({ id, used, limit, expiresAtMs }) => (
-        <div key={id} class="team-row">
-          <p>
-            {texts.linkState(used, limit, new Date(expiresAtMs).toLocaleDateString(locale.value))}
-          </p>
-          <button
-            type="button"
-            class="secondary danger"
-            onClick={() => notices.attempt(() => revoke(id))}
-          >
-            {texts.revoke}
-          </button>
-        </div>
-      ))}
-      {listed.value?.isPartial && <p class="hint">{texts.partial}</p>}
-    </form>
   )
 }
 

@@ -1,0 +1,44 @@
+import { isInvited } from '../../foundation/accounts/accounts.ts'
+import { readAvailable } from '../../foundation/records/sets.ts'
+import { Deactivations } from '../../foundation/users/deactivations.ts'
+import { confineToGroups } from '../../foundation/users/demotion.ts'
+import { Guests } from '../../foundation/users/guests.ts'
+import { type Methods, requireIsolation, requireScope } from '../method.ts'
+import { listPage } from '../page-token.ts'
+import { linkGuard, managedPrefix, manages, resolve } from './account-methods.ts'
+
+export const invitationMethods = {
+  listInvitations: {
+    names: () => [],
+    async run({ pageToken }, call) {
+      const page = await listPage(call, 'invitations', pageToken, after =>
+        call.accounts.list(after, managedPrefix(call), isInvited)
+      )
+      const { found, hasGaps } = await readAvailable(
+        page.accounts.filter(({ uid }) => manages(call, uid)),
+        async account =>
+          (await new Guests(call).has(account.uid)) ||
+          (await new Deactivations(call).has(account.uid))
+            ? undefined
+            : account
+      )
+      return { ...page, accounts: found, isPartial: page.isPartial || hasGaps }
+    }
+  },
+  revokeInvitation: {
+    audit: { of: 'all', title: ({ uid }) => `Revoke the invitation of ${uid}` },
+    resolve,
+    names: ({ uid }) => [uid],
+    async run({ uid }, call) {
+      const guests = new Guests(call)
+      if (call.config.entry.signIn === 'oidc') {
+        requireIsolation(call)
+        return await guests.revokeAddress(uid)
+      }
+      const isGuest = await guests.has(uid)
+      if (isGuest) requireScope(call, 'groups:write', 'removing a guest')
+      await call.accounts.revokeInvitation(uid, linkGuard(call, uid))
+      if (isGuest) await confineToGroups(call, uid, [])
+    }
+  }
+} satisfies Partial<Methods>
