@@ -93,7 +93,10 @@ const titles: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     heartbeatMinMs: 'Shortest heartbeat interval',
     heartbeatMaxMs: 'Longest heartbeat interval'
   },
-  storage: { reserveBytes: 'Disk reserve for messages' },
+  storage: {
+    reserveBytes: 'Disk reserve for messages',
+    searchIndexBytes: 'Size of the search index'
+  },
   retention: {
     maxAgeMs: 'Message retention',
     maxCount: 'Messages kept per conversation',

@@ -4,7 +4,7 @@ import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 
 type Page = PayloadOf<'CONVERSATIONS_OK'>
 
-/** The requests that one call makes while the set is counting. Each examines 5,000 conversations. */
+/** The requests of one call while the set is counting. Each examines 5,000 conversations. */
 const requestsMax = 100
 
 /** Returns the filter for these options of a list, or undefined if the plain list answers them. */

@@ -27,7 +27,7 @@ export function scopeParameters(server: ServerMetadata, scope: string): Record<s
 }
 
 /**
- * Whether the user has proved their identity within `maxAgeSeconds`. Some providers, such as Google,
+ * Whether the user has authenticated within `maxAgeSeconds`. Some providers, such as Google,
  * neither report that time nor ask again, so their sign-ins always count as fresh.
  */
 export function isFresh(server: ServerMetadata, claims: Claims, maxAgeSeconds: number): boolean {
@@ -37,7 +37,7 @@ export function isFresh(server: ServerMetadata, claims: Claims, maxAgeSeconds: n
   return !server.claims_supported?.includes('auth_time')
 }
 
-/** Entra has no `email_verified`. Its optional claim `xms_edov` vouches for the address's domain. */
+/** Entra has no `email_verified`. Its optional claim `xms_edov` vouches for the domain. */
 export const hasVerifiedAddress = ({ email_verified, xms_edov }: Claims): boolean =>
   ['true', '1'].includes(`${email_verified ?? xms_edov}`)
 
