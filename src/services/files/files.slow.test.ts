@@ -324,6 +324,8 @@ async function unreliableStore(statuses: number[]) {
       marker.methods.push(request.method!)
       return void response.setHeader('etag', `"${marker.etag}"`).end(marker.text)
     }
+    if (request.url!.includes('list-type'))
+      return void response.end('<ListBucketResult><Name>files</Name></ListBucketResult>')
     const status = statuses.shift() ?? 200
     requests.push(`${request.headers['x-amz-copy-source'] ? 'COPY' : request.method} ${status}`)
     if (status === 0) request.socket.destroy()
