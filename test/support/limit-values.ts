@@ -1,6 +1,7 @@
 import { ByteReader, ByteWriter } from '@ringset/base/bytes.ts'
 import type { Field } from '@ringset/base/fields.ts'
 import { encodeMessage } from '@ringset/protocol/content/stored-message.ts'
+import { groupData } from '@ringset/protocol/packets/group-layouts.ts'
 import { storedMessageCodec } from '../../src/protocol/packets/message-codecs.ts'
 
 /** A value in which one field is at its limit, or one past it. */
@@ -44,6 +45,8 @@ export function limitValuesOf(field: Field<unknown>): Values {
   const limit = Number(/^\w+ ≤ (\d+)/.exec(type)?.[1])
   const { item, shape, wire } = field.of ?? {}
   if (field.read === storedMessageCodec.read) return { usual: storedMessage, limits: [] }
+  if (wire === groupData.of!.wire)
+    return around(limit - '{"a":""}'.length, size => ({ a: 'a'.repeat(size) }))
   if (wire !== undefined) return ofConverted(field, limitValuesOf(wire), wire)
   if (shape !== undefined) return type.startsWith('one of') ? ofVariant(shape) : ofStruct(shape)
   if (item !== undefined) {

@@ -139,7 +139,7 @@ export function isGroupData(value: unknown): value is GroupData {
   }
 }
 
-const groupData = converted(
+export const groupData = converted(
   text(groupLimits.dataBytes),
   (data: GroupData) => JSON.stringify(data),
   json => {

@@ -538,13 +538,15 @@ describe('administration', () => {
   })
 })
 
-const nameFields = 'uid uids from to owner members group groups room session'.split(' ')
+const nameFields = 'uid uids from to owner members group groups removedGroups room session'.split(
+  ' '
+)
 /** A tenant may restrict other users in its own groups. */
 const restrictions = /^(Remove|Mute|Unmute)GroupMembers|^DeclineGroupRequests/
 
 /** Other tests cover these. */
 const withoutNames = [
-  /TeamLink|^(GetKey|SetAccountRole|List(Users|Groups|Accounts|Guests))$/,
+  /TeamLink|^(GetKey|SetAccountRole|List(Users|Groups|Accounts|Guests|Invitations))$/,
   ...[...(await featureCoverage()).values()].flatMap(coverage => coverage.withoutNames ?? [])
 ]
 
