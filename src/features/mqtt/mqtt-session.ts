@@ -213,6 +213,7 @@ export class MqttSession {
     if (this.#phase !== 'started' || this.#env.clock.nowMs() < this.#saveAtMs) return
     const cursors = this.deliveries.takeAcknowledged()
     stored?.advance(cursors)
+    stored?.settleStart(this.deliveries.inbox.position.startMs)
     if (!stored?.needsSave) return
     this.#saveAtMs = Number.POSITIVE_INFINITY
     this.#env.budgets

@@ -31,6 +31,7 @@ import { catchUpPage } from '../../messaging/groups/leader/summary-pages.ts'
 import type { Participant } from '../../state/participants/participant.ts'
 import type { RowWork } from '../../state/rows/row-work.ts'
 import type { SessionRow } from '../../state/sessions/sessions.ts'
+import type { CopyBarrier } from '../channels/copy-barrier.ts'
 import type { Receipts } from '../delivery/receipts.ts'
 import type { SessionRoute } from '../session-routes.ts'
 import type { SharedPorts } from '../shared-ports.ts'
@@ -47,6 +48,7 @@ export interface SyncPorts extends SharedPorts {
   readonly changes: ChangeIndex
   readonly formerChanges: FormerChanges
   readonly startTimes: StartTimes
+  readonly barrier: CopyBarrier
   readonly leftGroups: LeftGroups
 }
 
@@ -83,9 +85,11 @@ export class DeviceSync {
    * Messages that arrive between two steps are pushed as usual, and are after the returned
    * position.
    */
-  *answer(request: Request): Generator<void, Answer> {
-    const { uid, position, skip } = request
-    const { work } = this.#ports.parts
+  *answer(request: Request): Generator<unknown, Answer> {
+    const { uid, position, skip, startMs } = request
+    const { parts, startTimes, barrier } = this.#ports
+    const { work } = parts
+    const settledMs = startMs && (yield* startTimes.settled(uid, startMs, barrier))
     const reported = new Map<string, number>()
     for (const { session, msgid } of request.cursors) {
       reported.set(session, Math.max(msgid, reported.get(session) ?? 0))
@@ -97,7 +101,8 @@ export class DeviceSync {
       position: undefined,
       compare: false,
       more: false,
-      roomBytes: this.#ports.limits.pageBytes
+      roomBytes: this.#ports.limits.pageBytes,
+      ...(settledMs && { startMs: settledMs })
     }
     if (position !== undefined && skip === 0)
       yield* this.#addChanges(found, uid, position, reported)

@@ -109,6 +109,20 @@ describe('a new device of a busy account', () => {
     shop.world.lead(shop.setId, 2)
     expect(shop.delivered('c1', startMs)).toEqual([1, 2])
   })
+
+  it('gets a settled time once all sets have answered, which any leader honours', () => {
+    const shop = new BusyShop(30)
+    const { world, setId } = shop
+    world.pass(100)
+    const { startMs } = shop.start()
+    world.pass(100)
+    shop.send('c1', shop.shop)
+    expect(shop.sync({ startMs }).startMs).toBeUndefined()
+    world.pass(130_000)
+    const settledMs = shop.sync({ startMs }).startMs
+    world.lead(setId, 2)
+    expect([shop.delivered('c1', settledMs), shop.delivered('c2', settledMs)]).toEqual([[2], []])
+  })
 })
 
 describe('a device whose slot has moved', () => {

@@ -6,20 +6,24 @@
  *
  * - The device gets cursors for the conversations that have changed recently.
  * - If those are too many or unknown, the leader remembers the start. It then skips up to the true
- *   time of the start, or to just before the earliest timestamp that it has stored since.
+ *   time of the start, or to just before the earliest timestamp that it has stored since. Once no
+ *   such message can arrive any more, that time is *settled*, and replaces the device's start time.
  *
  * Invariant: no message that is stored after a start is skipped. A leader that does not remember a
- * start skips less, so the messages within the margin may arrive as new.
+ * start skips less, so the messages within the margin of an unsettled start may arrive as new.
  */
 
 import { restMs } from '@ringset/base/collections/tick-list.ts'
 import { decodeMessage, storedAtMs } from '@ringset/protocol/content/stored-message.ts'
 import { isGroup, memberIndexOf } from '@ringset/protocol/session.ts'
+import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
 import type { DeletionClock } from '../../messaging/retention/leader/deletion-clock.ts'
 import type { Participant } from '../../state/participants/participant.ts'
 import type { RowReader } from '../../state/rows/row-table.ts'
 import { firstMessage, readMessage } from '../../state/sessions/timelines.ts'
 import type { RouterParts } from '../admission.ts'
+import type { CopyBarrier } from '../channels/copy-barrier.ts'
+import type { Wait } from '../requests/handler.ts'
 
 const samplesPerMargin = 12
 /** The starts that a leader remembers. Only very large accounts cause them. */
@@ -39,9 +43,14 @@ interface Start {
   readonly uid: string
   readonly startMs: number
   readonly slotEpoch: number
+  /** By the monotonic clock: from then on, the clocks of all sets are past `oldToMs`. */
+  readonly settlesAtMs: number
   /** None of the user's messages since the start has a timestamp in (startMs, oldToMs]. */
   oldToMs: number
 }
+
+/** New start times are even and settled ones odd, so that no settled time names another start. */
+const evenBelow = (ms: number): number => 2 * Math.floor(ms / 2)
 
 export class StartTimes {
   readonly #parts: RouterParts
@@ -88,7 +97,10 @@ export class StartTimes {
     if (env.wallMs() - wallMs > this.#marginMs / samplesPerMargin) return undefined
     const sample = this.#isOldEnough(0) ? this.#samples[0] : undefined
     const hasIndex = sample && machine.ownership.slotEpoch(rows, slot) <= sample.epoch
-    return { startMs: wallMs - this.#marginMs, index: hasIndex ? sample.index : undefined }
+    return {
+      startMs: evenBelow(wallMs - this.#marginMs),
+      index: hasIndex ? sample.index : undefined
+    }
   }
 
   /** Records that a device starts now, without cursors. */
@@ -96,11 +108,9 @@ export class StartTimes {
     // Of two starts with the same time, the earlier one is safe for both devices.
     if (this.#find(uid, startMs) !== undefined) return
     const oldToMs = Math.floor(this.#parts.env.wallMs())
-    if (
-      this.#starts.push({ uid, startMs, slotEpoch: this.#slotEpochOf(uid), oldToMs }) > startsMax
-    ) {
-      this.#starts.shift()
-    }
+    const settlesAtMs = this.#parts.env.nowMs() + 2 * this.#marginMs
+    this.#starts.push({ uid, startMs, slotEpoch: this.#slotEpochOf(uid), settlesAtMs, oldToMs })
+    if (this.#starts.length > startsMax) this.#starts.shift()
     this.#newestMs = Math.max(this.#newestMs, oldToMs)
   }
 
@@ -117,6 +127,22 @@ export class StartTimes {
   oldToMs(uid: string, startMs: number): number {
     const start = this.#find(uid, startMs)
     return start?.slotEpoch === this.#slotEpochOf(uid) ? start.oldToMs : startMs
+  }
+
+  /** The time that replaces a device's start time, or undefined if there is none yet. */
+  *settled(
+    uid: string,
+    startMs: number,
+    barrier: CopyBarrier
+  ): Generator<Wait, number | undefined> {
+    const { env, machine, rows } = this.#parts
+    const start = this.#find(uid, startMs)
+    if (start === undefined || env.nowMs() < start.settlesAtMs) return undefined
+    if (!hasLevel(env.table().table, featureLevels.copyBarriers)) return undefined
+    // Another set may still hold a later message with an early timestamp.
+    if (!(yield* barrier.channels('')) || machine.gaps.all(rows).size > 0) return undefined
+    const oldToMs = this.oldToMs(uid, startMs)
+    return oldToMs > startMs ? evenBelow(oldToMs - 1) + 1 : undefined
   }
 
   #find(uid: string, startMs: number): Start | undefined {

@@ -23,6 +23,7 @@ export class Receiver {
   readonly #deliveries: Deliveries
   readonly #saved: SavedState | undefined
   readonly #loops = new Set<MessageLoop>()
+  #savedStartMs = 0
   #inbox = this.#newInbox({ cursors: [], position: undefined })
   #end: { readonly error: RingsetError | undefined } | undefined
 
@@ -58,7 +59,7 @@ export class Receiver {
   forget(startMs = 0): void {
     for (const session of this.#inbox.clear()) this.#saved?.set(cursorKey(session), undefined)
     this.#saved?.set(positionKey, undefined)
-    this.#saved?.set(startKey, startMs > 0 ? `${startMs}` : undefined)
+    this.#saveStartMs(startMs)
     this.#saved?.set(markKey, undefined)
     this.#inbox.position.startMs = startMs
   }
@@ -66,8 +67,13 @@ export class Receiver {
   /** Saves the start point of a device that started at the newest messages. */
   saveStart(): Promise<void> {
     const { startMs } = this.#inbox.position
-    if (startMs) this.#saved?.set(startKey, `${startMs}`)
+    if (startMs) this.#saveStartMs(startMs)
     return this.flush()
+  }
+
+  #saveStartMs(startMs: number): void {
+    this.#savedStartMs = startMs
+    this.#saved?.set(startKey, startMs > 0 ? `${startMs}` : undefined)
   }
 
   /** See `Inbox.continueBefore`. */
@@ -104,6 +110,9 @@ export class Receiver {
     if (this.#saved === undefined) return
     const changed = this.#inbox.takeChanged()
     for (const { session, msgid } of changed) this.#saved.set(cursorKey(session), `${msgid}`)
+    // The set may replace the start time. The first one is saved by `saveStart`.
+    const { startMs = 0 } = this.#inbox.position
+    if (this.#savedStartMs > 0 && startMs > this.#savedStartMs) this.#saveStartMs(startMs)
     const position = this.#inbox.takePosition()
     if (position !== undefined) this.#saved.set(positionKey, positionText(position))
     // Save the high-water mark with every change, because it must cover everything that is stored.
@@ -135,6 +144,7 @@ export class Receiver {
     const deliver: Deliver = (session, message) => this.#deliveries.offer(session, message)
     const inbox = new Inbox(deliver, cursors, defaultInboxOptions, position)
     inbox.position.startMs = startMs
+    this.#savedStartMs = startMs
     inbox.highWaterMark = new HighWaterMark(highWaterMark)
     return inbox
   }

@@ -283,6 +283,7 @@ export class SyncDevice {
   async save(): Promise<void> {
     const { stored } = this.#parts
     if (this.#given.size === 0 && this.isDrained) stored.position = this.#inbox.position.current
+    stored.settleStart(this.#inbox.position.startMs)
     if (!stored.needsSave) return
     await stored.save([]).catch(error => {
       if (error.code !== 'DEVICE_REPLACED') throw error

@@ -184,6 +184,7 @@ export class StoredSession {
    * from comparing all its conversations on resuming. Changing it does not cause a save.
    */
   position: LogPosition | undefined
+  #settledStart: { readonly startMs: number } | undefined
   readonly #store: SessionStore
   readonly #uid: string
   readonly #deviceId: string
@@ -232,6 +233,13 @@ export class StoredSession {
     if (this.isResumed) return this.#value.startMs
     const level = this.#store.records.sets?.level ?? 0
     return this.#value.startMs ?? (level >= featureLevels.storedStartTimes ? 0 : undefined)
+  }
+
+  /** Replaces the start time at the next save, because the user's set has settled it. */
+  settleStart(startMs = 0): void {
+    if (!this.#value.startMs || startMs <= this.#value.startMs) return
+    this.#settledStart = { startMs }
+    this.#renewAtMs = 0
   }
 
   get history(): SessionHistory {
@@ -330,6 +338,8 @@ export class StoredSession {
         await this.#write(left.splice(0, recordLimits.changes - 1), this.#value.expiresAtMs)
       }
       this.#value = { ...this.#value, subscriptions, ...(position && { position }) }
+      Object.assign(this.#value, this.#settledStart)
+      this.#settledStart = undefined
       const endMs = wallMs() + this.seconds * 1_000
       await this.#write(left, isLast ? endMs : this.#expiryWhileConnected())
       if (!this.#isCounted) await this.#store.keepLimit(this.#uid, this.#deviceId)
