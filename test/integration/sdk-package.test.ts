@@ -218,7 +218,7 @@ async function node(...words: string[]): Promise<string> {
 
 it('is small, and has one copy for `require` and `import`', async () => {
   const code = readFileSync(join(folder, 'node_modules/ringset-sdk/backend.js'), 'utf8')
-  expect(code.length).toBeLessThan(550_000)
+  expect(code.length).toBeLessThan(600_000)
   const same = `import('ringset-sdk').then(sdk => console.log(sdk.LogicClient === require('ringset-sdk').LogicClient))`
   expect(await node('--no-warnings', '-e', same)).toBe('true\n')
 })

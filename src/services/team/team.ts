@@ -25,7 +25,7 @@ interface TeamOptions extends ServiceContext {
 const groupSearchesPerMinute = 120
 
 /** The rate limit for exports of a user's own data, each of which gets an audit log entry. */
-const exportsPerMinute = 2
+const exportsPerMinute = 12
 
 const text = z.string().max(256)
 

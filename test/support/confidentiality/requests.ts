@@ -179,7 +179,7 @@ const values: Readonly<Record<string, Values>> = {
   'DemoteMember.uid': always(spareGuest),
   'PromoteGuest.uid': always(spareGuest),
   'RevokeInvitation.uid': always('acme-new'),
-  'UpdateGuest.removedGroups': always([]),
+  removedGroups: always([]),
   'RevokeTeamLink.id': ({ world }) => [world.ids.teamLink],
   prefix: optional(always('acme-')),
   ...Object.fromEntries(
