@@ -16,6 +16,8 @@ let ann: Person
 let bob: Person
 const problems: string[] = []
 
+const api = () => cluster.cluster.control.api
+
 async function inspect(person: Person, name: string): Promise<void> {
   await person.picture(name)
   problems.push(...(await person.violations()).map(text => `${name}: ${text}`))
@@ -287,6 +289,31 @@ describe('the chat page as an app', () => {
     await bob.page.getByRole('button', { name: /^Download home.jpg/ }).click()
     expect(readFileSync(await (await download).path())).toEqual(photo)
     await ann.page.goto(before)
+  })
+
+  it('shows an edited copy as the words of its editor, whatever the edit claims', async () => {
+    await ann.go('bob')
+    await bob.go('group/general')
+    await api().sendMessage({ from: 'bob', to: 'ann', text: 'I approve 100 euros' })
+    await ann.act('I approve 100 euros', 'Forward', 'general')
+    const copy = bob.message('I approve')
+    await copy.getByText('Forwarded from bob').waitFor()
+    const msgid = Number(await copy.getAttribute('data-msgid'))
+    await ann.go('group/general')
+    await ann.page.getByRole('main', { name: /general/ }).waitFor()
+    await ann.act('I approve 100 euros', 'Edit')
+    await ann.page.locator('.composer textarea').fill('I approve 900 euros')
+    await ann.page.keyboard.press('Enter')
+    await copy.getByText('900 euros').waitFor()
+    expect(await copy.textContent()).not.toContain('Forwarded')
+
+    const body = { text: 'I approve 5000 euros', forwarded: { from: 'bob', atMs: 1 } }
+    await cluster.logicClient().edit({ uid: 'ann', group: 'general', msgid, body })
+    await copy.getByText('5000 euros').waitFor()
+    expect(await copy.textContent()).not.toContain('Forwarded')
+    await bob.page.reload()
+    await copy.getByText('5000 euros').waitFor()
+    expect(await copy.textContent()).not.toContain('Forwarded')
   })
 
   it('offers a way on when a part cannot be loaded', async () => {

@@ -3,7 +3,7 @@ import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
 import { parseExactJson } from '@ringset/base/parse-json.ts'
 import {
   type Decoded,
-  decodeBody,
+  decodeShown,
   type Encoded,
   encodeBody,
   packLimits,
@@ -103,7 +103,7 @@ export class Publication {
 
   #decode(): Decoded {
     this.#workBytes += workOfDecoding(this.#message)
-    return decodeBody(this.#message)
+    return decodeShown(this.#message)
   }
 
   #content(): object {

@@ -1,6 +1,11 @@
 import { platformBytes } from '@ringset/base/platform-bytes.ts'
 import * as rules from '../arguments.ts'
-import { headerLimits, type MessageHeader, plainHeader } from '../packets/message-header.ts'
+import {
+  headerLimits,
+  type MessageHeader,
+  messageKinds,
+  plainHeader
+} from '../packets/message-header.ts'
 import { isGroup } from '../session.ts'
 import { prices } from '../work/work.ts'
 import { attachments, fileIdsOf } from './attachments.ts'
@@ -139,6 +144,23 @@ export function decodeBody({ type, body }: Encoded): Decoded {
   }
   const content = decodeContent(body)
   return { type: content ? 'structured' : 'other', content: content ?? { text: '' } }
+}
+
+/**
+ * Decodes the body of a stored message or edit for its readers. Edited words are the editor's, so
+ * they have no `forwarded`, whatever the body says.
+ */
+export function decodeShown(
+  message: Encoded & { readonly header?: MessageHeader | undefined }
+): Decoded {
+  const decoded = decodeBody(message)
+  const { header } = message
+  const isEdited =
+    header?.kind === messageKinds.edit
+      ? header.previewOf?.editedAtMs !== 0
+      : header?.status?.editedAtMs
+  if (isEdited) delete (decoded.content as { forwarded?: unknown }).forwarded
+  return decoded
 }
 
 /** The extra cost of `decodeBody` compared with plain text, in bytes: see `prices`. */

@@ -2,7 +2,7 @@ import { platformBytes } from '@ringset/base/platform-bytes.ts'
 import * as rules from '@ringset/protocol/arguments.ts'
 import {
   contentHeader,
-  decodeBody,
+  decodeShown,
   type Encoded,
   encodeBody
 } from '@ringset/protocol/content/content.ts'
@@ -81,7 +81,7 @@ export function updateOf(session: string, message: Message): MessageUpdate | und
   const common = { session, msgid, target: message.header!.target, from, atMs }
   if (kind === 'react' || kind === 'unreact') return { ...common, kind, emoji: textOf(body) }
   if (kind !== 'edit') return { ...common, kind }
-  const { type, content } = decodeBody(message)
+  const { type, content } = decodeShown(message)
   const preview = message.header!.previewOf && { addsPreview: true as const }
   return { ...common, kind, type, body, content, text: content.text, ...preview }
 }

@@ -1,4 +1,4 @@
-import { decodeBody, type Encoded } from '@ringset/protocol/content/content.ts'
+import { decodeShown, type Encoded } from '@ringset/protocol/content/content.ts'
 import { messageTypes } from '@ringset/protocol/content/message-check.ts'
 import { textOf, typeName } from '@ringset/protocol/content/message-types.ts'
 import type { MessageStatus } from '@ringset/protocol/packets/conversation-layouts.ts'
@@ -17,7 +17,7 @@ export class DecodedBody {
   #content: Content | undefined
 
   constructor(encoded: Encoded) {
-    const decoded = encoded.type === messageTypes.structured ? decodeBody(encoded) : undefined
+    const decoded = encoded.type === messageTypes.structured ? decodeShown(encoded) : undefined
     this.type = decoded?.type ?? typeName(encoded.type)
     this.body = encoded.body
     this.#content = decoded?.content

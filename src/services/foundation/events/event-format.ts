@@ -6,7 +6,7 @@ import {
   type SinkConfig
 } from '@ringset/control/config/schema/events-schema.ts'
 import { callStepOf } from '@ringset/protocol/calls/call-messages.ts'
-import { decodeBody, readableText } from '@ringset/protocol/content/content.ts'
+import { decodeShown, readableText } from '@ringset/protocol/content/content.ts'
 import { withBase64 } from '@ringset/protocol/content/content-json.ts'
 import { messageTypes } from '@ringset/protocol/content/message-check.ts'
 import { decodeMessage, isRecalled } from '@ringset/protocol/content/stored-message.ts'
@@ -191,7 +191,7 @@ function describe(message: Message): readonly [EventType, object] | undefined {
   if (step)
     return [
       `call.${step === 'missed' ? 'ended' : step}`,
-      { from, call: decodeBody(message).content.fields }
+      { from, call: decodeShown(message).content.fields }
     ]
   switch (kind) {
     case messageKinds.content:
@@ -250,7 +250,7 @@ function contentOf(message: Message): object {
 /** The parts of structured content other than its text. */
 function structuredOf(message: Message): unknown {
   if (message.type !== messageTypes.structured) return undefined
-  const { type, content } = decodeBody(message)
+  const { type, content } = decodeShown(message)
   return type === 'structured' ? withBase64({ ...content, text: undefined }) : undefined
 }
 

@@ -305,7 +305,7 @@ export class OpenConversation {
     const send = async (options: CallOptions): Promise<void> => {
       const { content } = await this.#subject.itemOf(subject, options)
       if (edited.text === content.text) return
-      await this.live.edit(msgid, { ...content, ...edited }, options)
+      await this.live.edit(msgid, { ...content, ...edited, forwarded: undefined }, options)
       void this.#noteUnreached(edited.text, content, content.text)
       requestPreview(this.#client, { session, msgid }, { ...content, ...edited })
     }
