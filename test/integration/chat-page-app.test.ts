@@ -316,6 +316,33 @@ describe('the chat page as an app', () => {
     expect(await copy.textContent()).not.toContain('Forwarded')
   })
 
+  it('removes a deleted message from the reply bar, a search, the viewer and a forward', async () => {
+    const recall = async (text: string): Promise<void> => {
+      const msgid = Number(await ann.message(text).getAttribute('data-msgid'))
+      await cluster.logicClient().recall({ uid: 'ann', group: 'general', msgid })
+    }
+    await ann.go('group/general')
+    await ann.write('The door code')
+    await ann.act('The door code', 'Reply')
+    await ann.page.keyboard.press('Control+Shift+F')
+    await ann.view.getByRole('searchbox').fill('door')
+    await ann.page.keyboard.press('Enter')
+    await ann.view.getByText('The door code').waitFor()
+    await ann.act('The door code', 'Forward')
+    await ann.dialog.getByRole('textbox').waitFor()
+    await recall('The door code')
+    await ann.dialog.waitFor({ state: 'detached' })
+    await ann.page.locator('.subject').getByText('This message was deleted').waitFor()
+    await expect.poll(() => ann.page.locator('body').textContent()).not.toContain('door code')
+    await ann.field.press('Escape')
+
+    await ann.choose('Show home.jpg')
+    await ann.page.locator('.stage img').waitFor()
+    await recall('At home')
+    await ann.dialog.waitFor({ state: 'detached' })
+    await ann.page.reload()
+  })
+
   it('offers a way on when a part cannot be loaded', async () => {
     await ann.go('group/general')
     await ann.field.fill('Kept')

@@ -24,6 +24,7 @@ import { GuestGroups } from './people/guest-groups.ts'
 import { people } from './people/names.ts'
 import { People } from './people/people.ts'
 import { CatchUp, stopsOf } from './reading/catch-up.ts'
+import { LiveMessages } from './reading/live-messages.ts'
 import { Groups } from './search/groups.ts'
 import { inSections } from './sections.ts'
 import { keepUploads } from './unsent/kept-uploads.ts'
@@ -42,6 +43,7 @@ export class Chat {
   readonly uid: string
   readonly connection: Connection
   readonly conversations: ConversationList
+  readonly messages: LiveMessages
   readonly finder: Finder
   readonly groups: Groups
   readonly contacts: Contacts
@@ -99,6 +101,7 @@ export class Chat {
     this.client = client
     this.connection = new Connection(client)
     this.conversations = new ConversationList(client)
+    this.messages = new LiveMessages(client)
     this.contacts = new Contacts(client, uid)
     this.people = new People(client, drafts, this.conversations.items)
     people.value = this.people

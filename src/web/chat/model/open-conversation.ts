@@ -19,6 +19,7 @@ import type { Uploads } from './files/uploads.ts'
 import { requestPreview } from './link-previews.ts'
 import type { Notices } from './notices.ts'
 import { loadedMax, loadNames, mentionNames, nameOf, people } from './people/names.ts'
+import type { LiveMessages } from './reading/live-messages.ts'
 import { KeptSubject, type Subject } from './unsent/subject.ts'
 import { editKey, type UnsentWork } from './unsent/unsent-work.ts'
 
@@ -141,6 +142,7 @@ export class OpenConversation {
       readonly uploads: Uploads
       readonly drafts: UnsentWork
       readonly conversations: ConversationList
+      readonly messages: LiveMessages
     }
   ) {
     this.live = live
@@ -170,7 +172,10 @@ export class OpenConversation {
       effect(() => {
         if (live.root) chat.drafts.saveDraft(broadcastKey, this.broadcast.value ? 'yes' : '')
       }),
-      live.on('change', snapshot => this.#onChange(snapshot)),
+      live.on('change', snapshot => {
+        chat.messages.learn(live.session, snapshot.items)
+        this.#onChange(snapshot)
+      }),
       effect(() => {
         if (!live.group || !needsMembers.value || live.snapshot.members) return
         // If this fails, there is no autocompletion, but the user can still type names.

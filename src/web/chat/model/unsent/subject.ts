@@ -1,15 +1,11 @@
 import { effect, signal, untracked } from '@preact/signals'
-import type { BasicClient, MessageItem } from '@ringset/sdk/client'
+import type { BasicClient } from '@ringset/sdk/client'
 import { t } from '../../language/language.ts'
 import type { Connection } from '../connection.ts'
 import { Draft, sessionOfKey, storedJson } from '../draft.ts'
 import { PageError } from '../explanation.ts'
+import type { Quoted } from '../reading/live-messages.ts'
 import { editKey, type UnsentWork } from './unsent-work.ts'
-
-export type Quoted = Pick<
-  MessageItem,
-  'msgid' | 'from' | 'type' | 'text' | 'content' | 'recalled' | 'recalledBy'
->
 
 /** The message being replied to or edited in the composer. */
 export type Subject =
@@ -30,6 +26,7 @@ const unread = {
   type: 'text',
   text: '…',
   content: { text: '…' },
+  editedAtMs: undefined,
   recalled: false,
   recalledBy: undefined
 } as const

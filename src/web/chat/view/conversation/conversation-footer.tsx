@@ -185,7 +185,7 @@ function RecordButton({ onClick }: { readonly onClick: () => void }) {
 }
 
 /** Shows the message being replied to or edited. */
-function Subject({ open }: ConversationProps) {
+function Subject({ chat, open }: ConversationProps) {
   const subject = open.subject.value
   if (!subject) return null
   return (
@@ -197,7 +197,7 @@ function Subject({ open }: ConversationProps) {
             ? t.composer.editing
             : t.composer.replying(labelOf(subject.item.from))}
         </b>
-        <span dir="auto">{previewOf(subject.item)}</span>
+        <span dir="auto">{previewOf(chat.messages.current(open.live.session, subject.item))}</span>
       </p>
       <IconButton icon={CloseIcon} label={t.common.cancel} onClick={() => open.endSubject()} />
     </div>

@@ -1,4 +1,3 @@
-import type { Attachment } from '@ringset/sdk/client'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { t } from '../../language/language.ts'
 import { isVisual, kindOf, nameOf } from '../../model/files/file-kind.ts'
@@ -7,7 +6,7 @@ import { showOverlay } from '../overlays/overlay.tsx'
 import { AudioPlayer } from './audio-player.tsx'
 import { addressOf, download, type FileProps } from './file-address.ts'
 import { DownloadIcon, FileIcon, PlayIcon } from './file-icons.tsx'
-import { Viewer } from './viewer.tsx'
+import { Viewer, type ViewerProps } from './viewer.tsx'
 import './attachment.css'
 
 /**
@@ -16,7 +15,7 @@ import './attachment.css'
  */
 const maxUnaskedBytes = 2 * 1024 * 1024
 
-export function AttachmentContent(props: FileProps & { readonly visuals: readonly Attachment[] }) {
+export function AttachmentContent(props: ViewerProps) {
   const { file } = props
   const kind = kindOf(file)
   if (kind === 'file') return <FileCard {...props} />

@@ -12,6 +12,7 @@ export const Thumbnail = lazy(
 interface AttachmentsProps {
   readonly chat: Chat
   readonly session: string
+  readonly msgid: number | undefined
   readonly files: readonly Attachment[]
 }
 
@@ -22,7 +23,7 @@ const smallestPx = 96
  * A message's attachments. The frames start at their final size, so the layout does not shift when
  * their content loads.
  */
-export function Attachments({ chat, session, files }: AttachmentsProps) {
+export function Attachments({ chat, session, msgid, files }: AttachmentsProps) {
   const visuals = files.filter(isVisual)
   const others = files.filter(file => !isVisual(file))
   return (
@@ -33,7 +34,7 @@ export function Attachments({ chat, session, files }: AttachmentsProps) {
           class={at >= visuals.length ? 'frame row' : visuals.length > 1 ? 'frame tile' : 'frame'}
           style={at === 0 && visuals.length === 1 ? sizeOf(file) : undefined}
         >
-          <Content chat={chat} session={session} file={file} visuals={visuals} />
+          <Content chat={chat} session={session} msgid={msgid} file={file} visuals={visuals} />
         </div>
       ))}
     </div>

@@ -6,12 +6,19 @@ import { kindOf, nameOf } from '../../model/files/file-kind.ts'
 import { sizeText } from '../../model/files/size-text.ts'
 import { IconButton } from '../icon-button.tsx'
 import { BackIcon } from '../icons.tsx'
+import { useMessageOverlay } from '../message/use-message-overlay.ts'
 import { Dialog } from '../overlays/overlay.tsx'
 import { addressOf, download, type FileProps } from './file-address.ts'
 import { DownloadIcon, NextIcon } from './file-icons.tsx'
 
+export interface ViewerProps extends FileProps {
+  readonly msgid: number | undefined
+  readonly visuals: readonly Attachment[]
+}
+
 /** A full-window viewer for a message's pictures and videos. */
-export function Viewer({ visuals, ...first }: FileProps & { visuals: readonly Attachment[] }) {
+export function Viewer({ visuals, msgid, ...first }: ViewerProps) {
+  useMessageOverlay(first.session, msgid)
   const [at, setAt] = useState(visuals.indexOf(first.file))
   const props = { ...first, file: visuals[at]! }
   const move = (step: number): void => setAt(at => (at + step + visuals.length) % visuals.length)

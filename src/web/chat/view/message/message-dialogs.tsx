@@ -10,11 +10,14 @@ import type { ItemProps } from '../conversation/conversation-props.ts'
 import { Dialog, useOverlay } from '../overlays/overlay.tsx'
 import { Person } from '../overlays/profile-button.tsx'
 import { usePeopleSearch } from '../use-people-search.ts'
+import { useMessageOverlay } from './use-message-overlay.ts'
 
 const maxRecipients = 30
 
 export function ForwardDialog({ chat, open, item }: ItemProps) {
   const { notices, close } = useOverlay()
+  const { session } = open.live
+  useMessageOverlay(session, item.msgid)
   const typed = useSignal('')
   const writable = chat.conversations.items.value.filter(
     ({ group }) => !group || (group.state === 'member' && !group.dissolved)
@@ -37,7 +40,8 @@ export function ForwardDialog({ chat, open, item }: ItemProps) {
   ]
   const forward = ({ title, to }: (typeof recipients)[number]): void => {
     close()
-    void notices.attempt(() => open.live.forward(item, to), t.messageMenu.forwarded(title))
+    const current = { ...item, ...chat.messages.current(session, item) }
+    void notices.attempt(() => open.live.forward(current, to), t.messageMenu.forwarded(title))
   }
   return (
     <Dialog title={t.messageMenu.forwardTo}>

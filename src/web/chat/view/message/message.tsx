@@ -213,7 +213,7 @@ function Body({ chat, open, item }: Omit<ItemProps, 'open'> & Pick<MessageProps,
         <Replied chat={chat} open={open} item={item} />
       )}
       {open && !!files?.length && (
-        <Attachments chat={chat} session={open.live.session} files={files} />
+        <Attachments chat={chat} session={open.live.session} msgid={item.msgid} files={files} />
       )}
       <MessageText
         text={item.text}

@@ -167,15 +167,7 @@ export function ListedMessage({ chat, row, isOpen, onOpen }: RowProps) {
       message => message.msgid === msgid
     )
   const membership = chat.conversations.of(session)?.group?.state
-  const [updates, setUpdates] = useState(0)
-  useEffect(
-    () =>
-      chat.client.on('update', update => {
-        if (update.session === session && update.target === msgid) setUpdates(update.msgid)
-      }),
-    [session, msgid]
-  )
-  const result = useRead(read, [followed?.latest, updates, membership])
+  const result = useRead(read, [followed?.latest, membership])
   const message = result?.value
   const place = placeOfSession(chat.uid, session)
   const atMs = followed?.atMs || message?.atMs
@@ -190,7 +182,7 @@ export function ListedMessage({ chat, row, isOpen, onOpen }: RowProps) {
   const textOf = (shown: Message): string =>
     chat.contacts.blocked.value.has(shown.from)
       ? t.message.fromBlocked
-      : `${shown.from ? labelOf(shown.from) : t.common.notice}: ${previewOf(shown)}`
+      : `${shown.from ? labelOf(shown.from) : t.common.notice}: ${previewOf(chat.messages.current(session, shown))}`
   return (
     <button type="button" class="listed-message" aria-current={isOpen || undefined} onClick={show}>
       <b dir="auto">{placeTitle(chat, session)}</b>

@@ -46,7 +46,9 @@ export function SearchView({ chat, words, range = {} }: SearchProps) {
   const state = search.state.value
   const blocked = chat.contacts.blocked.value
   const shown = state.messages.filter(
-    ({ from, session }) => !blocked.has(from) || placeOfSession(chat.uid, session).kind === 'user'
+    ({ from, session, msgid }) =>
+      !chat.messages.isDeleted(session, msgid) &&
+      (!blocked.has(from) || placeOfSession(chat.uid, session).kind === 'user')
   )
   const summary = t.search.found(shown.length, state.next !== undefined)
   return (
@@ -120,7 +122,8 @@ interface ResultProps extends SearchProps {
 }
 
 function Result({ chat, words, message, isOpen, onOpen }: ResultProps) {
-  const { session, from, text, atMs } = message
+  const { session, from, atMs } = message
+  const { text, content } = chat.messages.current(session, message)
   const place = placeOfSession(chat.uid, session)
   const listed = chat.conversations.of(session)
   const shownText = withEmoji(useMemo(() => plainText(text, searchedLength), [text]))
@@ -144,7 +147,7 @@ function Result({ chat, words, message, isOpen, onOpen }: ResultProps) {
         <span dir="auto">
           <bdi>{from === chat.uid ? t.common.you : nameOf(from)}</bdi>: {marked(shownText)}
         </span>
-        {message.content.files?.map(({ id, name, sizeBytes }) => (
+        {content.files?.map(({ id, name, sizeBytes }) => (
           <span class="search-file" key={id}>
             <bdi>{marked(name)}</bdi>
             <small>{sizeText(sizeBytes)}</small>
