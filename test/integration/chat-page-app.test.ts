@@ -343,6 +343,33 @@ describe('the chat page as an app', () => {
     await ann.page.reload()
   })
 
+  it('sends a text after the file that was sent before it, also after a reload', async () => {
+    const puts: Route[] = []
+    await ann.page.route('**/v1/files/*', route =>
+      route.request().method() === 'PUT' ? puts.push(route) : route.continue()
+    )
+    await ann.go('group/general')
+    await attach('large.pdf', randomBytes(300_000))
+    await ann.write('Order: the file')
+    await ann.write('Order: the text')
+    const waiting = ann.page.locator('.waiting-message')
+    await waiting.getByText('Order: the text').waitFor()
+    await expect.poll(() => puts.length).toBe(1)
+    const hasBytes = `caches.keys().then(names => Promise.all(names.map(async name =>
+      (await (await caches.open(name)).keys()).map(({ url }) => url)
+    ))).then(urls => /file(%20|\\+)/.test(urls.join()))`
+    await expect.poll(() => ann.page.evaluate(hasBytes)).toBe(true)
+    ann.page.once('dialog', dialog => dialog.accept())
+    await ann.page.reload()
+    await waiting.getByText('Order: the text').waitFor()
+    await expect.poll(() => puts.length).toBe(2)
+    await puts[1]!.continue()
+    await expect
+      .poll(() => bob.message('Order:').locator('.bubble > p').allTextContents())
+      .toEqual(['Order: the file', 'Order: the text'])
+    await ann.page.unrouteAll({ behavior: 'ignoreErrors' })
+  })
+
   it('offers a way on when a part cannot be loaded', async () => {
     await ann.go('group/general')
     await ann.field.fill('Kept')

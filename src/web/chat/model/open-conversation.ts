@@ -267,7 +267,8 @@ export class OpenConversation {
     const { session } = this.live
     const parts = this.#partsOf(text)
     await this.#notices.attempt(() => {
-      if (this.hasFiles) this.#uploads.send(session, { text, ...parts })
+      const mustWait = this.hasFiles || this.#uploads.waitingIn(this.key).length > 0
+      if (mustWait) this.#uploads.send(session, { text, ...parts })
       // A later failure is shown on the message itself.
       else
         this.live

@@ -40,8 +40,10 @@ export class Upload {
   }
 }
 
-/** A sent message that is waiting for its uploads to finish. */
+/** A sent message that is waiting for its uploads, or for those of an earlier message. */
 export interface WaitingMessage {
+  /** When the user sent it. It orders the messages, and is unique in a tab. */
+  readonly atMs: number
   readonly session: string
   readonly content: Content
   readonly uploads: readonly Upload[]
@@ -110,7 +112,7 @@ export class Uploads {
       const mayPass = isOutage(error) || upload.failure.peek() === t.common.notLoaded
       if (mayPass) upload.retryTimer = setTimeout(() => this.begin(upload), retryMs)
     }
-    this.#sendComplete()
+    this.sendComplete()
   }
 
   async #upload(upload: Upload): Promise<Attachment> {
@@ -130,24 +132,26 @@ export class Uploads {
     return [...this.attached.peek(), ...this.waiting.peek().flatMap(message => message.uploads)]
   }
 
-  /** Sends the content with the attached files, as soon as they are stored. */
+  /** Sends the content with the attached files, once they are stored and it is its turn. */
   send(session: string, content: Content): void {
     const uploads = this.attachedTo(placeKey(session, content.thread))
+    const atMs = Math.max(Date.now(), (this.waiting.peek().at(-1)?.atMs ?? 0) + 1)
     batch(() => {
       this.attached.value = this.attached.peek().filter(upload => !uploads.includes(upload))
-      this.waiting.value = [...this.waiting.peek(), { session, content, uploads }]
+      this.waiting.value = [...this.waiting.peek(), { atMs, session, content, uploads }]
     })
-    this.#sendComplete()
+    this.sendComplete()
   }
 
   /** @returns the text of a waiting message that has no files left and is therefore not sent */
   remove(upload: Upload): string {
     const others = (uploads: readonly Upload[]) => uploads.filter(other => other !== upload)
-    const waiting = this.waiting
-      .peek()
-      .map(message => ({ ...message, uploads: others(message.uploads) }))
+    const waiting = this.waiting.peek()
+    const emptied = waiting.find(({ uploads }) => uploads.length === 1 && uploads[0] === upload)
     this.attached.value = others(this.attached.peek())
-    this.waiting.value = waiting.filter(({ uploads }) => uploads.length > 0)
+    this.waiting.value = waiting
+      .filter(message => message !== emptied)
+      .map(message => ({ ...message, uploads: others(message.uploads) }))
     upload.cancellation.abort()
     const stored = upload.result.peek()
     // If this fails, the cluster deletes the file later.
@@ -156,8 +160,14 @@ export class Uploads {
         .then(uploader => uploader.discard(this.#client, upload.session, stored))
         .catch(() => {})
     }
-    this.#sendComplete()
-    return waiting.find(({ uploads }) => uploads.length === 0)?.content.text ?? ''
+    this.sendComplete()
+    return emptied?.content.text ?? ''
+  }
+
+  /** Takes back a waiting message, and returns its text. The caller removes its files. */
+  withdraw(message: WaitingMessage): string {
+    this.waiting.value = this.waiting.peek().filter(other => other !== message)
+    return message.content.text
   }
 
   stop(): void {
@@ -167,11 +177,21 @@ export class Uploads {
     for (const { cancellation } of uploads) cancellation.abort()
   }
 
-  #sendComplete(): void {
+  /**
+   * Sends the messages whose files are stored, in order within each place. A message with a refused
+   * file waits for the user, and holds up no others.
+   */
+  sendComplete(): void {
+    const held = new Set<string>()
     for (const message of this.waiting.peek()) {
       const { session, content, uploads } = message
       const files = uploads.map(({ result }) => result.peek())
-      if (!files.every(file => file !== undefined)) continue
+      const place = placeKey(session, content.thread)
+      if (uploads.some(({ failure, retryTimer }) => failure.peek() && !retryTimer)) continue
+      if (held.has(place) || !files.every(file => file !== undefined)) {
+        held.add(place)
+        continue
+      }
       const isSent = this.isSentElsewhere(message)
       this.waiting.value = this.waiting.peek().filter(other => other !== message)
       if (isSent) continue

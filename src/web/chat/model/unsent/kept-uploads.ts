@@ -10,6 +10,11 @@ import { Upload, type Uploads, type WaitingMessage } from '../files/uploads.ts'
  */
 const keptFileBytes = 100 * 1024 * 1024
 const prefix = 'file '
+/** The prefix of a message without files that waits behind one with files. */
+const textPrefix = 'queued '
+
+const keyOf = ({ atMs, session, uploads: [first] }: WaitingMessage): string =>
+  first ? prefix + first.id : `${textPrefix}${atMs} ${session}`
 
 interface KeptUpload {
   readonly place: string
@@ -19,7 +24,9 @@ interface KeptUpload {
   readonly isOriginal: boolean | undefined
   readonly result: Attachment | undefined
   /** The message that is waiting for this file. `id` is the id of the message's first file. */
-  readonly message: { readonly id: string; readonly content: Content } | undefined
+  readonly message:
+    | { readonly id: string; readonly content: Content; readonly atMs?: number }
+    | undefined
 }
 
 /**
@@ -42,8 +49,13 @@ export function keepUploads(uploads: Uploads, store: DraftStore): () => void {
       if (file.size <= keptFileBytes) void withFiles(store, files => files.setBytes(key, file))
     }
     for (const upload of uploads.attached.value) keep(upload)
-    for (const message of uploads.waiting.value)
+    for (const message of uploads.waiting.value) {
       for (const upload of message.uploads) keep(upload, message)
+      if (message.uploads.length > 0) continue
+      const key = keyOf(message)
+      kept.set(key, JSON.stringify(message))
+      if (!written.has(key)) store.saveDraft(key, kept.get(key)!)
+    }
     for (const key of written.keys()) {
       if (kept.has(key)) continue
       store.saveDraft(key, '')
@@ -52,14 +64,16 @@ export function keepUploads(uploads: Uploads, store: DraftStore): () => void {
     written = kept
   })
   // Tabs opened in the meantime also load the message. The first tab to finish sends it.
-  uploads.isSentElsewhere = ({ uploads: [first] }) => store.draftOf(prefix + first!.id) === ''
+  uploads.isSentElsewhere = message => store.draftOf(keyOf(message)) === ''
   const keys = store.sessions().filter(key => key.startsWith(prefix))
+  const textKeys = store.sessions().filter(key => key.startsWith(textPrefix))
   void Promise.all(keys.map(key => read(store, key))).then(found => {
     const present = found.filter(entry => entry !== undefined)
     if (!isStopped)
       restore(
         uploads,
-        present.filter(({ upload }) => store.draftOf(prefix + upload.id))
+        present.filter(({ upload }) => store.draftOf(prefix + upload.id)),
+        textKeys.flatMap(key => storedJson<WaitingMessage>(store, key) ?? [])
       )
   })
   return () => {
@@ -70,7 +84,11 @@ export function keepUploads(uploads: Uploads, store: DraftStore): () => void {
 
 function describe(upload: Upload, waiting: WaitingMessage | undefined): KeptUpload {
   const { place, file, details, isOriginal } = upload
-  const message = waiting && { id: waiting.uploads[0]!.id, content: waiting.content }
+  const message = waiting && {
+    id: waiting.uploads[0]!.id,
+    content: waiting.content,
+    atMs: waiting.atMs
+  }
   const result = upload.result.value
   return { place, name: file.name, type: file.type, details, isOriginal, result, message }
 }
@@ -111,11 +129,16 @@ async function read(store: DraftStore, key: string): Promise<Found | undefined> 
   return { upload, message }
 }
 
-function restore(uploads: Uploads, found: readonly Found[]): void {
+function restore(
+  uploads: Uploads,
+  found: readonly Found[],
+  texts: readonly WaitingMessage[]
+): void {
   const waiting = [...new Set(found.flatMap(({ message }) => message?.id ?? []))].map(id => {
     const files = found.filter(({ message }) => message?.id === id)
     const { upload, message } = files[0]!
     return {
+      atMs: message!.atMs ?? 0,
       session: upload.session,
       content: message!.content,
       uploads: files.map(file => file.upload)
@@ -124,7 +147,10 @@ function restore(uploads: Uploads, found: readonly Found[]): void {
   batch(() => {
     const attached = found.filter(({ message }) => !message).map(({ upload }) => upload)
     uploads.attached.value = [...attached, ...uploads.attached.peek()]
-    uploads.waiting.value = [...waiting, ...uploads.waiting.peek()]
+    uploads.waiting.value = [...waiting, ...texts, ...uploads.waiting.peek()].sort(
+      (a, b) => a.atMs - b.atMs
+    )
   })
   for (const { upload } of found) void uploads.begin(upload)
+  uploads.sendComplete()
 }

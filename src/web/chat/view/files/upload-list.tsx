@@ -28,14 +28,27 @@ export function UploadList({ uploads, open }: UploadListProps) {
   const attached = uploads.attachedTo(open.key)
   return (
     <div class="uploads">
-      {uploads.waitingIn(open.key).map(({ content, uploads: files }) => (
-        <div class="waiting-message" key={content}>
+      {uploads.waitingIn(open.key).map(message => (
+        <div class="waiting-message" key={message.content}>
           <p class="hint">
             <b>{t.files.waiting}</b>
-            {content.text && ' · '}
-            <bdi>{content.text.slice(0, 200)}</bdi>
+            {message.content.text && ' · '}
+            <bdi>{message.content.text.slice(0, 200)}</bdi>
           </p>
-          {listOf(files)}
+          {message.uploads.length > 0 ? (
+            listOf(message.uploads)
+          ) : (
+            <button
+              type="button"
+              class="text-button"
+              onClick={event => {
+                focusField(event)
+                open.addToDraft(uploads.withdraw(message))
+              }}
+            >
+              {t.common.cancel}
+            </button>
+          )}
         </div>
       ))}
       {attached.length > 0 && listOf(attached)}

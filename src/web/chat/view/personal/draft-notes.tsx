@@ -156,6 +156,7 @@ export function KeptDraft({ chat, open }: ConversationProps) {
   const text = [...waiting.map(({ content }) => content.text), draft.text].join('\n').trim()
   const uploads = [...files, ...waiting.flatMap(message => message.uploads)]
   const remove = (): void => {
+    for (const message of waiting) chat.uploads.withdraw(message)
     for (const upload of uploads) chat.uploads.remove(upload)
     draft.text = ''
     open.endSubject()
