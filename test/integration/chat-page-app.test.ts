@@ -142,6 +142,7 @@ describe('the chat page as an app', () => {
     await ann.dialog.getByText('Edit your last message').waitFor()
     await ann.page.goBack()
     await ann.dialog.waitFor({ state: 'detached' })
+    await ann.page.goBack()
     await ann.page.getByRole('main', { name: /bob/ }).waitFor()
   })
 
