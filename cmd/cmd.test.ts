@@ -297,12 +297,29 @@ describe('events and rates', () => {
       ]
     })
     const first = pictureOf(sample(1000, 30, 5))
-    expect(first.perSecond.get('s1')).toEqual({ acks: 0, pushes: 0, commits: 0 })
+    expect(first.perSecond.get('s1')).toEqual({ messages: 0, acks: 0, pushes: 0, commits: 0 })
     expect(pictureOf(sample(3000, 130, 1), first).perSecond.get('s1')).toEqual({
+      messages: 0,
       acks: 50,
       pushes: 0,
       commits: 0
     })
+  })
+
+  it('count the messages that no gateway has seen, across a change of the leader', () => {
+    const sample = (atMs: number, bootId: number, ...counts: number[]) => ({
+      atMs,
+      table: undefined,
+      nodes: counts.map((acceptedMessages, i) => {
+        const routers = [{ set: 's1', acceptedMessages, raft: { replica: i + 1 } }]
+        const status = statusWith({ nodeId: `n${i}`, bootId, routers })
+        return { id: status.nodeId, controlAddress: '', error: undefined, status }
+      })
+    })
+    const first = pictureOf(sample(1000, 1, 100, 7))
+    const rateAt = (later: ReturnType<typeof sample>) => pictureOf(later, first).perSecond.get('s1')
+    expect(rateAt(sample(3000, 1, 120, 15))).toMatchObject({ messages: 14, acks: 0 })
+    expect(rateAt(sample(3000, 2, 120, 15))).toMatchObject({ messages: 0 })
   })
 
   it('include entries and CPU time, but not across a restart or without a leader', () => {
@@ -344,7 +361,7 @@ describe('top', () => {
       ],
       nodes: [nodeView, { ...nodeView, id: 'n2', state: 'unreachable' }]
     },
-    perSecond: new Map([['s1', { acks: 1_234.56, pushes: 2, commits: 9 }]]),
+    perSecond: new Map([['s1', { messages: 1_234.56, acks: 1_234.56, pushes: 2, commits: 9 }]]),
     cores: new Map([['n1', 0.12345]])
   }
 

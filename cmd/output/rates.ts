@@ -1,12 +1,14 @@
 import { checksOf, type Health, healthOf } from '@ringset/control/health/health.ts'
 import type { ClusterSample } from '@ringset/control/interface/cluster-control.ts'
 import { type ClusterStatus, clusterStatus } from '@ringset/control/interface/cluster-status.ts'
+import { messageRates } from '@ringset/control/interface/message-rates.ts'
 import { nodeFeatures } from '@ringset/features/node-features.ts'
 
 /** The state of a cluster with the rates since the previous state. */
 export interface Picture {
   readonly atMs: number
   readonly status: ClusterStatus
+  readonly sample?: ClusterSample
   readonly health?: Health
   readonly perSecond: ReadonlyMap<string, SetRates>
   /** Each node's CPU usage in cores, keyed by node id. */
@@ -14,6 +16,8 @@ export interface Picture {
 }
 
 export interface SetRates {
+  /** New messages from any sender, counted in their home set. */
+  readonly messages: number
   /** Messages acknowledged to clients. */
   readonly acks: number
   readonly pushes: number
@@ -21,7 +25,7 @@ export interface SetRates {
   readonly commits: number
 }
 
-const none: SetRates = { acks: 0, pushes: 0, commits: 0 }
+const none: SetRates = { messages: 0, acks: 0, pushes: 0, commits: 0 }
 
 /**
  * @param before the previous state. Rates are 0 if it is omitted, or if a process has restarted.
@@ -32,6 +36,7 @@ export function pictureOf(sample: ClusterSample, before?: Picture): Picture {
   const rate = (now: number, then: number | undefined): number =>
     seconds <= 0 || then === undefined ? 0 : Math.max(0, now - then) / seconds
   const perSecond = new Map<string, SetRates>()
+  const messagesOf = messageRates(before?.sample ?? sample, sample)
   for (const { id, transfers, router } of status.sets) {
     const former = before?.status.sets.find(set => set.id === id)
     const sum = (field: 'acks' | 'pushes'): number => {
@@ -44,7 +49,8 @@ export function pictureOf(sample: ClusterSample, before?: Picture): Picture {
     // Without a leader the commit index is unknown (0). The rate must not jump when the leader is
     // lost or returns.
     const commits = former?.router.commit ? rate(router.commit, former.router.commit) : 0
-    perSecond.set(id, { acks: sum('acks'), pushes: sum('pushes'), commits })
+    const messages = messagesOf.get(id) ?? 0
+    perSecond.set(id, { messages, acks: sum('acks'), pushes: sum('pushes'), commits })
   }
   const cores = new Map<string, number>()
   for (const { id, pid, cpuMicros } of status.nodes) {
@@ -54,6 +60,7 @@ export function pictureOf(sample: ClusterSample, before?: Picture): Picture {
   return {
     atMs: sample.atMs,
     status,
+    sample,
     health: healthOf(sample, checksOf(nodeFeatures)),
     perSecond,
     cores
@@ -63,7 +70,8 @@ export function pictureOf(sample: ClusterSample, before?: Picture): Picture {
 /** The rates summed over all sets. */
 export function totalRates({ perSecond }: Pick<Picture, 'perSecond'>): SetRates {
   return [...perSecond.values()].reduce(
-    (sum, { acks, pushes, commits }) => ({
+    (sum, { messages, acks, pushes, commits }) => ({
+      messages: sum.messages + messages,
       acks: sum.acks + acks,
       pushes: sum.pushes + pushes,
       commits: sum.commits + commits

@@ -116,7 +116,7 @@ function setLines({ status, perSecond }: Picture, { rates, details }: ShownColum
     ['slots', set => set.slots, details],
     ['home', set => set.home ?? '', status.sets.some(({ home }) => home)],
     ['leader', leaderText],
-    ['sent/s', rate('acks'), rates],
+    ['sent/s', rate('messages'), rates],
     ['pushed/s', rate('pushes'), rates],
     ['commits/s', rate('commits'), rates],
     ['term', set => set.router.term, details],

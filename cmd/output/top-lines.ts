@@ -35,16 +35,16 @@ export function topJson(picture: Picture) {
 /** One sample as one line. */
 export function topLine(picture: Picture): string {
   const { status, perSecond } = picture
-  const { acks, pushes, commits } = totalRates(picture)
+  const { messages, pushes, commits } = totalRates(picture)
   const connections = status.sets.reduce((sum, set) => sum + connectionsOf(set), 0)
   const sets = status.sets.map(({ id, state, router }) => {
-    const sent = Math.round(perSecond.get(id)?.acks ?? 0)
+    const sent = Math.round(perSecond.get(id)?.messages ?? 0)
     return `${id} ${router.leader ?? (state === 'lost' ? state : 'no leader')} ${sent}/s`
   })
   const down = status.nodes.filter(({ state }) => state === 'unreachable').map(({ id }) => id)
   return [
     new Date().toISOString(),
-    `sent ${grouped(acks)}/s`,
+    `sent ${grouped(messages)}/s`,
     `pushed ${grouped(pushes)}/s`,
     `commits ${grouped(commits)}/s`,
     `${connections} conns`,

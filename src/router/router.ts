@@ -166,6 +166,9 @@ export class Router implements Role {
         this.#leader.notifier.appended(row, msgid, message)
         this.loads.count(row.slot)
       },
+      accepted: () => {
+        if (this.#ledTerm !== 0) this.#env.metrics.count('router_accepted_messages_total')
+      },
       stored: (session, atMs) => this.#leader.startTimes.stored(session, atMs),
       changed: (row, members, isReceipt) => {
         const sinceMs = isReceipt ? this.#leader.receipts.unknownSinceMs(row, members) : 0

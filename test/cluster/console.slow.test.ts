@@ -83,6 +83,14 @@ describe('the console in demo mode', () => {
     expect(page.headers['content-security-policy']).toContain("frame-ancestors 'none'")
   })
 
+  it('charts the messages of the server API', async () => {
+    await demo.test.cluster.control.api.sendMessage({ from: 'ann', to: 'bob', text: 'hello' })
+    await eventually('a point with the message', 60_000, async () => {
+      const { columns } = JSON.parse((await demo.call('x', 'history')).text)
+      return columns['messages/s1']?.some((rate: number) => rate > 0)
+    })
+  })
+
   it('takes no path from a request, and does not kill its last entry point', async () => {
     const run = async (action: object) =>
       JSON.parse((await demo.call('x', 'run', action)).text).code

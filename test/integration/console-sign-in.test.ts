@@ -1,31 +1,111 @@
+import { SettingsOperator } from '@ringset/operations/operators/settings-operator.ts'
 import type { Browser, Page } from '@ringset/tools/playwright.ts'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { launchBrowser } from '../support/browser.ts'
 import { confirm, press, singleConsoleConfig, startSingleConsole } from '../support/console.ts'
+import { hangTimeoutMs } from '../support/hang-timeout.ts'
 import { startProviderCluster } from '../support/provider-cluster.ts'
+import type { TestCluster } from '../support/test-cluster.ts'
 
 let browser: Browser
+let test: TestCluster
+let entry: string
 beforeAll(async () => {
   browser = await launchBrowser()
+  const started = await startSingleConsole({ signIn: 'accounts' })
+  test = started.test
+  entry = `http://127.0.0.1:${started.port}`
 })
-afterAll(() => browser?.close())
+afterAll(async () => {
+  await browser?.close()
+  await test?.close()
+})
 
 const see = (page: Page, text: string | RegExp) => page.getByText(text).first().waitFor()
 
+/** Creates an account, and signs in with its password. */
+async function signInAs(uid: string, name: string, role: string): Promise<Page> {
+  const { code } = await test.cluster.control.api.inviteAccount({ uid, name, role })
+  const password = 'seven green bottles'
+  const page = await browser.newPage()
+  await page.request.post(`${entry}/v1/invitation/accept`, { data: { code, password } })
+  await page.goto(`${entry}/console/`)
+  await page.getByLabel('Username').fill(uid)
+  await page.getByLabel('Password').fill(password)
+  await press(page, 'Sign in')
+  return page
+}
+
+describe('the forms of the console', { timeout: hangTimeoutMs(90_000) }, () => {
+  let page: Page
+  beforeAll(async () => {
+    page = await signInAs('root', 'Rita Root', 'administrator')
+  })
+  afterAll(() => page?.close())
+
+  const open = (name: string) => page.getByRole('link', { name }).first().click()
+  const seeRefusal = (text: string) =>
+    page.getByRole('dialog').getByRole('alert').filter({ hasText: text }).waitFor()
+  const formCloses = () => expect.poll(() => page.getByRole('dialog').count()).toBe(0)
+
+  it('take a setting in its type, keep a refused value, and roll back', async () => {
+    const teamName = async () => {
+      const { settings } = await new SettingsOperator(test.cluster.control).get()
+      return settings.find(({ name }) => name === 'directory.teamName')!.value
+    }
+    const enter = async (text: string) => {
+      await page.getByLabel('Value', { exact: true }).fill(text)
+      await press(page, 'Continue')
+    }
+    await open('Settings')
+    await press(page, 'Change directory.teamName')
+    await enter('x'.repeat(65))
+    await seeRefusal('"Team name" must have at most 64 characters')
+    expect(await page.getByLabel('Value', { exact: true }).inputValue()).toBe('x'.repeat(65))
+    await enter('Team #1')
+    await press(page, 'Confirm')
+    await formCloses()
+    expect(await teamName()).toBe('Team #1')
+    await press(page, 'Change files.enabled')
+    await page.getByRole('radio', { name: 'Off' }).check()
+    await confirm(page, 'Continue')
+    await formCloses()
+    await see(page, 'files.enabled = false')
+    await press(page, 'Roll back to version 0')
+    await see(page, 'directory.teamName as in the file')
+    await see(page, 'files.enabled as in the file')
+    await press(page, 'Confirm')
+    await see(page, 'Roll the settings back to version 0: done')
+    expect(await teamName()).toBe(null)
+  })
+
+  it('cannot be cancelled while a key is being created, and show the secret', async () => {
+    await open('Integrations')
+    await press(page, 'New key')
+    await page.getByLabel('Name', { exact: true }).fill('my shop')
+    await press(page, 'Create')
+    await seeRefusal('A name has up to 64 letters')
+    await page.getByLabel('Name', { exact: true }).fill('shop')
+    await page.getByLabel('users:read').check()
+    const held: { continue(): Promise<void> }[] = []
+    await page.route('**/api/issue', route => held.push(route))
+    await press(page, 'Create')
+    await page.getByRole('button', { name: 'Cancel', disabled: true }).waitFor()
+    for (let i = 0; i < 3; i++) await page.keyboard.press('Escape')
+    await expect.poll(() => held.length).toBe(1)
+    await held[0]!.continue()
+    await page.getByLabel('Key', { exact: true }).waitFor()
+    expect(await page.getByLabel('Key', { exact: true }).inputValue()).toMatch(/\w{20}/)
+    await press(page, 'Close')
+    await page.unroute('**/api/issue')
+  })
+})
+
 describe('the sign-in to the console', { timeout: 60_000 }, () => {
   it('takes a password, follows a change of the role, and revokes its token at the end', async () => {
-    const { test, port } = await startSingleConsole({ signIn: 'accounts' })
-    onTestFinished(() => test.close())
-    const entry = `http://127.0.0.1:${port}`
     const { api } = test.cluster.control
-    const { code } = await api.inviteAccount({ uid: 'ann', name: 'Ann Lee', role: 'viewer' })
-    const password = 'seven green bottles'
-    const page = await browser.newPage()
-    await page.request.post(`${entry}/v1/invitation/accept`, { data: { code, password } })
-    await page.goto(`${entry}/console/`)
-    await page.getByLabel('Username').fill('ann')
-    await page.getByLabel('Password').fill(password)
-    await press(page, 'Sign in')
+    const page = await signInAs('ann', 'Ann Lee', 'viewer')
+    onTestFinished(() => page.close())
     await see(page, 'ann, read-only administrator')
     expect(await page.getByRole('button', { name: 'Back up' }).count()).toBe(0)
 

@@ -1,7 +1,11 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { dataFolder } from '@ringset/control/config/data-folder.ts'
+import { textOf } from '@ringset/control/config/text-of.ts'
 import { consoleSecret } from '@ringset/net/clients/token.ts'
 import { consoleHeader } from '@ringset/operations/console/api/console-api.ts'
+import { LabFiles } from '@ringset/operations/console/lab/lab-files.ts'
+import { holderLives } from '@ringset/operations/launch/launch-lock.ts'
 import { axe } from '@ringset/tools/axe.ts'
 import type { Browser, Page } from '@ringset/tools/playwright.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
@@ -58,6 +62,21 @@ async function seeDone(title: string): Promise<void> {
   expect(shown).toContain(`${title}: done`)
 }
 
+/** At the pace of the dialog, the removal could end before the test interrupts it. */
+async function removeSlowly(set: string): Promise<void> {
+  const data = { do: 'remove-set', set, perSecond: 1 }
+  const headers = { [consoleHeader]: '1', authorization: `Bearer ${consoleSecret(test.secret)}` }
+  await page.request.post(new URL('api/run', page.url()).href, { data, headers })
+  await page.locator('.task.running', { hasText: /\d+ of \d+ slots moved/ }).waitFor()
+}
+
+async function slotsOf(set: string): Promise<number> {
+  const { runs } = await test.newestTable()
+  return runs.reduce((sum, { setId, count }) => sum + (setId === set ? count : 0), 0)
+}
+
+const eventually = <T>(read: () => T | Promise<T>) => expect.poll(read, { timeout: stepMs })
+
 async function expectAccessible(): Promise<void> {
   const { violations } = (await page.evaluate('axe.run()')) as axe.AxeResults
   const found = violations.flatMap(({ id, nodes }) =>
@@ -98,12 +117,23 @@ describe('the console in Chromium', { timeout: 6 * stepMs }, () => {
     await see('12 of 12')
   })
 
+  it('stops the removal of a set with the final count, and keeps the set', async () => {
+    const slots = await slotsOf('s3')
+    await removeSlowly('s3')
+    await press(page, 'Stop')
+    const stopped = page.locator('.task.stopped')
+    const [, moved] = /(\d+) of \d+ slots moved/.exec((await stopped.textContent())!)!
+    expect((await test.newestTable()).moves).toEqual([])
+    expect(await slotsOf('s3')).toBe(slots - Number(moved))
+    await stopped.getByRole('button', { name: 'Dismiss' }).click()
+    await confirm(page, 'Keep this set')
+    await seeDone('Keep set s3')
+    expect((await test.newestTable()).sets.at(-1)).toMatchObject({ id: 's3', state: 'active' })
+    expect(await slotsOf('s3')).toBe(slots)
+  })
+
   it('continues when its own node is killed, and so do the traffic and an action', async () => {
-    // At the pace of the dialog, the action could end before its node is killed.
-    const data = { do: 'remove-set', set: 's3', perSecond: 1 }
-    const headers = { [consoleHeader]: '1', authorization: `Bearer ${consoleSecret(test.secret)}` }
-    await page.request.post(new URL('api/run', page.url()).href, { data, headers })
-    await see(/\d+ of \d+ slots moved/)
+    await removeSlowly('s3')
     await test.cluster.killNode('a1')
     await see('through a2')
     const acked = await page.getByText(/\d acknowledged/).textContent()
@@ -117,6 +147,50 @@ describe('the console in Chromium', { timeout: 6 * stepMs }, () => {
     await see('last working entry point')
     await press(page, 'Cancel')
     expect(await figure(page, 'Lost').textContent()).toMatch(/^0 of [\d,]+ checked$/)
+  })
+
+  it('keeps the results of the failover test when a new lab process takes over', async () => {
+    const folder = dataFolder(test.directory)
+    const lab = () => new LabFiles(folder).state()
+    await eventually(() => lab().traffic).toBe('off')
+    const { incidents, checked } = lab()
+    // An idle lab exits by itself, but only after half a minute.
+    const holder = textOf(join(folder.labFolder, 'lock')) ?? ''
+    if (holderLives(holder)) process.kill(Number.parseInt(holder, 10))
+    await eventually(() => holderLives(holder)).toBe(false)
+    await press(page, 'Start traffic')
+    await eventually(() => lab().traffic).toBe('on')
+    await press(page, 'Stop traffic')
+    await eventually(() => lab().traffic).toBe('off')
+    expect(lab().incidents).toEqual(incidents)
+    expect(lab().checked.messages).toBeGreaterThanOrEqual(checked.messages)
+    await see('2 events')
+  })
+
+  it('counts the messages of the server API', async () => {
+    const shown = () => figure(page, 'Messages/s').textContent()
+    await eventually(shown).toBe('0')
+    await eventually(async () => {
+      await test.cluster.control.api.sendMessage({ from: 'dora', to: 'emil', text: 'hello' })
+      return await shown()
+    }).not.toBe('0')
+  })
+
+  it('says that a user was never seen, and suggests the one who was meant', async () => {
+    const find = async (text: string) => {
+      await page.getByLabel('Name, @handle or user ID').fill(text)
+      await press(page, 'Find user')
+      await page.getByRole('region', { name: text }).getByText('never seen').waitFor()
+    }
+    await open('People')
+    await find('nobody-xyz')
+    await find('Dora')
+    await press(page, 'Ban')
+    await see('The user Dora was never seen. Did you mean dora?')
+    await press(page, 'Cancel')
+    await page.getByRole('link', { name: 'dora', exact: true }).click()
+    await page.getByRole('link', { name: 'emil' }).waitFor()
+    expect(await page.getByText('never seen').count()).toBe(0)
   })
 
   it('pages and searches the members of a group', async () => {

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { counted } from '@ringset/base/counted.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
-import { checkSettable } from '@ringset/control/config/settings.ts'
+import { checkSettable, typedValue } from '@ringset/control/config/settings.ts'
 import { confirmingDeletion, withYes } from '@ringset/operations/cli/confirm.ts'
 import { exitCodes } from '@ringset/operations/cli/failure.ts'
 import { type ClusterOptions, wholeNumber, withCluster } from '@ringset/operations/cli/options.ts'
@@ -21,7 +21,7 @@ import {
   type SettingsVersion
 } from '@ringset/operations/operators/settings-operator.ts'
 import type { Command } from 'commander'
-import { parse, stringify } from 'yaml'
+import { stringify } from 'yaml'
 
 interface ChangeOptions extends ClusterOptions {
   readonly comment?: string
@@ -93,16 +93,12 @@ async function noteClosedDefault(operator: SettingsOperator): Promise<void> {
   )
 }
 
-/** Parses the settings on the command line. Values are YAML, as in the configuration file. */
+/** Parses the settings on the command line. */
 function valuesOf(words: readonly string[]): Record<string, unknown> {
   if (words.length % 2 === 1) throw new RingsetError('USAGE', `${words.at(-1)} has no value`)
   const values = new Map<string, unknown>()
   for (let i = 0; i < words.length; i += 2) {
-    try {
-      values.set(words[i]!, parse(words[i + 1]!, { logLevel: 'error' }))
-    } catch {
-      throw new RingsetError('SETTING_INVALID', `the value of ${words[i]} is not YAML`)
-    }
+    values.set(words[i]!, typedValue(words[i]!, words[i + 1]!))
   }
   return Object.fromEntries(values)
 }

@@ -9,6 +9,7 @@ import { configSchema, fromFeatureSettings } from './feature-settings.ts'
 import { nearest } from './nearest.ts'
 import { violations } from './rules/rules.ts'
 import type { ClusterConfig } from './schema/schema.ts'
+import type { SettingInput } from './schema/setting-input.ts'
 
 type Section = Record<string, unknown>
 
@@ -84,15 +85,41 @@ export function writtenValue(name: string, value: unknown): string {
   return `${value / units[unit]!} ${unit}`
 }
 
-/** Like `settingOf`, for a value in YAML syntax. */
-export function settingOfYaml(name: string, text: string): Setting {
-  let json: string
+export function inputOf(name: string): SettingInput {
+  let schema = fields().get(name)?.schema
+  const unit = schema?.meta()?.unit
+  if (unit === 'milliseconds') return { kind: 'duration' }
+  if (unit === 'bytes') return { kind: 'size' }
+  while (schema instanceof z.ZodDefault || schema instanceof z.ZodOptional) {
+    schema = schema.unwrap() as z.ZodType
+  }
+  const choice = (values: Iterable<unknown>): SettingInput => {
+    return { kind: 'choice', choices: [...values].map(value => JSON.stringify(value)) }
+  }
+  if (schema instanceof z.ZodBoolean) return choice([true, false])
+  if (schema instanceof z.ZodEnum) return choice(schema.options)
+  if (schema instanceof z.ZodLiteral) return choice(schema.values)
+  if (schema?.type === 'string') return { kind: 'text' }
+  return { kind: schema?.type === 'number' ? 'number' : 'yaml' }
+}
+
+/**
+ * Parses a value that an operator has typed. It is YAML, except that a text field takes unquoted
+ * text literally: YAML would read `Team #1` as `Team`, and `2024` as a number. Throws
+ * SETTING_INVALID.
+ */
+export function typedValue(name: string, text: string): unknown {
+  if (inputOf(name).kind === 'text' && !/^(".*"|'.*'|null|)$/s.test(text)) return text
   try {
-    json = JSON.stringify(parse(text, { logLevel: 'error' }))
+    return parse(text, { logLevel: 'error' })
   } catch {
     throw new RingsetError('SETTING_INVALID', `the value of ${name} is not YAML`)
   }
-  return settingOf(name, json)
+}
+
+/** Like `settingOf`, for a value that `typedValue` parses. */
+export function settingOfYaml(name: string, text: string): Setting {
+  return settingOf(name, JSON.stringify(typedValue(name, text)))
 }
 
 /** The value of a field such as `limits.bodyBytes`. */

@@ -125,6 +125,7 @@ export class NodeReport {
         users,
         sessions,
         appends: messages,
+        acceptedMessages: counts.value('router_accepted_messages_total'),
         reads: counts.value('router_reads_total'),
         leaving,
         routeEpoch,

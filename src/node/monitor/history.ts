@@ -144,7 +144,8 @@ export class History {
       levels.users += role.users
       levels.connections += role.connections
     }
-    for (const { setId, role } of this.#roles.routers) {
+    for (const { setId, role, counts } of this.#roles.routers) {
+      totals[`messages/${setId}`] = counts.value('router_accepted_messages_total')
       totals[`stored/${setId}`] = role.loads.total
       role.loads.age(this.#parts.clock.nowMs())
     }

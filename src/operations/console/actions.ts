@@ -33,6 +33,8 @@ import type { Prepared, Progress } from './tasks.ts'
  * The timeout for changes in progress. It is long, so that a slow machine does not interrupt them.
  */
 const longTimeoutMs = 60_000
+/** How long a stopped action waits for the moves that it has started. */
+const finishMs = 30_000
 /** The rate limit for backups, because the node that serves the console may also serve users. */
 const backupBytesPerSecond = 16 * 1024 * 1024
 
@@ -67,6 +69,7 @@ function prepareOne(scene: Scene, action: Action): Preparation {
     case 'revoke-key':
       return revokeKey(scene, action)
     case 'setting':
+    case 'roll-back':
     case 'default-group':
     case 'pause-sink':
     case 'remove-sink':
@@ -116,11 +119,17 @@ function addSet({ place }: Scene, action: Of<'add-set'>): Preparation {
     const { id, layout } = await planSet(target, operator, action.set).catch(explainMissingSet)
     const set = layout ? { id, zone: '', weight: 1, routers: [] } : newSetOf(target.config(), id)
     const nodes = (layout?.nodes ?? nodesOf(target.config(), id)).map(node => node.id).join(', ')
+    const start = place.isLocal
+      ? `Starts ${nodes} on this machine.`
+      : `Waits until ${nodes} are running.`
+    const isDraining = (await operator.table()).sets.some(
+      one => one.id === id && one.state === 'draining'
+    )
     return {
-      title: `Add set ${id}`,
+      title: `${isDraining ? 'Keep' : 'Add'} set ${id}`,
       action: { ...action, set: id },
       effects: [
-        place.isLocal ? `Starts ${nodes} on this machine.` : `Waits until ${nodes} are running.`,
+        isDraining ? 'Cancels the removal of the set, and gives it its share of the slots.' : start,
         ...moveEffects(await operator.planFill(id, set))
       ],
       isLong: true,
@@ -153,6 +162,7 @@ function removeSet({ place }: Scene, action: Of<'remove-set'>): Preparation {
       effects: [
         ...moveEffects((await isListed(operator, target)) ? await operator.planDrain(set) : []),
         'Removes the set permanently. Its name cannot be used again.',
+        'Until then, you can stop the removal and choose "Keep this set".',
         place.isLocal ? 'Stops its nodes.' : 'Afterwards, remove its roles from the configuration.'
       ],
       isLong: true,
@@ -212,6 +222,7 @@ function workOf(
 ): SetWork {
   return {
     signal,
+    finishMs,
     perSecond,
     onWait: text => show(text),
     onMoves: ({ moved, total, waits }) =>

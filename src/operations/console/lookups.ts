@@ -1,6 +1,5 @@
-import { isDeepStrictEqual } from 'node:util'
 import { within } from '@ringset/base/wait.ts'
-import { descriptionOf, writtenValue } from '@ringset/control/config/settings.ts'
+import { descriptionOf, inputOf } from '@ringset/control/config/settings.ts'
 import { checkUid, groupSession, parseSession, peerOf } from '@ringset/protocol/session.ts'
 import type { Directory } from '@ringset/services/foundation/directory/directory.ts'
 import { SettingsOperator } from '../operators/settings-operator.ts'
@@ -16,9 +15,9 @@ import type {
   UserFacts
 } from './api/console-api.ts'
 import type { ConsoleHost } from './console-host.ts'
+import { changedSettings, changeText, shownValue } from './manage/setting-changes.ts'
 import type { Observer } from './observer.ts'
 import { titleOfSetting } from './setting-titles.ts'
-import { withoutSecrets } from './without-secrets.ts'
 
 // These functions copy named fields only. Cluster responses also contain message bodies, invitation
 // codes and key hashes.
@@ -77,13 +76,17 @@ export async function findPeople({ directory }: ConsoleHost, text: string): Prom
   return [...new Map(found.map(({ uid, name, handle }) => [uid, { uid, name, handle }])).values()]
 }
 
-export async function userFacts(
-  { parts, routes, directory }: ConsoleHost,
-  uid: string
-): Promise<UserFacts> {
+export async function userFacts(host: ConsoleHost, uid: string): Promise<UserFacts> {
+  const { parts, routes, directory } = host
   checkUid(uid)
-  const [person, user, { conversations, total }] = await Promise.all([
+  const api = await host.api('')
+  const [person, checked, user, { conversations, total }] = await Promise.all([
     personOf(directory, uid, true),
+    // A similar user's set may be down.
+    within(
+      nameWaitMs,
+      api.checkUser({ uid }).catch(() => undefined)
+    ),
     routes.lookup(uid),
     routes.call(uid, 'CONVERSATIONS', { uid, limit: listedConversations, after: '' })
   ])
@@ -91,6 +94,8 @@ export async function userFacts(
   const slot = view.slotOf(uid)
   return {
     ...person,
+    isUnknown: checked?.unknown ?? false,
+    similarUid: checked?.similarUid,
     slot,
     set: view.owner(slot)?.setId ?? '',
     movingTo: view.table?.moves.find(move => move.slot === slot)?.to ?? '',
@@ -197,14 +202,9 @@ export async function settingsFacts(
     operator.get(),
     operator.history().catch(() => undefined)
   ])
-  const shown = (name: string, value: unknown): string => withoutSecrets(writtenValue(name, value))
   const history = versions?.map(async ({ version, atMs, comment, values }, i) => {
-    const before = versions[i + 1]?.values ?? {}
-    const changes = Object.keys({ ...before, ...values })
-      .filter(name => !isDeepStrictEqual(values[name], before[name]))
-      .map(name =>
-        name in values ? `${name} = ${shown(name, values[name])}` : `${name} as in the file`
-      )
+    const names = changedSettings(versions[i + 1]?.values ?? {}, values)
+    const changes = names.map(name => changeText(name, values))
     return { version, atMs, comment: await withNames(place, comment), changes }
   })
   return {
@@ -214,8 +214,9 @@ export async function settingsFacts(
         name,
         title: titleOfSetting(name) ?? name,
         about: descriptionOf(name),
-        value: shown(name, value),
-        fileValue: overridden ? shown(name, fileValue) : null
+        input: inputOf(name),
+        value: shownValue(name, value),
+        fileValue: overridden ? shownValue(name, fileValue) : null
       }
     }),
     history: history ? await Promise.all(history) : null

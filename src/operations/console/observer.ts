@@ -3,6 +3,7 @@ import { checksOf, type Health, healthOf } from '@ringset/control/health/health.
 import type { ClusterControl, ClusterSample } from '@ringset/control/interface/cluster-control.ts'
 import { type ClusterStatus, clusterStatus } from '@ringset/control/interface/cluster-status.ts'
 import { ClusterHistory } from '@ringset/control/interface/history.ts'
+import { messageRates } from '@ringset/control/interface/message-rates.ts'
 import type { ConsoleHost } from './console-host.ts'
 
 /** A point-in-time view of the cluster. */
@@ -11,9 +12,7 @@ export interface Observation {
   readonly status: ClusterStatus
   readonly health: Health
   readonly history: ClusterHistory
-  /**
-   * The recent rate of acknowledged messages per second at each set's gateways, keyed by set id.
-   */
+  /** The recent rate of new messages per second, keyed by set id. */
   readonly rates: ReadonlyMap<string, number>
 }
 
@@ -36,7 +35,7 @@ export class Observer {
   #newest: Observation | undefined
   #looking: Promise<Observation> | undefined
   #historyAtMs = Number.NEGATIVE_INFINITY
-  #recent: { readonly atMs: number; readonly acks: ReadonlyMap<string, number> }[] = []
+  #recent: ClusterSample[] = []
 
   constructor(place: ConsoleHost) {
     this.#place = place
@@ -80,24 +79,12 @@ export class Observer {
     }
     const status = clusterStatus(sample)
     const health = healthOf(sample, checksOf(this.#place.parts.features))
-    this.#newest = { sample, status, health, history, rates: this.#rates(sample.atMs, status) }
+    this.#newest = { sample, status, health, history, rates: this.#rates(sample) }
     return this.#newest
   }
 
-  #rates(atMs: number, { sets }: ClusterStatus): Map<string, number> {
-    const gateways = sets.flatMap(({ transfers }) => transfers)
-    const live = gateways.filter(({ state }) => state !== 'unreachable')
-    const now = { atMs, acks: new Map(live.map(({ id, acks }) => [id, acks])) }
-    this.#recent = [...this.#recent.filter(one => atMs - one.atMs <= rateWindowMs), now]
-    const then = this.#recent[0]!
-    const seconds = Math.max(0.001, (atMs - then.atMs) / 1_000)
-    const added = ({ id, acks }: (typeof live)[number]) =>
-      Math.max(0, acks - (then.acks.get(id) ?? acks))
-    return new Map(
-      sets.map(({ id, transfers }) => [
-        id,
-        transfers.reduce((sum, gateway) => sum + added(gateway), 0) / seconds
-      ])
-    )
+  #rates(sample: ClusterSample): Map<string, number> {
+    this.#recent = [...this.#recent.filter(one => sample.atMs - one.atMs <= rateWindowMs), sample]
+    return messageRates(this.#recent[0]!, sample)
   }
 }

@@ -58,7 +58,7 @@ export function clusterFacts(
       slots: set.slots,
       users: set.users,
       ...groupFacts(set.router, status),
-      acksPerSecond: rates.get(set.id) ?? 0,
+      messagesPerSecond: rates.get(set.id) ?? 0,
       members: membersOf(set.router, set)
     })),
     nodes,
@@ -190,7 +190,7 @@ function arbitersOf(status: ClusterStatus): RaftGroup {
     id: '',
     slots: 0,
     users: 0,
-    acksPerSecond: 0,
+    messagesPerSecond: 0,
     state: arbiter.leader === null ? 'unavailable' : 'active',
     ...groupFacts(arbiter, status),
     members: [
@@ -297,7 +297,7 @@ export function historyColumns(points: readonly ClusterPoint[], afterMs: number)
     'signIns',
     'apiCalls'
   ])) {
-    if (!/^(ack|stored|connections)\/|^epoch$/.test(name))
+    if (!/^(acks?|stored|connections)\/|^epoch$/.test(name))
       columns[name] = columnOf(values => values[name] ?? 0)
   }
   return { atMs: rows.map(({ atMs }) => atMs), columns }

@@ -132,8 +132,10 @@ async function addCalls(api: FastifyInstance, options: RouteOptions) {
 }
 
 function parsed<T>(schema: z.ZodType<T>, value: unknown): T {
-  const { data, error } = schema.safeParse(value)
+  // The fields that operators fill in have their own messages, which take precedence.
+  const { data, error } = schema.safeParse(value, {
+    error: ({ path }) => `${path?.join('.') || 'the request'} is missing or not valid`
+  })
   if (error === undefined) return data
-  const field = error.issues[0]?.path.join('.') || 'the request'
-  throw new RingsetError('BAD_REQUEST', `${field} is missing or not valid`)
+  throw new RingsetError('BAD_REQUEST', error.issues[0]?.message)
 }

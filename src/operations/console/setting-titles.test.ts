@@ -1,4 +1,9 @@
-import { settableFields, settingOfYaml, writtenValue } from '@ringset/control/config/settings.ts'
+import {
+  inputOf,
+  settableFields,
+  settingOfYaml,
+  writtenValue
+} from '@ringset/control/config/settings.ts'
 import { expect, it } from 'vitest'
 import { titleOfSetting } from './setting-titles.ts'
 
@@ -20,4 +25,27 @@ it.each([
 ])('%s shows %d as %s, which can be entered again', (name, value, shown) => {
   expect(writtenValue(name, value)).toBe(shown)
   expect(settingOfYaml(name, shown).json).toBe(`${value}`)
+})
+
+it.each([
+  ['Team #1', 'Team #1'],
+  ['2024', '2024'],
+  ['true', 'true'],
+  ['Sales: EMEA', 'Sales: EMEA'],
+  ['[core]', '[core]'],
+  ['"2024"', '2024']
+])('a text setting takes %s as text', (typed, stored) => {
+  expect(JSON.parse(settingOfYaml('directory.teamName', typed).json)).toBe(stored)
+})
+
+it.each([
+  ['entry.publicUrl', { kind: 'text' }],
+  ['retention.maxCount', { kind: 'number' }],
+  ['retention.maxAgeMs', { kind: 'duration' }],
+  ['files.maxBytes', { kind: 'size' }],
+  ['entry.viewers', { kind: 'yaml' }],
+  ['directory.search', { kind: 'choice', choices: ['true', 'false', '"auto"'] }],
+  ['hook.onFailure', { kind: 'choice', choices: ['"refuse"', '"allow"'] }]
+])('%s is entered as %j', (name, input) => {
+  expect(inputOf(name)).toEqual(input)
 })

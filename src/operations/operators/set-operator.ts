@@ -45,7 +45,7 @@ export interface NewSet {
 
 export type CarriedSlots = Omit<MoveReport, 'seconds'>
 
-export interface SetWork extends MovePace {
+export interface SetWork extends MovePace, Pick<CarryOptions, 'finishMs'> {
   /**
    * The maximum number of batches in progress, unless `atOnce` is set. Default: `batchesAtOnce`.
    */
@@ -205,7 +205,7 @@ export class SetOperator {
   }
 
   async #carry(plan: () => Promise<PlannedMove[]>, work: SetWork): Promise<CarriedSlots> {
-    const { atOnce, perSecond, signal, onMoves } = work
+    const { atOnce, perSecond, signal, finishMs, onMoves } = work
     let moved = 0
     let movedBytes = 0
     let longestPauseMs: number | undefined
@@ -219,6 +219,7 @@ export class SetOperator {
         batchesAtOnce: work.batchesAtOnce ?? batchesAtOnce,
         perSecond,
         signal,
+        finishMs,
         onProgress: progress => {
           movedBytes = bytesBefore + progress.movedBytes
           const bytes = { movedBytes, totalBytes: bytesBefore + progress.totalBytes }

@@ -208,6 +208,22 @@ describe('moving slots from outside', () => {
     expect(report).toMatchObject({ moved: 1, total: 2, aborted: [7] })
   })
 
+  it('with `finishMs`, counts the moves that were in progress at the abort', async () => {
+    const cluster = new FakeCluster()
+    const operator = new SlotOperator(cluster)
+    const stop = new AbortController()
+    const seen: MoveProgress[] = []
+    const onProgress = (progress: MoveProgress) => {
+      seen.push(progress)
+      stop.abort()
+    }
+    const options = { atOnce: 3, signal: stop.signal, finishMs: 3_600_000, onProgress }
+    const report = await operator.carry(await operator.plan([1, 2, 3, 4, 5], 's2'), options)
+    expect(report).toMatchObject({ moved: 3, total: 5 })
+    expect(seen.at(-1)).toMatchObject({ moved: 3, waits: [] })
+    expect(cluster.moves).toEqual([])
+  })
+
   it('returns immediately without `wait`, and after an abort', async () => {
     const cluster = new FakeCluster()
     cluster.frozen = true

@@ -87,6 +87,11 @@ export interface CarryOptions extends MovePace {
    * When aborted, the operator stops waiting and starts no more moves. Moves in progress continue.
    */
   readonly signal?: AbortSignal | undefined
+  /**
+   * After an abort, how long to keep waiting for the moves in progress, so that the reported count
+   * is final. Default: 0.
+   */
+  readonly finishMs?: number | undefined
   readonly onProgress?: ((progress: MoveProgress) => void) | undefined
 }
 
@@ -154,7 +159,7 @@ export class SlotOperator {
    * have started then continue.
    */
   async carry(plan: readonly PlannedMove[], options: CarryOptions = {}): Promise<MoveReport> {
-    const { wait = true, signal, onProgress } = options
+    const { wait = true, signal, finishMs = 0, onProgress } = options
     const startMs = performance.now()
     const status = plan.length === 0 ? undefined : (await this.#arbiters.look()).status
     const moves = status === undefined ? [] : await withSizes(plan, status, this.#nodeOf)
@@ -162,9 +167,10 @@ export class SlotOperator {
     let underWay: PlannedMove[] = []
     const arrived: PlannedMove[] = []
     const aborted: number[] = []
-    const poller = new MovePoller(this.#arbiters, signal)
+    const poller = new MovePoller(this.#arbiters, finishMs > 0 ? undefined : signal)
     const all = { total: moves.length, totalBytes: bytesOf(moves) }
     const copiedBytes = new Map<number, number>()
+    let finishByMs: number | undefined
     for (let asked: unknown; ; ) {
       const next = signal?.aborted ? [] : window.take(underWay)
       if (next.length > 0) poller.began(await this.#begin(next))
@@ -175,12 +181,16 @@ export class SlotOperator {
         const found = await arrivalsOf(underWay, poller.status, this.#nodeOf, ['leader'])
         for (const one of found) if (one.copiedBytes > 0) copiedBytes.set(one.slot, one.copiedBytes)
       }
-      const counts = { moved: arrived.length, aborted: aborted.length, waits: poller.waits }
+      const isFinishing = finishMs > 0 && signal?.aborted
+      const waits = isFinishing ? finishingWaits(underWay.length) : poller.waits
+      const counts = { moved: arrived.length, aborted: aborted.length, waits }
       const elapsedMs = performance.now() - startMs
       const left = [...underWay, ...window.waiting]
       onProgress?.({ ...all, ...counts, ...estimate(arrived, left, copiedBytes, elapsedMs) })
       const through = (underWay.length === 0 || !wait) && window.waiting.length === 0
-      if (through || signal?.aborted) break
+      if (signal?.aborted) finishByMs ??= performance.now() + finishMs
+      const isStopped = finishByMs && (underWay.length === 0 || performance.now() >= finishByMs)
+      if (through || isStopped) break
       const table = await poller.next(underWay.length)
       if (table === undefined) continue
       const owners = ownersOf(table.runs)
@@ -242,6 +252,10 @@ export class SlotOperator {
     }
     return epoch
   }
+}
+
+function finishingWaits(underWay: number): string[] {
+  return underWay === 0 ? [] : [`${underWay} more had started, and will still move`]
 }
 
 /** The bytes that have moved and the remaining time, with the slots that have partly arrived. */

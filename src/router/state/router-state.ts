@@ -56,6 +56,8 @@ export interface MachineListener extends RecordListener {
    * modify `message`.
    */
   appended(row: SessionRow, msgid: number, message: Message): void
+  /** Called once for each new message, in its home set. Copies and moves do not count. */
+  accepted?(): void
   /** Called for each message that is stored, even if it is not visible yet, with `storedAtMs`. */
   stored?(session: string, atMs: number): void
   /**

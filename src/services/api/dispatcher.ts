@@ -157,14 +157,16 @@ export class Dispatcher {
     const [uid] = method.targets?.(request) ?? []
     const found = uid === undefined ? undefined : await api.checkUser({ uid }).catch(() => {})
     const advice = found?.similarUid ? ` Did you mean ${found.similarUid}?` : ''
-    const warnings = found?.unknown ? [`${uid} has no account and no profile.${advice}`] : []
+    const warnings = found?.unknown ? [`The user ${uid} was never seen.${advice}`] : []
     // Set `exact`, because the operator confirms the plan after seeing its warning.
     const confirmed = found ? { ...request, exact: true } : request
     return {
       title: audit!.title(request)!,
       effects: [...warnings, ...confirmation.effects(request)],
-      run: async () =>
-        confirmation.result(await api[name as MethodName](confirmed as never), request)
+      run: async () => {
+        const response = await api[name as MethodName](confirmed as never)
+        return [...warnings, confirmation.result(response, request)].join(' ')
+      }
     }
   }
 

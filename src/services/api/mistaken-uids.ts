@@ -10,15 +10,32 @@ export async function checkUser(call: Call, uid: string): Promise<ApiResponse<'c
   const { accounts, caller, config, directory } = call
   checkUid(uid)
   const knowsUsers = config.entry.signIn === 'accounts' || config.entry.signIn === 'oidc'
-  if (!knowsUsers || (await accounts.get(uid))) return { unknown: false }
+  // Without accounts, any uid may be a new user, and programs must not be refused. The console only
+  // warns its operator, so it goes by what the cluster has seen.
+  const goesBySight = caller.via === 'console'
+  const isSeen = async (uid: string): Promise<boolean> =>
+    (await directory.fullProfile(uid)) !== undefined || (goesBySight && (await isActive(call, uid)))
+  if (knowsUsers ? await accounts.get(uid) : !goesBySight || (await isSeen(uid))) {
+    return { unknown: false }
+  }
   const similarUid = await currentUid(call, accountUid(uid) ?? uid)
   // Check this before the profile, which an earlier call with the same mistake may have created.
-  if (similarUid !== uid && caller.owns(similarUid) && (await accounts.get(similarUid))) {
-    return { unknown: true, similarUid }
+  if (similarUid !== uid && caller.owns(similarUid)) {
+    const exists = await (knowsUsers ? accounts.get(similarUid) : isSeen(similarUid))
+    if (exists) return { unknown: true, similarUid }
   }
-  if (await directory.fullProfile(uid)) return { unknown: false }
+  if (knowsUsers && (await isSeen(uid))) return { unknown: false }
   const holder = await directory.resolve(uid).catch(ignoreUnknownUser)
   return { unknown: true, similarUid: holder && caller.owns(holder.uid) ? holder.uid : undefined }
+}
+
+/** Whether a user has a conversation, or a device that is online. */
+async function isActive({ asBackend }: Call, uid: string): Promise<boolean> {
+  const [{ users }, { total }] = await Promise.all([
+    asBackend().request(uid, 'LOOKUP', { uids: [uid] }),
+    asBackend().request(uid, 'CONVERSATIONS', { uid, limit: 1, after: '' })
+  ])
+  return total > 0 || users[0]!.routes.length > 0
 }
 
 export function ignoreUnknownUser(error: RingsetError): undefined {

@@ -1,28 +1,41 @@
+import { counted } from '@ringset/base/counted.ts'
+import { type ErrorCode, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
 import { reasonOf } from '@ringset/base/errors.ts'
-import type { Checked, LabState } from '@ringset/operations/console/api/console-api.ts'
-import type { RolledCluster } from '@ringset/operations/roll/roll.ts'
+import type { Checked, Incident, LabState } from '@ringset/operations/console/api/console-api.ts'
 import type { MessageSample } from '../traffic/message-sample.ts'
-import { Probe } from '../traffic/probe.ts'
+import type { Probe } from '../traffic/probe.ts'
 
-/** What the traffic needs to know about the cluster. */
+export type LabProbe = Pick<Probe, 'acked' | 'checks' | 'errorCodes' | 'samples' | 'end'>
+
+/** What the traffic needs from its surroundings. */
 export interface TrafficGround {
-  cluster(): RolledCluster
+  startProbe(): Promise<LabProbe>
   /** Whether any set has been unavailable since a given `performance.now` timestamp. */
   wasDown(sinceMs: number): boolean
+  /** Writes to `lab.log`. */
+  log(text: string): void
 }
+
+export type Effect = Pick<Incident, 'longestWaitMs' | 'checked'>
 
 /** The messages of one probe. Times are `performance.now` timestamps. */
 interface Round {
-  readonly probe: Probe
-  readonly startMs: number
+  readonly probe: LabProbe
   endMs?: number
   checked?: Checked
+}
+
+/** The effect of a fault. It holds on to its rounds until all of them have been checked. */
+interface Measurement {
+  readonly atMs: number
+  rounds: Round[]
+  result?: Effect
 }
 
 /** The length of a round. Traffic runs in rounds because the checker needs complete histories. */
 const roundMs = 20_000
 /** The effect of a fault is measured on the messages that are due within this time after it. */
-export const effectMs = 3_000
+const effectMs = 3_000
 const chartMs = 40_000
 const barMs = 200
 const findingsMax = 10
@@ -31,16 +44,24 @@ const retryMs = 2_000
 /** Test users who write to each other, and the checker's results for their messages. */
 export class LabTraffic {
   readonly #ground: TrafficGround
+  /** The rounds that are unchecked, or still in the chart. */
   #rounds: Round[] = []
+  /** The measurements without a final result. */
+  readonly #measurements = new Set<Measurement>()
   #isWanted = false
   #isConnecting = false
   /** The current round ends at this time, if the cluster is available then. */
   #dueMs = 0
-  #checked: Checked = { messages: 0, lost: 0, duplicated: 0 }
-  #findings: string[] = []
+  #checked: Checked
+  #findings: readonly string[]
+  readonly #earlierWaits: LabState['waits']
 
-  constructor(ground: TrafficGround) {
+  /** @param earlier the results of earlier lab processes, to which this one adds. */
+  constructor(earlier: Pick<LabState, 'checked' | 'findings' | 'waits'>, ground: TrafficGround) {
     this.#ground = ground
+    this.#checked = earlier.checked
+    this.#findings = earlier.findings
+    this.#earlierWaits = earlier.waits
   }
 
   get phase(): LabState['traffic'] {
@@ -52,57 +73,61 @@ export class LabTraffic {
     return this.#rounds.find(({ endMs }) => endMs === undefined)
   }
 
+  /** The chart ends with the traffic, so that it stays after the traffic has stopped. */
+  get #chartFromMs(): number {
+    return (this.#rounds.at(-1)?.endMs ?? performance.now()) - chartMs
+  }
+
   set(isWanted: boolean): void {
+    if (isWanted && !this.#isWanted) this.#dueMs = 0
     this.#isWanted = isWanted
     if (!isWanted) this.#endPresent()
   }
 
-  /** Ends the round early, so that the messages around a fault are checked promptly. */
-  onFault(atMs: number): void {
+  /**
+   * Measures the effect of a fault, and returns a function that reads it. The round ends early, so
+   * that the messages around the fault are checked promptly.
+   */
+  measure(atMs: number): () => Effect {
+    const present = this.#present
+    const measurement: Measurement = { atMs, rounds: present ? [present] : [] }
+    this.#measurements.add(measurement)
     this.#dueMs = atMs + effectMs
+    return () => measurement.result ?? effectOf(measurement)
   }
 
   tick(): void {
     const nowMs = performance.now()
-    this.#rounds = this.#rounds.filter(
-      ({ checked, endMs = 0 }) => !checked || nowMs - endMs < chartMs
-    )
+    for (const measurement of this.#measurements) {
+      const { atMs, rounds } = measurement
+      if (nowMs <= atMs + effectMs || rounds.some(({ checked }) => !checked)) continue
+      measurement.result = effectOf(measurement)
+      measurement.rounds = []
+      this.#measurements.delete(measurement)
+    }
+    const fromMs = this.#chartFromMs
+    this.#rounds = this.#rounds.filter(({ checked, endMs = 0 }) => !checked || endMs > fromMs)
     if (!this.#isWanted || this.#isConnecting) return
     const mayEnd = nowMs >= this.#dueMs && !this.#ground.wasDown(nowMs - 1_000)
     if (this.#present === undefined ? nowMs >= this.#dueMs : mayEnd) void this.#startRound()
   }
 
-  /** Returns a fault's effect, or undefined if there was no traffic at that time. */
-  effectAt(atMs: number): { longestWaitMs: number; checked: Checked | null } | undefined {
-    const rounds = this.#rounds.filter(
-      ({ startMs, endMs = atMs }) => startMs <= atMs + effectMs && endMs >= atMs
-    )
-    if (rounds.length === 0) return undefined
-    let longestWaitMs = 0
-    for (const sample of rounds.flatMap(({ probe }) => probe.samples())) {
-      const isHit = sample.dueMs <= atMs + effectMs && (sample.ackedMs || atMs) >= atMs
-      if (isHit) longestWaitMs = Math.max(longestWaitMs, waitOf(sample))
-    }
-    const results = rounds.flatMap(({ checked }) => checked ?? [])
-    const checked = results.length === rounds.length ? results.reduce(sum) : null
-    return { longestWaitMs: Math.round(longestWaitMs), checked }
-  }
-
   state(): Pick<LabState, 'traffic' | 'acked' | 'checked' | 'findings' | 'waits'> {
-    const nowMs = performance.now()
+    const fromMs = this.#chartFromMs
     const bars = new Map<number, number>()
     for (const sample of this.#rounds.flatMap(({ probe }) => probe.samples())) {
-      if (nowMs - sample.dueMs > chartMs) continue
+      if (sample.dueMs < fromMs) continue
       const atMs = Math.floor((performance.timeOrigin + sample.dueMs) / barMs) * barMs
       bars.set(atMs, Math.max(bars.get(atMs) ?? 0, Math.ceil(waitOf(sample))))
     }
+    const { messages, unknown } = this.#checked
     const unchecked = this.#rounds.filter(({ checked }) => checked === undefined)
     return {
       traffic: this.phase,
-      acked: unchecked.reduce((total, { probe }) => total + probe.acked, this.#checked.messages),
+      acked: unchecked.reduce((total, { probe }) => total + probe.acked, messages + unknown),
       checked: this.#checked,
       findings: this.#findings,
-      waits: [...bars].sort(([a], [b]) => a - b)
+      waits: this.#rounds.length === 0 ? this.#earlierWaits : [...bars].sort(([a], [b]) => a - b)
     }
   }
 
@@ -110,15 +135,18 @@ export class LabTraffic {
     this.#isConnecting = true
     const dueMs = this.#dueMs
     try {
-      const probe = await Probe.start(this.#ground.cluster())
+      const round = { probe: await this.#ground.startProbe() }
       const startMs = performance.now()
       this.#endPresent()
-      this.#rounds.push({ probe, startMs })
+      this.#rounds.push(round)
+      for (const { atMs, rounds } of this.#measurements) {
+        if (startMs <= atMs + effectMs) rounds.push(round)
+      }
       if (this.#dueMs === dueMs) this.#dueMs = startMs + roundMs
       if (!this.#isWanted) this.#endPresent()
     } catch (error) {
       this.#dueMs = performance.now() + retryMs
-      this.#note([`the test users cannot connect: ${reasonOf(error)}`])
+      this.#note([`the test users could not connect: ${reasonOf(error)}`])
     } finally {
       this.#isConnecting = false
     }
@@ -128,12 +156,25 @@ export class LabTraffic {
     const round = this.#present
     if (round === undefined) return
     round.endMs = performance.now()
-    void round.probe.end(this.#ground.wasDown).then(({ acked, lost, duplicated, findings }) => {
-      round.checked = { messages: acked, lost, duplicated }
-      this.#checked = sum(this.#checked, round.checked)
-      // Skip a round without messages, on which the checker gives no verdict.
-      if (acked > 0) this.#note(findings.map(explained))
+    void this.#check(round.probe).then(checked => {
+      round.checked = checked
+      this.#checked = sum(this.#checked, checked)
     })
+  }
+
+  async #check(probe: LabProbe): Promise<Checked> {
+    const { wasDown, log } = this.#ground
+    const { lost, duplicated, findings } = await probe.end(wasDown).catch(error => {
+      return { lost: 0, duplicated: 0, findings: [reasonOf(error)] }
+    })
+    const { acked, checks } = probe
+    const isDecided = typeof checks.find(({ name }) => name === 'loss')?.ok === 'boolean'
+    // Skip a round without messages, on which the checker gives no verdict.
+    if (acked > 0) {
+      for (const finding of findings) log(finding)
+      this.#note(findingsOf(probe, isDecided))
+    }
+    return { messages: isDecided ? acked : 0, lost, duplicated, unknown: isDecided ? 0 : acked }
   }
 
   #note(findings: readonly string[]): void {
@@ -141,19 +182,51 @@ export class LabTraffic {
   }
 }
 
-/** Rewords a finding in which the probe reports request errors only by their code. */
-function explained(finding: string): string {
-  return finding.replace(/^([A-Z_]+) (\d+) times$/, 'requests that have failed with $1: $2')
+/** Describes the problems of a round to an operator. The checker's own output is in the log. */
+function findingsOf({ acked, checks, errorCodes: codes }: LabProbe, isDecided: boolean): string[] {
+  const details = "lab.log in the cluster's data directory has the details"
+  const broken = checks.filter(({ ok }) => ok === false)
+  const unknown = `it is unknown whether any of ${counted(acked, 'message')} was lost, because the test users could not read all of them back; ${details}`
+  return [
+    ...broken.map(
+      ({ name, violations }) =>
+        `the check "${name}" found ${counted(violations, 'violation')}. Keep the data directories; ${details}`
+    ),
+    ...(isDecided ? [] : [unknown]),
+    ...[...codes].map(
+      ([code, times]) =>
+        `${counted(times, 'request')} of the test users failed. ${errorCodes[code as ErrorCode]?.summary ?? code}`
+    )
+  ]
 }
 
-function waitOf({ dueMs, ackedMs }: MessageSample): number {
-  return (ackedMs || performance.now()) - dueMs
+/** Both fields are null if there was no traffic at the time of the fault. */
+function effectOf({ atMs, rounds }: Measurement): Effect {
+  if (rounds.length === 0) return { longestWaitMs: null, checked: null }
+  let longestWaitMs = 0
+  for (const sample of rounds.flatMap(({ probe }) => probe.samples())) {
+    const isHit = sample.dueMs <= atMs + effectMs && endOf(sample) >= atMs
+    if (isHit) longestWaitMs = Math.max(longestWaitMs, waitOf(sample))
+  }
+  const results = rounds.flatMap(({ checked }) => checked ?? [])
+  const checked = results.length === rounds.length ? results.reduce(sum) : null
+  return { longestWaitMs: Math.round(longestWaitMs), checked }
+}
+
+/** When the sender stopped waiting, or the current time if it is still waiting. */
+function endOf({ ackedMs, failedMs }: MessageSample): number {
+  return ackedMs || failedMs || performance.now()
+}
+
+function waitOf(sample: MessageSample): number {
+  return endOf(sample) - sample.dueMs
 }
 
 function sum(a: Checked, b: Checked): Checked {
   return {
     messages: a.messages + b.messages,
     lost: a.lost + b.lost,
-    duplicated: a.duplicated + b.duplicated
+    duplicated: a.duplicated + b.duplicated,
+    unknown: a.unknown + b.unknown
   }
 }

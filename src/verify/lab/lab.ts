@@ -8,8 +8,9 @@ import type { Incident, LabState } from '@ringset/operations/console/api/console
 import { LabFiles } from '@ringset/operations/console/lab/lab-files.ts'
 import { isLaunched, openCluster } from '@ringset/operations/launch/launch.ts'
 import { placesOf, type RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
+import { Probe } from '../traffic/probe.ts'
 import { type Injected, LabFaults } from './lab-faults.ts'
-import { LabTraffic } from './lab-traffic.ts'
+import { type Effect, LabTraffic } from './lab-traffic.ts'
 
 const commandPollMs = 50
 const publishMs = 200
@@ -50,7 +51,9 @@ class Lab {
   readonly #observed: ClusterControl
   /** A control client that includes only the nodes without a fault. */
   readonly #sound: ClusterControl
-  #incidents: { readonly injected: Injected; effect?: ReturnType<LabTraffic['effectAt']> }[] = []
+  /** The incidents of earlier lab processes. */
+  readonly #earlier: readonly Incident[]
+  #incidents: { readonly injected: Injected; effect(): Effect }[] = []
   #orderedAtMs = performance.now()
   #downAtMs = Number.NEGATIVE_INFINITY
   /** Node → a promise that settles when its last command completes. */
@@ -64,13 +67,16 @@ class Lab {
     this.#observed = new ClusterControl({ ...options, staleAfterMs: 200 })
     this.#sound = new ClusterControl(options)
     this.#faults = new LabFaults(cluster)
-    this.#traffic = new LabTraffic({
-      cluster: () => {
+    const earlier = files.finalState()
+    this.#earlier = earlier.incidents
+    this.#traffic = new LabTraffic(earlier, {
+      startProbe: () => {
         const places = placesOf(cluster.config)
         this.#sound.setNodes(places.filter(({ id }) => !this.#faults.active.has(id)))
-        return { control: this.#sound, config: cluster.config, hasSettings: false }
+        return Probe.start({ control: this.#sound, config: cluster.config, hasSettings: false })
       },
-      wasDown: sinceMs => this.#downAtMs >= sinceMs
+      wasDown: sinceMs => this.#downAtMs >= sinceMs,
+      log: text => process.stderr.write(`${new Date().toISOString()} ${text}\n`)
     })
   }
 
@@ -115,8 +121,8 @@ class Lab {
     const before = this.#queues.get(node) ?? Promise.resolve()
     const done = before.then(async () =>
       this.#faults.inject(fault, node, await this.#look(), injected => {
-        this.#incidents = [{ injected }, ...this.#incidents].slice(0, incidentsMax)
-        this.#traffic.onFault(injected.startMs)
+        const effect = this.#traffic.measure(injected.startMs)
+        this.#incidents = [{ injected, effect }, ...this.#incidents].slice(0, incidentsMax)
       })
     )
     this.#queues.set(node, done)
@@ -138,13 +144,12 @@ class Lab {
   }
 
   #state(): LabState {
-    const incidents = this.#incidents.map((incident): Incident => {
-      const { fault, node, error, elections, startMs } = incident.injected
-      if (!incident.effect?.checked) incident.effect = this.#traffic.effectAt(startMs)
-      const { longestWaitMs = null, checked = null } = incident.effect ?? {}
+    const own = this.#incidents.map(({ injected, effect }): Incident => {
+      const { fault, node, error, elections, startMs } = injected
       const atMs = Math.round(performance.timeOrigin + startMs)
-      return { atMs, fault, node, error, elections, longestWaitMs, checked }
+      return { atMs, fault, node, error, elections, ...effect() }
     })
+    const incidents = [...own, ...this.#earlier].slice(0, incidentsMax)
     return { ...this.#traffic.state(), incidents, faults: Object.fromEntries(this.#faults.active) }
   }
 }

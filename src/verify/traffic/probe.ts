@@ -3,7 +3,7 @@ import { isWebSocket, sdkAddresses } from '@ringset/base/host-port.ts'
 import type { RolledCluster } from '@ringset/operations/roll/roll.ts'
 import { probePrefix } from '@ringset/protocol/records/directory-records.ts'
 import { compileTable } from '@ringset/routing-table/compile-table.ts'
-import { violationsOf } from '../check/check.ts'
+import { type Judgement, violationsOf } from '../check/check.ts'
 import { calibrate } from './calibration.ts'
 import {
   HistoryRecorder,
@@ -43,6 +43,8 @@ const tokenSeconds = 7 * 86_400
 export class Probe {
   readonly #workload: Workload
   readonly #history: HistoryRecorder
+  /** The results of the checks. It is empty until `end` has resolved. */
+  checks: Judgement['checks'] = []
 
   private constructor(workload: Workload, history: HistoryRecorder) {
     this.#workload = workload
@@ -116,6 +118,11 @@ export class Probe {
     return this.#workload.sent - this.#workload.acked
   }
 
+  /** Error code → number of operations. */
+  get errorCodes(): ReadonlyMap<string, number> {
+    return this.#workload.errors
+  }
+
   get errors(): number {
     return [...this.#workload.errors.values()].reduce((sum, times) => sum + times, 0)
   }
@@ -136,6 +143,8 @@ export class Probe {
       for (;;) {
         const startMs = performance.now()
         const missing = await this.#workload.settle(settleMs)
+        // Only a read shows whether a message that a device lacks is stored or lost.
+        if (missing.length > 0 && !wasDown(startMs)) await this.#workload.readBack().byCalls(false)
         if (missing.length === 0 || !wasDown(startMs)) return this.#proof(missing)
       }
     } finally {
@@ -154,6 +163,7 @@ export class Probe {
       ...onlyMessages,
       ...(hasReachedRetention ? needsEveryMsgid : [])
     ])
+    this.checks = judgement.checks
     const took = this.#workload
       .samples()
       .flatMap(({ dueMs, ackedMs, deliveredMs }) =>

@@ -4,12 +4,18 @@ import { userRoles } from '@ringset/protocol/records/account-records.ts'
 import { isScope } from '@ringset/routing-table/api-keys.ts'
 import { z } from 'zod'
 
-const id = z.string().regex(/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/)
+const nameRule =
+  'a name has up to 64 letters, digits and hyphens, and starts with a letter or digit'
+const id = z.string().regex(/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/, nameRule)
 const uid = z.string().min(1).max(64)
-const keyName = z.string().regex(/^[A-Za-z0-9][A-Za-z0-9._:-]{0,63}$/)
-const scopes = z.array(z.string().refine(isScope, 'is not a scope')).min(1).max(64).readonly()
+const keyName = z.string().regex(/^[A-Za-z0-9][A-Za-z0-9._:-]{0,63}$/, nameRule)
+const scopes = z
+  .array(z.string().refine(isScope, 'is not a scope'))
+  .min(1, 'choose at least one scope')
+  .max(64)
+  .readonly()
 const role = z.enum(userRoles)
-const text = z.string().max(256)
+const text = z.string().max(256, 'an entry is too long: use at most 256 characters')
 /** The rate limit on starting moves; unlimited if absent. */
 const perSecond = z.number().min(1).max(10_000).optional()
 
@@ -22,8 +28,14 @@ const settingsAction = z.discriminatedUnion('do', [
     do: z.literal('setting'),
     name: id,
     /** The value in YAML; if absent, the setting reverts to the file's value. */
-    value: z.string().max(8_192).optional(),
+    value: z.string().max(8_192, 'the value is too long: use at most 8,192 characters').optional(),
     /** Whether the confirmed plan included a deletion. */
+    deletes: z.boolean().optional()
+  }),
+  z.strictObject({
+    do: z.literal('roll-back'),
+    /** The version of the settings to restore, or 0 for the configuration file's values. */
+    version: z.uint32(),
     deletes: z.boolean().optional()
   }),
   z.strictObject({ do: z.enum(['default-group', 'pause-sink']), name: uid, on: z.boolean() }),
@@ -93,7 +105,7 @@ export const issue = z.discriminatedUnion('do', [
     name: id,
     isNew: z.boolean(),
     /** If empty, an existing sink keeps its URL and secret. */
-    url: z.string().max(1_000),
+    url: z.string().max(1_000, 'the address is too long: use at most 1,000 characters'),
     types: z.array(text).readonly(),
     prefixes: z.array(text).readonly()
   })

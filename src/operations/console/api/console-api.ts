@@ -91,7 +91,8 @@ export interface RaftGroup {
   readonly users: number
   /** How many more voters may fail; negative if the quorum is lost. */
   readonly spare: number
-  readonly acksPerSecond: number
+  /** The rate of new messages in the conversations whose home is this set. */
+  readonly messagesPerSecond: number
   readonly members: readonly Member[]
 }
 
@@ -181,6 +182,8 @@ export interface Checked {
   readonly messages: number
   readonly lost: number
   readonly duplicated: number
+  /** Further acknowledged messages, for which the checker could not rule out a loss. */
+  readonly unknown: number
 }
 
 export interface Incident {
@@ -270,6 +273,10 @@ export interface Person {
 }
 
 export interface UserFacts extends Person {
+  /** Whether the cluster has never seen a user with exactly this uid. */
+  readonly isUnknown: boolean
+  /** The user who was probably meant instead. */
+  readonly similarUid?: string | undefined
   readonly set: string
   readonly slot: number
   readonly movingTo: string
@@ -331,6 +338,9 @@ export interface SettingsFacts {
     readonly title: string
     readonly value: string
     readonly about: string
+    readonly input:
+      | { readonly kind: 'text' | 'number' | 'duration' | 'size' | 'yaml' }
+      | { readonly kind: 'choice'; readonly choices: readonly string[] }
     readonly fileValue: string | null
   }[]
   /** Newest first; null while the arbiters have no leader. */

@@ -22,7 +22,7 @@ import type { LabState } from '../api/console-api.ts'
 export const idleLab: LabState = {
   traffic: 'off',
   acked: 0,
-  checked: { messages: 0, lost: 0, duplicated: 0 },
+  checked: { messages: 0, lost: 0, duplicated: 0, unknown: 0 },
   findings: [],
   waits: [],
   incidents: [],
@@ -53,8 +53,25 @@ export class LabFiles {
 
   /** If no lab process is running, returns the final state of the previous process. */
   state(): LabState {
-    const state = parseJson<LabState>(textOf(this.#state)) ?? idleLab
-    return this.#isRunning() ? state : { ...state, traffic: 'off', faults: {} }
+    return this.#isRunning() ? this.#published() : this.finalState()
+  }
+
+  /** The results of a lab process that has ended. The messages it did not check are unknown. */
+  finalState(): LabState {
+    const state = this.#published()
+    const { acked, checked } = state
+    const unchecked = { ...idleLab.checked, unknown: acked - checked.messages - checked.unknown }
+    return {
+      ...state,
+      traffic: 'off',
+      faults: {},
+      checked: { ...checked, unknown: checked.unknown + unchecked.unknown },
+      incidents: state.incidents.map(incident =>
+        incident.longestWaitMs === null
+          ? incident
+          : { ...incident, checked: incident.checked ?? unchecked }
+      )
+    }
   }
 
   /**
@@ -69,7 +86,7 @@ export class LabFiles {
     const name = `${Date.now() + delayMs}-${randomBytes(4).toString('hex')}`
     this.#write(join(this.#commands, name), command)
     if (this.#isRunning()) return
-    const output = openSync(join(this.#folder.labFolder, 'lab.log'), 'w', 0o600)
+    const output = openSync(join(this.#folder.labFolder, 'lab.log'), 'a', 0o600)
     const words = [...programArguments(), 'chaos', 'lab', '--data', this.#folder.root]
     const child = spawn(process.execPath, words, {
       detached: true,
@@ -108,6 +125,12 @@ export class LabFiles {
 
   remove(): void {
     rmSync(this.#folder.labFolder, { recursive: true, force: true })
+  }
+
+  #published(): LabState {
+    const state = parseJson<LabState>(textOf(this.#state)) ?? idleLab
+    // The file of an earlier release lacks some counts.
+    return { ...state, checked: { ...idleLab.checked, ...state.checked } }
   }
 
   #waiting(): string[] {

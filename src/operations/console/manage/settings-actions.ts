@@ -8,11 +8,14 @@ import {
 } from '@ringset/control/config/settings.ts'
 import { refuseDeletion } from '@ringset/node/control/deleting-settings.ts'
 import { operatorRecords, webhookOwner } from '@ringset/protocol/records/operator-records.ts'
+import type { Setting } from '@ringset/routing-table/table.ts'
 import { KeyOperator } from '../../operators/key-operator.ts'
 import { type SettingsChange, SettingsOperator } from '../../operators/settings-operator.ts'
 import type { SettingsAction } from '../api/actions.ts'
 import type { Of, Preparation, Scene } from '../scene.ts'
+import { titleOfSetting } from '../setting-titles.ts'
 import { withoutSecrets } from '../without-secrets.ts'
+import { changedSettings, changeText } from './setting-changes.ts'
 
 export type Webhook = ClusterConfig['events']['webhooks'][number]
 
@@ -25,6 +28,7 @@ export const pendingText = (pending: readonly string[]): string =>
     : `Not yet applied on ${pending.join(', ')}.`
 
 export async function prepareSettingsAction(scene: Scene, action: SettingsAction): Preparation {
+  if (action.do === 'roll-back') return rollBack(scene, action)
   const { name } = action
   const toggling = (setting: string, on: boolean) => () =>
     editList<string>(scene, setting, all => [
@@ -118,8 +122,14 @@ async function changeSetting(scene: Scene, action: Of<'setting'>): Preparation {
   checkSettable(name)
   if (value?.includes('/…'))
     throw new RingsetError('BAD_REQUEST', 'an address is abbreviated: enter it in full')
-  const json = value === undefined ? undefined : settingOfYaml(name, value).json
-  const deletion = await deletionOf(scene, name, json)
+  const json = value === undefined ? undefined : jsonOf(name, value)
+  const { values = [] } = scene.place.parts.keeper.view().table?.settings ?? {}
+  const others = values.filter(value => value.name !== name)
+  const deletion = await deletionOf(
+    scene,
+    json === undefined ? others : [...others, { name, json }],
+    { set: json === undefined ? {} : { [name]: json }, unset: [name], comment: '' }
+  )
   return {
     title:
       json === undefined ? `Reset ${name}` : `Set ${name} to ${withoutSecrets(json).slice(0, 200)}`,
@@ -128,10 +138,7 @@ async function changeSetting(scene: Scene, action: Of<'setting'>): Preparation {
       json === undefined
         ? 'The value from the configuration file applies again.'
         : 'All nodes use the value, without a restart.',
-      ...(deletion === undefined ? [] : [`Warning: ${deletion}.`]),
-      ...(accessSettings.test(name)
-        ? ['Warning: a wrong value can lock you out of the console.']
-        : [])
+      ...warningsOf([name], deletion)
     ],
     run: () =>
       change(scene, (operator, comment) =>
@@ -142,26 +149,69 @@ async function changeSetting(scene: Scene, action: Of<'setting'>): Preparation {
   }
 }
 
-/** What the change would delete. Rejects with SETTING_INVALID. */
+/** Throws SETTING_INVALID, which calls the setting by the title of its form. */
+function jsonOf(name: string, value: string): string {
+  try {
+    return settingOfYaml(name, value).json
+  } catch (error) {
+    const text = reasonOf(error).replace(name, `"${titleOfSetting(name) ?? name}"`)
+    throw new RingsetError('SETTING_INVALID', text)
+  }
+}
+
+async function rollBack(scene: Scene, action: Of<'roll-back'>): Preparation {
+  const { version, deletes } = action
+  const history = await scene.place.withControl(control => new SettingsOperator(control).history())
+  const values = version === 0 ? {} : history.find(one => one.version === version)?.values
+  if (values === undefined) throw new RingsetError('SETTINGS_VERSION_UNKNOWN')
+  const names = changedSettings(history[0]?.values ?? {}, values)
+  const deletion = await deletionOf(
+    scene,
+    Object.entries(values).map(([name, value]) => ({ name, json: JSON.stringify(value) })),
+    { set: {}, unset: [], restoreVersion: version, comment: '' }
+  )
+  return {
+    title: `Roll the settings back to version ${version}`,
+    action: { ...action, deletes: deletion !== undefined },
+    effects: [
+      ...names.map(name => `\`${changeText(name, values)}\``),
+      names.length === 0
+        ? 'The settings already have these values.'
+        : 'All nodes use these values, without a restart. The history keeps the later versions.',
+      ...warningsOf(names, deletion)
+    ],
+    run: () =>
+      change(scene, (operator, comment) =>
+        operator.rollback(version, `rollback to ${version} by ${comment}`, deletes)
+      )
+  }
+}
+
+function warningsOf(names: readonly string[], deletion: string | undefined): string[] {
+  return [
+    ...(deletion === undefined ? [] : [`Warning: ${deletion}.`]),
+    ...(names.some(name => accessSettings.test(name))
+      ? ['Warning: a wrong value can lock you out of the console.']
+      : [])
+  ]
+}
+
+/**
+ * What a change would delete. Rejects with SETTING_INVALID.
+ * @param overrides all settings that override the configuration file after the change.
+ */
 async function deletionOf(
   { place }: Scene,
-  name: string,
-  json: string | undefined
+  overrides: readonly Setting[],
+  asked: Parameters<SettingsOperator['extentOf']>[0]
 ): Promise<string | undefined> {
-  const { config, keeper, settings } = place.parts
-  const { values = [] } = keeper.view().table?.settings ?? {}
-  const others = values.filter(
-    value => value.name !== name && settableFields().includes(value.name)
-  )
-  const next = withOverrides(
-    settings.file,
-    json === undefined ? others : [...others, { name, json }]
-  )
+  const { config, settings } = place.parts
+  const known = overrides.filter(({ name }) => settableFields().includes(name))
+  const next = withOverrides(settings.file, known)
   try {
     refuseDeletion(config, next)
     return undefined
   } catch (error) {
-    const asked = { set: json === undefined ? {} : { [name]: json }, unset: [name], comment: '' }
     return `${reasonOf(error)}: ${await place.withControl(control => new SettingsOperator(control).extentOf(asked))}`
   }
 }

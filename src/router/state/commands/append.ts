@@ -281,6 +281,7 @@ function executeAppend(
   const laid = layTimelineRow(msgid, wallMs, ordinal, sent)
   const stored = withLifetime(verdict ? judgedRow(laid, verdict) : laid, state, rows, row, sent)
   applyMessage(state, entry, row, localMembers, msgid, stored)
+  state.listener.accepted?.()
   attach?.(msgid)
   if (verdict?.recalled) logRecall(state, entry, row, verdict.recalled)
   if (verdict?.edited) logEdit(state, entry, row, verdict.edited)

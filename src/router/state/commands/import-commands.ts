@@ -64,6 +64,7 @@ export const importCommands = {
         const header = { ...message.header!, ordinalOffset, importedAtMs: wallMs }
         const stored = timelineRow(encodeMessage({ ...message, header }))
         applyMessage(state, entry, row, localMembers, msgid, stored)
+        state.listener.accepted?.()
         if (header.files) files.attach(header.files, msgid)
         announce(state, entry, row, stored, targetSets)
       }

@@ -4,11 +4,19 @@ import type { Plan, Task } from '@ringset/operations/console/api/console-api.ts'
 import type { ComponentChildren } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { mayAct, overview, signOut } from '../model/cluster.ts'
-import { type Failure, failOver, write } from '../model/server.ts'
+import { Failure, failOver, write } from '../model/server.ts'
 import { type Answer, Dialog, FailureNote, IconButton, Loaded, Prose } from './parts.tsx'
 
+interface Question {
+  readonly action: Action
+  /** The action's plan, if it has already been fetched. */
+  readonly planned?: Plan
+  /** Called with the started task, or with undefined if the operator cancels. */
+  readonly onAnswer?: (task: Task | undefined) => void
+}
+
 /** The action awaiting confirmation. */
-const asked = signal<Action | undefined>(undefined)
+const asked = signal<Question | undefined>(undefined)
 /** The last error from an action without a dialog. */
 const lastFailure = signal<Failure | undefined>(undefined)
 /** Tasks whose result stays visible until it is dismissed. */
@@ -31,7 +39,35 @@ const isFinal = [
 const isQuiet = ['traffic', 'trace', 'kill', 'pause', 'cut', 'restore']
 
 export function ask(action: Action): void {
-  asked.value = action
+  asked.value = { action }
+}
+
+/**
+ * Asks for confirmation on behalf of a form, which stays open until the action has succeeded or, if
+ * it is long-running, has started. Resolves with false if the operator cancels. Rejects with the
+ * task's `Failure`.
+ */
+export async function askAndWait(planned: Plan): Promise<boolean> {
+  const task = await new Promise<Task | undefined>(onAnswer => {
+    asked.value = { action: planned.action, planned, onAnswer }
+  })
+  if (task === undefined) return false
+  if (task.again !== undefined) return true
+  const ended = await endOf(task)
+  if (ended.state !== 'done') throw new Failure({ code: 'FAILED', message: taskText(ended) })
+  return true
+}
+
+async function endOf({ id }: Task): Promise<Task> {
+  let unsubscribe = (): void => {}
+  const ended = await new Promise<Task>(resolve => {
+    unsubscribe = overview.subscribe(now => {
+      const task = now?.tasks.find(task => task.id === id)
+      if (task !== undefined && task.state !== 'running') resolve(task)
+    })
+  })
+  unsubscribe()
+  return ended
 }
 
 /** Runs an action without confirmation. */
@@ -42,15 +78,16 @@ export function act(action: Action): void {
   })
 }
 
-async function run(action: Action): Promise<void> {
-  const { id } = await write('run', action).catch((failure: Failure) => {
+async function run(action: Action): Promise<Task> {
+  const task = await write('run', action).catch((failure: Failure) => {
     // The dialog reopens after the sign-in.
     if (failure.code === 'SIGN_IN_TOO_OLD') signOut(failure)
     throw failure
   })
-  if (!isQuiet.includes(action.do)) followed.value = new Set(followed.value).add(id)
+  if (!isQuiet.includes(action.do)) followed.value = new Set(followed.value).add(task.id)
   const hitsServer = 'node' in action && action.node === overview.value?.servedBy
   if (hitsServer && action.do !== 'restore') failOver()
+  return task
 }
 
 /** A button that starts an action. It is hidden from users with the viewer role. */
@@ -76,17 +113,19 @@ export function ActionButton(props: {
 }
 
 export function Confirmation() {
-  return asked.value ? <PlanDialog action={asked.value} /> : null
+  return asked.value ? <PlanDialog {...asked.value} /> : null
 }
 
-function PlanDialog({ action }: { readonly action: Action }) {
-  const [plan, setPlan] = useState<Answer<Plan>>({})
+function PlanDialog({ action, planned, onAnswer }: Question) {
+  const [plan, setPlan] = useState<Answer<Plan>>({ value: planned })
   const [isGentle, setGentle] = useState(true)
   const [outcome, setOutcome] = useState<{ isBusy?: boolean; failure?: Failure }>({})
-  const close = (): void => {
+  const close = (task?: Task): void => {
     asked.value = undefined
+    onAnswer?.(task)
   }
   useEffect(() => {
+    if (planned !== undefined) return
     write('plan', action).then(
       value => setPlan({ value }),
       failure => setPlan({ failure })
@@ -101,7 +140,11 @@ function PlanDialog({ action }: { readonly action: Action }) {
   }
   const { value, failure } = plan
   return (
-    <Dialog title={value?.title ?? (failure ? 'Action unavailable' : 'Planning')} onClose={close}>
+    <Dialog
+      title={value?.title ?? (failure ? 'Action unavailable' : 'Planning')}
+      staysOpen={outcome.isBusy}
+      onClose={close}
+    >
       <Loaded answer={plan}>
         {({ effects }) => (
           <ul class="effects">
@@ -121,7 +164,7 @@ function PlanDialog({ action }: { readonly action: Action }) {
       )}
       <FailureNote failure={outcome.failure} />
       <footer>
-        <button type="button" class="button" onClick={close}>
+        <button type="button" class="button" disabled={outcome.isBusy} onClick={() => close()}>
           Cancel
         </button>
         {value && (

@@ -1,10 +1,11 @@
 import { signal } from '@preact/signals'
-import type { Issue } from '@ringset/operations/console/api/actions.ts'
+import type { Action, Issue } from '@ringset/operations/console/api/actions.ts'
 import type { Issued } from '@ringset/operations/console/api/console-api.ts'
 import type { ComponentChildren, JSX, VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { mayAct, signOut } from '../model/cluster.ts'
-import { entryUrl, type Failure, write } from '../model/server.ts'
+import { entryUrl, Failure, write } from '../model/server.ts'
+import { askAndWait } from './actions.tsx'
 import { Dialog, FailureNote, ownChanges, useRead } from './parts.tsx'
 
 export const openForm = signal<VNode | undefined>(undefined)
@@ -31,38 +32,67 @@ export interface Result extends Issued {
 }
 
 export async function issue(label: string, asked: Issue): Promise<Result> {
-  const { secret, note } = await write('issue', asked)
+  const { secret, note } = await write('issue', asked).catch((failure: Failure) => {
+    if (failure.code !== 'UNREACHABLE') throw failure
+    const remedy =
+      'The change may have been made all the same. If the audit log lists it, revoke or repeat it, because its secret cannot be shown later.'
+    throw new Failure({ remedy })
+  })
   return { label, note, secret: secret.startsWith('#') ? entryUrl(secret) : secret }
+}
+
+export function closeForm(): void {
+  openForm.value = undefined
+}
+
+/** Plans, confirms and runs the open form's action, and then closes the form. */
+async function carryOut(action: Action): Promise<void> {
+  const form = openForm.value
+  const isOpen = (): boolean => openForm.value === form
+  const plan = await write('plan', action)
+  if (isOpen() && (await askAndWait(plan)) && isOpen()) closeForm()
 }
 
 interface FormProps {
   readonly title: string
   /** The button label. */
   readonly action: string
-  /** Submits the form. The dialog then shows the results, or closes if there are none. */
+  /** Returns an action to confirm, or makes a change whose results the dialog then shows. */
   readonly onSubmit: (
     values: Record<string, string>,
     all: FormData
-  ) => Promise<Result | Result[]> | undefined
+  ) => Action | Promise<Result | Result[]>
+  /** Further buttons in the footer. */
+  readonly tools?: ComponentChildren
   readonly children: ComponentChildren
 }
 
-export function FormDialog({ title, action, onSubmit, children }: FormProps) {
-  const [state, setState] = useState<{ isBusy?: boolean; failure?: Failure; results?: Result[] }>(
-    {}
-  )
-  const close = (): void => {
-    openForm.value = undefined
-  }
+interface FormState {
+  /** What the form is waiting for. */
+  readonly awaits?: 'action' | 'results'
+  readonly failure?: Failure
+  readonly results?: Result[]
+}
+
+/**
+ * A form that stays open until its change has succeeded, so that a refusal keeps what was typed. A
+ * secret is shown only once, so the form cannot be cancelled while one is being created, and only
+ * the Close button dismisses it.
+ */
+export function FormDialog({ title, action, onSubmit, tools, children }: FormProps) {
+  const [{ awaits, failure, results }, setState] = useState<FormState>({})
   const submit = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault()
-    if (state.isBusy) return
+    if (awaits || results) return
     const all = new FormData(event.currentTarget as HTMLFormElement)
-    const results = onSubmit(Object.fromEntries(all) as Record<string, string>, all)
-    if (!results) return close()
-    setState({ isBusy: true })
     try {
-      setState({ results: [await results].flat() })
+      const change = onSubmit(Object.fromEntries(all) as Record<string, string>, all)
+      setState({ awaits: change instanceof Promise ? 'results' : 'action' })
+      if (change instanceof Promise) setState({ results: [await change].flat() })
+      else {
+        await carryOut(change)
+        setState({})
+      }
     } catch (error) {
       const failure = error as Failure
       setState({ failure })
@@ -71,20 +101,19 @@ export function FormDialog({ title, action, onSubmit, children }: FormProps) {
     }
     ownChanges.value++
   }
+  const staysOpen = awaits === 'results' || results?.some(({ secret }) => secret)
   return (
-    <Dialog title={title} onClose={close}>
-      <form
-        class="fields"
-        onSubmit={event => (state.results ? event.preventDefault() : submit(event))}
-      >
-        {state.results ? <Results results={state.results} /> : children}
-        <FailureNote failure={state.failure} />
+    <Dialog title={title} staysOpen={staysOpen} onClose={closeForm}>
+      <form class="fields" onSubmit={submit}>
+        {results ? <Results results={results} /> : children}
+        <FailureNote failure={failure} />
         <footer>
-          <button type="button" class="button" onClick={close}>
-            {state.results ? 'Close' : 'Cancel'}
+          {tools}
+          <button type="button" class="button" disabled={awaits === 'results'} onClick={closeForm}>
+            {results ? 'Close' : 'Cancel'}
           </button>
-          {!state.results && (
-            <button type="submit" class="button primary" aria-busy={state.isBusy}>
+          {!results && (
+            <button type="submit" class="button primary" aria-busy={awaits !== undefined}>
               {action}
             </button>
           )}

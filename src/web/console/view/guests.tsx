@@ -8,7 +8,7 @@ import {
 import { dayOf, endOfDay } from '../../chat/text/last-day.ts'
 import { greeting } from '../model/cluster.ts'
 import { moment } from '../model/format.ts'
-import { ActionButton, ask } from './actions.tsx'
+import { ActionButton } from './actions.tsx'
 import { Field, FormButton, FormDialog } from './forms.tsx'
 import { Card } from './parts.tsx'
 import { Link, PagedTable, State } from './team.tsx'
@@ -53,9 +53,7 @@ function ExtendForm({ uid, name, untilMs }: ListedGuest) {
     <FormDialog
       title={`Extend access for ${name || uid}`}
       action="Continue"
-      onSubmit={({ day = '' }) =>
-        void ask(apiAction('updateGuest', { uid, untilMs: endOfDay(day) }))
-      }
+      onSubmit={({ day = '' }) => apiAction('updateGuest', { uid, untilMs: endOfDay(day) })}
     >
       <Field
         label="Last day (empty for no expiry)"
@@ -71,9 +69,9 @@ function ExtendForm({ uid, name, untilMs }: ListedGuest) {
 export const hasGuests = (): boolean => ['accounts', 'oidc'].includes(greeting.value?.signIn ?? '')
 
 export function DemoteButton({ uid, name }: Person) {
-  const submit = ({ names = '', day = '' }: Record<string, string>): undefined => {
+  const submit = ({ names = '', day = '' }: Record<string, string>) => {
     const groups = splitList(names).map(({ text }) => unquoted(text) ?? text)
-    ask(apiAction('demoteMember', { uid, groups, untilMs: endOfDay(day) }))
+    return apiAction('demoteMember', { uid, groups, untilMs: endOfDay(day) })
   }
   const form = (
     <FormDialog title={`Convert ${name || uid} to a guest`} action="Continue" onSubmit={submit}>

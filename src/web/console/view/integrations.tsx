@@ -1,6 +1,6 @@
 import type { ApiKeyFacts, Choices, Overview } from '@ringset/operations/console/api/console-api.ts'
 import { duration, moment, number, withoutCommands } from '../model/format.ts'
-import { ActionButton, ask } from './actions.tsx'
+import { ActionButton } from './actions.tsx'
 import { Field, FormButton, FormDialog, issue, TenantField } from './forms.tsx'
 import { Badge, Card, Loaded, Prose, Table, type Tone, useRead } from './parts.tsx'
 
@@ -193,7 +193,7 @@ function ScopesForm({ name, scopes }: Pick<ApiKeyFacts, 'name' | 'scopes'>) {
     <FormDialog
       title={`Change ${name}`}
       action="Continue"
-      onSubmit={(_, all) => void ask({ do: 'key-scopes', name, scopes: scopesOf(all) })}
+      onSubmit={(_, all) => ({ do: 'key-scopes', name, scopes: scopesOf(all) })}
     >
       <Scopes chosen={scopes} />
     </FormDialog>

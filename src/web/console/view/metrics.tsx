@@ -17,13 +17,13 @@ interface Panel extends Pick<ChartProps, 'format' | 'leastMax'> {
 
 function panelsOf({ columns }: History, { sets }: Overview): Panel[] {
   const ids = [
-    ...Object.keys(columns).flatMap(name => name.split('acks/')[1] ?? []),
+    ...Object.keys(columns).flatMap(name => name.split('messages/')[1] ?? []),
     ...sets.map(({ id }) => id)
   ]
-  const acks = Object.fromEntries(ids.sort().map(id => [`acks/${id}`, id]))
+  const messages = Object.fromEntries(ids.sort().map(id => [`messages/${id}`, id]))
   const rate = { format: compact, leastMax: 4 }
   return [
-    { title: 'Throughput: messages per second', lines: acks, ...rate },
+    { title: 'Throughput: messages per second', lines: messages, ...rate },
     {
       title: 'Acknowledgement latency',
       lines: { p50: 'median', p99: '99th percentile' },
@@ -131,7 +131,7 @@ export function MetricsPage({ now }: { readonly now: Overview }) {
                   heightPx={170}
                   series={Object.entries(lines).map(([name, label], i) => ({
                     label,
-                    colour: colourOf(name.startsWith('acks/') ? label : `${i + 1}`),
+                    colour: colourOf(name.startsWith('messages/') ? label : `${i + 1}`),
                     values: history.columns[name] ?? history.atMs.map(() => 0)
                   }))}
                 />

@@ -106,9 +106,11 @@ export function Prose({ text }: { readonly text: string }) {
 
 export function FailureNote({ failure }: { readonly failure: Failure | undefined }) {
   if (failure === undefined) return null
+  // The remedy for BAD_REQUEST is meant for programmers.
+  const remedy = failure.code === 'BAD_REQUEST' ? '' : failure.remedy
   return (
     <p class="failure" role="alert">
-      <Prose text={withoutCommands(`${sentence(failure.message)} ${failure.remedy}`)} />
+      <Prose text={withoutCommands(`${sentence(failure.message)} ${remedy}`)} />
     </p>
   )
 }
@@ -171,6 +173,8 @@ export function Loaded<T>(props: {
 export function Dialog(props: {
   readonly title: string
   readonly onClose: () => void
+  /** If true, Esc does not close the dialog. */
+  readonly staysOpen?: boolean | undefined
   readonly children: ComponentChildren
 }) {
   const dialog = useRef<HTMLDialogElement>(null)
@@ -180,8 +184,14 @@ export function Dialog(props: {
     dialog.current!.showModal()
     return () => opener?.focus()
   }, [])
+  // Browsers let a page refuse only the first Esc, so the dialog reopens after a second one.
   return (
-    <dialog ref={dialog} aria-labelledby={id} onClose={props.onClose}>
+    <dialog
+      ref={dialog}
+      aria-labelledby={id}
+      onCancel={event => props.staysOpen && event.preventDefault()}
+      onClose={() => (props.staysOpen ? dialog.current?.showModal() : props.onClose())}
+    >
       <h2 id={id}>{props.title}</h2>
       {props.children}
     </dialog>

@@ -1,7 +1,8 @@
+import { parseJson } from '@ringset/base/parse-json.ts'
 import type { SettingsFacts } from '@ringset/operations/console/api/console-api.ts'
 import { useState } from 'preact/hooks'
 import { moment, withoutCommands } from '../model/format.ts'
-import { ActionButton, ask } from './actions.tsx'
+import { ActionButton } from './actions.tsx'
 import { Field, FormButton, FormDialog } from './forms.tsx'
 import { Badge, Card, Loaded, Prose, Table, useRead } from './parts.tsx'
 
@@ -28,29 +29,73 @@ function headingOf({ name, fileValue }: Setting): string {
 
 const words: Record<string, string> = { true: 'On', false: 'Off', null: 'Not set', '[]': 'None' }
 
+/** The text in a JSON string. Other values stay as they are. */
+function textOf(value: string): string {
+  const parsed = parseJson(value)
+  return typeof parsed === 'string' ? parsed : value
+}
+
 function Value({ name, value }: { readonly name: string; readonly value: string }) {
   if (Object.hasOwn(words, value)) return <>{words[value]}</>
   if (/^[[{]/.test(value)) return <code>{value}</code>
-  return <bdi>{name.endsWith('Percent') ? `${value} %` : value.replace(/^"(.*)"$/, '$1')}</bdi>
+  return <bdi>{name.endsWith('Percent') ? `${value} %` : textOf(value)}</bdi>
 }
 
-function settingRow({ name, title, about, value, fileValue }: Setting) {
+const hints = {
+  text: '',
+  number: '',
+  duration: 'Such as 500 ms, 10 min or 90 d.',
+  size: 'Such as 16 KiB or 50 MB.',
+  yaml: 'In YAML, such as [first, second].'
+}
+
+function ValueField({ input, value }: Pick<Setting, 'input' | 'value'>) {
+  if (input.kind !== 'choice') {
+    return (
+      <Field
+        label="Value"
+        name="value"
+        {...(input.kind === 'number' && { type: 'number', step: 'any' })}
+        defaultValue={value === 'null' ? '' : textOf(value)}
+        required
+        hint={hints[input.kind]}
+      />
+    )
+  }
+  return (
+    <fieldset>
+      <legend>Value</legend>
+      {input.choices.map(choice => (
+        <label key={choice} class="choice">
+          <input
+            type="radio"
+            name="value"
+            value={choice}
+            defaultChecked={choice === value}
+            required
+          />
+          {words[choice] ?? textOf(choice)}
+        </label>
+      ))}
+    </fieldset>
+  )
+}
+
+function settingRow({ name, title, about, input, value, fileValue }: Setting) {
   const form = (
     <FormDialog
       title={title}
       action="Continue"
-      onSubmit={({ value }) => void ask({ do: 'setting', name, value })}
+      onSubmit={({ value }) => ({
+        do: 'setting',
+        name,
+        value: input.kind === 'text' ? JSON.stringify(value) : value
+      })}
     >
       <p>
         <Prose text={withoutCommands(about)} />
       </p>
-      <Field
-        label="Value"
-        name="value"
-        defaultValue={value === 'null' ? '' : value}
-        required
-        hint="Such as true, 90d, 16KiB or [first, second]."
-      />
+      <ValueField input={input} value={value} />
     </FormDialog>
   )
   return [
@@ -124,29 +169,40 @@ export function SettingsPage() {
           >
             <SettingGroups settings={settings} filter={filter} />
           </Card>
-          <Card title="History">
-            <Table
-              label="versions"
-              columns={['Version', 'Time', 'Change']}
-              empty={
-                history ? 'The settings have never been changed.' : 'The arbiters do not respond.'
-              }
-              rows={(history ?? []).map(({ version, atMs, changes, comment }) => [
-                version,
-                moment(atMs),
-                <div key="changes" class="value">
-                  {changes.map(text => (
-                    <p key={text}>
-                      <code>{text}</code>
-                    </p>
-                  ))}
-                  <p class="note">{comment}</p>
-                </div>
-              ])}
-            />
-          </Card>
+          <History history={history} />
         </div>
       )}
     </Loaded>
+  )
+}
+
+function History({ history }: Pick<SettingsFacts, 'history'>) {
+  const rollBack = (version: number) => (
+    <ActionButton action={{ do: 'roll-back', version }} label={`Roll back to version ${version}`}>
+      Roll back
+    </ActionButton>
+  )
+  const rows = (history ?? []).map(({ version, atMs, changes, comment }, i) => [
+    version,
+    moment(atMs),
+    <div key="changes" class="value">
+      {changes.map(text => (
+        <p key={text}>
+          <code>{text}</code>
+        </p>
+      ))}
+      <p class="note">{comment}</p>
+    </div>,
+    i > 0 && rollBack(version)
+  ])
+  return (
+    <Card title="History">
+      <Table
+        label="versions"
+        columns={['Version', 'Time', 'Change', '#']}
+        empty={history ? 'The settings have never been changed.' : 'The arbiters do not respond.'}
+        rows={rows.length === 0 ? [] : [...rows, [0, '', 'The configuration file', rollBack(0)]]}
+      />
+    </Card>
   )
 }

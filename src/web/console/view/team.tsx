@@ -217,7 +217,10 @@ async function inviteAll({ people = '', role }: Record<string, string>): Promise
       }).catch(refused)
     )
   }
-  return results
+  if (results.some(({ secret }) => secret)) return results
+  throw new Failure({
+    message: results.map(({ label, note }) => `\`${label}\`: ${note}`).join(' ')
+  })
 }
 
 const previewTexts = {

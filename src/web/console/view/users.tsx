@@ -163,7 +163,12 @@ function User({ uid }: { readonly uid: string }) {
   return (
     <Card
       title={<bdi>{answer.value?.name || uid}</bdi>}
-      note={isBanned && <State state={isDeactivated ? 'deactivated' : 'banned'} />}
+      note={
+        <>
+          {answer.value?.isUnknown && <Badge tone="warn">never seen</Badge>}{' '}
+          {isBanned && <State state={isDeactivated ? 'deactivated' : 'banned'} />}
+        </>
+      }
       tools={tools}
     >
       <Loaded answer={answer}>{user => <UserDetails user={user} />}</Loaded>
@@ -171,10 +176,26 @@ function User({ uid }: { readonly uid: string }) {
   )
 }
 
+function UnknownUser({ similarUid }: UserFacts) {
+  return (
+    <p class="empty">
+      No known user has exactly this ID.{' '}
+      {similarUid === undefined ? (
+        'Check its spelling, including upper and lower case, or search by name or @handle.'
+      ) : (
+        <>
+          Did you mean <Link kind="user" name={similarUid} title="" />?
+        </>
+      )}
+    </p>
+  )
+}
+
 function UserDetails({ user }: { readonly user: UserFacts }) {
   const { set, slot, movingTo, bannedAtMs, signedOutAtMs, devices, conversations } = user
   return (
     <>
+      {user.isUnknown && <UnknownUser {...user} />}
       <Facts
         facts={[
           ['Uid', <bdi key="uid">{user.uid}</bdi>],

@@ -106,6 +106,7 @@ export class RoomHome {
       replies.ok(from, request, 'ROOM_PUBLISH_OK', { id, atMs })
       if (!isNew) return
       parts.env.metrics.count('router_room_messages_total')
+      parts.env.metrics.count('router_accepted_messages_total')
       this.#newsOf(room)?.messages.push({ id, from: uid, type, atMs, body })
     })
   }

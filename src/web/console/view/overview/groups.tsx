@@ -36,7 +36,7 @@ export function RaftGroupCard({
   readonly group: RaftGroup
   readonly now: Overview
 }) {
-  const { id, state, term, slots, users, acksPerSecond, members } = group
+  const { id, state, term, slots, users, messagesPerSecond, members } = group
   const isSet = id !== ''
   const title = (
     <>
@@ -47,7 +47,7 @@ export function RaftGroupCard({
   const figures = [
     counted(slots, 'slot'),
     counted(users, 'user'),
-    `${number(acksPerSecond)} messages/s`
+    `${number(messagesPerSecond)} messages/s`
   ]
   const note = (
     <>
@@ -60,13 +60,18 @@ export function RaftGroupCard({
     </>
   )
   const tools = isSet && now.sets.length > 1 && (
-    <ActionButton
-      action={{ do: 'remove-set', set: id }}
-      class="button plain"
-      label={`Remove set ${id}`}
-    >
-      Remove
-    </ActionButton>
+    <>
+      {state === 'draining' && (
+        <ActionButton action={{ do: 'add-set', set: id }}>Keep this set</ActionButton>
+      )}
+      <ActionButton
+        action={{ do: 'remove-set', set: id }}
+        class="button plain"
+        label={`Remove set ${id}`}
+      >
+        Remove
+      </ActionButton>
+    </>
   )
   return (
     <Card title={title} note={note} tools={tools} class="group">

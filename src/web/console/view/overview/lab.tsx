@@ -1,4 +1,9 @@
-import type { Incident, LabState, Overview } from '@ringset/operations/console/api/console-api.ts'
+import type {
+  Checked,
+  Incident,
+  LabState,
+  Overview
+} from '@ringset/operations/console/api/console-api.ts'
 import { clock, counted, duration, number, sentence } from '../../model/format.ts'
 import { ActionButton, act } from '../actions.tsx'
 import { Chart } from '../chart.tsx'
@@ -57,7 +62,7 @@ export function Lab({ lab, now }: { readonly lab: LabState; readonly now: Overvi
         facts={[
           ['New leader after', newest ? electionText(newest) : '–'],
           ['Longest wait', waitText(newest)],
-          ['Lost', checked.messages > 0 ? <Lost key="lost" lab={lab} /> : '–']
+          ['Lost', checked.messages + checked.unknown > 0 ? <Lost key="lost" lab={lab} /> : '–']
         ]}
       />
       {newest && stallsGateway(newest, now) && (
@@ -93,15 +98,21 @@ function stallsGateway({ fault, node, longestWaitMs }: Incident, { sets }: Overv
 }
 
 function Lost({ lab: { checked } }: { readonly lab: LabState }) {
-  const { lost, duplicated, messages } = checked
+  const { lost, duplicated, messages, unknown } = checked
   return (
     <span class={lost + duplicated > 0 ? 'behind' : undefined}>
-      {number(lost)}{' '}
+      {lostText(checked)}{' '}
       <span class="note">
+        {unknown > 0 && lost === 0 && `for ${number(unknown)}; 0 `}
         of {number(messages)} checked{duplicated > 0 && `, ${duplicated} twice`}
+        {unknown > 0 && lost > 0 && `, unknown for ${number(unknown)}`}
       </span>
     </span>
   )
+}
+
+function lostText({ lost, unknown }: Checked): string {
+  return lost === 0 && unknown > 0 ? 'unknown' : number(lost)
 }
 
 function electionText({ elections }: Incident): string {
@@ -116,7 +127,7 @@ function waitText(incident: Incident | undefined): string {
 
 function incidentRow(incident: Incident) {
   const { atMs, node, fault, error, checked, longestWaitMs } = incident
-  const lost = checked?.lost ?? (longestWaitMs === null ? '–' : '…')
+  const lost = checked ? lostText(checked) : longestWaitMs === null ? '–' : '…'
   return [
     clock(atMs),
     error || `${node} ${verbs[fault]}`,

@@ -1,9 +1,9 @@
 import type { Overview } from '@ringset/operations/console/api/console-api.ts'
-import { useState } from 'preact/hooks'
 import { failure, mayAct, ring } from '../../model/cluster.ts'
 import { clock, duration, number, percent, sentence, withoutCommands } from '../../model/format.ts'
 import { ActionButton, ask } from '../actions.tsx'
-import { Badge, Card, Dialog, Facts, Icon, Prose, Table } from '../parts.tsx'
+import { closeForm, Field, FormButton, FormDialog } from '../forms.tsx'
+import { Badge, Card, Facts, Icon, Prose, Table } from '../parts.tsx'
 import { RaftGroupCard } from './groups.tsx'
 import { Lab } from './lab.tsx'
 import { RingView } from './ring.tsx'
@@ -47,7 +47,7 @@ export function Verdict({ now }: { readonly now: Overview }) {
   }
   const { level, title, detail } = unknown ?? now.verdict
   const running = now.nodes.filter(({ state }) => state === 'running').length
-  const rate = now.sets.reduce((sum, set) => sum + set.acksPerSecond, 0)
+  const rate = now.sets.reduce((sum, set) => sum + set.messagesPerSecond, 0)
   return (
     <div class={`verdict ${level}`}>
       <span class="sign">
@@ -152,62 +152,46 @@ export function Problems({ now: { verdict } }: { readonly now: Overview }) {
 }
 
 function RingTools({ now }: { readonly now: Overview }) {
-  const [isMoving, setMoving] = useState(false)
   return (
     <>
       <ActionButton action={{ do: 'add-set' }}>Add a set</ActionButton>
-      <button type="button" class="button" onClick={() => setMoving(true)}>
-        Move slots
-      </button>
+      <FormButton form={<MoveForm now={now} />}>Move slots</FormButton>
       <ActionButton action={{ do: 'backup' }}>Back up</ActionButton>
-      {isMoving && <MoveDialog now={now} onClose={() => setMoving(false)} />}
     </>
   )
 }
 
-function MoveDialog({ now, onClose }: { readonly now: Overview; readonly onClose: () => void }) {
-  const plan: typeof ask = action => {
-    onClose()
+function MoveForm({ now }: { readonly now: Overview }) {
+  const askInstead: typeof ask = action => {
+    closeForm()
     ask(action)
   }
   return (
-    <Dialog title="Move slots" onClose={onClose}>
-      <form
-        class="fields"
-        onSubmit={event => {
-          event.preventDefault()
-          const fields = new FormData(event.currentTarget)
-          plan({
-            do: 'move',
-            slots: `${fields.get('slots')}`,
-            set: `${fields.get('set')}`
-          })
-        }}
-      >
-        <label>
-          Slots, from 0 to {(ring.value?.slotCount ?? 1) - 1}
-          <input name="slots" placeholder="1,5,9..12" autocomplete="off" maxLength={200} required />
-        </label>
-        <label>
-          To set
-          <select name="set">
-            {now.sets.map(({ id }) => (
-              <option key={id}>{id}</option>
-            ))}
-          </select>
-        </label>
-        <footer>
-          <ActionButton action={{ do: 'rebalance' }} class="button apart" onClick={plan}>
-            Rebalance all
-          </ActionButton>
-          <button type="button" class="button" onClick={onClose}>
-            Cancel
-          </button>
-          <button type="submit" class="button primary">
-            Preview
-          </button>
-        </footer>
-      </form>
-    </Dialog>
+    <FormDialog
+      title="Move slots"
+      action="Preview"
+      onSubmit={({ slots = '', set = '' }) => ({ do: 'move', slots, set })}
+      tools={
+        <ActionButton action={{ do: 'rebalance' }} class="button apart" onClick={askInstead}>
+          Rebalance all
+        </ActionButton>
+      }
+    >
+      <Field
+        label={`Slots, from 0 to ${(ring.value?.slotCount ?? 1) - 1}`}
+        name="slots"
+        placeholder="1,5,9..12"
+        maxLength={200}
+        required
+      />
+      <label>
+        To set
+        <select name="set">
+          {now.sets.map(({ id }) => (
+            <option key={id}>{id}</option>
+          ))}
+        </select>
+      </label>
+    </FormDialog>
   )
 }

@@ -1,0 +1,5 @@
+/** What an operator enters for a field. Lists and mappings have the kind `yaml`. */
+export type SettingInput =
+  | { readonly kind: 'text' | 'number' | 'duration' | 'size' | 'yaml' }
+  /** The choices are JSON. */
+  | { readonly kind: 'choice'; readonly choices: readonly string[] }
