@@ -33,6 +33,7 @@ const lowered: Record<string, number> = {
   'limits.joinsPerHour': 1,
   'retention.quotas[].storedBytes': 1,
   'storage.cacheBytes': 8 * mib,
+  'storage.searchIndexBytes': 0,
   'files.maxBytes': kib,
   'files.bytesPerUser': 1,
   'files.downloadsPerMinute': 1,
