@@ -176,7 +176,7 @@ it('resumes after each of 100 outages of its only server', async () => {
     expect(await settled(sending), `outage ${outage}`).toBe(600)
   }
   await expectFreePlaces(world, 1)
-})
+}, 600_000)
 
 it.each(numbers(70))('drains with seed %i', async seed => {
   const random = new Prng(seed)
