@@ -20,7 +20,7 @@ describe("a back end's creation of a group", () => {
   it.each([
     ['other members', [shop, bob]],
     ['some of its members', [eve, bob]]
-  ])("is told of a user's group with that name and %s", (_, uids) => {
+  ])("is refused if a user's group has that name and %s", (_, uids) => {
     const made = new GroupWorld()
     made.change(eve, 'create', { uids: [bob, ann] })
     expect(asBackEnd(made, () => made.change('', 'create', { uids }))).toBe('GROUP_NAME_TAKEN')
@@ -42,7 +42,7 @@ describe("a back end's creation of a group", () => {
   it.each([
     ['Order-3', 'order-3'],
     ['order-3', 'Order-3']
-  ])('is told that %s has reserved %s', (taken, wanted) => {
+  ])('is refused if %s exists and the new name is %s', (taken, wanted) => {
     const made = new GroupWorld()
     const change = { ...blankChange, action: 'create' as const, uids: [shop] }
     const create = (uid: string, name: string) =>
