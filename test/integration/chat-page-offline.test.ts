@@ -149,6 +149,35 @@ it('the next tab takes over the copy, and deletes what the user can no longer re
   expect(await stored()).toContain('At ten')
 })
 
+it('an edit, a reaction and a deletion wait through an outage and a reload', async () => {
+  await ann.listed(/carla/).click()
+  await ann.sees('Before the first sign-in')
+  const texts = ['A typo', 'A mistake', 'Until later']
+  for (const text of texts) await api().sendMessage({ from: 'ann', to: 'carla', text })
+  for (const text of texts) await expect.poll(stored).toContain(text)
+  await setOffline(true)
+  await ann.page.reload()
+  await ann.act('A typo', 'Edit')
+  await ann.field.fill('Corrected')
+  await ann.field.press('Enter')
+  await ann.act('Before the first sign-in', 'React with 👍')
+  await ann.act('A mistake', 'Delete', 'Delete')
+  const waiting = () => ann.page.locator('.unsent-change').allTextContents()
+  const lines = ['reaction 👍', 'edit to Corrected', 'deletion'].map(
+    what => `Not sent yet: ${what}`
+  )
+  await expect.poll(waiting).toEqual(lines)
+  await ann.page.reload()
+  await expect.poll(waiting).toEqual(lines)
+  expect(await ann.field.inputValue()).toBe('')
+  await setOffline(false)
+  await ann.page.evaluate(`dispatchEvent(new Event('online'))`)
+  await ann.message('Corrected').waitFor()
+  await ann.page.getByRole('button', { name: '👍 1' }).waitFor()
+  await ann.sees('This message was deleted')
+  await expect.poll(waiting).toEqual([])
+})
+
 it('the copy of earlier releases is deleted', async () => {
   await ann.page.evaluate(`caches.open('ringset user ${url} 1 ann').then(cache => Promise.all(
     ['list', 'items%20group%2Fclub'].map(key => cache.put('stored?' + key, Response.json('Old copy')))

@@ -106,7 +106,6 @@ export const chinese: Texts = {
     tryNow: '立即重试',
     notSent: n => `有 ${number(n)} 条消息未能发送。`,
     showNotSent: '查看',
-    changeWaits: '此更改将稍后发送，请不要关闭页面。',
     ended: name => `${name} 已断开连接`,
     useHere: '在此使用',
     replacedBy: {

@@ -121,7 +121,6 @@ export const english = {
     notSent: (n: number) =>
       n === 1 ? 'A message was not sent.' : `${number(n)} messages were not sent.`,
     showNotSent: 'Show',
-    changeWaits: 'This change will be sent when you reconnect. Keep the page open.',
     ended: (name: string) => `${name} is disconnected`,
     useHere: 'Use here',
     replacedBy: {

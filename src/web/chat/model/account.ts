@@ -99,7 +99,10 @@ export class Account {
   get wouldLoseMessages(): boolean {
     const chat = this.#current?.chat
     if (chat?.uploads.waiting.value.length) return true
-    if (!chat || chat.connection.waiting.value + chat.later.outbox.value.length === 0) return false
+    if (!chat) return false
+    const { connection, later, changes } = chat
+    const kept = connection.waiting.value + later.outbox.value.length + changes.unsent.value.length
+    if (kept === 0) return false
     return this.storesNothing || chat.client.storeError !== undefined
   }
 
@@ -169,12 +172,13 @@ export class Account {
   async requestSignOut(): Promise<void> {
     const current = this.#current
     if (!current) return
-    const { client, uploads, later } = current.chat
+    const { client, uploads, later, changes } = current.chat
     const stored = await client.countUnsent()
     const unsent =
       stored +
       client.unsentCounts.failed +
       uploads.waiting.peek().length +
+      changes.unsent.peek().length +
       later.outbox.peek().length
     if (this.#current !== current) return
     if (unsent === 0) await this.signOut()

@@ -135,7 +135,7 @@ describe('the chat of a user', () => {
   it('keeps a quote, and edits that are in progress or wait, for the next start', async () => {
     const drafts = draftsInMemory()
     const { open, live, write, fake } = chatOfAnn(undefined, drafts)
-    vi.spyOn(open.live, 'edit').mockReturnValue(new Promise(() => {}))
+    const edit = vi.spyOn(open.live, 'edit').mockReturnValue(new Promise(() => {}))
     open.subject.value = { action: 'reply', item: live.add('bob', 'secret question') }
     open.draft.text = 'answer'
     open.beginEdit(live.add('ann', 'first'))
@@ -145,19 +145,20 @@ describe('the chat of a user', () => {
     open.draft.text = 'in progress'
     expect(drafts.sessions().map(drafts.draftOf).join()).not.toContain('secret')
     fake.setState('connected')
+    edit.mockClear().mockResolvedValue()
     const next = new Chat(fake.asClient(), 'ann', drafts)
     onTestFinished(() => next.stop())
     next.openPlace({ kind: 'user', name: 'bob' })
     const again = next.open.value as OpenConversation
     for (const texts of [
-      ['first', 'waits'],
       ['second', 'in progress'],
       ['secret question', 'answer']
     ]) {
       await expect.poll(() => [again.subject.value?.item.text, again.draft.text]).toEqual(texts)
       again.endSubject()
     }
-    expect(drafts.sessions()).toEqual(['p2p/ann/bob'])
+    expect(edit.mock.calls).toMatchObject([[2, { text: 'waits' }]])
+    await expect.poll(() => drafts.sessions()).toEqual(['p2p/ann/bob'])
   })
 
   it('sends a waiting file once, even if another tab has restored it', async () => {
@@ -241,23 +242,39 @@ describe('the chat of a user', () => {
   })
 
   it('keeps the text of a refused edit, and the draft', async () => {
-    const { chat, open, live, write } = chatOfAnn()
+    const { fake, chat, open, live, write } = chatOfAnn()
+    fake.setState('connected')
     open.draft.text = 'draft'
     open.beginEdit(live.add('ann', 'old'))
     await write('new')
-    expect([open.draft.text, chat.notices.current.value?.isFailure]).toEqual(['new', true])
+    await expect
+      .poll(() => [open.draft.text, chat.notices.current.value?.isFailure])
+      .toEqual(['new', true])
     open.endSubject()
     expect(open.draft.text).toBe('draft')
   })
 
-  it('lets an edit wait for the connection, and says so', async () => {
+  it('sends only the last of the waiting changes, and keeps one that is refused', async () => {
     const { fake, chat, open, live, write } = chatOfAnn()
-    const edit = vi.spyOn(open.live, 'edit').mockReturnValue(new Promise(() => {}))
+    const edit = vi.spyOn(open.live, 'edit').mockResolvedValue()
+    Object.assign(live, { recall: () => Promise.reject(new RingsetError('EDIT_WINDOW_OVER')) })
     fake.setState('connecting')
-    open.beginEdit(live.add('ann', 'old'))
-    void write('new')
-    expect(chat.notices.current.value?.text).toMatch(/when you reconnect/)
-    await expect.poll(() => edit.mock.calls[0]?.[2]?.timeoutMs).toBeGreaterThan(60_000)
+    const item = live.add('ann', 'old')
+    for (const [shown, text] of [
+      ['old', 'new'],
+      ['new', 'newer']
+    ]) {
+      open.beginEdit(item)
+      expect(open.draft.text).toBe(shown)
+      await write(text!)
+    }
+    chat.changes.submit({ kind: 'recall', session: live.session, msgid: item.msgid! })
+    expect(chat.changes.shown.value).toMatchObject([{ text: 'newer' }, { kind: 'recall' }])
+    fake.setState('connected')
+    await expect
+      .poll(() => chat.changes.shown.value)
+      .toMatchObject([{ kind: 'recall', failure: expect.any(String) }])
+    expect(edit.mock.calls).toMatchObject([[item.msgid, { text: 'newer' }]])
   })
 
   it('moves a refused message back into the draft', async () => {

@@ -27,6 +27,7 @@ import { CatchUp, stopsOf } from './reading/catch-up.ts'
 import { LiveMessages } from './reading/live-messages.ts'
 import { Groups } from './search/groups.ts'
 import { inSections } from './sections.ts'
+import { Changes } from './unsent/changes.ts'
 import { keepUploads } from './unsent/kept-uploads.ts'
 import { Later } from './unsent/later.ts'
 import { UnsentWork } from './unsent/unsent-work.ts'
@@ -90,6 +91,7 @@ export class Chat {
   readonly bodyLimitBytes: ReadonlySignal<number>
   readonly drafts: UnsentWork
   readonly uploads: Uploads
+  readonly changes: Changes
   readonly later: Later
   readonly joinRequests: JoinRequests
   readonly guestGroups: GuestGroups
@@ -112,6 +114,7 @@ export class Chat {
     this.later = new Later({ uid, request: client.request.bind(client) }, drafts)
     this.uploads = new Uploads(client, () => import('./files/uploader.ts'))
     this.drafts = new UnsentWork(drafts, client, this.uploads)
+    this.changes = new Changes(this)
     this.bodyLimitBytes = computed(() => {
       // Recompute on each connection, which is when the limit is reported.
       void this.connection.status.value
@@ -144,6 +147,7 @@ export class Chat {
     this.#effects = [
       this.connection.stop,
       ...(drafts.openFiles ? [keepUploads(this.uploads, drafts)] : []),
+      () => this.changes.stop(),
       () => this.later.stop(),
       () => this.people.stop(),
       () => this.guestGroups.stop(),

@@ -2,7 +2,6 @@ import { computed, effect, type Signal, signal, untracked } from '@preact/signal
 import { namesOfAll } from '@ringset/base/input/user.ts'
 import type {
   BasicClient,
-  CallOptions,
   Content,
   ConversationSnapshot,
   LiveConversation,
@@ -16,12 +15,12 @@ import type { Destination } from './destination.ts'
 import { type Draft, placeKey } from './draft.ts'
 import { PageError } from './explanation.ts'
 import type { Uploads } from './files/uploads.ts'
-import { requestPreview } from './link-previews.ts'
 import type { Notices } from './notices.ts'
 import { loadedMax, loadNames, mentionNames, nameOf, people } from './people/names.ts'
 import type { LiveMessages } from './reading/live-messages.ts'
-import { KeptSubject, type Subject } from './unsent/subject.ts'
-import { editKey, type UnsentWork } from './unsent/unsent-work.ts'
+import type { Changes } from './unsent/changes.ts'
+import { contentOf, KeptSubject, type Subject } from './unsent/subject.ts'
+import type { UnsentWork } from './unsent/unsent-work.ts'
 
 /** A message counts as recent for this time after its arrival. */
 const recentMs = 1_000
@@ -38,8 +37,8 @@ const endOffsetPx = 1_000_000
 /** The cluster's limit on the members of a group with receipts and presence. */
 const smallGroupMax = 10
 const lookUpTimeoutMs = 5_000
-/** How long edits, reactions and pins wait for a connection. */
-const amendTimeoutMs = 3_600_000
+/** How long the check of a message's mentions waits for a connection. */
+const membersTimeoutMs = 3_600_000
 
 /** Mentions that have notified no one. */
 export interface Unreached {
@@ -62,6 +61,7 @@ export interface ScrollPosition {
 export class OpenConversation {
   readonly kind = 'conversation'
   readonly live: LiveConversation
+  readonly changes: Changes
   /** Undefined in a group. `live.peer` is known only after the client has signed in. */
   readonly peer: string | undefined
   readonly snapshot: Signal<ConversationSnapshot>
@@ -107,12 +107,10 @@ export class OpenConversation {
   )
   readonly mayPin = computed(() => !this.live.group || this.isAdmin.value)
   readonly #draft: Draft
-  readonly #work: UnsentWork
   readonly #subject: KeptSubject
   readonly #client: BasicClient
   readonly #notices: Notices
   readonly #uploads: Uploads
-  readonly #connection: Connection
   readonly #stops: (() => void)[]
   readonly #conversations: ConversationList
   /** The last text whose mentions were looked up, even if the lookup failed. */
@@ -140,6 +138,7 @@ export class OpenConversation {
       readonly notices: Notices
       readonly connection: Connection
       readonly uploads: Uploads
+      readonly changes: Changes
       readonly drafts: UnsentWork
       readonly conversations: ConversationList
       readonly messages: LiveMessages
@@ -151,8 +150,7 @@ export class OpenConversation {
     this.#client = chat.client
     this.#notices = chat.notices
     this.#uploads = chat.uploads
-    this.#connection = chat.connection
-    this.#work = chat.drafts
+    this.changes = chat.changes
     this.#conversations = chat.conversations
     this.key = placeKey(live.session, live.root)
     const hide = chat.drafts.show(this.key)
@@ -215,16 +213,22 @@ export class OpenConversation {
     return isAllowed && (!this.live.root || this.broadcast.value)
   }
 
-  /** Sends an edit, a reaction or a pin. Like a message, it survives a disconnect. */
-  amend(send: (options: CallOptions) => Promise<void>): Promise<void> {
-    if (this.#connection.status.peek().state !== 'connected') {
-      this.#notices.inform(t.connection.changeWaits)
-    }
-    return send({ timeoutMs: amendTimeoutMs })
+  /** Whether the user has this reaction, counting one that is still waiting. */
+  hasReacted({ msgid, reactions }: MessageItem, emoji: string): boolean {
+    const waiting = this.changes
+      .waitingFor(this.live.session, msgid)
+      .find(change => 'emoji' in change && change.emoji === emoji)
+    if (waiting) return waiting.kind === 'react'
+    return reactions.some(reaction => reaction.own && reaction.emoji === emoji)
   }
 
   beginEdit(item: MessageItem): void {
-    this.#subject.beginEdit(item)
+    this.#subject.beginEdit(item, this.#waitingEdit(item.msgid) ?? item.text)
+  }
+
+  #waitingEdit(msgid: number | undefined): string | undefined {
+    const waiting = this.changes.waitingFor(this.live.session, msgid)
+    return waiting.find(change => change.kind === 'edit')?.text
   }
 
   endSubject(): void {
@@ -263,7 +267,7 @@ export class OpenConversation {
     this.#lookedUp = ''
     this.unreached.value = undefined
     const mentions = this.#mentionsIn(text)
-    if (subject?.action === 'edit') return await this.#sendEdit(subject, { text, mentions })
+    if (subject?.action === 'edit') return this.#sendEdit(subject, { text, mentions })
     const { session } = this.live
     const parts = this.#partsOf(text)
     await this.#notices.attempt(() => {
@@ -305,22 +309,15 @@ export class OpenConversation {
     this.endSubject()
   }
 
-  async #sendEdit(subject: Subject, edited: Pick<Content, 'text' | 'mentions'>): Promise<void> {
-    const { session } = this.live
+  #sendEdit(subject: Subject, edited: Pick<Content, 'text' | 'mentions'>): void {
     const msgid = subject.item.msgid!
-    const send = async (options: CallOptions): Promise<void> => {
-      const { content } = await this.#subject.itemOf(subject, options)
-      if (edited.text === content.text) return
-      await this.live.edit(msgid, { ...content, ...edited, forwarded: undefined }, options)
-      void this.#noteUnreached(edited.text, content, content.text)
-      requestPreview(this.#client, { session, msgid }, { ...content, ...edited })
+    const before = contentOf(subject)
+    if (edited.text !== (this.#waitingEdit(msgid) ?? before?.text)) {
+      const { session } = this.live
+      this.changes.submit({ kind: 'edit', session, msgid, place: this.key, before, ...edited })
+      void this.#noteUnreached(edited.text, subject.item.content, subject.item.text)
     }
-    const key = editKey(this.key, msgid)
-    const submitted = this.#work.submitEdit(key, () =>
-      this.#notices.attempt(() => this.amend(send))
-    )
-    this.subject.value = undefined
-    await submitted
+    this.endSubject()
   }
 
   /** @param before the text before the edit. Its mentions are not reported again. */
@@ -337,7 +334,7 @@ export class OpenConversation {
     await Promise.all(unknown().map(handle => directory.find(handle).catch(() => {})))
     const byName = known()
     const named = mentionsIn(text, [...byName.keys()]).map(name => byName.get(name)!)
-    const query = { uids: named.slice(0, maxMentions), timeoutMs: amendTimeoutMs }
+    const query = { uids: named.slice(0, maxMentions), timeoutMs: membersTimeoutMs }
     const listed = this.#allMembers() ?? (await live.group.members(query).catch(() => {}))
     const isOutsider = (uid: string) => !!listed && !listed.some(member => member.uid === uid)
     const isReached = (uid: string) =>

@@ -1,5 +1,5 @@
 import { effect, signal, untracked } from '@preact/signals'
-import type { BasicClient } from '@ringset/sdk/client'
+import type { BasicClient, Content } from '@ringset/sdk/client'
 import { t } from '../../language/language.ts'
 import type { Connection } from '../connection.ts'
 import { Draft, sessionOfKey, storedJson } from '../draft.ts'
@@ -31,6 +31,11 @@ const unread = {
   recalledBy: undefined
 } as const
 
+/** The content of a subject's message, or undefined until it is loaded. */
+export function contentOf({ item }: Subject): Content | undefined {
+  return item.content === unread.content ? undefined : item.content
+}
+
 /**
  * The subject of one composer, which stays until it is sent or cancelled. If another subject
  * replaces it, it is restored afterwards.
@@ -60,7 +65,7 @@ export class KeptSubject {
         const subject = this.current.value
         if (subject?.item.content !== unread.content) return
         if (connection.status.value.state !== 'connected') return
-        untracked(() => this.itemOf(subject)).then(
+        untracked(() => this.#itemOf(subject)).then(
           item => {
             if (this.current.peek() === subject) this.current.value = { ...subject, item }
           },
@@ -71,14 +76,13 @@ export class KeptSubject {
     ]
   }
 
-  beginEdit(item: Quoted): void {
+  beginEdit(item: Quoted, text: string): void {
     const { drafts } = this.#with
     const key = editKey(this.#place, item.msgid!)
     const before = this.current.peek()
     const draft = new Draft(drafts, key)
     this.current.value = { action: 'edit', item, draft }
-    draft.text ||= item.text
-    drafts.withdrawEdit(key)
+    draft.text ||= text
     if (before?.action === 'edit' && before.item.msgid !== item.msgid) {
       if (before.draft.text === before.item.text) before.draft.text = ''
     }
@@ -92,11 +96,10 @@ export class KeptSubject {
     this.current.value = undefined
   }
 
-  /** Reads the message if the subject was restored without it. */
-  async itemOf({ item }: Subject, options = {}): Promise<Quoted> {
-    if (item.content !== unread.content) return item
+  /** Reads the message of a subject that was restored without it. */
+  async #itemOf({ item }: Subject): Promise<Quoted> {
     const range = { from: item.msgid!, limit: 1 }
-    const { messages } = await this.#with.client.history(sessionOfKey(this.#place), range, options)
+    const { messages } = await this.#with.client.history(sessionOfKey(this.#place), range)
     if (messages[0]?.msgid !== item.msgid) throw new PageError(t.message.originalMissing)
     return messages[0]!
   }

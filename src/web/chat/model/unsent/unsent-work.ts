@@ -9,7 +9,7 @@ export interface UnsentBadge {
   readonly text: string
 }
 
-/** Matches the store key of a draft or a pending edit, capturing the msgid and the place. */
+/** Matches the store key of a draft or an unfinished edit, capturing the msgid and the place. */
 const textKey = /^(?:edit (\d+) )?((?:p2p|group)\/.+)$/s
 
 export const editKey = (place: string, msgid: number): string => `edit ${msgid} ${place}`
@@ -29,8 +29,6 @@ export class UnsentWork implements DraftStore {
   readonly #failed = signal<readonly OutgoingMessage[]>([])
   /** The failed messages that the user has seen, identified by their unique timestamps. */
   readonly #seen = signal<ReadonlySet<number>>(new Set())
-  /** The keys of the edits that are waiting for the cluster. */
-  readonly #submitted = signal<readonly string[]>([])
 
   constructor(store: DraftStore, client: BasicClient, uploads: Uploads) {
     this.#store = store
@@ -39,8 +37,7 @@ export class UnsentWork implements DraftStore {
       for (const { place, file } of uploads.attached.value)
         marks.set(place, { kind: 'draft', text: file.name })
       for (const [key, text] of this.#texts.value) {
-        if (text.trim() && !this.#submitted.value.includes(key))
-          marks.set(textKey.exec(key)![2]!, { kind: 'draft', text })
+        if (text.trim()) marks.set(textKey.exec(key)![2]!, { kind: 'draft', text })
       }
       for (const { content, uploads: files } of uploads.waiting.value) {
         const failed = files.find(({ failure }) => failure.value)
@@ -96,24 +93,9 @@ export class UnsentWork implements DraftStore {
   editIn(place: string): number | undefined {
     for (const key of this.#texts.value.keys()) {
       const [, msgid, own] = textKey.exec(key)!
-      if (msgid && own === place && !this.#submitted.value.includes(key)) return Number(msgid)
+      if (msgid && own === place) return Number(msgid)
     }
     return undefined
-  }
-
-  /** Submits an edit, and keeps its text until `send` resolves with true. */
-  async submitEdit(key: string, send: () => Promise<boolean>): Promise<void> {
-    const text = this.draftOf(key)
-    this.#submitted.value = [...this.#submitted.peek(), key]
-    // Clear the draft only if it is unchanged, because the user may have begun another edit of this
-    // message.
-    if ((await send()) && this.draftOf(key) === text) this.saveDraft(key, '')
-    this.withdrawEdit(key)
-  }
-
-  /** Returns a submitted edit to the in-progress state. */
-  withdrawEdit(key: string): void {
-    this.#submitted.value = this.#submitted.peek().filter(other => other !== key)
   }
 
   #readTexts(): void {

@@ -46,7 +46,7 @@ export function PinnedMessages(props: ConversationProps) {
 
 function PinnedDialog(props: ConversationProps) {
   const { chat, open } = props
-  const { notices, close } = useOverlay()
+  const { close } = useOverlay()
   const show = (item: MessageItem): void => {
     close()
     showItem(chat, open, item)
@@ -65,9 +65,11 @@ function PinnedDialog(props: ConversationProps) {
                 icon={CloseIcon}
                 label={t.messageMenu.unpin}
                 onClick={() =>
-                  notices.attempt(() =>
-                    open.amend(options => open.live.unpin(item.msgid!, options))
-                  )
+                  open.changes.submit({
+                    kind: 'unpin',
+                    session: open.live.session,
+                    msgid: item.msgid!
+                  })
                 }
               />
             )}

@@ -94,18 +94,14 @@ function referencesTo(
   ]
 }
 
-export function toggleReaction(open: OpenConversation, item: MessageItem, emoji: string) {
-  const call = hasReacted(item, emoji) ? 'unreact' : 'react'
-  return open.amend(options => open.live[call](item.msgid!, emoji, options))
+export function toggleReaction(open: OpenConversation, item: MessageItem, emoji: string): void {
+  const kind = open.hasReacted(item, emoji) ? 'unreact' : 'react'
+  open.changes.submit({ kind, session: open.live.session, msgid: item.msgid!, emoji })
 }
 
 export function showReactions(chat: Chat, open: OpenConversation, item: MessageItem): void {
   const react = (emoji: string) => chat.notices.attempt(() => toggleReaction(open, item, emoji))
   showOverlay(<ReactDialog store={chat.drafts} onPick={react} />)
-}
-
-function hasReacted({ reactions }: MessageItem, emoji: string): boolean {
-  return reactions.some(reaction => reaction.own && reaction.emoji === emoji)
 }
 
 function changesOf(chat: Chat, open: OpenConversation, item: MessageItem, msgid: number) {
@@ -122,7 +118,7 @@ function changesOf(chat: Chat, open: OpenConversation, item: MessageItem, msgid:
     ...quickReactions.map(emoji => ({
       label: t.messageMenu.reactWith(emoji),
       symbol: emoji,
-      isChecked: hasReacted(item, emoji),
+      isChecked: open.hasReacted(item, emoji),
       run: () => react(emoji)
     })),
     {
@@ -154,7 +150,8 @@ function changesOf(chat: Chat, open: OpenConversation, item: MessageItem, msgid:
     open.mayPin.peek() && {
       label: item.pinned ? t.messageMenu.unpin : t.messageMenu.pin,
       icon: icons.PinIcon,
-      run: () => open.amend(options => live[item.pinned ? 'unpin' : 'pin'](msgid, options))
+      run: () =>
+        chat.changes.submit({ kind: item.pinned ? 'unpin' : 'pin', session: live.session, msgid })
     },
     item.own &&
       item.thread?.broadcast !== false &&
@@ -181,6 +178,7 @@ function removalOf(chat: Chat, { live }: OpenConversation, item: MessageItem) {
   if (live.group && group?.state !== 'member') return undefined
   const isAdmin = group !== undefined && group.role !== 'member'
   if (recalled || !(isChangeable(chat, item) || isAdmin)) return undefined
-  const run = () => confirmAction(t.messageMenu.recallQuestion, () => live.recall(msgid))
+  const recall = () => chat.changes.submit({ kind: 'recall', session: live.session, msgid })
+  const run = () => confirmAction(t.messageMenu.recallQuestion, recall)
   return { ...look, label: t.messageMenu.recall, run }
 }

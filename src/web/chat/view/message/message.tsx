@@ -24,6 +24,7 @@ import {
   toggleReaction
 } from './message-menu.tsx'
 import { MessageText, placeholderOf, previewOf } from './message-text.tsx'
+import { UnsentChanges } from './unsent-changes.tsx'
 
 const parts = () => import('../personal/message-parts.tsx')
 const ThreadLine = lazy(async () => (await parts()).ThreadLine)
@@ -120,6 +121,7 @@ function Item({ row, chat, open, isNewestOwn, isNewest }: MessageProps) {
       {open && !open.live.root && !!(item.thread || item.replies?.count) && (
         <ThreadLine chat={chat} open={open} item={item} />
       )}
+      {open && <UnsentChanges chat={chat} open={open} item={item} />}
       {open && state === 'failed' ? (
         <Failure open={open} item={item} />
       ) : (

@@ -1,0 +1,190 @@
+/**
+ * The outbox for changes to stored messages: edits, deletions, reactions and pins. The SDK keeps
+ * only new messages across page loads, so changes are stored with the drafts until the cluster has
+ * answered. Each one sets a state, so sending it twice, or from two tabs, has the same result.
+ */
+import { computed, effect, signal, untracked } from '@preact/signals'
+import { type BasicClient, type Content, RingsetError } from '@ringset/sdk/client'
+import { t } from '../../language/language.ts'
+import type { Connection } from '../connection.ts'
+import { changesOfOtherTabs, type DraftStore, storedJson } from '../draft.ts'
+import { explanation, isOutage, PageError } from '../explanation.ts'
+import { requestPreview } from '../link-previews.ts'
+import type { Notices } from '../notices.ts'
+import { editKey } from './unsent-work.ts'
+
+interface Edit extends Pick<Content, 'text' | 'mentions'> {
+  readonly kind: 'edit'
+  /** The composer to which a refused edit returns; see `placeKey`. */
+  readonly place: string
+  /** The content before the edit. Undefined if it has yet to be read. */
+  readonly before: Content | undefined
+}
+
+export type Change = { readonly session: string; readonly msgid: number } & (
+  | Edit
+  | { readonly kind: 'react' | 'unreact'; readonly emoji: string }
+  | { readonly kind: 'recall' | 'pin' | 'unpin' }
+)
+
+export type UnsentChange = Change & {
+  /** When the user made the change. It orders the changes. */
+  readonly atMs: number
+  /** Why the cluster refused it. */
+  readonly failure?: string | undefined
+}
+
+interface Surroundings {
+  readonly client: BasicClient
+  readonly connection: Connection
+  readonly drafts: DraftStore
+  readonly notices: Notices
+}
+
+const prefix = 'change '
+/** A change that takes longer than this is shown as waiting. */
+const promptMs = 1_000
+const retryMs = 3_000
+const none: readonly UnsentChange[] = []
+
+/** A change replaces an unsent one with the same key, as `unpin` replaces `pin`. */
+function keyOf(change: Change): string {
+  const what = 'emoji' in change ? `react ${change.emoji}` : change.kind.replace('unpin', 'pin')
+  return `${prefix}${what} ${change.msgid} ${change.session}`
+}
+
+export class Changes {
+  /** The unsent changes of all tabs, oldest first. */
+  readonly unsent = computed(() => {
+    void (this.#writes.value + changesOfOtherTabs.value)
+    return this.#read()
+  })
+  /** The changes that the page shows as waiting or refused. */
+  readonly shown = computed(() => {
+    const late = this.unsent.value.filter(({ atMs }) => !this.#prompt.value.includes(atMs))
+    return late.length > 0 ? late : none
+  })
+  readonly #writes = signal(0)
+  /** The `atMs` of the changes that were just made while connected. */
+  readonly #prompt = signal<readonly number[]>([])
+  /** The sessions with a change in flight. */
+  readonly #sending = new Set<string>()
+  readonly #with: Surroundings
+  readonly #stopRetries: () => void
+  #lastAtMs = 0
+  #isStopped = false
+
+  constructor(surroundings: Surroundings) {
+    this.#with = surroundings
+    const hasWaiting = computed(() => this.unsent.value.some(({ failure }) => !failure))
+    this.#stopRetries = effect(() => {
+      if (surroundings.connection.status.value.state !== 'connected' || !hasWaiting.value) return
+      untracked(() => this.#sendAll())
+      const timer = setInterval(() => this.#sendAll(), retryMs)
+      return () => clearInterval(timer)
+    })
+  }
+
+  /** The changes to a message that have been neither sent nor refused. */
+  waitingFor(session: string, msgid: number | undefined): UnsentChange[] {
+    return this.unsent
+      .peek()
+      .filter(change => change.session === session && change.msgid === msgid && !change.failure)
+  }
+
+  submit(change: Change): void {
+    const atMs = Math.max(Date.now(), this.#lastAtMs + 1)
+    this.#lastAtMs = atMs
+    if (this.#isConnected) {
+      this.#prompt.value = [...this.#prompt.peek(), atMs]
+      setTimeout(() => {
+        this.#prompt.value = this.#prompt.peek().filter(other => other !== atMs)
+      }, promptMs)
+    }
+    this.#write(change, { ...change, atMs, failure: undefined })
+    this.#sendAll()
+  }
+
+  discard(change: Change): void {
+    this.#write(change, undefined)
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#stopRetries()
+  }
+
+  get #isConnected(): boolean {
+    return !this.#isStopped && this.#with.client.status.state === 'connected'
+  }
+
+  #read(): UnsentChange[] {
+    const { drafts } = this.#with
+    return drafts
+      .sessions()
+      .flatMap(key => (key.startsWith(prefix) && storedJson<UnsentChange>(drafts, key)) || [])
+      .sort((a, b) => a.atMs - b.atMs)
+  }
+
+  #write(change: Change, value: UnsentChange | undefined): void {
+    this.#with.drafts.saveDraft(keyOf(change), value ? JSON.stringify(value) : '')
+    this.#writes.value = this.#writes.peek() + 1
+  }
+
+  /** Sends the oldest change of each session that has none in flight. */
+  #sendAll(): void {
+    if (!this.#isConnected) return
+    for (const change of this.#read())
+      if (!change.failure && !this.#sending.has(change.session)) void this.#attempt(change)
+  }
+
+  async #attempt(change: UnsentChange): Promise<void> {
+    this.#sending.add(change.session)
+    const error = await this.#send(change).catch((error: unknown) => error)
+    this.#sending.delete(change.session)
+    const isInDoubt = error instanceof RingsetError && error.outcome === 'unknown'
+    if (this.#isStopped || (error && (isInDoubt || isOutage(error) || !this.#isConnected))) return
+    // The user may have replaced the change, or another tab may have sent it.
+    if (storedJson<UnsentChange>(this.#with.drafts, keyOf(change))?.atMs === change.atMs) {
+      if (error) this.#refused(change, error)
+      else this.discard(change)
+    }
+    this.#sendAll()
+  }
+
+  async #send(change: Change): Promise<void> {
+    const { client } = this.#with
+    const { session, msgid } = change
+    const live = client.conversation({ session })
+    if ('emoji' in change) return await live[change.kind](msgid, change.emoji)
+    if (change.kind !== 'edit') return await live[change.kind](msgid)
+    const { text, mentions, before: kept } = change
+    // Custom fields may be binary, which the stored JSON does not preserve.
+    const before = kept && !kept.fields ? kept : await this.#contentOf(change)
+    const content = { ...before, text, mentions, forwarded: undefined }
+    await live.edit(msgid, content)
+    requestPreview(client, { session, msgid }, content)
+  }
+
+  async #contentOf({ session, msgid }: Change): Promise<Content> {
+    const { messages } = await this.#with.client.history(session, { from: msgid, limit: 1 })
+    if (messages[0]?.msgid !== msgid) throw new PageError(t.message.originalMissing)
+    return messages[0].content
+  }
+
+  /**
+   * A refused edit returns to the composer. Any other change that has waited stays on its message,
+   * because the user may no longer be looking.
+   */
+  #refused(change: UnsentChange, error: unknown): void {
+    const { drafts, notices } = this.#with
+    void notices.attempt(() => Promise.reject(error))
+    const isGone = /^MESSAGE_(NOT_FOUND|RECALLED)$/.test((error as RingsetError).code)
+    const stays = change.kind !== 'edit' && !isGone && !this.#prompt.peek().includes(change.atMs)
+    if (change.kind === 'edit') {
+      const key = editKey(change.place, change.msgid)
+      if (drafts.draftOf(key) === '') drafts.saveDraft(key, change.text)
+    }
+    this.#write(change, stays ? { ...change, failure: explanation(error) } : undefined)
+  }
+}
