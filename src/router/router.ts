@@ -480,6 +480,9 @@ export class Router implements Role {
       case 'CHANNEL_END':
         this.#leader.barrier.onQuestion(from, received)
         break
+      case 'TIME_FLOOR':
+        this.#leader.timeCuts.onRequest(from, received)
+        break
       case 'WITNESS':
         this.#leader.witness.onQuestion(from, received)
         break

@@ -49,6 +49,8 @@ export const featureLevels = {
   comparedReplicas: 11,
   /** The stored session of an MQTT or HTTP client can have a start time and a log position. */
   storedStartTimes: 11,
+  /** Sets log a floor for their timestamps, below which a new device starts. */
+  timeFloors: 11,
   /** A search first waits for the messages that other sets have acknowledged. */
   copyBarriers: 11,
   /** A message can go to more than 255 other sets. */

@@ -62,7 +62,7 @@ const withoutGrant = {
       transfers counts-real-users daily-counts counts-tenant-bytes journal-settings expiry clock
       journal-limits counts-bytes file-bytes record-due record-local order-filter era session
       imported-copy dedup former-logs sequence tenant-bytes room-counter room-requests
-      kept-keys key-expiry tracked-slots write-log write-log-head write-log-cursor
+      time-floor kept-keys key-expiry tracked-slots write-log write-log-head write-log-cursor
       room-range room-message journal journal-presence journal-aside journal-block thread-replies
       thread-involvements thread-marks group-mentions thread-blocks thread-block group-activity
       stubs slot-retention retention tombstone archive-use base stored-bytes record-count

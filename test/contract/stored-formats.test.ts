@@ -973,6 +973,7 @@ routerScript.push(
     caller: 'backend'
   })
 )
+routerScript.push(step('raiseTimeFloor', { floorMs: 78, limitMs: 60_077 }))
 
 describe('the bytes of all commands and rows are fixed', () => {
   it('for routers', () => {

@@ -436,6 +436,8 @@ export const packetSamples: { readonly [K in KindName]: PayloadOf<K> } = {
   CHANNEL_OK: { position: 500, mark: setMark },
   CHANNEL_END: {},
   CHANNEL_END_OK: { position: 500 },
+  TIME_FLOOR: { floorMs: 1_700_000_000_002 },
+  TIME_FLOOR_OK: { timeMs: 1_700_000_000_000 },
   TENANT_STORAGE: { prefix: 'acme-', usedBytes: 2_048 },
   TENANT_STORAGE_OK: { usedBytes: 4_096 },
   WITNESS: { mark: setMark },

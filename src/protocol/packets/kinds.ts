@@ -455,6 +455,9 @@ export const kinds = {
   CHANNEL_END: kind(196, empty),
   /** `position` is that of the last item, or 0 if the outbox is empty. */
   CHANNEL_END_OK: kind(197, struct({ position: uint() })),
+  /** Asks a set for its time, and to log a floor for its timestamps unless `floorMs` is 0. */
+  TIME_FLOOR: kind(200, struct({ floorMs: uint() })),
+  TIME_FLOOR_OK: kind(201, struct({ timeMs: uint() })),
   ...witnessKinds,
 
   // Any process and the arbiter

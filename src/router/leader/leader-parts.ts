@@ -64,6 +64,7 @@ import { BranchStart } from './sync/branch-start.ts'
 import { ChangeIndex } from './sync/change-index.ts'
 import { FormerChanges } from './sync/former-changes.ts'
 import { StartTimes } from './sync/start-times.ts'
+import { entryTimeMs, TimeCuts } from './sync/time-cuts.ts'
 
 /**
  * A component of the leader. It exists on every replica, and its state is only in memory. A turn of
@@ -118,14 +119,14 @@ export type LeaderParts = ReturnType<typeof createLeaderParts>['leader']
  */
 export function createLeaderParts(ports: LeaderPorts) {
   const { parts, limits, admission, replies } = ports
-  const { env, replica, machine, rows } = parts
   const routes = new SessionRoutes(parts)
   const proposals: Proposals = new Proposals({
-    env,
-    replica,
+    env: parts.env,
+    replica: parts.replica,
     work: parts.work,
     limits,
-    loggedSpace: () => machine.ownership.space(rows),
+    loggedSpace: () => parts.machine.ownership.space(parts.rows),
+    timeMs: () => entryTimeMs(parts, limits.clockMarginMs),
     settle: (caller, request, result) => requests.settle(caller, request, result)
   })
   const clock = new DeletionClock(parts, limits, proposals)
@@ -226,7 +227,7 @@ function createChannels(
 ) {
   const sender = new ChannelSender(shared, fencing)
   const receiver = new ChannelReceiver(shared, plans, fencing)
-  return { sender, receiver, barrier: new CopyBarrier(shared) }
+  return { sender, receiver, barrier: new CopyBarrier(shared), timeCuts: new TimeCuts(shared) }
 }
 
 function createMoves(ports: MoverPorts, puller: GapPuller, arbiters: LeaderPorts['arbiters']) {

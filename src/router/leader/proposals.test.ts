@@ -40,6 +40,7 @@ function harness(
     work: new RowWork(),
     limits: { ...defaultRouterLimits, entryCommands },
     loggedSpace: () => ({ slotCount: 0, tenants: [] }),
+    timeMs: () => env.wallMs(),
     settle: () => {}
   })
   const results: unknown[] = []

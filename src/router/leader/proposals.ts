@@ -68,6 +68,8 @@ interface ProposalsOptions {
    * does not have yet.
    */
   loggedSpace(): SlotSpace
+  /** The timestamp of an entry that is closed now. */
+  timeMs(): number
   /**
    * Called with the result of a request's command. A `CommandError` means that the command was not
    * applied, or may not have been.
@@ -292,7 +294,7 @@ export class Proposals {
 
   #close(open: OpenEntry): void {
     this.#open = undefined
-    open.data = finishEntry(this.#writer, open.commands.length, this.#options.env.wallMs())
+    open.data = finishEntry(this.#writer, open.commands.length, this.#options.timeMs())
     this.#pendingBytes += open.data.length
     this.#fullBytes += open.data.length
     this.#full.push(open)

@@ -15,6 +15,7 @@ import type { LeaderHints } from './leader-hints.ts'
 export type CallKind =
   | 'CHANNEL'
   | 'CHANNEL_END'
+  | 'TIME_FLOOR'
   | 'HISTORY_READ'
   | 'SLOT_READ'
   | 'SYNC'

@@ -41,6 +41,7 @@ import { countMessage } from './sessions/session-state.ts'
 import { type SessionRow, Sessions } from './sessions/sessions.ts'
 import { timelineRows } from './sessions/timelines.ts'
 import { Divisions } from './splits/divisions.ts'
+import { TimeFloor } from './time-floor.ts'
 import { Access } from './users/access.ts'
 import { Presence } from './users/presence.ts'
 import { StoredOrders } from './users/stored-orders.ts'
@@ -120,6 +121,7 @@ export class RouterState {
   readonly changes: ChangeLog
   readonly branches: Branches
   readonly formerLogs: FormerLogs
+  readonly timeFloor: TimeFloor
   readonly resets: DeviceResets
   readonly history: SetHistory
   readonly resumption: ResumptionState
@@ -172,6 +174,7 @@ export class RouterState {
     this.changes = new ChangeLog(catalog)
     this.branches = new Branches(catalog)
     this.formerLogs = new FormerLogs(catalog)
+    this.timeFloor = new TimeFloor(catalog)
     this.history = new SetHistory(catalog)
     this.resets = new DeviceResets(catalog)
     this.resumption = new ResumptionState(catalog)

@@ -15,7 +15,7 @@ const unmarked = {
       record-writes era former-logs expiry slot-retention archive-use restriction-count sequence
       erasures postponed-erasures history witnessed inbox-epoch branch-counts resumption
       device-reset revocation-log key-expiry tracked-slots write-log write-log-head
-      write-log-cursor`),
+      write-log-cursor time-floor`),
     ...records(`informed-set index-change file-store file-sweep stopped-task revocation-count`)
   ],
   'Only the console and the control port return them, and no outsider has a role.': records(

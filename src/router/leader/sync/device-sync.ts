@@ -38,7 +38,8 @@ import type { SharedPorts } from '../shared-ports.ts'
 import type { ChangeIndex } from './change-index.ts'
 import type { FormerChanges } from './former-changes.ts'
 import { type MessagePages, messageOverheadBytes, type ReadPage } from './message-pages.ts'
-import { type StartTimes, skipBeforeStart } from './start-times.ts'
+import { type StartTimes, settledAbove, skipBeforeStart } from './start-times.ts'
+import type { TimeCuts } from './time-cuts.ts'
 
 type Request = PayloadOf<'SYNC'>
 type Answer = PayloadOf<'SYNC_OK'>
@@ -48,6 +49,7 @@ export interface SyncPorts extends SharedPorts {
   readonly changes: ChangeIndex
   readonly formerChanges: FormerChanges
   readonly startTimes: StartTimes
+  readonly timeCuts: TimeCuts
   readonly barrier: CopyBarrier
   readonly leftGroups: LeftGroups
 }
@@ -126,8 +128,8 @@ export class DeviceSync {
    * Starts a new device from a time: see start-times.ts.
    * @returns false if the device has to compare all sessions instead.
    */
-  *#startByTime(found: Found, request: Request): Generator<void, boolean> {
-    const { parts, limits, changes, startTimes } = this.#ports
+  *#startByTime(found: Found, request: Request): Generator<unknown, boolean> {
+    const { parts, limits, changes, startTimes, timeCuts } = this.#ports
     const { machine, rows } = parts
     const { slot, uid } = userOf(parts, request.uid)
     const { sessionCount, groupCount } = machine.users.counts(rows, slot, uid)
@@ -144,10 +146,13 @@ export class DeviceSync {
         yield
         yield* this.#compare(found, request, session, 0)
       }
-    } else if (count > limits.changedSessions) startTimes.remember(uid, start.startMs)
-    else return false
-    found.startMs = start.startMs
-    return true
+      found.startMs = start.startMs
+    } else if (count > limits.changedSessions) {
+      const cutMs = yield* timeCuts.cut(settledAbove)
+      if (cutMs === undefined) startTimes.remember(uid, start.startMs)
+      found.startMs = cutMs ?? start.startMs
+    }
+    return found.startMs !== undefined
   }
 
   *#addChanges(

@@ -42,6 +42,17 @@ class BusyShop extends MovingShop {
     return this.sync({ share: 1, fromNewest: true, startMs: 0 })
   }
 
+  /** Starts while the other set is unreachable. */
+  startAlone(): PayloadOf<'SYNC_OK'> {
+    const { world, shop: uid } = this
+    for (const id of [1, 2, 3]) world.cut.add(world.node(this.to, id).endpoint)
+    const request = { uid, share: 1, cursors: [], fromNewest: true, skip: 0, startMs: 0 }
+    world.post(world.leader(this.setId).endpoint, 'SYNC', request, world.routedBy(uid))
+    world.pass(1_100)
+    world.cut.clear()
+    return world.take('SYNC_OK')[0]!.payload
+  }
+
   /** The msgids that a device without cursors gets in a conversation. */
   delivered(customer: string, startMs: number | undefined): number[] {
     const { pages } = this.sync({
@@ -101,11 +112,44 @@ describe('a new device of a busy account', () => {
     expect(many).toBe(few)
   })
 
-  it('skips less, but never more, at a leader that does not remember its start', () => {
+  const afterwards: [string, (shop: BusyShop) => void][] = [
+    ['nothing', () => {}],
+    ['an election', ({ world, from }) => world.lead(from, 2)],
+    ['an election in the other set', ({ world, to }) => world.lead(to, 2)],
+    ['a move', shop => shop.move()]
+  ]
+  const skews: [string, (setId: string, replicaId: number) => number][] = [
+    ['equal clocks', () => 0],
+    ['a slow set', setId => (setId === 's2' ? -40_000 : 0)],
+    ['a fast set', setId => (setId === 's2' ? 40_000 : 0)],
+    ['a slow replica', (_, replicaId) => (replicaId === 2 ? -40_000 : 0)]
+  ]
+  it.each(
+    afterwards.flatMap(one => skews.map(skew => [one[0], skew[0], one[1], skew[1]] as const))
+  )('gets exactly the later messages after %s, with %s', (_event, _clocks, happen, skewOf) => {
     const shop = new BusyShop(30)
+    const { world } = shop
+    for (const { env, setId, replicaId } of world.nodes.values())
+      env.aheadMs = skewOf(setId, replicaId)
+    world.pass(100)
+    const customers = ['s1', 's2'].map(setId => shop.customerIn(setId))
+    for (const customer of customers) shop.send(customer, shop.shop)
+    world.pass(100)
     const { startMs } = shop.start()
+    happen(shop)
+    world.pass(100)
+    for (const customer of customers) shop.send(customer, shop.shop)
+    world.pass(100)
+    expect(customers.map(customer => shop.delivered(customer, startMs))).toEqual([[3], [3]])
+  })
+
+  it('skips less, but never more, after an outage of another set and an election', () => {
+    const shop = new BusyShop(30)
+    shop.world.pass(100)
+    const { startMs } = shop.startAlone()
     shop.send('c1', shop.shop)
     shop.world.pass(100)
+    expect(shop.delivered('c1', startMs)).toEqual([2])
     shop.world.lead(shop.setId, 2)
     expect(shop.delivered('c1', startMs)).toEqual([1, 2])
   })
@@ -114,7 +158,7 @@ describe('a new device of a busy account', () => {
     const shop = new BusyShop(30)
     const { world, setId } = shop
     world.pass(100)
-    const { startMs } = shop.start()
+    const { startMs } = shop.startAlone()
     world.pass(100)
     shop.send('c1', shop.shop)
     expect(shop.sync({ startMs }).startMs).toBeUndefined()

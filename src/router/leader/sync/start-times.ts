@@ -2,12 +2,14 @@
  * Starts a new device whose user has too many conversations to send it a cursor for each. The
  * device gets a *start time*, and skips the messages up to that time in all conversations in which
  * it has no cursor. Because of clock skew, the start time must lie a margin before the present. The
- * messages within that margin are old too, and there are two ways to skip them:
+ * messages within that margin are old too, and there are three ways to skip them:
  *
  * - The device gets cursors for the conversations that have changed recently.
- * - If those are too many or unknown, the leader remembers the start. It then skips up to the true
- *   time of the start, or to just before the earliest timestamp that it has stored since. Once no
- *   such message can arrive any more, that time is *settled*, and replaces the device's start time.
+ * - If those are too many or unknown, all sets agree on a cut (time-cuts.ts). It is the device's
+ *   start time, and is *settled*: it needs no margin, and any leader honours it.
+ * - If a set is down, the leader remembers the start. It then skips up to the true time of the
+ *   start, or to just before the earliest timestamp that it has stored since. Once no such message
+ *   can arrive any more, that time is settled, and replaces the device's start time.
  *
  * Invariant: no message that is stored after a start is skipped. A leader that does not remember a
  * start skips less, so the messages within the margin of an unsettled start may arrive as new.
@@ -51,6 +53,7 @@ interface Start {
 
 /** New start times are even and settled ones odd, so that no settled time names another start. */
 const evenBelow = (ms: number): number => 2 * Math.floor(ms / 2)
+export const settledAbove = (ms: number): number => evenBelow(ms) + 1
 
 export class StartTimes {
   readonly #parts: RouterParts
@@ -142,7 +145,7 @@ export class StartTimes {
     // Another set may still hold a later message with an early timestamp.
     if (!(yield* barrier.channels('')) || machine.gaps.all(rows).size > 0) return undefined
     const oldToMs = this.oldToMs(uid, startMs)
-    return oldToMs > startMs ? evenBelow(oldToMs - 1) + 1 : undefined
+    return oldToMs > startMs ? settledAbove(oldToMs - 1) : undefined
   }
 
   #find(uid: string, startMs: number): Start | undefined {

@@ -2,6 +2,7 @@ import { bool, id48, oneOf, struct, text, u8, uint, type ValueOf } from '@ringse
 import type { DisconnectReason } from '@ringset/protocol/packets/event-kinds.ts'
 import { allUserChanges, name, route, signInIds, uid } from '@ringset/protocol/packets/layouts.ts'
 import { credentialRefusal, isSignedOut } from '@ringset/routing-table/access/credentials.ts'
+import { featureLevels } from '@ringset/routing-table/feature-level.ts'
 import { withRevocationLog } from '../../messaging/revocations/state/user-revocations.ts'
 import type { RouterState } from '../router-state.ts'
 import { isBan } from '../users/access.ts'
@@ -91,6 +92,17 @@ export const userCommands = {
     layout: struct({ id: id48() }),
     apply({ branches, index }, { id }, { rows }) {
       branches.begin(rows, id, index)
+      return {}
+    }
+  }),
+
+  /** Gives later entries at least this timestamp, so that a new device can start just below it. */
+  raiseTimeFloor: command({
+    number: 128,
+    level: featureLevels.timeFloors,
+    layout: struct({ floorMs: uint(), limitMs: uint() }),
+    apply({ timeFloor }, { floorMs, limitMs }, { rows }) {
+      timeFloor.raise(rows, floorMs, limitMs)
       return {}
     }
   }),

@@ -20,7 +20,7 @@ const housekeeping: Record<string, readonly CommandName[]> = {
     'expireTransfer',
     'reportLostConnections'
   ],
-  delivery: ['receipt', 'channelAcked', 'gapRenewed', 'requestPushes'],
+  delivery: ['receipt', 'channelAcked', 'gapRenewed', 'requestPushes', 'raiseTimeFloor'],
   settings: [
     'routeEpoch',
     'slotPolicies',
