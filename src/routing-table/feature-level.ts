@@ -51,7 +51,7 @@ export const featureLevels = {
   storedStartTimes: 11,
   /** Sets log a floor for their timestamps, below which a new device starts. */
   timeFloors: 11,
-  /** A search first waits for the messages that other sets have acknowledged. */
+  /** Every set can tell how far the copies of its sessions must reach. */
   copyBarriers: 11,
   /** A message can go to more than 255 other sets. */
   wideAppends: 11,

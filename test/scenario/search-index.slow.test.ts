@@ -31,17 +31,20 @@ test('finds what a plain scan finds, in random histories', { timeout: 1_200_000 
       const query = history.query(uid)
       world.fillGaps(uid)
       const before = world.scanned(uid, query)
+      world.answers.length = 0
       const found = world.found(uid, query)
+      // Only a scan for lack of room may give up, and it must say so.
+      const isPartial = limits.searchMemoryBytes < 2 ** 20 && world.answers.some(it => it.isPartial)
       // Messages can expire between the pages.
       const kept = new Set(world.scanned(uid, query))
-      const expected = before.filter(line => kept.has(line) || found.includes(line))
+      const expected = before.filter(line => (kept.has(line) && !isPartial) || found.includes(line))
       expect(found, `seed ${seed}, step ${step}: ${JSON.stringify(query)}`).toEqual(expected)
       results += found.length
     }
     for (const kind of history.happened) happened.add(kind)
     if (world.files.reads > 0) happened.add('file')
   }
-  expect([...happened].sort()).toEqual(['block', 'edit', 'failover', 'file', 'move', 'recall'])
+  expect([...happened].sort()).toEqual('block clock edit failover file move recall'.split(' '))
   expect(results).toBeGreaterThan(100 * seeds)
 })
 

@@ -5,8 +5,12 @@ import { calm } from '../support/scripted-world.ts'
 
 const swarm = { ...calm, sets: 2, users: 2, backends: 0, searches: true, amendments: true }
 
-it('searches find what a plain scan finds, while nodes crash', () => {
-  const faults = [{ kind: 'crash', everyMs: 2_000 }] as const
+it('searches find what a plain scan finds, while nodes crash, slots move and clocks jump', () => {
+  const faults = [
+    { kind: 'crash', everyMs: 2_000 },
+    { kind: 'moveSlots', everyMs: 1_000 },
+    { kind: 'wallJump', everyMs: 1_000 }
+  ] as const
   const { text, counts } = simulate({ seed: 1, faultMs: 6_000, swarm: { ...swarm, faults } })
   expect(text).toBeUndefined()
   expect(counts['search result']).toBeGreaterThan(20)

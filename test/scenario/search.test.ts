@@ -167,6 +167,13 @@ test('shows of an open group only what the user could read by joining it', async
   const visited = await searchMessages(withOpenGroups(call, named, {}), bob, 'plan', named)
   expect(visited.messages.map(({ text }) => text)).toEqual(['plan g2', 'plan g1', 'plan g0'])
 
+  const inNamed = (group: string) =>
+    searchMessages(withOpenGroups(call, {}, {}), bob, 'absent', { in: { group } })
+  await expect(inNamed(far[2])).rejects.toThrow('GROUP_NOT_FOUND')
+  world.change(ann, 'update', { settings: { reading: 'members' } })
+  await expect(inNamed(world.name)).rejects.toThrow('NOT_MEMBER')
+  world.change(ann, 'update', { settings: open })
+
   const inGroup = async () => (await foundBy(100, [world.name])).includes('g')
   for (const settings of [
     { history: 'joined' },
@@ -188,4 +195,5 @@ test('shows of an open group only what the user could read by joining it', async
   world.change(ann, 'remove', { uids: [bob] })
   world.send(ann, 'plan secret')
   expect(await foundBy(100, [world.name])).not.toContain('secret')
+  expect((await inNamed(world.name)).messages).toEqual([])
 })

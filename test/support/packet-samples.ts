@@ -434,8 +434,8 @@ export const packetSamples: { readonly [K in KindName]: PayloadOf<K> } = {
     items: [{ session, message: encodeMessage(hello) }]
   },
   CHANNEL_OK: { position: 500, mark: setMark },
-  CHANNEL_END: {},
-  CHANNEL_END_OK: { position: 500 },
+  CHANNEL_END: { epoch: 7 },
+  CHANNEL_END_OK: { position: 500, epoch: 7 },
   TIME_FLOOR: { floorMs: 1_700_000_000_002 },
   TIME_FLOOR_OK: { timeMs: 1_700_000_000_000 },
   TENANT_STORAGE: { prefix: 'acme-', usedBytes: 2_048 },
@@ -479,6 +479,7 @@ export const packetSamples: { readonly [K in KindName]: PayloadOf<K> } = {
   },
   SEARCH_OPEN: {
     uid,
+    isRequired: true,
     words: 'lunch',
     sessions: [thread.session, 'group/trips'],
     limit: 20,

@@ -137,8 +137,11 @@ export class RouterWorld {
     for (const { router } of this.nodes.values()) router.onTable()
   }
 
-  /** Moves the slot of a key to another set, as the arbiter would, and waits for the clean-up. */
-  move(key: string, to: string): void {
+  /**
+   * Moves the slot of a key to another set, as the arbiter would, and waits for the clean-up.
+   * @param whileSealed called after the last rows were copied.
+   */
+  move(key: string, to: string, whileSealed?: () => void): void {
     const slot = this.view.slotOf(key)
     const table = this.view.table!
     const epoch = table.epoch + 1
@@ -148,6 +151,7 @@ export class RouterWorld {
       this.pass(10)
       if (this.take('MOVE_REPORT').some(({ payload }) => payload.outcome === 'imported')) break
     }
+    whileSealed?.()
     const runs = assignRuns(table.runs, new Map([[slot, to]]), epoch + 1)
     this.adopt(compileTable({ ...table, epoch: epoch + 1, runs }))
     this.pass(3_000)

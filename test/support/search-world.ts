@@ -90,15 +90,30 @@ export class SearchWorld extends GroupWorld {
     for (let i = 0; i < 100 && this.sessionsOf(uid).some(hasGap); i++) this.pass(10)
   }
 
+  /** Sends a request, and returns a function that lets time pass until it has the response. */
+  startSearch(request: PayloadOf<'SEARCH'>): () => PayloadOf<'SEARCH_OK'> {
+    const { endpoint } = this.leader(this.view.owner(this.view.slotOf(request.uid))!.setId)
+    const sequence = this.post(endpoint, 'SEARCH', request, this.routedBy(request.uid), this.caller)
+    const isAnswered = () => this.outside.some(({ packet }) => packet.sequence === sequence && packet.kind === 'SEARCH_OK')
+    this.settle()
+    return () => {
+      for (let i = 0; i < 500 && !isAnswered(); i++) this.pass(10)
+      return this.answer(sequence).payload as PayloadOf<'SEARCH_OK'>
+    }
+  }
+
   /** The results of all pages. */
   found(uid: string, { words, session = '', from, limit = 100 }: Query): string[] {
     const lines: string[] = []
     let after = ''
+    let stalls = 0
     do {
-      const page = this.get(uid, 'SEARCH', { uid, words, session, from, limit, after })
+      const page = this.startSearch({ uid, words, session, from, limit, after })()
+      this.pass(20)
       this.files.settle()
       this.answers.push(page)
       lines.push(...page.results.map(result => line(result.session, result.message)))
+      if (page.next === after && ++stalls > 20) throw new Error('the search makes no progress')
       after = page.next
     } while (after !== '')
     return lines
@@ -171,7 +186,8 @@ export class SearchHistory {
       const action = this.pick(['join', 'leave'] as const)
       world.changeGroup(this.pick(world.groupNames), uid, { action })
     } else if (choice < 95) this.#restrict(uid)
-    else if (choice < 97) world.skip(300_000)
+    else if (choice < 96) world.skip(300_000)
+    else if (choice < 97) this.#skewClock()
     else if (choice < 98) world.files.stored.clear()
     else if (choice < 99) {
       world.lead(this.pick(['s1', 's2']), this.pick([1, 2, 3]))
@@ -181,6 +197,11 @@ export class SearchHistory {
       world.move(key, world.view.owner(world.view.slotOf(key))!.setId === 's1' ? 's2' : 's1')
       this.happened.add('move')
     }
+  }
+
+  #skewClock(): void {
+    this.#world.leader(this.pick(['s1', 's2'])).env.aheadMs = this.pick([0, 10_000, 3_600_000])
+    this.happened.add('clock')
   }
 
   #text(): string {

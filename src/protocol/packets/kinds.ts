@@ -452,9 +452,12 @@ export const kinds = {
   /** Acknowledges that the target has applied everything up to `position`. */
   CHANNEL_OK: kind(99, struct({ position: uint(), mark: senderMark })),
   /** Asks a set how far its channel to the caller's set extends. A quorum confirms the response. */
-  CHANNEL_END: kind(196, empty),
-  /** `position` is that of the last item, or 0 if the outbox is empty. */
-  CHANNEL_END_OK: kind(197, struct({ position: uint() })),
+  CHANNEL_END: kind(196, struct({ epoch: uint() })),
+  /**
+   * `position` is that of the last item, or 0 if the outbox is empty. No outbox has an item that was
+   * routed by a table before `epoch`. The caller asks again until that reaches its own `epoch`.
+   */
+  CHANNEL_END_OK: kind(197, struct({ position: uint(), epoch: uint() })),
   /** Asks a set for its time, and to log a floor for its timestamps unless `floorMs` is 0. */
   TIME_FLOOR: kind(200, struct({ floorMs: uint() })),
   TIME_FLOOR_OK: kind(201, struct({ timeMs: uint() })),

@@ -110,7 +110,9 @@ export const userDataKinds = {
       limit: uintTo(searchLimits.results),
       after: place,
       from: optional(uid),
-      hasFiles: optional(bool())
+      hasFiles: optional(bool()),
+      /** Refuses a group as HISTORY_READ would, instead of skipping it. */
+      isRequired: added(optional(bool()), undefined)
     }),
     struct({
       results: list(record({ session, message }), searchLimits.results),

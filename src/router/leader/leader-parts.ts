@@ -183,7 +183,7 @@ export function createLeaderParts(ports: LeaderPorts) {
     journalMaintenance: new JournalMaintenance(shared, journalLimits),
     // Comes before the parts below, so that timed-out calls fail before those parts retry them.
     calls: parts.calls,
-    ...createChannels(shared, plans, fencing),
+    ...createChannels(shared, plans, fencing, puller),
     puller,
     restrictions: new RestrictionSender(parts, proposals),
     eraser,
@@ -223,11 +223,13 @@ function createFencing(shared: SharedPorts, { warmUp, arbiters }: LeaderPorts) {
 function createChannels(
   shared: SharedPorts,
   plans: MessagePlans,
-  fencing: ReturnType<typeof createFencing>
+  fencing: ReturnType<typeof createFencing>,
+  puller: GapPuller
 ) {
   const sender = new ChannelSender(shared, fencing)
   const receiver = new ChannelReceiver(shared, plans, fencing)
-  return { sender, receiver, barrier: new CopyBarrier(shared), timeCuts: new TimeCuts(shared) }
+  const barrier = new CopyBarrier(shared, sender, puller)
+  return { sender, receiver, barrier, timeCuts: new TimeCuts(shared) }
 }
 
 function createMoves(ports: MoverPorts, puller: GapPuller, arbiters: LeaderPorts['arbiters']) {

@@ -76,7 +76,9 @@ const errorsOfLeaders = new Set<ErrorCode>([
   'STALE_SLOT',
   'SLOT_SEALED',
   'MOVED',
-  'PROPOSAL_DROPPED'
+  'PROPOSAL_DROPPED',
+  // During an upgrade. Another replica would only name the same leader.
+  'UNKNOWN_KIND'
 ])
 
 /**

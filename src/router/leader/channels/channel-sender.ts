@@ -92,9 +92,16 @@ export class ChannelSender {
     return machine.channels.targetSets(rows).map(targetSet => {
       const outbox = machine.channels.outbox(rows, targetSet)
       const target = this.#targets.get(targetSet)
-      const items = outbox.last - Math.max(target?.channel.acked ?? 0, outbox.acked)
+      const items = outbox.last - this.acked(targetSet)
       return { targetSet, items, ageMs: target ? this.#ageMs(target) : 0 }
     })
+  }
+
+  /** The position up to which a set has acknowledged its items. */
+  acked(targetSet: string): number {
+    const { machine, rows } = this.#ports.parts
+    const logged = machine.channels.outbox(rows, targetSet).acked
+    return Math.max(this.#targets.get(targetSet)?.channel.acked ?? 0, logged)
   }
 
   #ageMs({ channel, age }: TargetSet): number {

@@ -16,6 +16,7 @@ import type { TenantQuota } from '../../messaging/retention/leader/tenant-quota.
 import type { ActiveUsers } from '../../messaging/statistics/leader/active-users.ts'
 import { writeCommand } from '../../state/commands.ts'
 import { rulesOf } from '../../state/participants/session-rules.ts'
+import { routeEpochCheck } from '../channels/old-routes.ts'
 import type { Notices } from '../delivery/notices.ts'
 import { DeviceSync, type SyncPorts } from '../sync/device-sync.ts'
 import { MessagePages } from '../sync/message-pages.ts'
@@ -98,10 +99,9 @@ export function sessionHandlers(ports: Ports) {
 }
 
 function historyHandler(ports: Ports, pages: MessagePages): LongRead<'HISTORY_READ'> {
-  const { parts, routes, proposals } = ports
+  const { parts, routes } = ports
   const history = new HistoryAnswers(ports, pages)
-  /** The route epoch that is being written to the log. */
-  let raising = 0
+  const routesBy = routeEpochCheck(ports)
 
   /**
    * A router that renews a copy needs all messages that were not sent to it. So any message routed
@@ -110,20 +110,8 @@ function historyHandler(ports: Ports, pages: MessagePages): LongRead<'HISTORY_RE
    */
   function routingRefusal(request: Packet, from: EndpointId): ErrorCode | undefined {
     if (!isFrom(from, 'router')) return undefined
-    const { env, machine, rows } = parts
-    const { epoch } = env.table()
-    if (request.epoch > epoch) env.send(from, packet('TABLE_PULL', {}))
-    else if (request.epoch <= machine.ownership.routeEpoch(rows)) return undefined
-    else if (raising < epoch) {
-      const writer = proposals.open()
-      if (writer !== undefined) {
-        raising = epoch
-        writeCommand(writer, 'routeEpoch', { epoch })
-        proposals.own(() => {
-          raising = 0
-        })
-      }
-    }
+    if (request.epoch > parts.env.table().epoch) parts.env.send(from, packet('TABLE_PULL', {}))
+    else if (routesBy(request.epoch)) return undefined
     return 'ROUTER_BEHIND'
   }
 

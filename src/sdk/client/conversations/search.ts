@@ -94,7 +94,7 @@ export function withOpenGroups(call: Call, range: SearchRange, given: SearchOpti
 
 /**
  * Searches a group in its home set if the user's set has found nothing in it, because the user may
- * be able to read it without having joined.
+ * be able to read it without having joined. Like history, it throws NOT_MEMBER or GROUP_NOT_FOUND.
  */
 export async function orAsVisitor(
   { session, prefix = '', ...request }: PayloadOf<'SEARCH'>,
@@ -106,7 +106,8 @@ export async function orAsVisitor(
   const group = parseSession(session).routingKey
   if (!group.startsWith(prefix)) return own
   try {
-    const { others, ...open } = await read(group, { ...request, sessions: [session] })
+    const query = { ...request, sessions: [session], isRequired: true }
+    const { others, ...open } = await read(group, query)
     return { ...open, isPartial: open.isPartial || others.length > 0 }
   } catch (error) {
     // A guest may not visit groups.

@@ -4,6 +4,7 @@ import type { Message } from '@ringset/protocol/packets/layouts.ts'
 import { isContent } from '@ringset/protocol/packets/message-header.ts'
 import type { RoleEnv } from '@ringset/protocol/role.ts'
 import { SearchQuery } from '@ringset/protocol/search/words.ts'
+import { parseSession } from '@ringset/protocol/session.ts'
 import { RouteRole } from '@ringset/route-client'
 import type { SimContext } from '../context.ts'
 import { SimFailure } from '../invariants/invariants.ts'
@@ -24,9 +25,9 @@ function* ask<K extends Kind>(kind: K, payload: PayloadOf<K>): Script<PayloadOf<
 const lineOf = (session: string, { msgid, body }: Message): string => `${session} ${msgid} ${body}`
 
 /**
- * Searches as the amending users, and compares the results with a plain scan of their history. A
- * message that matches both before and after a search must be among its results. A message that a
- * search returns must match, and only once.
+ * Searches as the amending users, and compares the results with a plain scan of their history in
+ * the home sets. A message that matches both before and after a search must be among its results,
+ * unless they are partial. A message that a search returns must match, and only once.
  */
 export class SimSearcher extends RouteRole {
   readonly #world: SimContext
@@ -58,7 +59,9 @@ export class SimSearcher extends RouteRole {
       this.#nextAtMs = this.#env.nowMs() + pauseMs
       return
     }
-    this.route.request({ key: uid }, step.value.kind, step.value.payload, {
+    const { kind, payload } = step.value
+    const key = kind === 'SEARCH' ? uid : parseSession(payload.session).routingKey
+    this.route.request({ key }, kind, payload, {
       deadlineMs,
       onDone: result =>
         this.#resume(uid, script, result instanceof RingsetError ? result : result.payload)
@@ -83,6 +86,7 @@ export class SimSearcher extends RouteRole {
         if (found.has(line) || !query.finds(message)) fail(`wrongly gets ${line}`)
         found.add(line)
       }
+      if (page.isPartial) before.clear()
       after = page.next
     } while (after !== '')
     for (const line of yield* this.#scan(uid, query)) {
@@ -96,7 +100,7 @@ export class SimSearcher extends RouteRole {
     const lines = new Set<string>()
     for (const { session, members } of amendedConversations) {
       for (let from = 1; members.includes(uid); ) {
-        const page = yield* ask('HISTORY_READ', { uid, session, from, limit: 1_000, copy: true })
+        const page = yield* ask('HISTORY_READ', { uid, session, from, limit: 1_000, copy: false })
         for (const message of page.messages) {
           if (isContent(message) && query.finds(message)) lines.add(lineOf(session, message))
         }

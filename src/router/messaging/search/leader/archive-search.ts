@@ -6,6 +6,7 @@ import { messagesOf } from '#state/sessions/timelines.ts'
 import { unlessWithheld } from '../../conversations/state/message-view.ts'
 import type { Candidates } from '../../retention/leader/archive.ts'
 import { archiveAnswer, lacksErasure } from '../../retention/leader/archived-messages.ts'
+import { skewMaxMs } from './candidates.ts'
 import type { Steps } from './index/jobs.ts'
 import type { ArchivedPart } from './index/scope.ts'
 import type { Page } from './page.ts'
@@ -37,7 +38,7 @@ export class ArchiveSearch {
 
   *run(uid: string): Steps {
     const page = this.#page
-    const sinceMs = page.end?.atMs ?? 0
+    const sinceMs = (page.end?.atMs ?? 0) - skewMaxMs
     const archived = this.#reach.archived().filter(({ newestMs }) => newestMs >= sinceMs)
     if (archived.length === 0) return
     const found = this.#parts.archive && (yield* this.#ask(uid, archived))

@@ -20,10 +20,20 @@ export type Stop = 'end' | 'late' | 'full'
 
 /** Supplies the candidates of one request, newest first. */
 export interface CandidateSource {
-  /** No remaining candidate is newer than this time. Undefined if none remains. */
-  readonly remainingMs: number | undefined
   next(): Steps<Candidate | Stop>
+  /**
+   * Ends the request.
+   * @param end where the next page begins, if there is one.
+   * @returns false if a wrong clock may have made the search pass over a message.
+   */
+  finish(end: SearchPosition | undefined): boolean
 }
+
+/**
+ * A message can be newer than its successor, if the leaders' clocks differed. This much is usual,
+ * and with more than `skewMaxMs` nobody can sign in.
+ */
+export const [usualSkewMs, skewMaxMs] = [2_000, 86_400_000]
 
 /** A position that precedes all messages of that time. */
 export const startOf = (atMs: number): SearchPosition => ({ atMs, session: '', msgid: 0 })

@@ -4,7 +4,7 @@ import { compare, type SearchPosition } from '@ringset/protocol/search/position.
 import type { SearchQuery } from '@ringset/protocol/search/words.ts'
 import { prices } from '@ringset/protocol/work/work.ts'
 import type { RouterParts } from '#leader/admission.ts'
-import { type Candidate, type CandidateSource, type Stop, startOf } from './candidates.ts'
+import { type Candidate, type CandidateSource, type Stop, skewMaxMs, startOf, usualSkewMs } from './candidates.ts'
 import type { Steps } from './index/jobs.ts'
 import type { Document, Postings } from './index/postings.ts'
 import type { Scope, Segment } from './index/scope.ts'
@@ -12,8 +12,6 @@ import type { SearchIndex } from './index/search-index.ts'
 import { LostSegment } from './index/segment-store.ts'
 import type { Reach } from './reach.ts'
 
-/** A message can be this much newer than its successor, if the next leader's clock was behind. */
-const clockSkewMs = 2_000
 /** The price of a look-up in one segment. */
 const lookupPrice = 64
 /** The heads that are handled in one step. */
@@ -24,6 +22,8 @@ interface Head {
   readonly place: SearchPosition
   readonly scope: Scope
   readonly segment: Segment
+  /** Whether the segment is only needed here if a clock was far off. */
+  readonly isEarly?: boolean
   /** The matching documents, and the index of the one at `place`. */
   readonly matches?: { readonly numbers: readonly number[]; readonly at: number }
 }
@@ -38,6 +38,10 @@ export interface IndexQuery {
 /**
  * Merges the matches of all segments by time. A segment is opened, and built if necessary, only
  * when the merge reaches its newest message.
+ *
+ * Until a segment is built, only the time of each run's last message is known, and wrong clocks can
+ * make an earlier message newer. So while a request has time, it builds `skewMaxMs` ahead. If a
+ * later build still finds a message that a search has passed over, that search is partial.
  */
 export class IndexedCandidates implements CandidateSource {
   readonly #parts: RouterParts
@@ -49,6 +53,7 @@ export class IndexedCandidates implements CandidateSource {
   readonly #scopes = new Map<string, Scope>()
   readonly #seen = new Set<Segment>()
   #isStarted = false
+  #hasPlanned = false
 
   constructor(parts: RouterParts, index: SearchIndex, reach: Reach, request: IndexQuery) {
     this.#parts = parts
@@ -58,6 +63,7 @@ export class IndexedCandidates implements CandidateSource {
     this.#keys = queryKeys(request.query)
   }
 
+  /** No remaining candidate is newer than this time. Undefined if none remains. */
   get remainingMs(): number | undefined {
     return this.#heads.peek()?.place.atMs
   }
@@ -78,6 +84,20 @@ export class IndexedCandidates implements CandidateSource {
     }
   }
 
+  finish(end: SearchPosition | undefined): boolean {
+    const { after } = this.#request
+    while (end !== undefined && this.#hasPlanned && this.#heads.peek() !== undefined) {
+      const { scope, segment, place, matches } = this.#heads.pop()!
+      if (segment.built !== undefined) {
+        // It was built in the background during this request.
+        if (matches === undefined && place.atMs > end.atMs) return false
+      } else if (scope.segments.has(segment)) scope.notePassed(segment, end.atMs)
+      else this.#addSegments(scope)
+    }
+    const nowMs = this.#parts.env.nowMs()
+    return !after || ![...this.#scopes.values()].some(scope => scope.isInDoubt(after.atMs, nowMs))
+  }
+
   *#take(head: Head): Steps<Candidate | Stop | undefined> {
     const { scope, segment, matches } = head
     if (scope.isDropped) return 'late'
@@ -96,8 +116,14 @@ export class IndexedCandidates implements CandidateSource {
       return this.#parts.env.nowMs() < this.#request.untilMs ? yield* this.#follow(scope) : 'late'
     }
     if (scope.segments.has(segment)) {
-      const outcome = yield* this.#index.build(scope, segment, this.#request.untilMs)
-      if (outcome !== 'done') return outcome
+      const { untilMs } = this.#request
+      const isSkipped = head.isEarly && this.#parts.env.nowMs() >= untilMs
+      const outcome = isSkipped ? 'late' : yield* this.#index.build(scope, segment, untilMs)
+      if (outcome !== 'done') {
+        if (!head.isEarly) return outcome
+        this.#heads.push({ place: startOf(lastMsOf(segment) + usualSkewMs), scope, segment })
+        return undefined
+      }
     }
     return yield* this.#follow(scope)
   }
@@ -127,8 +153,15 @@ export class IndexedCandidates implements CandidateSource {
       const layout = segment.built?.postings.layout
       if (layout !== undefined && layout.oldestMs > afterMs) continue
       if (source !== undefined && !segment.runs.some(run => source.mayNeed(run))) continue
-      const newestMs = layout?.newestMs ?? segment.runs[0]!.newestMs + clockSkewMs
-      this.#heads.push({ place: startOf(newestMs), scope, segment })
+      if (layout !== undefined) {
+        this.#heads.push({ place: startOf(layout.newestMs), scope, segment })
+        continue
+      }
+      this.#hasPlanned = true
+      const lastMs = lastMsOf(segment)
+      // The previous page may have come from another leader.
+      if (this.#request.after && lastMs + usualSkewMs < afterMs) scope.notePassed(segment, afterMs)
+      this.#heads.push({ place: startOf(lastMs + skewMaxMs), scope, segment, isEarly: true })
     }
   }
 
@@ -161,6 +194,8 @@ export class IndexedCandidates implements CandidateSource {
     return undefined
   }
 }
+
+const lastMsOf = (planned: Segment): number => planned.runs[0]!.newestMs
 
 /** Returns the index of the first of these documents that follows a position. */
 function firstAfter(

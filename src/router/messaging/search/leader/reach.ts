@@ -51,6 +51,11 @@ export class Reach {
     return (this.#own?.entries ?? this.#wanted.sessions!).has(session) && this.#includes(session)
   }
 
+  /** All sessions as of the last `update`, whatever their tenant. */
+  sessions(): string[] {
+    return [...(this.#own?.entries ?? this.#wanted.sessions!).keys()]
+  }
+
   /** Opens a session once per request. Undefined if it belongs to another tenant. */
   open(session: string): SearchedSession | undefined {
     if (!this.#includes(session)) return undefined

@@ -1,4 +1,5 @@
 import { Heap } from '@ringset/base/collections/heap.ts'
+import { isContent } from '@ringset/protocol/packets/message-header.ts'
 import { compare, type SearchPosition } from '@ringset/protocol/search/position.ts'
 import { type Candidate, type CandidateSource, type Stop, startOf } from './candidates.ts'
 import type { Steps } from './index/jobs.ts'
@@ -23,14 +24,21 @@ export class ScannedCandidates implements CandidateSource {
   readonly #after: SearchPosition | undefined
   readonly #heads = new Heap<Head>((a, b) => compare(a.place, b.place))
   #isStarted = false
+  #hasPassedOver = false
 
   constructor(reach: Reach, after: SearchPosition | undefined) {
     this.#reach = reach
     this.#after = after
   }
 
-  get remainingMs(): number | undefined {
-    return this.#heads.peek()?.place.atMs
+  /** The next page searches each session by time, which fails where times are out of order. */
+  finish(end: SearchPosition | undefined): boolean {
+    for (let head = end && this.#heads.pop(); head !== undefined; head = this.#heads.pop()) {
+      if (!head.isOpen) continue
+      const resumed = this.#reach.open(head.entry.session)!.following(end)
+      if ((resumed?.msgid ?? 0) < head.place.msgid) return false
+    }
+    return !this.#hasPassedOver
   }
 
   *next(): Steps<Candidate | Stop> {
@@ -43,7 +51,10 @@ export class ScannedCandidates implements CandidateSource {
       if (next !== undefined) this.#heads.push({ place: source.placeOf(next), entry, isOpen: true })
       // Read the message again, because it may have been recalled since.
       const stored = isOpen ? source.read(place.msgid) : undefined
-      if (stored !== undefined) return { place, source, stored }
+      if (stored !== undefined) {
+        if (!this.#after || compare(this.#after, place) < 0) return { place, source, stored }
+        this.#hasPassedOver ||= isContent(stored)
+      }
       yield
     }
     return 'end'

@@ -7,23 +7,25 @@
  * built, the response comes early, and `next` says how far back the search has come.
  */
 
+import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
 import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import {
   compare,
   parsePlace,
   placeBefore,
+  placeText,
   type SearchPosition
 } from '@ringset/protocol/search/position.ts'
 import { SearchQuery } from '@ringset/protocol/search/words.ts'
 import { isGroup, parseSession } from '@ringset/protocol/session.ts'
 import type { RouterParts } from '#leader/admission.ts'
 import type { CopyBarrier } from '#leader/channels/copy-barrier.ts'
-import { mayVisit } from '../../conversations/leader/access.ts'
-import { sessionRowOf } from '../../conversations/leader/user-views.ts'
+import { isSeparated, mayVisit } from '../../conversations/leader/access.ts'
+import { participantOf, sessionRowOf, userOf } from '../../conversations/leader/user-views.ts'
 import { type Member, newcomer } from '../../groups/state/member.ts'
 import { ArchiveSearch } from './archive-search.ts'
-import type { CandidateSource } from './candidates.ts'
+import type { Candidate, CandidateSource, Stop } from './candidates.ts'
 import type { Steps } from './index/jobs.ts'
 import type { SearchIndex } from './index/search-index.ts'
 import { IndexedCandidates } from './indexed-candidates.ts'
@@ -66,26 +68,42 @@ export function checkOpenSearch({ words, sessions, after, ...filters }: OpenRequ
 export function* search(ports: SearchPorts, request: Request): Steps<Answer> {
   const { uid, session, prefix } = request
   const sessions = session === '' ? undefined : new Map([[session, undefined]])
-  const hasChannels = yield* ports.barrier.channels(session)
+  const hasChannels = yield* ports.barrier.channels(session, uid)
   const reach = new Reach(ports.parts, ports.index, { uid, sessions, prefix })
-  const isCurrent = hasChannels && (yield* awaitGaps(ports, reach))
+  const outcome = hasChannels ? yield* awaitCopies(ports, reach, request) : 'failed'
+  if (outcome === 'late') {
+    const next = request.after || placeText(placeBefore(Number.POSITIVE_INFINITY))
+    return { results: [], next, isPartial: false, costBytes: Math.ceil(ports.parts.work.ofRequest) }
+  }
   const answer = yield* searchIn(ports, reach, request)
-  return { ...answer, isPartial: answer.isPartial || !isCurrent }
+  return { ...answer, isPartial: answer.isPartial || outcome === 'failed' }
 }
 
-/** Waits for the searched copies that lack messages. @returns false if some still do. */
-function* awaitGaps({ parts, barrier }: SearchPorts, reach: Reach): Steps<boolean> {
-  const gaps = () => parts.machine.gaps.all(parts.rows)
-  if (gaps().size === 0) return true
-  yield* reach.update(parts.env.nowMs() + waitMaxMs)
-  return yield* barrier.gaps([...gaps().keys()].filter(session => reach.has(session)))
+/** Waits for the searched copies that lack messages, or that may lack some after a slot move. */
+function* awaitCopies(
+  { parts, barrier }: SearchPorts,
+  reach: Reach,
+  { uid, session }: Request
+): Steps<'done' | 'late' | 'failed'> {
+  const { env, machine, rows } = parts
+  const { slot } = userOf(parts, uid)
+  const isSettled = machine.ownership.move(rows, slot) === 0
+  if (isSettled && machine.gaps.all(rows).size === 0) return 'done'
+  if (!(yield* reach.update(env.nowMs() + waitMaxMs))) return 'late'
+  if (!isSettled) {
+    const key = `${machine.ownership.slotEpoch(rows, slot)}\n${uid}\n${session}`
+    const outcome = yield* barrier.renewed(key, () => reach.sessions())
+    if (outcome !== 'done') return outcome
+  }
+  const gaps = [...machine.gaps.all(rows).keys()].filter(one => reach.has(one))
+  return (yield* barrier.gaps(gaps)) ? 'done' : 'failed'
 }
 
 /** Serves SEARCH_OPEN in a set that is home to some of the requested groups. */
 export function* searchOpenGroups(
   ports: SearchPorts,
   request: OpenRequest
-): Steps<PayloadOf<'SEARCH_OPEN_OK'>> {
+): Steps<PayloadOf<'SEARCH_OPEN_OK'> | ErrorCode> {
   const { parts, index } = ports
   const { env, machine, rows } = parts
   const { uid } = request
@@ -93,13 +111,18 @@ export function* searchOpenGroups(
   const others: string[] = []
   for (const session of new Set(request.sessions)) {
     yield
-    const slot = env.table().slotOf(parseSession(session).routingKey)
+    const name = parseSession(session).routingKey
+    const slot = env.table().slotOf(name)
     if (machine.ownership.state(rows, slot) !== 'owned') {
       others.push(session)
       continue
     }
     const group = sessionRowOf(parts, session)
     if (mayVisit(parts, group, uid)) sessions.set(session, newcomer(uid, group.latest))
+    else if (request.isRequired && !participantOf(parts, group, uid)) {
+      if (isSeparated(parts, uid, name)) return 'OUTSIDE_TENANT'
+      return machine.groups.info(rows, group).version === 0 ? 'GROUP_NOT_FOUND' : 'NOT_MEMBER'
+    }
   }
   return {
     ...(yield* searchIn(ports, new Reach(parts, index, { uid, sessions }), request)),
@@ -136,19 +159,20 @@ function* searchStored(
   { start, untilMs }: { start: SearchPosition; untilMs: number }
 ): Steps {
   const { query, after } = page.options
-  let candidates: CandidateSource = new IndexedCandidates(parts, index, reach, {
-    query,
-    after,
-    untilMs
-  })
+  const indexed = new IndexedCandidates(parts, index, reach, { query, after, untilMs })
+  let candidates: CandidateSource = indexed
   let reached = start
+  const endAt = (end: SearchPosition | undefined): void => {
+    if (end !== undefined) page.endAt(end)
+    if (!candidates.finish(end)) page.isPartial = true
+  }
   while (!page.isPartFull) {
-    const next = yield* candidates.next()
-    if (next === 'end') return
+    const next: Candidate | Stop = yield* candidates.next()
+    if (next === 'end') return endAt(undefined)
     if (next === 'late') {
       // The time may be that of a message which the user cannot read, so reveal only its day.
-      const dayEndMs = (Math.floor(candidates.remainingMs! / dayMs) + 1) * dayMs
-      return page.endAt(later(reached, placeBefore(dayEndMs)))
+      const dayEndMs = (Math.floor(indexed.remainingMs! / dayMs) + 1) * dayMs
+      return endAt(later(reached, placeBefore(dayEndMs)))
     }
     if (next === 'full') {
       parts.env.metrics.count('router_search_scans_total')
@@ -156,11 +180,12 @@ function* searchStored(
       continue
     }
     page.examine(next.place, () => next.source.view.show(next.stored))
-    reached = later(reached, next.place)
+    // The index may go back to a message with a wrong time. A scan can only resume by msgid.
+    reached = candidates === indexed ? next.place : later(reached, next.place)
     yield
   }
   // Even the last full page has a cursor. Otherwise it would reveal whether hidden matches remain.
-  page.endAt(reached)
+  endAt(reached)
 }
 
 const later = (a: SearchPosition, b: SearchPosition): SearchPosition => (compare(a, b) < 0 ? b : a)

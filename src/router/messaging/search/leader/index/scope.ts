@@ -6,6 +6,8 @@ import type { SegmentStore, StoredBytes } from './segment-store.ts'
 
 /** Removed texts are noted in blocks of this many msgids, because retention removes many. */
 const blockMessages = 64
+/** How long a search may pause between two pages and still learn that it has missed a message. */
+const doubtMs = 3_600_000
 
 /** The messages that a user may read, but that only the archive has. */
 export interface ArchivedPart {
@@ -47,6 +49,8 @@ export interface Segment {
   /** For `share`, see `Built`. */
   readonly built?: { readonly postings: Postings; readonly stored: StoredBytes; share: number }
   job?: Job
+  /** The oldest time at which a page has ended while this segment was not built. */
+  passedMs?: number | undefined
 }
 
 export const newestFirst = (a: Run, b: Run): number => b.newestMs - a.newestMs
@@ -75,6 +79,8 @@ export class Scope {
   isDropped = false
   readonly #store: SegmentStore
   readonly #withRemoved = new Set<Entry>()
+  /** A page that begins between these times may follow one that has passed over a message. */
+  #doubt = { fromMs: 0, toMs: 0, untilMs: 0 }
 
   constructor(store: SegmentStore, key: string, user?: Scope['user']) {
     this.#store = store
@@ -95,7 +101,32 @@ export class Scope {
   forget(segment: Segment): void {
     if (!this.segments.has(segment)) return
     const { runs, messagesMax } = this.joined([segment])
-    this.replace([segment], runs.length > 0 ? [{ runs, messagesMax }] : [])
+    const { passedMs } = segment
+    this.replace([segment], runs.length > 0 ? [{ runs, messagesMax, passedMs }] : [])
+  }
+
+  /** Notes that a page has ended at a time, on the assumption that a planned segment is older. */
+  notePassed(segment: Segment, atMs: number): void {
+    segment.passedMs = Math.min(segment.passedMs ?? atMs, atMs)
+  }
+
+  /** Checks the assumption of `notePassed` against the segments that replace a planned one. */
+  checkPassed({ passedMs }: Segment, added: readonly Segment[], nowMs: number): void {
+    if (passedMs === undefined) return
+    for (const segment of added) {
+      const toMs = segment.built?.postings.layout.newestMs
+      if (toMs === undefined) segment.passedMs = passedMs
+      else if (toMs >= passedMs) {
+        const known = nowMs < this.#doubt.untilMs ? this.#doubt : { fromMs: passedMs, toMs }
+        const fromMs = Math.min(known.fromMs, passedMs)
+        this.#doubt = { fromMs, toMs: Math.max(known.toMs, toMs), untilMs: nowMs + doubtMs }
+      }
+    }
+  }
+
+  isInDoubt(atMs: number, nowMs: number): boolean {
+    const { fromMs, toMs, untilMs } = this.#doubt
+    return nowMs < untilMs && fromMs <= atMs && atMs <= toMs
   }
 
   /** Plans one segment with the messages of several. */

@@ -275,8 +275,11 @@ export class SearchIndex {
     if (earlier !== undefined) yield* this.#jobs.wait(earlier, Number.POSITIVE_INFINITY)
     while (old.every(segment => scope.segments.has(segment))) {
       const step = steps.next()
-      if (step.done) scope.replace(old, this.#segmentsOf(step.value))
-      else yield step.value
+      if (step.done) {
+        const added = this.#segmentsOf(step.value)
+        scope.checkPassed(old[0]!, added, this.#parts.env.nowMs())
+        scope.replace(old, added)
+      } else yield step.value
     }
   }
 
