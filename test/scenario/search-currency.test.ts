@@ -95,7 +95,12 @@ test('is complete before an upgrade is finalized, and partial while a set cannot
 
   const { router, env } = world.leader(home)
   const onPacket = router.onPacket.bind(router)
-  const refusal = { code: errorCodes.UNKNOWN_KIND.number, text: '', retryAfterMs: 0, hint: undefined }
+  const refusal = {
+    code: errorCodes.UNKNOWN_KIND.number,
+    text: '',
+    retryAfterMs: 0,
+    hint: undefined
+  }
   router.onPacket = (from, packet) => {
     if (packet.kind === 'CHANNEL_END') env.send(from, answer(packet, 'ERROR', refusal))
     else onPacket(from, packet)

@@ -94,7 +94,8 @@ export class SearchWorld extends GroupWorld {
   startSearch(request: PayloadOf<'SEARCH'>): () => PayloadOf<'SEARCH_OK'> {
     const { endpoint } = this.leader(this.view.owner(this.view.slotOf(request.uid))!.setId)
     const sequence = this.post(endpoint, 'SEARCH', request, this.routedBy(request.uid), this.caller)
-    const isAnswered = () => this.outside.some(({ packet }) => packet.sequence === sequence && packet.kind === 'SEARCH_OK')
+    const isAnswered = () =>
+      this.outside.some(({ packet }) => packet.sequence === sequence && packet.kind === 'SEARCH_OK')
     this.settle()
     return () => {
       for (let i = 0; i < 500 && !isAnswered(); i++) this.pass(10)

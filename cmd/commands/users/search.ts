@@ -68,7 +68,8 @@ async function search(words: string, options: SearchOptions): Promise<void> {
   if (isCancelled)
     throw new RingsetError('CANCELLED', `the search was stopped: ${progressOf(found)}`)
   const more = next === undefined ? '' : '; a higher --limit may find older ones'
-  if (!options.json) note(`${counted(messages.length, 'message')}${more}`)
+  const soFar = found.partial ? ' so far' : ''
+  if (!options.json) note(`${counted(messages.length, 'message')}${soFar}${more}`)
 }
 
 async function findAll(

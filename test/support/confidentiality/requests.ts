@@ -117,6 +117,7 @@ const values: Readonly<Record<string, Values>> = {
   'SEARCH.hasFiles': optional(always(true)),
   'SEARCH_OPEN.from': optional(always(friend)),
   'SEARCH_OPEN.hasFiles': optional(always(true)),
+  'SEARCH_OPEN.isRequired': optional(always(true)),
   'RETENTION.policy': optional(always({ maxAgeMs: 86_400_000, maxCount: 0 })),
   'GROUP_MEMBERS.filter': optional(always({ prefix: 'acme-z', uids: [], only: 'all' })),
   'GROUP_MEMBERS.enough': always(undefined),

@@ -4,7 +4,14 @@ import { compare, type SearchPosition } from '@ringset/protocol/search/position.
 import type { SearchQuery } from '@ringset/protocol/search/words.ts'
 import { prices } from '@ringset/protocol/work/work.ts'
 import type { RouterParts } from '#leader/admission.ts'
-import { type Candidate, type CandidateSource, type Stop, skewMaxMs, startOf, usualSkewMs } from './candidates.ts'
+import {
+  type Candidate,
+  type CandidateSource,
+  type Stop,
+  skewMaxMs,
+  startOf,
+  usualSkewMs
+} from './candidates.ts'
 import type { Steps } from './index/jobs.ts'
 import type { Document, Postings } from './index/postings.ts'
 import type { Scope, Segment } from './index/scope.ts'

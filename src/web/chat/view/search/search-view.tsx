@@ -50,7 +50,7 @@ export function SearchView({ chat, words, range = {} }: SearchProps) {
       !chat.messages.isDeleted(session, msgid) &&
       (!blocked.has(from) || placeOfSession(chat.uid, session).kind === 'user')
   )
-  const summary = t.search.found(shown.length, state.next !== undefined)
+  const summary = t.search.found(shown.length, state.next !== undefined || !!state.isPartial)
   return (
     <div class="view-body search-view">
       <form onSubmit={onSubmit}>
