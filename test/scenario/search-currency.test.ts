@@ -51,13 +51,20 @@ function acrossSets(world: SearchWorld) {
   return { session, writer, reader, home, other } as const
 }
 
-test('finds a new conversation that is still on its way to the former set of the user', () => {
-  const world = new SearchWorld()
-  const { session, writer, reader, home } = acrossSets(world)
+test.each([
+  ['reader', 'the home'],
+  ['reader', 's3'],
+  ['writer', 's3']
+] as const)('finds a message that is on its way while its %s moves to %s', (moved, to) => {
+  const world = new SearchWorld({}, 0, ['s1', 's2', 's3'])
+  const { session, home, other, ...users } = acrossSets(world)
+  // With an open link, the home waits for the response instead of sending the item again.
+  world.leader(home).router.onPeer(world.leader(other).endpoint, true, false)
   const release = hold(world, home, isItem)
-  world.write(session, writer, 'word')
-  world.move(reader, home)
-  expect(foundWith(world, reader, '', release)).toEqual(complete('word'))
+  world.write(session, users.writer, 'word')
+  world.move(users[moved], to === 's3' ? to : home)
+  const searched = moved === 'writer' ? session : ''
+  expect(foundWith(world, users.reader, searched, release)).toEqual(complete('word'))
 })
 
 test.each(['', 'one conversation'])('finds what only the former set has got: %s', scope => {
@@ -73,15 +80,6 @@ test.each(['', 'one conversation'])('finds what only the former set has got: %s'
   vi.spyOn(SlotSettler.prototype, 'tick').mockImplementation(() => {})
   world.move(peer, other, () => world.write(local, writer, 'word sealed'))
   expect(foundWith(world, peer, scope && local)).toEqual(complete('word sealed', 'word first'))
-})
-
-test('finds what is on its way from the former home of a conversation', () => {
-  const world = new SearchWorld()
-  const { session, writer, reader, home, other } = acrossSets(world)
-  const release = hold(world, home, isItem)
-  world.write(session, writer, 'word')
-  world.move(writer, other)
-  expect(foundWith(world, reader, '', release)).toEqual(complete('word'))
 })
 
 test('is complete before an upgrade is finalized, and partial while a set cannot be asked', () => {

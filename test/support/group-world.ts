@@ -9,7 +9,7 @@ import { wholeShare } from '@ringset/protocol/share.ts'
 import type { Interest } from '../../src/protocol/packets/group-layouts.ts'
 import { codeOf } from './codes.ts'
 import { route } from './router-entries.ts'
-import { twoSetTable, uidsOf } from './router-table.ts'
+import { routerTable, twoSetTable, uidsOf } from './router-table.ts'
 import { RouterWorld } from './router-world.ts'
 
 const table = twoSetTable()
@@ -26,8 +26,10 @@ export class GroupWorld extends RouterWorld {
   readonly #connections = new Map<number, string>()
   #ids = 0
 
-  constructor(options: ConstructorParameters<typeof RouterWorld>[2] = {}) {
-    super(table, ['s1', 's2'], { transferLeaseMs: 3_600_000, ...options })
+  /** @param setIds any further sets begin without slots. */
+  constructor(options: ConstructorParameters<typeof RouterWorld>[2] = {}, setIds = ['s1', 's2']) {
+    const view = routerTable(table.epoch, [...table.table!.runs], setIds)
+    super(view, setIds, { transferLeaseMs: 3_600_000, ...options })
   }
 
   /** The response, or the error code. @param key selects the slot. */

@@ -51,10 +51,10 @@ export class SearchWorld extends GroupWorld {
   readonly answers: PayloadOf<'SEARCH_OK'>[] = []
   #ids = 1_000
 
-  constructor(limits: Partial<RouterLimits> = {}, maxCount = 0) {
+  constructor(limits: Partial<RouterLimits> = {}, maxCount = 0, setIds?: string[]) {
     const searchFiles = new FakeSearchFiles()
     const retention = { ...defaultRouterLimits.retention, graceMs: 0, maxCount }
-    super({ limits: { retention, ...limits }, searchFiles })
+    super({ limits: { retention, ...limits }, searchFiles }, setIds)
     this.files = searchFiles
   }
 
