@@ -106,7 +106,7 @@ test('is complete before an upgrade is finalized, and partial while a set cannot
   expect(foundWith(world, reader)).toEqual({ ...complete('word'), isPartial: true })
 })
 
-/** In one conversation, a message from a fast clock precedes older ones. Another one lies between. */
+/** A message from a fast clock precedes older ones. Another conversation lies between them. */
 function skewedWorld(aheadMs: number, limits = {}): SearchWorld {
   const world = new SearchWorld(limits)
   const { env } = world.leader('s1')

@@ -454,8 +454,8 @@ export const kinds = {
   /** Asks a set how far its channel to the caller's set extends. A quorum confirms the response. */
   CHANNEL_END: kind(196, struct({ epoch: uint() })),
   /**
-   * `position` is that of the last item, or 0 if the outbox is empty. No outbox has an item that was
-   * routed by a table before `epoch`. The caller asks again until that reaches its own `epoch`.
+   * `position` is that of the last item, or 0 if the outbox is empty. No outbox has an item that
+   * was routed by a table before `epoch`. The caller asks again until that reaches its `epoch`.
    */
   CHANNEL_END_OK: kind(197, struct({ position: uint(), epoch: uint() })),
   /** Asks a set for its time, and to log a floor for its timestamps unless `floorMs` is 0. */

@@ -52,7 +52,7 @@ interface Need {
   readonly setId: string
   /** The number of questions that were sent before the read began. */
   readonly asked: number
-  /** The set must have flushed the routes of the tables before this one. 0 if they do not matter. */
+  /** The set must have flushed the routes of earlier tables. 0 if they do not matter. */
   readonly epoch: number
   readonly isBrief: boolean
   position?: number
