@@ -10,21 +10,25 @@ const outageMs = 120_000
 
 /**
  * Injects a fault, and runs for four minutes. The first round's message waits for the whole outage,
- * and so does its check, whose result for losses is `loss`.
+ * and so does its check, whose result for losses is `loss`. With `timeoutMs`, the message fails
+ * after that time.
  */
-async function afterOutage(loss: true | 'unknown' | 'fails') {
+async function afterOutage(loss: true | 'unknown' | 'fails', timeoutMs?: number) {
   const faultMs = performance.now() + 1_000
   const endMs = faultMs + outageMs
+  const samples = (): Partial<MessageSample>[] => {
+    const ackedMs = performance.now() < endMs ? 0 : endMs
+    const failedMs = faultMs + (timeoutMs ?? Number.POSITIVE_INFINITY)
+    const hasFailed = performance.now() >= failedMs
+    return [hasFailed ? { dueMs: faultMs, ackedMs: 0, failedMs } : { dueMs: faultMs, ackedMs }]
+  }
   const probeOf = (isFirst: boolean): LabProbe => ({
     acked: 10,
-    errorCodes: new Map(),
+    errors: isFirst && timeoutMs ? 1 : 0,
     checks: (isFirst && loss === 'fails'
       ? []
       : [{ name: 'loss', ok: isFirst ? loss : true }]) as unknown as LabProbe['checks'],
-    samples: () =>
-      isFirst
-        ? [{ dueMs: faultMs, ackedMs: performance.now() < endMs ? 0 : endMs } as MessageSample]
-        : [],
+    samples: () => (isFirst ? (samples() as MessageSample[]) : []),
     async end() {
       if (isFirst) await new Promise(resolve => setTimeout(resolve, outageMs))
       if (isFirst && loss === 'fails') throw new Error('the check has failed')
@@ -34,7 +38,9 @@ async function afterOutage(loss: true | 'unknown' | 'fails') {
   })
   let rounds = 0
   const startProbe = async () => probeOf(rounds++ === 0)
-  const traffic = new LabTraffic(idleLab, { startProbe, wasDown: () => false, log() {} })
+  // The second round starts before the outage is noticed.
+  const wasDown = (sinceMs: number) => performance.now() > faultMs + 5_000 && sinceMs < endMs
+  const traffic = new LabTraffic(idleLab, { startProbe, wasDown, log() {} })
   const run = async (seconds: number) => {
     for (let i = 0; i < seconds; i++) {
       traffic.tick()
@@ -52,6 +58,12 @@ it('keeps the result of an outage that lasts longer than the chart', async () =>
   const { effect, state } = await afterOutage(true)
   expect(effect).toMatchObject({ longestWaitMs: outageMs, checked: { lost: 0, unknown: 0 } })
   expect(state.findings).toEqual([])
+})
+
+it('measures the whole of an outage that outlasts the timeout of the clients', async () => {
+  const { effect, state } = await afterOutage(true, outageMs / 2)
+  expect(effect.longestWaitMs).toBe(outageMs)
+  expect(state).toMatchObject({ failed: 1, findings: [] })
 })
 
 it.each(['unknown', 'fails'] as const)(

@@ -1,11 +1,9 @@
 import { counted } from '@ringset/base/counted.ts'
-import { type ErrorCode, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
 import { reasonOf } from '@ringset/base/errors.ts'
 import type { Checked, Incident, LabState } from '@ringset/operations/console/api/console-api.ts'
-import type { MessageSample } from '../traffic/message-sample.ts'
 import type { Probe } from '../traffic/probe.ts'
 
-export type LabProbe = Pick<Probe, 'acked' | 'checks' | 'errorCodes' | 'samples' | 'end'>
+export type LabProbe = Pick<Probe, 'acked' | 'checks' | 'errors' | 'samples' | 'end'>
 
 /** What the traffic needs from its surroundings. */
 export interface TrafficGround {
@@ -17,6 +15,8 @@ export interface TrafficGround {
 }
 
 export type Effect = Pick<Incident, 'longestWaitMs' | 'checked'>
+
+type Results = Pick<LabState, 'checked' | 'failed' | 'findings' | 'waits'>
 
 /** The messages of one probe. Times are `performance.now` timestamps. */
 interface Round {
@@ -30,6 +30,17 @@ interface Measurement {
   readonly atMs: number
   rounds: Round[]
   result?: Effect
+}
+
+/** A period in which a set was down. `toMs` advances for as long as it lasts. */
+interface Outage {
+  readonly fromMs: number
+  toMs: number
+}
+
+interface Wait {
+  readonly dueMs: number
+  readonly endMs: number
 }
 
 /** The length of a round. Traffic runs in rounds because the checker needs complete histories. */
@@ -48,18 +59,22 @@ export class LabTraffic {
   #rounds: Round[] = []
   /** The measurements without a final result. */
   readonly #measurements = new Set<Measurement>()
+  readonly #outages: Outage[] = []
+  #isDown = false
   #isWanted = false
   #isConnecting = false
   /** The current round ends at this time, if the cluster is available then. */
   #dueMs = 0
   #checked: Checked
+  #failed: number
   #findings: readonly string[]
   readonly #earlierWaits: LabState['waits']
 
   /** @param earlier the results of earlier lab processes, to which this one adds. */
-  constructor(earlier: Pick<LabState, 'checked' | 'findings' | 'waits'>, ground: TrafficGround) {
+  constructor(earlier: Results, ground: TrafficGround) {
     this.#ground = ground
     this.#checked = earlier.checked
+    this.#failed = earlier.failed
     this.#findings = earlier.findings
     this.#earlierWaits = earlier.waits
   }
@@ -93,15 +108,19 @@ export class LabTraffic {
     const measurement: Measurement = { atMs, rounds: present ? [present] : [] }
     this.#measurements.add(measurement)
     this.#dueMs = atMs + effectMs
-    return () => measurement.result ?? effectOf(measurement)
+    return () => measurement.result ?? effectOf(measurement, this.#outages)
   }
 
   tick(): void {
     const nowMs = performance.now()
+    const isDown = this.#ground.wasDown(nowMs)
+    if (this.#isDown) this.#outages.at(-1)!.toMs = nowMs
+    else if (isDown) this.#outages.push({ fromMs: nowMs, toMs: nowMs })
+    this.#isDown = isDown
     for (const measurement of this.#measurements) {
       const { atMs, rounds } = measurement
-      if (nowMs <= atMs + effectMs || rounds.some(({ checked }) => !checked)) continue
-      measurement.result = effectOf(measurement)
+      if (isDown || nowMs <= atMs + effectMs || rounds.some(({ checked }) => !checked)) continue
+      measurement.result = effectOf(measurement, this.#outages)
       measurement.rounds = []
       this.#measurements.delete(measurement)
     }
@@ -112,13 +131,13 @@ export class LabTraffic {
     if (this.#present === undefined ? nowMs >= this.#dueMs : mayEnd) void this.#startRound()
   }
 
-  state(): Pick<LabState, 'traffic' | 'acked' | 'checked' | 'findings' | 'waits'> {
+  state(): Results & Pick<LabState, 'traffic' | 'acked'> {
     const fromMs = this.#chartFromMs
     const bars = new Map<number, number>()
-    for (const sample of this.#rounds.flatMap(({ probe }) => probe.samples())) {
-      if (sample.dueMs < fromMs) continue
-      const atMs = Math.floor((performance.timeOrigin + sample.dueMs) / barMs) * barMs
-      bars.set(atMs, Math.max(bars.get(atMs) ?? 0, Math.ceil(waitOf(sample))))
+    for (const { dueMs, endMs } of waitsOf(this.#rounds, this.#outages)) {
+      if (dueMs < fromMs) continue
+      const atMs = Math.floor((performance.timeOrigin + dueMs) / barMs) * barMs
+      bars.set(atMs, Math.max(bars.get(atMs) ?? 0, Math.ceil(endMs - dueMs)))
     }
     const { messages, unknown } = this.#checked
     const unchecked = this.#rounds.filter(({ checked }) => checked === undefined)
@@ -126,6 +145,7 @@ export class LabTraffic {
       traffic: this.phase,
       acked: unchecked.reduce((total, { probe }) => total + probe.acked, messages + unknown),
       checked: this.#checked,
+      failed: this.#failed,
       findings: this.#findings,
       waits: this.#rounds.length === 0 ? this.#earlierWaits : [...bars].sort(([a], [b]) => a - b)
     }
@@ -169,11 +189,10 @@ export class LabTraffic {
     })
     const { acked, checks } = probe
     const isDecided = typeof checks.find(({ name }) => name === 'loss')?.ok === 'boolean'
+    for (const finding of findings) log(finding)
+    this.#failed += probe.errors
     // Skip a round without messages, on which the checker gives no verdict.
-    if (acked > 0) {
-      for (const finding of findings) log(finding)
-      this.#note(findingsOf(probe, isDecided))
-    }
+    if (acked > 0) this.#note(findingsOf(probe, isDecided))
     return { messages: isDecided ? acked : 0, lost, duplicated, unknown: isDecided ? 0 : acked }
   }
 
@@ -183,8 +202,8 @@ export class LabTraffic {
 }
 
 /** Describes the problems of a round to an operator. The checker's own output is in the log. */
-function findingsOf({ acked, checks, errorCodes: codes }: LabProbe, isDecided: boolean): string[] {
-  const details = "lab.log in the cluster's data directory has the details"
+function findingsOf({ acked, checks }: LabProbe, isDecided: boolean): string[] {
+  const details = "lab/lab.log in the cluster's data directory has the details"
   const broken = checks.filter(({ ok }) => ok === false)
   const unknown = `it is unknown whether any of ${counted(acked, 'message')} was lost, because the test users could not read all of them back; ${details}`
   return [
@@ -192,34 +211,36 @@ function findingsOf({ acked, checks, errorCodes: codes }: LabProbe, isDecided: b
       ({ name, violations }) =>
         `the check "${name}" found ${counted(violations, 'violation')}. Keep the data directories; ${details}`
     ),
-    ...(isDecided ? [] : [unknown]),
-    ...[...codes].map(
-      ([code, times]) =>
-        `${counted(times, 'request')} of the test users failed. ${errorCodes[code as ErrorCode]?.summary ?? code}`
-    )
+    ...(isDecided ? [] : [unknown])
   ]
 }
 
 /** Both fields are null if there was no traffic at the time of the fault. */
-function effectOf({ atMs, rounds }: Measurement): Effect {
+function effectOf({ atMs, rounds }: Measurement, outages: readonly Outage[]): Effect {
   if (rounds.length === 0) return { longestWaitMs: null, checked: null }
   let longestWaitMs = 0
-  for (const sample of rounds.flatMap(({ probe }) => probe.samples())) {
-    const isHit = sample.dueMs <= atMs + effectMs && endOf(sample) >= atMs
-    if (isHit) longestWaitMs = Math.max(longestWaitMs, waitOf(sample))
+  for (const { dueMs, endMs } of waitsOf(rounds, outages)) {
+    const isHit = dueMs <= atMs + effectMs && endMs >= atMs
+    if (isHit) longestWaitMs = Math.max(longestWaitMs, endMs - dueMs)
   }
   const results = rounds.flatMap(({ checked }) => checked ?? [])
   const checked = results.length === rounds.length ? results.reduce(sum) : null
   return { longestWaitMs: Math.round(longestWaitMs), checked }
 }
 
-/** When the sender stopped waiting, or the current time if it is still waiting. */
-function endOf({ ackedMs, failedMs }: MessageSample): number {
-  return ackedMs || failedMs || performance.now()
-}
-
-function waitOf(sample: MessageSample): number {
-  return endOf(sample) - sample.dueMs
+/**
+ * How long each message has waited. One that failed in an outage counts as waiting until its end,
+ * because otherwise no outage would seem longer than the client's timeout.
+ */
+function waitsOf(rounds: readonly Round[], outages: readonly Outage[]): Wait[] {
+  const nowMs = performance.now()
+  return rounds
+    .flatMap(({ probe }) => probe.samples())
+    .map(({ dueMs, ackedMs, failedMs }) => {
+      if (!failedMs) return { dueMs, endMs: ackedMs || nowMs }
+      const outage = outages.find(({ fromMs, toMs }) => fromMs <= failedMs && failedMs <= toMs)
+      return { dueMs, endMs: outage?.toMs ?? failedMs }
+    })
 }
 
 function sum(a: Checked, b: Checked): Checked {

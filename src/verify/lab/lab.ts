@@ -55,6 +55,7 @@ class Lab {
   readonly #earlier: readonly Incident[]
   #incidents: { readonly injected: Injected; effect(): Effect }[] = []
   #orderedAtMs = performance.now()
+  /** When a set was last seen to be down. It is infinite until the set is seen to be up again. */
   #downAtMs = Number.NEGATIVE_INFINITY
   /** Node → a promise that settles when its last command completes. */
   readonly #queues = new Map<string, Promise<void>>()
@@ -139,7 +140,7 @@ class Lab {
       ({ slots, router, transfers, logics }) =>
         slots > 0 && (router.leader === null || !transfers.some(isUp) || !logics.some(isUp))
     )
-    if (isDown) this.#downAtMs = performance.now()
+    this.#downAtMs = isDown ? Number.POSITIVE_INFINITY : Math.min(this.#downAtMs, performance.now())
     return status
   }
 

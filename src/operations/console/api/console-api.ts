@@ -173,7 +173,7 @@ export interface Plan {
 /** An entry of the audit log. */
 export interface Task extends Omit<AuditEntry, 'updatedAtMs' | 'state' | 'action'> {
   readonly state: AuditEntry['state'] | 'interrupted'
-  /** The action that resumes this task. */
+  /** The action that resumes this task, unless a later task has taken its place. */
   readonly again?: Action | undefined
 }
 
@@ -208,7 +208,9 @@ export interface LabState {
   readonly traffic: 'off' | 'starting' | 'on' | 'checking'
   readonly acked: number
   readonly checked: Checked
-  /** Traffic errors and checker findings. */
+  /** The requests of the test users that failed after all retries. */
+  readonly failed: number
+  /** What the checker found, and why the test users could not connect. */
   readonly findings: readonly string[]
   /** Pairs of a timestamp and the highest latency among the messages due at that time. */
   readonly waits: readonly (readonly [atMs: number, waitMs: number])[]

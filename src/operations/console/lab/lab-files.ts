@@ -23,6 +23,7 @@ export const idleLab: LabState = {
   traffic: 'off',
   acked: 0,
   checked: { messages: 0, lost: 0, duplicated: 0, unknown: 0 },
+  failed: 0,
   findings: [],
   waits: [],
   incidents: [],
@@ -130,7 +131,7 @@ export class LabFiles {
   #published(): LabState {
     const state = parseJson<LabState>(textOf(this.#state)) ?? idleLab
     // The file of an earlier release lacks some counts.
-    return { ...state, checked: { ...idleLab.checked, ...state.checked } }
+    return { ...idleLab, ...state, checked: { ...idleLab.checked, ...state.checked } }
   }
 
   #waiting(): string[] {

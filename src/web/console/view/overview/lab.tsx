@@ -14,7 +14,7 @@ const verbs = { kill: 'killed', pause: 'paused', cut: 'cut off', restore: 'resto
 const phases = { off: '', starting: 'connecting…', on: '', checking: 'checking the last messages…' }
 
 export function Lab({ lab, now }: { readonly lab: LabState; readonly now: Overview }) {
-  const { traffic, waits, incidents, checked, findings } = lab
+  const { traffic, waits, incidents, checked, failed, findings } = lab
   const isOn = traffic === 'on' || traffic === 'starting'
   const toMs = traffic === 'off' ? (waits.at(-1)?.[0] ?? now.atMs) : now.atMs
   const newest = incidents.find(({ fault }) => fault !== 'restore')
@@ -71,6 +71,13 @@ export function Lab({ lab, now }: { readonly lab: LabState; readonly now: Overvi
           their clients give up these connections, after about 15 seconds.
         </p>
       )}
+      {failed > 0 && (
+        <p class="note">
+          {counted(failed, 'request')} of the test users failed. That is expected while a set is
+          down, and only acknowledged messages can be lost. The reasons are in lab/lab.log in the
+          cluster's data directory.
+        </p>
+      )}
       {[incidents[0]?.error ?? '', ...findings].filter(Boolean).map(text => (
         <p key={text} class="failure">
           {sentence(text)}
@@ -122,7 +129,10 @@ function electionText({ elections }: Incident): string {
 }
 
 function waitText(incident: Incident | undefined): string {
-  return incident?.longestWaitMs == null ? '–' : duration(incident.longestWaitMs)
+  const ms = incident?.longestWaitMs ?? null
+  if (ms === null) return '–'
+  // Whole minutes are too coarse for comparing outages.
+  return ms < 60_000 ? duration(ms) : `${number(ms / 1_000)}\u00a0s`
 }
 
 function incidentRow(incident: Incident) {
