@@ -178,6 +178,16 @@ function issueProblem(issue: Issue, value: unknown, locate: Locate): ConfigProbl
   return problem(locate(path), { path, rule, text: missing ? 'is missing' : issueText(issue) })
 }
 
+const typeWords: Readonly<Record<string, string>> = {
+  array: 'a list',
+  boolean: 'true or false',
+  int: 'a whole number',
+  number: 'a number',
+  object: 'a mapping',
+  record: 'a mapping',
+  string: 'text'
+}
+
 function issueText(issue: Issue): string {
   switch (issue.code) {
     case 'too_small':
@@ -185,7 +195,7 @@ function issueText(issue: Issue): string {
     case 'too_big':
       return boundText(issue.origin, 'at most', issue.maximum)
     case 'invalid_type':
-      return `must be ${issue.expected}`
+      return `must be ${typeWords[issue.expected] ?? issue.expected}`
     case 'invalid_value':
       return `must be ${oneOf(issue.values)}`
     case 'invalid_union':

@@ -134,7 +134,7 @@ describe('an invalid file', () => {
       'f:13:9: nodes[0].roles[1].set is missing [required]',
       'f:13:25: nodes[0].roles[1].sett is unknown; did you mean set? [unknown-field]',
       'f:13:44: nodes[0].roles[1].replica must be at most 255 [too-big]',
-      'f:14:53: nodes[0].roles[2].tcpPort must be number [invalid-type]'
+      'f:14:53: nodes[0].roles[2].tcpPort must be a number [invalid-type]'
     ])
   })
 
@@ -153,8 +153,8 @@ describe('an invalid file', () => {
     expect(problemsOf('cluster: {name: a}\ncluster: {name: b}')[0]).toMatch(
       /^f:2:1: .*unique.*yaml/
     )
-    expect(problemsOf('')).toEqual(['f:1:1: must be object [invalid-type]'])
-    expect(problemsOf('- 1')[0]).toContain('must be object')
+    expect(problemsOf('')).toEqual(['f:1:1: must be a mapping [invalid-type]'])
+    expect(problemsOf('- 1')[0]).toContain('must be a mapping')
     expect(problemsOf(single.replace('logic', 'magic'))).toEqual([
       'f:13:17: nodes[0].roles[3].role must be router, transfer, logic, arbiter, api or entry [invalid-union]'
     ])

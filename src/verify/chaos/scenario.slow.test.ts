@@ -85,7 +85,7 @@ describe('scenarios', () => {
     )
     expect(found).toEqual([
       '3:1: speed is unknown [unknown-field]',
-      '5:20: workload.users must be number [invalid-type]',
+      '5:20: workload.users must be a number [invalid-type]',
       expect.stringMatching(
         /^7:11: faults\[0\]\.do must be kill, .* or removeSet \[invalid-value\]$/
       ),
@@ -168,7 +168,7 @@ describe('scenarios', () => {
 
   it('are objects', () => {
     for (const text of ['[]', '']) {
-      expect(() => parseScenario(text, 'x')).toThrow(/^x:1:1: must be object \[invalid-type\]$/)
+      expect(() => parseScenario(text, 'x')).toThrow(/^x:1:1: must be a mapping \[invalid-type\]$/)
     }
   })
 
