@@ -1,6 +1,7 @@
 import { mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { request } from 'node:http'
 import { join } from 'node:path'
+import { RingsetError } from '@ringset/base/errors.ts'
 import type { ClusterConfigInput } from '@ringset/control/config/schema/schema.ts'
 import { consoleSecret, createToken, operatorOrigin } from '@ringset/net/clients/token.ts'
 import type { Task } from '@ringset/operations/console/api/console-api.ts'
@@ -127,7 +128,9 @@ describe('the console with sign-in', () => {
     expect(await audited('Create a backup')).toMatchObject({ actor: 'ann', state: 'done' })
     expect(readdirSync(join(guarded.test.directory, 'backups'))).toHaveLength(1)
     await guarded.call('ann', 'run', { do: 'drain', gateway: 's1-t1' })
-    expect((await audited('Drain gateway s1-t1')).text).toContain('LAST_TRANSFER')
+    expect((await audited('Drain gateway s1-t1')).text).toContain(
+      `(LAST_TRANSFER). ${new RingsetError('LAST_TRANSFER').remedy}`
+    )
   })
 
   it('lets no administrator lock their own account, and calls only confirmed methods', async () => {

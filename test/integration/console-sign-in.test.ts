@@ -79,6 +79,44 @@ describe('the forms of the console', { timeout: hangTimeoutMs(90_000) }, () => {
     expect(await teamName()).toBe(null)
   })
 
+  it('name the field and the unit of a refused value as the form does', async () => {
+    await open('Settings')
+    await press(page, 'Change limits.bodyBytes')
+    await page.getByLabel('Value', { exact: true }).fill('2 GB')
+    await press(page, 'Continue')
+    await seeRefusal('"Maximum message size" must be at most 1 MiB')
+    await page.getByLabel('Value', { exact: true }).fill('16KiB')
+    await press(page, 'Continue')
+    await see(page, 'Set limits.bodyBytes to 16 KiB')
+    await press(page, 'Confirm')
+    await formCloses()
+    await open('Integrations')
+    await press(page, 'New webhook')
+    await page.getByLabel('Name', { exact: true }).fill('shop')
+    await page.getByLabel('Address').fill('https://127.0.0.1:1/')
+    await page.getByLabel('Event types').fill('group.*, mesage.*')
+    await press(page, 'Save')
+    await seeRefusal('Entry 2 of "Event types" is mesage.*, but the valid types are')
+    expect(await page.getByLabel('Event types').inputValue()).toBe('group.*, mesage.*')
+    await press(page, 'Cancel')
+  })
+
+  it("keep a guest's expiry if the date is untouched", async () => {
+    const { api } = test.cluster.control
+    // No time zone has its midnight at this time.
+    const untilMs = new Date().setUTCHours(72, 7, 0, 0)
+    await test
+      .logicClient()
+      .group('legal')
+      .create({ members: ['root'] })
+    await api.inviteGuest({ uid: 'lou', groups: ['legal'], untilMs })
+    await open('People')
+    await press(page, 'Extend lou')
+    await confirm(page, 'Continue')
+    await formCloses()
+    expect((await api.listGuests({})).guests).toMatchObject([{ uid: 'lou', untilMs }])
+  })
+
   it('cannot be cancelled while a key is being created, and show the secret', async () => {
     await open('Integrations')
     await press(page, 'New key')

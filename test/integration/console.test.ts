@@ -20,6 +20,8 @@ let page: Page
 const errors: string[] = []
 /** Slots move under traffic, with twelve processes on the machine. */
 const stepMs = hangTimeoutMs(60_000)
+/** Longer than the chart of the failover test, and than a client waits for an acknowledgement. */
+const outageSeconds = 65
 
 beforeAll(async () => {
   // Load must not replace the leader between the page's report and its kill. A crash is detected
@@ -117,6 +119,32 @@ describe('the console in Chromium', { timeout: 6 * stepMs }, () => {
     await see('12 of 12')
   })
 
+  it('keeps the wait and the loss of an outage that outlasts the timeout of clients', async () => {
+    const nodes = (await test.status()).sets[0]!.router.replicas.slice(0, 2).map(({ node }) => node)
+    await seeSafe()
+    await press(page, `Kill ${nodes[0]}`)
+    await see('set s1 has no spare replica')
+    await confirm(page, `Kill ${nodes[1]}`)
+    await see('set s1 has no majority')
+    const cells = page
+      .getByRole('row', { name: `${nodes[1]} killed` })
+      .first()
+      .getByRole('cell')
+    const seconds = async () => Number(/(\d+)\ss$/.exec((await cells.nth(3).textContent())!)?.[1])
+    await expect.poll(seconds, { timeout: 2 * stepMs }).toBeGreaterThanOrEqual(outageSeconds)
+    await open('Groups')
+    await see('No groups were found in the other sets')
+    await open('Cluster')
+    await page.getByText('4 events').click()
+    for (const node of nodes) await press(page, `Restore ${node}`)
+    await eventually(() => cells.nth(4).textContent()).toBe('0')
+    await see(/requests? of the test users failed/)
+    await seeSafe()
+    expect(await seconds()).toBeGreaterThanOrEqual(outageSeconds)
+    expect(await figure(page, 'Lost').textContent()).toMatch(/^0 of [\d,]+ checked$/)
+    expect(await page.locator('.lab .failure').allTextContents()).toEqual([])
+  })
+
   it('stops the removal of a set with the final count, and keeps the set', async () => {
     const slots = await slotsOf('s3')
     await removeSlowly('s3')
@@ -125,9 +153,11 @@ describe('the console in Chromium', { timeout: 6 * stepMs }, () => {
     const [, moved] = /(\d+) of \d+ slots moved/.exec((await stopped.textContent())!)!
     expect((await test.newestTable()).moves).toEqual([])
     expect(await slotsOf('s3')).toBe(slots - Number(moved))
-    await stopped.getByRole('button', { name: 'Dismiss' }).click()
+    await stopped.getByRole('button', { name: 'Continue' }).waitFor()
     await confirm(page, 'Keep this set')
     await seeDone('Keep set s3')
+    expect(await stopped.getByRole('button', { name: 'Continue' }).count()).toBe(0)
+    await stopped.getByRole('button', { name: 'Dismiss' }).click()
     expect((await test.newestTable()).sets.at(-1)).toMatchObject({ id: 's3', state: 'active' })
     expect(await slotsOf('s3')).toBe(slots)
   })
@@ -164,7 +194,7 @@ describe('the console in Chromium', { timeout: 6 * stepMs }, () => {
     await eventually(() => lab().traffic).toBe('off')
     expect(lab().incidents).toEqual(incidents)
     expect(lab().checked.messages).toBeGreaterThanOrEqual(checked.messages)
-    await see('2 events')
+    await see('6 events')
   })
 
   it('counts the messages of the server API', async () => {

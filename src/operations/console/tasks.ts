@@ -10,6 +10,7 @@ import type { Collection } from '@ringset/services/foundation/records/collection
 import type { Action } from './api/actions.ts'
 import type { Plan, Task } from './api/console-api.ts'
 import type { ConsoleHost } from './console-host.ts'
+import { inFormWords } from './manage/setting-errors.ts'
 
 export interface Progress {
   readonly signal: AbortSignal
@@ -89,7 +90,7 @@ export class Tasks {
       try {
         prepared.send()
       } catch (error) {
-        own.entry = { ...entry, state: 'failed', text: failureText(error) }
+        own.entry = { ...entry, state: 'failed', text: adviceOf(error) }
         void this.#audit.write(own.entry)
         throw error
       }
@@ -123,7 +124,7 @@ export class Tasks {
   /** A page of the audit log. @param after the id of the last entry of the previous page. */
   async page(after: string | undefined): Promise<{ tasks: Task[]; isPartial: boolean }> {
     const { entries, isPartial } = await this.#audit.list(pageCount, after)
-    return { tasks: entries.map(taskOf), isPartial }
+    return { tasks: tasksOf(entries, this.#stored?.entries), isPartial }
   }
 
   close(): void {
@@ -134,7 +135,7 @@ export class Tasks {
   #withOwn(stored: readonly AuditEntry[]): Task[] {
     const entries = new Map(stored.map(entry => [entry.id, entry]))
     for (const [id, { entry }] of this.#own) entries.set(id, { ...entry, updatedAtMs: Date.now() })
-    return [...entries.values()].sort((a, b) => (a.id < b.id ? -1 : 1)).map(taskOf)
+    return tasksOf([...entries.values()].sort((a, b) => (a.id < b.id ? -1 : 1)))
   }
 
   async #refresh(): Promise<void> {
@@ -168,7 +169,7 @@ export class Tasks {
       const text = await run({ signal, show: (text, share) => change({ text, share }) })
       change({ state: 'done', text, share: undefined })
     } catch (error) {
-      change(signal.aborted ? { state: 'stopped' } : { state: 'failed', text: failureText(error) })
+      change(signal.aborted ? { state: 'stopped' } : { state: 'failed', text: adviceOf(error) })
       const isExpected = signal.aborted || error instanceof RingsetError
       if (!isExpected) this.#place.parts.log.error('console_failed', { error })
     }
@@ -178,6 +179,32 @@ export class Tasks {
 }
 
 const isRunning = ({ state }: Task): boolean => state === 'running'
+
+/** Says why an action has failed, and what to do next. */
+function adviceOf(error: unknown): string {
+  if (!(error instanceof RingsetError)) return failureText(error)
+  return `${failureText(inFormWords(error))}. ${error.remedy}`
+}
+
+/**
+ * A task can be resumed only until a later one has the same subject. Otherwise *Continue* would
+ * remove a set that the operator has since decided to keep.
+ * @param others further entries that may be later. A later entry has a smaller id.
+ */
+function tasksOf(entries: readonly AuditEntry[], others: readonly AuditEntry[] = []): Task[] {
+  const actions = [...entries, ...others].filter(({ action }) => action !== undefined)
+  return entries.map(entry => {
+    const task = taskOf(entry)
+    if (task.again === undefined || isRunning(task)) return task
+    const isReplaced = actions.some(one => one.id < entry.id && subjectOf(one) === subjectOf(entry))
+    return isReplaced ? { ...task, again: undefined } : task
+  })
+}
+
+function subjectOf(entry: AuditEntry): string {
+  const action = entry.action as Action
+  return action.do === 'add-set' || action.do === 'remove-set' ? `set ${action.set}` : entry.title
+}
 
 function taskOf({ updatedAtMs, action, isAbandoned, ...entry }: AuditEntry): Task {
   const isSilent = entry.state === 'running' && Date.now() - updatedAtMs > silenceMs

@@ -7,7 +7,7 @@ import { z } from 'zod'
 const nameRule =
   'a name has up to 64 letters, digits and hyphens, and starts with a letter or digit'
 const id = z.string().regex(/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/, nameRule)
-const uid = z.string().min(1).max(64)
+const uid = z.string().min(1).max(64, 'a name or user ID has at most 64 characters')
 const keyName = z.string().regex(/^[A-Za-z0-9][A-Za-z0-9._:-]{0,63}$/, nameRule)
 const scopes = z
   .array(z.string().refine(isScope, 'is not a scope'))
@@ -64,7 +64,12 @@ export const action = z.discriminatedUnion('do', [
     perSecond
   }),
   z.strictObject({ do: z.literal('remove-set'), set: id, perSecond }),
-  z.strictObject({ do: z.literal('move'), slots: z.string().max(200), set: id, perSecond }),
+  z.strictObject({
+    do: z.literal('move'),
+    slots: z.string().max(200, 'the list of slots is too long: use ranges, or move them in parts'),
+    set: id,
+    perSecond
+  }),
   z.strictObject({ do: z.literal('rebalance'), perSecond }),
   z.strictObject({
     do: z.literal('lead'),

@@ -13,9 +13,7 @@ import { KeyOperator } from '../../operators/key-operator.ts'
 import { type SettingsChange, SettingsOperator } from '../../operators/settings-operator.ts'
 import type { SettingsAction } from '../api/actions.ts'
 import type { Of, Preparation, Scene } from '../scene.ts'
-import { titleOfSetting } from '../setting-titles.ts'
-import { withoutSecrets } from '../without-secrets.ts'
-import { changedSettings, changeText } from './setting-changes.ts'
+import { changedSettings, changeText, shownValue } from './setting-changes.ts'
 
 export type Webhook = ClusterConfig['events']['webhooks'][number]
 
@@ -122,7 +120,7 @@ async function changeSetting(scene: Scene, action: Of<'setting'>): Preparation {
   checkSettable(name)
   if (value?.includes('/…'))
     throw new RingsetError('BAD_REQUEST', 'an address is abbreviated: enter it in full')
-  const json = value === undefined ? undefined : jsonOf(name, value)
+  const json = value === undefined ? undefined : settingOfYaml(name, value).json
   const { values = [] } = scene.place.parts.keeper.view().table?.settings ?? {}
   const others = values.filter(value => value.name !== name)
   const deletion = await deletionOf(
@@ -132,7 +130,9 @@ async function changeSetting(scene: Scene, action: Of<'setting'>): Preparation {
   )
   return {
     title:
-      json === undefined ? `Reset ${name}` : `Set ${name} to ${withoutSecrets(json).slice(0, 200)}`,
+      json === undefined
+        ? `Reset ${name}`
+        : `Set ${name} to ${shownValue(name, JSON.parse(json)).slice(0, 200)}`,
     action: { ...action, deletes: deletion !== undefined },
     effects: [
       json === undefined
@@ -146,16 +146,6 @@ async function changeSetting(scene: Scene, action: Of<'setting'>): Preparation {
           ? operator.unset([name], comment, deletes)
           : operator.set({ [name]: JSON.parse(json) }, comment, deletes)
       )
-  }
-}
-
-/** Throws SETTING_INVALID, which calls the setting by the title of its form. */
-function jsonOf(name: string, value: string): string {
-  try {
-    return settingOfYaml(name, value).json
-  } catch (error) {
-    const text = reasonOf(error).replace(name, `"${titleOfSetting(name) ?? name}"`)
-    throw new RingsetError('SETTING_INVALID', text)
   }
 }
 

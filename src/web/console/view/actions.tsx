@@ -4,6 +4,7 @@ import type { Plan, Task } from '@ringset/operations/console/api/console-api.ts'
 import type { ComponentChildren } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { mayAct, overview, signOut } from '../model/cluster.ts'
+import { sentence, withoutCommands } from '../model/format.ts'
 import { Failure, failOver, write } from '../model/server.ts'
 import { type Answer, Dialog, FailureNote, IconButton, Loaded, Prose } from './parts.tsx'
 
@@ -231,7 +232,9 @@ function TaskProgress({ task }: { readonly task: Task }) {
           {title}
           {state !== 'running' && `: ${state}`}
         </strong>
-        <p class="note">{taskText(task)}</p>
+        <p class="note">
+          <Prose text={taskText(task)} />
+        </p>
         {state === 'running' && (
           <progress aria-label={title} {...(share === undefined ? {} : { value: share })} />
         )}
@@ -243,9 +246,9 @@ function TaskProgress({ task }: { readonly task: Task }) {
 }
 
 export function taskText({ state, text, node }: Task): string {
-  return state === 'interrupted'
-    ? `Node ${node} has stopped responding. The cluster is consistent.`
-    : text
+  if (state === 'interrupted')
+    return `Node ${node} has stopped responding. The cluster is consistent.`
+  return state === 'failed' ? withoutCommands(sentence(text)) : text
 }
 
 /** Stops or resumes a long-running action. */

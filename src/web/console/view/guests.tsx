@@ -49,18 +49,18 @@ export function GuestList() {
 }
 
 function ExtendForm({ uid, name, untilMs }: ListedGuest) {
+  const lastDay = untilMs === 0 ? '' : dayOf(untilMs - 1)
+  // An untouched date keeps the expiry, which may have been set in another time zone.
+  const submit = ({ day = '' }: Record<string, string>) =>
+    apiAction('updateGuest', { uid, untilMs: day === lastDay ? untilMs : endOfDay(day) })
   return (
-    <FormDialog
-      title={`Extend access for ${name || uid}`}
-      action="Continue"
-      onSubmit={({ day = '' }) => apiAction('updateGuest', { uid, untilMs: endOfDay(day) })}
-    >
+    <FormDialog title={`Extend access for ${name || uid}`} action="Continue" onSubmit={submit}>
       <Field
         label="Last day (empty for no expiry)"
         name="day"
         type="date"
         min={dayOf(Date.now())}
-        defaultValue={untilMs === 0 ? '' : dayOf(untilMs - 1)}
+        defaultValue={lastDay}
       />
     </FormDialog>
   )

@@ -43,7 +43,9 @@ export function AuditPage({ query }: { readonly query: URLSearchParams }) {
               moment(task.atMs),
               <div key="what" class="wide">
                 {task.title}
-                <p class="note">{taskText(task)}</p>
+                <p class="note">
+                  <Prose text={taskText(task)} />
+                </p>
               </div>,
               <Badge key="state" tone={tones[task.state]}>
                 {task.state}

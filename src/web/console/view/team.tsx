@@ -90,7 +90,9 @@ export function PagedTable<
             stacks
             label={label}
             columns={columns}
-            empty={`There are no ${label}.`}
+            empty={
+              isPartial ? `No ${label} were found in the other sets.` : `There are no ${label}.`
+            }
             rows={rows(items)}
           />
           <div class="tools pages">
