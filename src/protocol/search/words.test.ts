@@ -1,3 +1,4 @@
+import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { encodeBody } from '../content/content.ts'
 import { messageTypes } from '../content/message-check.ts'
@@ -38,6 +39,18 @@ test.each([
   const query = new SearchQuery(words)
   expect(query.matches(text)).toBe(isMatch)
   if (isMatch) expect(indexKeys(text)).toEqual(expect.arrayContaining(query.keys()))
+})
+
+test('an ASCII text matches as any other text does', () => {
+  const texts = (maxLength: number) =>
+    fc.string({ unit: fc.constantFrom(...'aaAb1 _'), minLength: 1, maxLength })
+  fc.assert(
+    fc.property(texts(4), texts(12), (words, text) => {
+      const query = new SearchQuery(`a${words}`)
+      expect(query.matches(text)).toBe(query.matches(`${text}…`))
+    }),
+    { numRuns: 2_000, seed: 1 }
+  )
 })
 
 test('reads only the text of structured content, also from a damaged body', () => {

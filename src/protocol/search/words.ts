@@ -169,6 +169,20 @@ function phrasesOf(foldedWords: string): string[] {
   })
 }
 
+const isAsciiLetter = (unit: number): boolean =>
+  (unit >= 0x61 && unit <= 0x7a) || (unit >= 0x30 && unit <= 0x39)
+
+/** Whether a query word matches a word of a folded ASCII text. */
+function beginsAsciiWord(text: string, word: string): boolean {
+  for (let at = text.indexOf(word); at >= 0; at = text.indexOf(word, at + word.length)) {
+    if (isAsciiLetter(text.charCodeAt(at - 1))) continue
+    if (word.length >= prefixLengthMin || !isAsciiLetter(text.charCodeAt(at + word.length))) {
+      return true
+    }
+  }
+  return false
+}
+
 /**
  * A search query. A text matches if each query word is a prefix of one of its words, and each run
  * of an unspaced script occurs in it. A quoted phrase must match whole, consecutive words.
@@ -230,6 +244,11 @@ export class SearchQuery {
     if (!this.terms.every(term => this.#includes(plain, term))) return false
     if (this.#words.length + this.#phrases.length === 0) return true
     this.#work += length * (isAscii ? workOf.splitAscii : workOf.splitUnicode)
+    // Splitting the text would take most of the time to verify a result.
+    if (isAscii && this.#phrases.length === 0) {
+      this.#work += this.#words.length * length * workOf.scan
+      return this.#words.every(word => beginsAsciiWord(plain, word))
+    }
     const spaced = ` ${termsOf(plain).join(' ')} `
     if (!this.#phrases.every(phrase => this.#includes(spaced, phrase))) return false
     return this.#words.every(word =>

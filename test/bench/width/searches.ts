@@ -133,9 +133,23 @@ function firstSearch({ name, uid, shape }: Searcher): Operation {
   }
 }
 
+/**
+ * Like `repeated`, after enough calls for the JIT compiler. Otherwise the operation that follows a
+ * restart would run mostly in the interpreter, and the others would not.
+ */
+function warmed(name: string, callOf: (world: World) => Promise<() => unknown>): Operation {
+  return repeated(name, 'LogicClient', async world => {
+    const call = await callOf(world)
+    await world.once(async () => {
+      for (let i = 0; i < 5 * world.calls; i++) await call()
+    }, callOf)
+    return call
+  })
+}
+
 function laterSearches({ name, uid, shape, queries }: Searcher, inArchive: boolean): Operation[] {
   return Object.entries(queries).map(([kind, [text, results]]) => ({
-    ...repeated(`search for ${kind}, ${name}`, 'LogicClient', async world => {
+    ...warmed(`search for ${kind}, ${name}`, async world => {
       await world.once(shape)
       if (inArchive) await world.once(expireAll)
       await world.once(() => world.logic.search(uid, words.absent), `indexed ${uid}`)
@@ -151,7 +165,7 @@ function laterSearches({ name, uid, shape, queries }: Searcher, inArchive: boole
 export const searchOperations: Operation[] = [
   ...searchers.flatMap(searcher => [firstSearch(searcher), ...laterSearches(searcher, false)]),
   // The reference: an indexed search may cost ten times as much.
-  repeated('page of history, beside the searches', 'LogicClient', async world => {
+  warmed('page of history, beside the searches', async world => {
     const before = 100 + world.random.below((await world.once(team)).inGeneral - 100)
     return () => world.logic.historyBefore(member, { group: general }, before, 50)
   }),

@@ -127,6 +127,7 @@ export class CopyBarrier {
       const movedEpoch = Math.max(home?.slotEpoch ?? 0, own?.slotEpoch ?? 0)
       const epoch = movedEpoch > this.#flushedEpoch ? movedEpoch : 0
       const all = view.table!.sets.map(({ id }) => id)
+      if (all.length === 1 && epoch === 0) return true
       const isHomeEnough = epoch === 0 && home !== undefined && home.setId !== parts.setId
       if (!(yield* this.#awaitSets(isHomeEnough ? [home.setId] : all, epoch))) return false
       this.#flushedEpoch = Math.max(this.#flushedEpoch, epoch)

@@ -48,17 +48,29 @@ export interface SearchPorts {
 const waitMaxMs = 400
 const dayMs = 86_400_000
 
+/** A request is checked again in each turn that works on it, but is parsed only once. */
+const queries = new WeakMap<Request | OpenRequest, SearchQuery>()
+
+/** Throws BAD_SEARCH. */
+function queryOf(request: Request | OpenRequest): SearchQuery {
+  const query = queries.get(request) ?? new SearchQuery(request.words, request)
+  queries.set(request, query)
+  return query
+}
+
 /** Checks a SEARCH. Throws BAD_SEARCH, BAD_SESSION and FORBIDDEN. */
-export function checkSearch({ uid, words, session, after, ...filters }: Request): void {
-  new SearchQuery(words, filters)
+export function checkSearch(request: Request): void {
+  const { uid, session, after } = request
+  queryOf(request)
   parsePlace(after)
   const parts = session === '' ? undefined : parseSession(session)
   if (parts?.type === 'p2p' && !parts.members.includes(uid)) throw new RingsetError('FORBIDDEN')
 }
 
 /** Checks a SEARCH_OPEN. Throws BAD_SEARCH and BAD_SESSION. */
-export function checkOpenSearch({ words, sessions, after, ...filters }: OpenRequest): void {
-  new SearchQuery(words, filters)
+export function checkOpenSearch(request: OpenRequest): void {
+  const { sessions, after } = request
+  queryOf(request)
   parsePlace(after)
   for (const session of sessions) parseSession(session)
   if (!sessions.every(isGroup)) throw new RingsetError('BAD_SESSION')
@@ -133,11 +145,12 @@ export function* searchOpenGroups(
 function* searchIn(
   ports: SearchPorts,
   reach: Reach,
-  { uid, words, limit, after: afterText, ...filters }: Request | OpenRequest
+  request: Request | OpenRequest
 ): Steps<Answer> {
   const { parts, limitBytes } = ports
-  const after = parsePlace(afterText)
-  const query = new SearchQuery(words, filters)
+  const { uid, limit } = request
+  const after = parsePlace(request.after)
+  const query = queryOf(request)
   const page = new Page({ query, after, limit: Math.max(limit, 1), limitBytes }, parts.work)
   const start = after ?? placeBefore(Number.POSITIVE_INFINITY)
   const untilMs = parts.env.nowMs() + waitMaxMs

@@ -1,3 +1,4 @@
+import { getOrInsert } from '@ringset/base/collections/lookup.ts'
 import { decodeMessage } from '@ringset/protocol/content/stored-message.ts'
 import { eraMessages } from '@ringset/protocol/eras.ts'
 import type { Message } from '@ringset/protocol/packets/layouts.ts'
@@ -19,6 +20,8 @@ const keysMax = 1_000_000
 /** The messages and the bytes of one range read. */
 const pageMessages = 2_048
 const pageBytes = 1024 * 1024
+/** The runs whose first pages are read at once, and the most pages that wait to be indexed. */
+const [runsAhead, readsAheadMax] = [4, 6]
 /** The work of one step, in bytes of text. Each message and each point read adds to it. */
 const stepBytes = 8 * 1024
 const [messageBytes, pointReadBytes] = [64, 512]
@@ -31,6 +34,12 @@ export interface BuildOptions {
   readonly pointReadsMax: number
   /** Called before an edit is indexed. */
   noteEdit(entry: Entry, target: number, msgid: number): void
+}
+
+interface RangeRead {
+  readonly key: string
+  page?: RowPage
+  resume?: () => void
 }
 
 export interface Built {
@@ -50,6 +59,7 @@ export class SegmentBuilder {
   readonly #runs: Run[] = []
   readonly #documents: NewDocument[] = []
   readonly #keys: number[] = []
+  readonly #reads = new Map<string, RangeRead>()
   #messages = 0
   #workBytes = 0
   #pageMessages = pageMessages
@@ -62,8 +72,14 @@ export class SegmentBuilder {
   *build(planned: readonly Run[]): Steps<Built> {
     let taken = 0
     let unread: Run | undefined
-    while (taken < planned.length && !this.#isFull())
-      unread = yield* this.#addRun(planned[taken++]!)
+    for (; taken < planned.length && !this.#isFull(); taken++) {
+      let before = 0
+      for (const run of planned.slice(taken, taken + runsAhead)) {
+        this.#readAhead(run, run.to, before)
+        before += run.to - run.from + 1
+      }
+      unread = yield* this.#addRun(planned[taken]!)
+    }
     const rest = [unread ?? [], planned.slice(taken)].flat().sort(newestFirst)
     const encoded = yield* encodePostings(this.#documents, this.#keys, this.#runs)
     const { segmentMessages } = this.#options
@@ -98,6 +114,7 @@ export class SegmentBuilder {
       const wanted = Math.min(this.#pageMessages, this.#options.messagesMax - this.#messages)
       const low = Math.max(from, eraStart(to), to - wanted + 1)
       const page = yield* this.#read(row, low, to)
+      if (page !== undefined) this.#readAhead(run, low - 1, page.length)
       if (page !== undefined) to = (yield* this.#addPage(row, run.entry, page)) ?? low - 1
     }
     this.#runs.push({ ...run, from: Math.max(to + 1, from) })
@@ -107,25 +124,52 @@ export class SegmentBuilder {
 
   /** Reads messages in ascending order. Undefined if they are too large for one page. */
   *#read(row: SessionRow, from: number, to: number): Steps<(Message | Buffer)[] | undefined> {
-    const { env, rows, readRows } = this.#parts
+    const { rows } = this.#parts
     if (to - from < this.#options.pointReadsMax) {
       this.#workBytes += pointReadBytes * (to - from + 1)
       return [...messagesOf(rows, row, from, to)]
     }
-    const keyOf = (msgid: number): string => timelineKey(row.slot, row.session, msgid)
-    const range = { after: keyOf(from - 1), before: keyOf(to + 1), maxBytes: pageBytes }
-    let page!: RowPage
-    yield resume => {
-      readRows(range, read => {
-        page = read
-        resume()
-      })
-      // The replica may have to write rows first.
-      env.flushIn(0)
+    const read = this.#begin(row, from, to)
+    this.#reads.delete(read.key)
+    if (read.page === undefined) {
+      yield resume => {
+        read.resume = resume
+      }
     }
+    const page = read.page!
     const fitting = page.more ? page.rows.length >> 1 : 2 * this.#pageMessages
     this.#pageMessages = Math.min(Math.max(fitting, 1), pageMessages)
     return page.more ? undefined : page.rows.map(([, value]) => value)
+  }
+
+  /** Begins a range read, unless it is already in progress. */
+  #begin({ slot, session }: SessionRow, from: number, to: number): RangeRead {
+    const after = timelineKey(slot, session, from - 1)
+    const key = `${after} ${to}`
+    return getOrInsert(this.#reads, key, () => {
+      const read: RangeRead = { key }
+      const before = timelineKey(slot, session, to + 1)
+      this.#parts.readRows({ after, before, maxBytes: pageBytes }, page => {
+        read.page = page
+        read.resume?.()
+      })
+      // The replica may have to write rows first.
+      this.#parts.env.flushIn(0)
+      return read
+    })
+  }
+
+  /**
+   * Begins the read of the page that will probably end at `to`, so that the disk works while
+   * another page is indexed.
+   * @param before the messages that will be indexed before that page.
+   */
+  #readAhead({ session, from }: Run, to: number, before: number): void {
+    const room = this.#options.messagesMax - this.#messages - before
+    const low = Math.max(from, eraStart(to), to - Math.min(this.#pageMessages, room) + 1)
+    if (to - low < this.#options.pointReadsMax || this.#reads.size >= readsAheadMax) return
+    const row = peekSession(this.#parts, session)
+    if (low >= row.first) this.#begin(row, low, to)
   }
 
   /** @returns the newest msgid that was left out, if the segment is full. */
