@@ -35,6 +35,12 @@ const tokenKey = (token: string): number => keyOf(extendHash(emptyHash, token))
 /** The only key of a text that an edit has replaced, but which a former member may still see. */
 export const replacedKey = tokenKey('was replaced')
 
+/** Receives keys. An array will do. */
+export interface KeySink {
+  length: number
+  push(key: number): unknown
+}
+
 const [separator, spaced, unspaced] = [1, 2, 3]
 const needsContext = -1
 /** Marks and Hangul jamo combine with their neighbors, and a surrogate is half a character. */
@@ -70,7 +76,7 @@ function learnFold(unit: number): number {
  * than normalizing them.
  * @returns false if it has stopped, because the text must be folded as a whole.
  */
-function addTextKeys(text: string, isFolded: boolean, keys: number[]): boolean {
+function addTextKeys(text: string, isFolded: boolean, keys: KeySink): boolean {
   let word = emptyHash
   let length = 0
   let previous: number | undefined
@@ -97,7 +103,7 @@ function addTextKeys(text: string, isFolded: boolean, keys: number[]): boolean {
 }
 
 /** Appends a message's keys, possibly with duplicates. A message without text has none. */
-export function addMessageKeys(message: Searched, keys: number[]): void {
+export function addMessageKeys(message: Searched, keys: KeySink): void {
   const text = searchedText(message)
   if (text === '') return
   const start = keys.length

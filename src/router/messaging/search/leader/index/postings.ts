@@ -93,7 +93,7 @@ function* inSteps(size: number, perStep: number, work: (from: number, to: number
 /** Encodes at most 65,536 documents, and sorts the array. */
 export function* encodePostings(
   documents: NewDocument[],
-  allKeys: readonly number[],
+  allKeys: ArrayLike<number>,
   ranges: readonly Range[]
 ): Generator<undefined, { layout: Layout; bytes: Buffer }> {
   documents.sort(compare)
@@ -132,7 +132,7 @@ export function* encodePostings(
  */
 function* listsOf(
   documents: readonly NewDocument[],
-  allKeys: readonly number[]
+  allKeys: ArrayLike<number>
 ): Generator<undefined, Lists> {
   const [lowEnds, highEnds] = yield* digitStarts(allKeys)
   const [byLow, items] = [new Int32Array(allKeys.length), new Int32Array(allKeys.length)]
@@ -169,7 +169,7 @@ function* listsOf(
 }
 
 /** For the low and the high half of the keys, where the items with each value begin. */
-function* digitStarts(keys: readonly number[]): Generator<undefined, [Int32Array, Int32Array]> {
+function* digitStarts(keys: ArrayLike<number>): Generator<undefined, [Int32Array, Int32Array]> {
   const [low, high] = [new Int32Array(digitMask + 2), new Int32Array(digitMask + 2)]
   yield* inSteps(keys.length, postingsPerStep, (from, to) => {
     for (let i = from; i < to; i++) {

@@ -52,13 +52,32 @@ export interface Built {
   readonly bytes: Buffer
 }
 
+/** Keys outside the heap, so that the garbage collector neither scans nor moves them. */
+class KeyList {
+  length = 0
+  #keys = new Int32Array(1_024)
+
+  push(key: number): void {
+    if (this.length === this.#keys.length) {
+      const larger = new Int32Array(4 * this.length)
+      larger.set(this.#keys)
+      this.#keys = larger
+    }
+    this.#keys[this.length++] = key
+  }
+
+  all(): Int32Array {
+    return this.#keys.subarray(0, this.length)
+  }
+}
+
 /** Reads messages from the timelines, newest first, and indexes them as one segment. */
 export class SegmentBuilder {
   readonly #parts: RouterParts
   readonly #options: BuildOptions
   readonly #runs: Run[] = []
   readonly #documents: NewDocument[] = []
-  readonly #keys: number[] = []
+  readonly #keys = new KeyList()
   readonly #reads = new Map<string, RangeRead>()
   #messages = 0
   #workBytes = 0
@@ -81,7 +100,7 @@ export class SegmentBuilder {
       unread = yield* this.#addRun(planned[taken]!)
     }
     const rest = [unread ?? [], planned.slice(taken)].flat().sort(newestFirst)
-    const encoded = yield* encodePostings(this.#documents, this.#keys, this.#runs)
+    const encoded = yield* encodePostings(this.#documents, this.#keys.all(), this.#runs)
     const { segmentMessages } = this.#options
     const keyShare = Math.min(this.#keys.length / keysMax, 1)
     const share = Math.max(this.#messages / segmentMessages, keyShare)
