@@ -431,7 +431,7 @@ export class BackendCalls {
    * Like `Client.search`, in the messages that the user `uid` may read.
    * @param prefix a tenant prefix. Limits the search to conversations whose group name, or both
    *   uids, start with it.
-   * @throws BAD_SEARCH
+   * @throws BAD_SEARCH, GROUP_NOT_FOUND, NOT_MEMBER
    */
   search(
     uid: string,

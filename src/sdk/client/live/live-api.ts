@@ -385,7 +385,8 @@ export interface ConversationCalls {
   /**
    * Finds the messages that the user may read and that contain all words, newest first. Case and
    * accents do not matter. It continues until the page is full or all messages are searched.
-   * Rejects with BAD_SEARCH if `words` has no letter or digit.
+   * Rejects with BAD_SEARCH if `words` has no letter or digit. A group that the user cannot read is
+   * refused as in `history`.
    */
   search(words: string, range?: SearchRange, options?: SearchOptions): Promise<SearchPage>
 
