@@ -44,9 +44,9 @@ const english = {
       'The media server cannot be reached. It may be down, or a firewall may block it.'
   },
   errors: {
-    CALL_NOT_ALLOWED: 'You are not allowed to make this call.',
-    CALL_FULL: 'This call is full.',
-    MEDIA_FAILED: 'No media server is available.'
+    CALL_NOT_ALLOWED: 'You are not allowed to make this call. Ask an administrator.',
+    CALL_FULL: 'This call is full. Try again when someone has left.',
+    MEDIA_FAILED: 'No media server is available. Try again later.'
   }
 }
 
@@ -87,9 +87,9 @@ const chinese: typeof english = {
     'server-unreachable': '无法连接媒体服务器，它可能已停止或被防火墙拦截。'
   },
   errors: {
-    CALL_NOT_ALLOWED: '你无权发起此通话。',
-    CALL_FULL: '此通话人数已满。',
-    MEDIA_FAILED: '没有可用的媒体服务器。'
+    CALL_NOT_ALLOWED: '你无权发起此通话。请联系管理员。',
+    CALL_FULL: '此通话人数已满。请等有人离开后再试。',
+    MEDIA_FAILED: '没有可用的媒体服务器。请稍后再试。'
   }
 }
 

@@ -42,7 +42,8 @@ export const englishFactorTexts = {
     `Your passkey was added at ${origins}, and works only there. Open that address, or enter a code.`,
   wrongClock: 'Your phone’s clock seems to be wrong. Set it to automatic, then enter a new code.',
   errors: {
-    SECOND_FACTOR_REFUSED: 'This code or passkey is wrong, or the code was already used.',
+    SECOND_FACTOR_REFUSED:
+      'This code or passkey is wrong, or the code was already used. Try a new code.',
     CODES_PAUSED: 'Too many wrong codes. Try again later, or use a passkey or a recovery code.',
     TICKET_EXPIRED: 'This step has expired. Go back, and enter your password again.'
   }
@@ -87,7 +88,7 @@ export const chineseFactorTexts: FactorTexts = {
     `你的通行密钥是在 ${origins} 添加的，只能在该地址使用。请打开该地址，或输入验证码。`,
   wrongClock: '此验证码不属于当前时间。请将手机设为自动设置时间，再输入新的验证码。',
   errors: {
-    SECOND_FACTOR_REFUSED: '验证码或通行密钥无效，或验证码已被使用。',
+    SECOND_FACTOR_REFUSED: '验证码或通行密钥无效，或验证码已被使用。请输入新的验证码。',
     CODES_PAUSED: '验证码错误次数过多。请稍后再试，或使用通行密钥或恢复码。',
     TICKET_EXPIRED: '此步骤已过期，请返回并重新输入密码。'
   }

@@ -54,14 +54,14 @@ const english = {
     action: 'Send as a message'
   }),
   errors: {
-    ALREADY_SENT: 'It has already been sent.',
-    SCHEDULED_NOT_FOUND: 'It no longer exists.',
-    SCHEDULE_MISSED: 'It could not be sent on time.',
+    ALREADY_SENT: 'It has already been sent. Edit or delete the message instead.',
+    SCHEDULED_NOT_FOUND: 'It no longer exists. Schedule a new one.',
+    SCHEDULE_MISSED: 'It could not be sent on time. Send it now, or choose a new time.',
     SCHEDULE_SIGNED_OUT:
       'It was scheduled on a device that has been signed out. Send it now, or edit it to confirm.',
     SCHEDULE_RESTORED:
       'The server was restored from older data. Check whether it should still be sent.',
-    STORAGE_QUOTA_EXCEEDED: 'You have too many reminders and scheduled messages.'
+    STORAGE_QUOTA_EXCEEDED: 'You have too many reminders and scheduled messages. Delete some.'
   }
 }
 
@@ -114,12 +114,12 @@ const chinese: typeof english = {
     action: '作为消息发送'
   }),
   errors: {
-    ALREADY_SENT: '来不及了：它已经发送。',
-    SCHEDULED_NOT_FOUND: '它已不存在。',
-    SCHEDULE_MISSED: '未能按时发送。',
+    ALREADY_SENT: '它已经发送。请编辑或撤回该消息。',
+    SCHEDULED_NOT_FOUND: '它已不存在。请重新设置。',
+    SCHEDULE_MISSED: '未能按时发送。请立即发送，或另选时间。',
     SCHEDULE_SIGNED_OUT: '设置此消息的设备已退出登录。请立即发送，或编辑以确认。',
     SCHEDULE_RESTORED: '服务器已从较早的数据恢复。请确认是否仍需发送。',
-    STORAGE_QUOTA_EXCEEDED: '你的提醒和定时消息过多。'
+    STORAGE_QUOTA_EXCEEDED: '你的提醒和定时消息过多。请删除一些。'
   }
 }
 

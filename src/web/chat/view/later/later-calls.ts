@@ -1,5 +1,5 @@
 import { type ErrorCode, RingsetError } from '@ringset/sdk/client'
-import { locale } from '../../language/language.ts'
+import { locale, t } from '../../language/language.ts'
 import { laterTexts } from '../../language/later-texts.ts'
 import { explanation, isOutage, PageError } from '../../model/explanation.ts'
 
@@ -16,8 +16,9 @@ export function explainSchedule(error: unknown): never {
 
 /** Explains why a scheduled message failed. The code may come from a newer release. */
 export function failureText(code: string): string {
-  if (code.startsWith('SCHEDULE_')) return ownText(code) ?? code
-  return explanation(new RingsetError(code as ErrorCode, code))
+  const own = code.startsWith('SCHEDULE_') ? ownText(code) : undefined
+  if (code === 'MESSAGE_REFUSED') return t.errors[code]
+  return own ?? explanation(new RingsetError(code as ErrorCode, code, { hasEffect: false }))
 }
 
 /** Formats a date and time in this device's time zone. */
