@@ -72,7 +72,11 @@ function attach(name: string, buffer: Buffer, mimeType = 'application/pdf'): Pro
 }
 
 beforeAll(async () => {
-  browser = await launchBrowser('--use-fake-device-for-media-stream')
+  // The headless shell refuses the microphone without the second option, whatever is granted.
+  browser = await launchBrowser(
+    '--use-fake-device-for-media-stream',
+    '--use-fake-ui-for-media-stream'
+  )
   cluster = await TestCluster.startSmall()
   url = (await cluster.status()).entries[0]!.url
   // A test cannot delay responses from the service worker.
@@ -298,7 +302,7 @@ describe('the chat page as an app', () => {
     await api().sendMessage({ from: 'bob', to: 'ann', text: 'I approve 100 euros' })
     await ann.act('I approve 100 euros', 'Forward', 'general')
     const copy = bob.message('I approve')
-    await copy.getByText('Forwarded from bob').waitFor()
+    await copy.getByText(/Forwarded from .?bob.?, according to .?ann/).waitFor()
     const msgid = Number(await copy.getAttribute('data-msgid'))
     await ann.go('group/general')
     await ann.page.getByRole('main', { name: /general/ }).waitFor()
@@ -317,7 +321,7 @@ describe('the chat page as an app', () => {
     expect(await copy.textContent()).not.toContain('Forwarded')
   })
 
-  it('removes a deleted message from the reply bar, a search, the viewer and a forward', async () => {
+  it('removes a deleted message from the reply bar, a search, the viewer, a menu and a forward', async () => {
     const recall = async (text: string): Promise<void> => {
       const msgid = Number(await ann.message(text).getAttribute('data-msgid'))
       await cluster.logicClient().recall({ uid: 'ann', group: 'general', msgid })
@@ -337,6 +341,12 @@ describe('the chat page as an app', () => {
     await expect.poll(() => ann.page.locator('body').textContent()).not.toContain('door code')
     await ann.field.press('Escape')
 
+    await ann.write('The safe code')
+    await ann.act('The safe code')
+    await ann.page.getByRole('menu', { name: /The safe code/ }).waitFor()
+    await recall('The safe code')
+    await ann.page.getByRole('menu').waitFor({ state: 'detached' })
+
     await ann.choose('Show home.jpg')
     await ann.page.locator('.stage img').waitFor()
     await recall('At home')
@@ -344,14 +354,17 @@ describe('the chat page as an app', () => {
     await ann.page.reload()
   })
 
-  it('sends a text after the file that was sent before it, also after a reload', async () => {
+  it('sends a text and a forward after the file that was sent before them, also after a reload', async () => {
     const puts: Route[] = []
     await ann.page.route('**/v1/files/*', route =>
       route.request().method() === 'PUT' ? puts.push(route) : route.continue()
     )
     await ann.go('group/general')
+    await bob.go('group/general')
+    await ann.write('Order: the original')
     await attach('large.pdf', randomBytes(300_000))
     await ann.write('Order: the file')
+    await ann.act('Order: the original', 'Forward', 'general')
     await ann.write('Order: the text')
     const waiting = ann.page.locator('.waiting-message')
     await waiting.getByText('Order: the text').waitFor()
@@ -367,7 +380,13 @@ describe('the chat page as an app', () => {
     await puts[1]!.continue()
     await expect
       .poll(() => bob.message('Order:').locator('.bubble > p').allTextContents())
-      .toEqual(['Order: the file', 'Order: the text'])
+      .toEqual([
+        'Order: the original',
+        'Order: the file',
+        expect.stringContaining('Forwarded from'),
+        'Order: the original',
+        'Order: the text'
+      ])
     await ann.page.unrouteAll({ behavior: 'ignoreErrors' })
   })
 

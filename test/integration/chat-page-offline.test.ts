@@ -170,12 +170,22 @@ it('an edit, a reaction and a deletion wait through an outage and a reload', asy
   await ann.page.reload()
   await expect.poll(waiting).toEqual(lines)
   expect(await ann.field.inputValue()).toBe('')
+  const other = await openTab()
+  await other.listed(/carla/).click()
+  await other.sees('Not sent yet: deletion')
+  const carla = cluster.client('carla')
+  const updates: string[] = []
+  carla.on('update', ({ kind }) => updates.push(kind))
+  await carla.connect()
   await setOffline(false)
   await ann.page.evaluate(`dispatchEvent(new Event('online'))`)
   await ann.message('Corrected').waitFor()
   await ann.page.getByRole('button', { name: '👍 1' }).waitFor()
   await ann.sees('This message was deleted')
   await expect.poll(waiting).toEqual([])
+  await expect.poll(() => updates).toContain('recall')
+  expect(updates, 'two tabs send each change once').toEqual(['edit', 'react', 'recall'])
+  await other.page.close()
 })
 
 it('the copy of earlier releases is deleted', async () => {

@@ -311,7 +311,7 @@ export const chinese: Texts = {
     noticeRecalled: '此通知已撤回。',
     unknownType: '此页面无法显示这种消息。',
     fromBlocked: '你已屏蔽此用户。',
-    forwardedFrom: name => `转发自 ${name}`,
+    forwardedFrom: (name, by) => `${by && `据 ${by} 称，`}转发自 ${name}`,
     inReplyTo: '回复',
     originalMissing: '原消息不可用。',
     pinned: '已置顶',
@@ -463,7 +463,7 @@ export const chinese: Texts = {
     copyLink: '复制链接',
     revokeLink: '停用链接',
     leave: '退出群组',
-    succession: '另一位成员将成为群主。',
+    succession: '另一位成员将成为群主。如果可以接任的成员都已被封禁，群组将解散。',
     ending: '群组将解散。',
     endingForOthers:
       '群组将对所有人解散，因为访客、机器人和已停用的用户不能成为群主。如需保留，请先添加一位正式成员。',
@@ -641,8 +641,6 @@ export const chinese: Texts = {
   privacy: { title: '隐私' },
 
   shortcuts: { title: '快捷键' },
-
-  otherError: text => `操作失败：${text}`,
 
   causes: chineseCauses,
   errors: chineseErrors

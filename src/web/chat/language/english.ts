@@ -347,7 +347,8 @@ export const english = {
     noticeRecalled: 'This notice was withdrawn.',
     unknownType: 'This page cannot show this type of message.',
     fromBlocked: 'You have blocked this user.',
-    forwardedFrom: (name: string) => `Forwarded from ${name}`,
+    forwardedFrom: (name: string, by: string) =>
+      `Forwarded from ${name}${by && `, according to ${by}`}`,
     inReplyTo: 'In reply to',
     originalMissing: 'The original message is not available.',
     pinned: 'Pinned',
@@ -503,7 +504,8 @@ export const english = {
     copyLink: 'Copy link',
     revokeLink: 'Revoke',
     leave: 'Leave group',
-    succession: 'Another member becomes the owner.',
+    succession:
+      'Another member becomes the owner. If all who could own the group are banned, it will be deleted.',
     ending: 'The group will be deleted.',
     endingForOthers:
       'The group will be deleted for everyone, because guests, bots and deactivated users cannot own it. To keep it, add a member first.',
@@ -695,8 +697,6 @@ export const english = {
   shortcuts: { title: 'Shortcuts' },
 
   /** @param text the error message, in English */
-  otherError: (text: string) => text,
-
   causes: englishCauses,
   errors: englishErrors
 }

@@ -271,7 +271,7 @@ export class OpenConversation {
     const { session } = this.live
     const parts = this.#partsOf(text)
     await this.#notices.attempt(() => {
-      const mustWait = this.hasFiles || this.#uploads.waitingIn(this.key).length > 0
+      const mustWait = this.hasFiles || this.#uploads.isHolding(this.key)
       if (mustWait) this.#uploads.send(session, { text, ...parts })
       // A later failure is shown on the message itself.
       else

@@ -47,6 +47,14 @@ export interface WaitingMessage {
   readonly session: string
   readonly content: Content
   readonly uploads: readonly Upload[]
+  /** Set for a forward, whose `content` is empty. */
+  readonly original?: Original
+}
+
+/** The message to forward. It is read in its turn, so one that was deleted is not delivered. */
+export interface Original {
+  readonly session: string
+  readonly msgid: number
 }
 
 /** Lazily loads the upload code. */
@@ -61,6 +69,10 @@ export class Uploads {
   readonly attached = signal<readonly Upload[]>([])
   readonly waiting = signal<readonly WaitingMessage[]>([])
   isSentElsewhere: (message: WaitingMessage) => boolean = () => false
+  /** Forwards a message whose turn has come. It must not reject. */
+  forward: (original: Original, session: string) => Promise<unknown> = async () => {}
+  /** The places in which a forward is being sent. */
+  readonly #forwarding = new Set<string>()
   readonly #client: BasicClient
   readonly #loadUploader: LoadUploader
 
@@ -77,6 +89,11 @@ export class Uploads {
     return this.waiting.value.filter(
       ({ session, content }) => placeKey(session, content.thread) === place
     )
+  }
+
+  /** Whether a new message in this place has to wait for an earlier one. */
+  isHolding(place: string): boolean {
+    return this.#forwarding.has(place) || this.waitingIn(place).length > 0
   }
 
   /** Begins to upload the files. Throws a `PageError` if a message cannot hold that many. */
@@ -135,10 +152,19 @@ export class Uploads {
   /** Sends the content with the attached files, once they are stored and it is its turn. */
   send(session: string, content: Content): void {
     const uploads = this.attachedTo(placeKey(session, content.thread))
+    this.#enqueue({ session, content, uploads })
+  }
+
+  /** Forwards a message after the waiting messages of the conversation. */
+  forwardInTurn(original: Original, session: string): void {
+    this.#enqueue({ session, content: { text: '' }, uploads: [], original })
+  }
+
+  #enqueue(message: Omit<WaitingMessage, 'atMs'>): void {
     const atMs = Math.max(Date.now(), (this.waiting.peek().at(-1)?.atMs ?? 0) + 1)
     batch(() => {
-      this.attached.value = this.attached.peek().filter(upload => !uploads.includes(upload))
-      this.waiting.value = [...this.waiting.peek(), { atMs, session, content, uploads }]
+      this.attached.value = this.attached.peek().filter(one => !message.uploads.includes(one))
+      this.waiting.value = [...this.waiting.peek(), { atMs, ...message }]
     })
     this.sendComplete()
   }
@@ -182,9 +208,9 @@ export class Uploads {
    * file waits for the user, and holds up no others.
    */
   sendComplete(): void {
-    const held = new Set<string>()
+    const held = new Set(this.#forwarding)
     for (const message of this.waiting.peek()) {
-      const { session, content, uploads } = message
+      const { session, content, uploads, original } = message
       const files = uploads.map(({ result }) => result.peek())
       const place = placeKey(session, content.thread)
       if (uploads.some(({ failure, retryTimer }) => failure.peek() && !retryTimer)) continue
@@ -195,11 +221,23 @@ export class Uploads {
       const isSent = this.isSentElsewhere(message)
       this.waiting.value = this.waiting.peek().filter(other => other !== message)
       if (isSent) continue
+      if (original) {
+        held.add(place)
+        void this.#forwardNow(original, session)
+        continue
+      }
       // Failures are shown on the message itself.
       this.#client
         .conversation({ session })
         .send({ ...content, files })
         .catch(() => {})
     }
+  }
+
+  async #forwardNow(original: Original, session: string): Promise<void> {
+    this.#forwarding.add(session)
+    await this.forward(original, session)
+    this.#forwarding.delete(session)
+    this.sendComplete()
   }
 }

@@ -1,16 +1,17 @@
 /**
  * The outbox for changes to stored messages: edits, deletions, reactions and pins. The SDK keeps
  * only new messages across page loads, so changes are stored with the drafts until the cluster has
- * answered. Each one sets a state, so sending it twice, or from two tabs, has the same result.
+ * answered. Each one sets a state, so sending it again after a lost response is harmless. The tabs
+ * of a browser share the outbox, and take turns, so that an older change never follows a newer one.
  */
 import { computed, effect, signal, untracked } from '@preact/signals'
 import { type BasicClient, type Content, RingsetError } from '@ringset/sdk/client'
-import { t } from '../../language/language.ts'
 import type { Connection } from '../connection.ts'
 import { changesOfOtherTabs, type DraftStore, storedJson } from '../draft.ts'
-import { explanation, isOutage, PageError } from '../explanation.ts'
+import { explanation, isOutage } from '../explanation.ts'
 import { requestPreview } from '../link-previews.ts'
 import type { Notices } from '../notices.ts'
+import { storedMessage } from './stored-message.ts'
 import { editKey } from './unsent-work.ts'
 
 interface Edit extends Pick<Content, 'text' | 'mentions'> {
@@ -135,21 +136,38 @@ export class Changes {
   #sendAll(): void {
     if (!this.#isConnected) return
     for (const change of this.#read())
-      if (!change.failure && !this.#sending.has(change.session)) void this.#attempt(change)
+      if (!change.failure && !this.#sending.has(change.session)) void this.#sendInTurn(change)
   }
 
-  async #attempt(change: UnsentChange): Promise<void> {
-    this.#sending.add(change.session)
+  async #sendInTurn(change: UnsentChange): Promise<void> {
+    const { session } = change
+    this.#sending.add(session)
+    const attempt = () => this.#attempt(change)
+    // Browsers have no locks on plain HTTP pages, and refuse them while cookies are blocked.
+    const isSettled = await (globalThis.navigator?.locks
+      ?.request(`ringset changes ${this.#with.client.uid} ${session}`, attempt)
+      .catch(attempt) ?? attempt())
+    this.#sending.delete(session)
+    if (isSettled) this.#sendAll()
+  }
+
+  /** @returns false if the change has to be sent again later */
+  async #attempt(change: UnsentChange): Promise<boolean> {
+    if (!this.#isWaiting(change)) return true
     const error = await this.#send(change).catch((error: unknown) => error)
-    this.#sending.delete(change.session)
     const isInDoubt = error instanceof RingsetError && error.outcome === 'unknown'
-    if (this.#isStopped || (error && (isInDoubt || isOutage(error) || !this.#isConnected))) return
-    // The user may have replaced the change, or another tab may have sent it.
-    if (storedJson<UnsentChange>(this.#with.drafts, keyOf(change))?.atMs === change.atMs) {
-      if (error) this.#refused(change, error)
-      else this.discard(change)
-    }
-    this.#sendAll()
+    if (this.#isStopped) return false
+    if (error && (isInDoubt || isOutage(error) || !this.#isConnected)) return false
+    if (!this.#isWaiting(change)) return true
+    if (error) this.#refused(change, error)
+    else this.discard(change)
+    return true
+  }
+
+  /** False once the user has replaced the change, or another tab has settled it. */
+  #isWaiting(change: UnsentChange): boolean {
+    const stored = storedJson<UnsentChange>(this.#with.drafts, keyOf(change))
+    return stored?.atMs === change.atMs && !stored.failure
   }
 
   async #send(change: Change): Promise<void> {
@@ -160,16 +178,10 @@ export class Changes {
     if (change.kind !== 'edit') return await live[change.kind](msgid)
     const { text, mentions, before: kept } = change
     // Custom fields may be binary, which the stored JSON does not preserve.
-    const before = kept && !kept.fields ? kept : await this.#contentOf(change)
+    const before = kept && !kept.fields ? kept : (await storedMessage(client, change)).content
     const content = { ...before, text, mentions, forwarded: undefined }
     await live.edit(msgid, content)
     requestPreview(client, { session, msgid }, content)
-  }
-
-  async #contentOf({ session, msgid }: Change): Promise<Content> {
-    const { messages } = await this.#with.client.history(session, { from: msgid, limit: 1 })
-    if (messages[0]?.msgid !== msgid) throw new PageError(t.message.originalMissing)
-    return messages[0].content
   }
 
   /**

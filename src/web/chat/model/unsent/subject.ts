@@ -1,10 +1,9 @@
 import { effect, signal, untracked } from '@preact/signals'
 import type { BasicClient, Content } from '@ringset/sdk/client'
-import { t } from '../../language/language.ts'
 import type { Connection } from '../connection.ts'
 import { Draft, sessionOfKey, storedJson } from '../draft.ts'
-import { PageError } from '../explanation.ts'
 import type { Quoted } from '../reading/live-messages.ts'
+import { storedMessage } from './stored-message.ts'
 import { editKey, type UnsentWork } from './unsent-work.ts'
 
 /** The message being replied to or edited in the composer. */
@@ -97,11 +96,9 @@ export class KeptSubject {
   }
 
   /** Reads the message of a subject that was restored without it. */
-  async #itemOf({ item }: Subject): Promise<Quoted> {
-    const range = { from: item.msgid!, limit: 1 }
-    const { messages } = await this.#with.client.history(sessionOfKey(this.#place), range)
-    if (messages[0]?.msgid !== item.msgid) throw new PageError(t.message.originalMissing)
-    return messages[0]!
+  #itemOf({ item }: Subject): Promise<Quoted> {
+    const session = sessionOfKey(this.#place)
+    return storedMessage(this.#with.client, { session, msgid: item.msgid! })
   }
 
   stop(): void {

@@ -32,7 +32,8 @@ export function UploadList({ uploads, open }: UploadListProps) {
         <div class="waiting-message" key={message.content}>
           <p class="hint">
             <b>{t.files.waiting}</b>
-            {message.content.text && ' · '}
+            {(message.content.text || message.original) && ' · '}
+            {message.original && t.messageMenu.forward}
             <bdi>{message.content.text.slice(0, 200)}</bdi>
           </p>
           {message.uploads.length > 0 ? (

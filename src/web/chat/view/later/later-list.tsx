@@ -153,10 +153,9 @@ function ReminderActions({ chat, item }: { readonly chat: Chat; readonly item: M
   }
   const { session, msgid } = (item.content.fields ?? {}) as Partial<MessageRef>
   const about = session && msgid ? { session, msgid } : undefined
-  const mark = (emoji: string) =>
-    chat.notices.attempt(() =>
-      chat.client.react(p2pSession(chat.uid, chat.uid), item.msgid!, emoji)
-    )
+  const notes = p2pSession(chat.uid, chat.uid)
+  const mark = (emoji: string): void =>
+    chat.changes.submit({ kind: 'react', session: notes, msgid: item.msgid!, emoji })
   const snooze = () =>
     showOverlay(
       <RemindDialog

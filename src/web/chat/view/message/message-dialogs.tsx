@@ -1,6 +1,7 @@
 import { useSignal } from '@preact/signals'
 import type { Group, MessageItem } from '@ringset/sdk/client'
 import { useEffect } from 'preact/hooks'
+import { changeTexts } from '../../language/change-texts.ts'
 import { t } from '../../language/language.ts'
 import { titleOf } from '../../model/destination.ts'
 import { findConversations } from '../../model/finder.ts'
@@ -40,6 +41,12 @@ export function ForwardDialog({ chat, open, item }: ItemProps) {
   ]
   const forward = ({ title, to }: (typeof recipients)[number]): void => {
     close()
+    const target = chat.client.conversation(to).session
+    if (chat.uploads.isHolding(target)) {
+      chat.uploads.forwardInTurn({ session, msgid: item.msgid! }, target)
+      notices.inform(changeTexts().forwardWaits(title))
+      return
+    }
     const current = { ...item, ...chat.messages.current(session, item) }
     void notices.attempt(() => open.live.forward(current, to), t.messageMenu.forwarded(title))
   }

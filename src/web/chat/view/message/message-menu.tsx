@@ -12,6 +12,7 @@ import { confirmAction, showOverlay } from '../overlays/overlay.tsx'
 import { showProfile } from '../overlays/profile-button.tsx'
 import { goTo, linkTo } from '../page-state.ts'
 import { placeholderOf, previewOf } from './message-text.tsx'
+import { useMessageOverlay } from './use-message-overlay.ts'
 
 const quickReactions = ['👍', '❤️', '😂', '🎉', '🙏']
 /** The cluster reports who has read a message in groups up to this size. */
@@ -32,6 +33,9 @@ export function showMessageMenu(
   item: MessageItem
 ): void {
   const { from, own, text, msgid } = item
+  // Only a stored message with content can change while its menu is open.
+  const watched = open && msgid !== undefined && !item.recalled ? open.live.session : ''
+  const current = () => chat.messages.current(watched, item)
   const hasText = placeholderOf(item) === undefined && text !== ''
   const entries: MenuEntries = [
     ...(open && msgid !== undefined && !item.recalled
@@ -40,7 +44,7 @@ export function showMessageMenu(
     hasText && {
       label: t.messageMenu.copy,
       icon: icons.CopyIcon,
-      run: () => copyText(chat.notices, text)
+      run: () => copyText(chat.notices, current().text)
     },
     !own && { label: t.messageMenu.profile, icon: icons.PersonIcon, run: () => showProfile(from) },
     !own &&
@@ -51,7 +55,11 @@ export function showMessageMenu(
       },
     open && removalOf(chat, open, item)
   ]
-  if (entries.some(Boolean)) showMenu(event, `${nameOf(from)}: ${previewOf(item)}`, entries)
+  const useLabel = (): string => {
+    useMessageOverlay(watched, msgid)
+    return `${nameOf(from)}: ${previewOf({ ...item, ...current() })}`
+  }
+  if (entries.some(Boolean)) showMenu(event, useLabel, entries)
 }
 
 /** Scrolls to a message, or opens the thread or the main timeline that has it. */

@@ -208,7 +208,10 @@ function Body({ chat, open, item }: Omit<ItemProps, 'open'> & Pick<MessageProps,
       {forwarded && (
         <p class="forwarded">
           <ForwardIcon />
-          <span>{t.message.forwardedFrom(labelOf(forwarded.from))}</span>
+          {/* The cluster does not verify the author, so name who claims it. */}
+          <span>
+            {t.message.forwardedFrom(labelOf(forwarded.from), item.own ? '' : labelOf(item.from))}
+          </span>
         </p>
       )}
       {open && replyTo !== undefined && replyTo !== open.live.root && (

@@ -19,24 +19,29 @@ export type MenuEntries = readonly (MenuItem | false | undefined)[]
 const marginPx = 8
 const steps: Record<string, number> = { ArrowUp: -1, ArrowLeft: -1, ArrowDown: 1, ArrowRight: 1 }
 
+/** A function is called as a hook while the menu renders, so the menu can follow live data. */
+type Live<T> = T | (() => T)
+
 /** Opens a menu at the event's button or pointer position, or at the bottom of a phone screen. */
-export function showMenu(event: MouseEvent, label: string, entries: MenuEntries): void {
+export function showMenu(event: MouseEvent, label: Live<string>, entries: Live<MenuEntries>): void {
   event.preventDefault()
   const button = event.currentTarget instanceof HTMLButtonElement ? event.currentTarget : undefined
   const anchor = button?.getBoundingClientRect() ?? new DOMRect(event.clientX, event.clientY)
-  showOverlay(<Menu label={label} anchor={anchor} items={entries.filter(entry => !!entry)} />)
+  showOverlay(<Menu label={label} anchor={anchor} entries={entries} />)
 }
 
 interface MenuProps {
-  readonly label: string
+  readonly label: Live<string>
   readonly anchor: DOMRect
-  readonly items: readonly MenuItem[]
+  readonly entries: Live<MenuEntries>
 }
 
-function Menu({ label, anchor, items }: MenuProps) {
+function Menu({ label: given, anchor, entries }: MenuProps) {
+  const label = typeof given === 'string' ? given : given()
+  const items = (typeof entries === 'function' ? entries() : entries).filter(entry => !!entry)
   const { notices } = useOverlay()
   const modal = useModal()
-  useLayoutEffect(() => place(modal.ref.current!, anchor), [])
+  useLayoutEffect(() => place(modal.ref.current!, anchor), [items.length])
   const onKeyDown = (event: KeyboardEvent): void => {
     const buttons = [...modal.ref.current!.querySelectorAll('button')]
     const current = buttons.indexOf(event.target as HTMLButtonElement)

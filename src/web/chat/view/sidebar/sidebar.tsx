@@ -234,7 +234,8 @@ function showNewMenu(event: MouseEvent, chat: Chat): void {
 }
 
 function showTeamMenu(event: MouseEvent, chat: Chat): void {
-  showMenu(event, t.team.menu, [
+  // The user's permissions may arrive while the menu is open.
+  showMenu(event, t.team.menu, () => [
     ...teamSteps(chat),
     { label: t.list.markAllRead, icon: CheckIcon, run: () => markAllRead(chat) },
     hasTeamName(chat) && switchUser()
