@@ -1,12 +1,15 @@
 import { readFileSync } from 'node:fs'
 import type { Browser } from '@ringset/tools/playwright.ts'
+import { TOTP } from 'otpauth'
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
 import { launchBrowser, openSettings } from '../support/browser.ts'
+import { MailServer } from '../support/company-servers.ts'
 import { post } from '../support/entry-harness.ts'
 import { fillTeam, teamDirectory } from '../support/lived-in-team.ts'
 import { type Person, visit } from '../support/page-person.ts'
 import { isLongRun } from '../support/sample.ts'
 import { startTeamCluster, teamPassword } from '../support/team.ts'
+import { submit } from '../support/team-story.ts'
 import { oneNode, type TestCluster } from '../support/test-cluster.ts'
 
 let cluster: TestCluster
@@ -17,6 +20,7 @@ let ann: Person
 /** A guest with a phone. */
 let kim: Person
 const problems: string[] = []
+const mail = Object.assign(new MailServer(), { greeting: '[127.0.0.1]' })
 
 const api = () => cluster.cluster.control.api
 const header = ({ page }: Person) => page.locator('main header')
@@ -47,7 +51,11 @@ async function accept(link: string, isPhone: boolean): Promise<Person> {
 }
 
 beforeAll(async () => {
-  const starting = startTeamCluster(oneNode, { directory: teamDirectory })
+  await mail.start()
+  const starting = startTeamCluster(oneNode, {
+    directory: teamDirectory,
+    mail: { url: mail.url, from: 'Chat <chat@example.com>' }
+  })
   ;[browser, { test: cluster, url }] = await Promise.all([launchBrowser(), starting])
   const { code } = await api().inviteAccount({ uid: 'ann', name: 'Ann Lee', role: 'administrator' })
   await fillTeam(cluster)
@@ -59,7 +67,7 @@ beforeAll(async () => {
   await ann.sees('Welcome to Northwind')
   await ann.picture('home')
 })
-afterAll(() => Promise.all([browser?.close(), cluster?.close()]))
+afterAll(() => Promise.all([browser?.close(), cluster?.close(), mail.close()]))
 afterEach(() => expect(problems.splice(0)).toEqual([]))
 
 it('the return key opens the open group with the exact name', async () => {
@@ -77,7 +85,7 @@ it('a closed group has a lock in the list and the header, which follows its sett
   await ann.listed(/^finance Private group/).waitFor()
 })
 
-it('an administrator invites a guest, who sees only that group', async () => {
+it('an administrator invites a guest by mail, who sees only that group', async () => {
   await ann.choose('Team menu')
   await ann.choose('Guests')
   await ann.dialog.getByLabel('Email address or username').fill('kim@studio.example')
@@ -86,7 +94,10 @@ it('an administrator invites a guest, who sees only that group', async () => {
   await ann.dialog.getByText('Guests can read all past messages and files in legal.').waitFor()
   await ann.dialog.getByLabel('Last day').fill(`${new Date().getFullYear() + 1}-03-31`)
   await ann.choose('Invite guest')
-  const link = await ann.dialog.getByLabel('kim@studio.example', { exact: true }).inputValue()
+  await ann.dialog.getByText('Email sent.').waitFor()
+  const letters = mail.mails()
+  expect(letters).toEqual([expect.stringMatching(/^To: kim@studio.example$/m)])
+  const [link] = /http\S+#invitation=\S+/.exec(letters[0]!)!
   await ann.dialog.getByText(/invited · until Mar 31.*legal/).scrollIntoViewIfNeeded()
   await inspect(ann, 'dialog')
   await ann.page.keyboard.press('Escape')
@@ -116,6 +127,26 @@ it('the members see which people are guests, and which groups have some', async 
   await kim.page.route('**/v1/find-groups-with-guests', route => route.abort())
   await kim.page.reload()
   await header(kim).getByText('Has guests').waitFor()
+})
+
+it('an expiry closes the open page of a guest, and an extension lets the guest back in', async () => {
+  const uid = 'kim@studio.example'
+  const { untilMs } = (await guestNamed(uid))!
+  // A slow machine may need longer than the first periods to deliver the request.
+  for (let leftMs = 200; ; leftMs *= 2) {
+    const change = api().updateGuest({ uid, untilMs: Date.now() + leftMs })
+    if ((await change.catch(error => error.code)) !== 'USAGE') break
+  }
+  await kim.sees('Your guest access has expired. Ask the person who invited you')
+  expect(await kim.page.content()).not.toContain('draft of the contract')
+  await kim.page.reload()
+  const signIn = () => submit(kim, 'Sign in', { Username: uid, Password: teamPassword })
+  await signIn()
+  await kim.sees('Your guest access has expired.')
+  expect(await kim.page.getByLabel('Username').inputValue()).toBe(uid)
+  await api().updateGuest({ uid, untilMs })
+  await signIn()
+  await kim.sees('draft of the contract')
 })
 
 it('an administrator gives a guest a further group, and then makes the guest a member', async () => {
@@ -163,8 +194,16 @@ const isValid = async (link: string) =>
 it('an untouched date keeps an expiry from another time zone, and a group can be unticked', async () => {
   const untilMs = Date.now() + 10 * 86_400_000 + 12_345
   await api().inviteGuest({ uid: 'lou', groups: ['legal', 'design'], untilMs })
+  // The menu opens before the page knows that Ann is an administrator.
+  let release = (): void => {}
+  const opened = new Promise<void>(resolve => {
+    release = resolve
+  })
+  await ann.page.route('**/v1/profile', route => opened.then(() => route.continue()))
   await ann.page.reload()
-  await ann.choose('Team menu', 'Guests', 'Change access: lou')
+  await ann.choose('Team menu')
+  release()
+  await ann.choose('Guests', 'Change access: lou')
   await ann.dialog.getByLabel(/^legal/).uncheck()
   await ann.choose('Save')
   await expect.poll(() => guestNamed('lou')).toMatchObject({ untilMs, groups: ['design'] })
@@ -216,6 +255,15 @@ it('pending invitations are listed, keep their links, and can be issued again', 
   await ann.page.keyboard.press('Escape')
 })
 
+it('a mail that cannot be sent leaves a link to share', async () => {
+  await mail.kill()
+  await ann.choose('Team menu', 'Invite people')
+  await submit(ann, 'Invite', { 'Email addresses or usernames': 'val@example.com' })
+  await ann.dialog.getByText('The email could not be sent. Share this link instead.').waitFor()
+  expect(await isValid(await linkOf('val@example.com'))).toBe(true)
+  await ann.page.keyboard.press('Escape')
+})
+
 it('the back button closes only the top layer, and passes over a closed one', async () => {
   const dialogs = () => ann.page.locator('dialog').count()
   const back = () => ann.page.evaluate('history.back()')
@@ -252,4 +300,21 @@ it('a member downloads the same data as the operator exports', async () => {
   const data = JSON.parse(readFileSync(await (await download).path(), 'utf8'))
   expect(data).toMatchObject({ format: 'ringset-user-export', user: { uid: 'ann' } })
   expect(JSON.stringify(data.messages)).toContain('I will send it on Thursday')
+})
+
+it('removing the last second factor names the consequence, and can be cancelled', async () => {
+  await ann.choose('Security')
+  await submit(ann, 'Set up two-factor authentication', { 'Confirm your password': teamPassword })
+  await ann.choose('Add an authenticator app')
+  const secret = (await ann.page.locator('.factors pre').textContent())!.replace(/\s/g, '')
+  await submit(ann, 'Confirm', { 'Code from your app': new TOTP({ secret }).generate() })
+  await ann.choose('I have saved them')
+  for (const answer of ['Cancel', 'Turn off two-factor authentication']) {
+    await ann.choose('Remove: Authenticator app')
+    await ann.dialog.getByText('Your password alone will then sign you in').waitFor()
+    await ann.choose(answer)
+  }
+  await ann.dialog.getByText('When you add the first one').waitFor()
+  const login = await post(`${url}/v1/login`, { user: 'ann', password: teamPassword })
+  expect(login.status).toBe(200)
 })

@@ -9,6 +9,7 @@ import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { launchBrowser, openSettings } from '../support/browser.ts'
 import { CommandLine } from '../support/command-line.ts'
 import { get, post } from '../support/entry-harness.ts'
+import { Person } from '../support/page-person.ts'
 import { signInWithProvider, startProviderCluster } from '../support/provider-cluster.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
@@ -137,6 +138,37 @@ async function useSecondFactors(cli: CommandLine): Promise<void> {
   await shows(page, 'Your account requires two-factor authentication.')
 }
 
+/** @param admin has signed in as an administrator. */
+async function inviteProviderGuests(admin: Page, url: string): Promise<void> {
+  const ann = new Person(admin)
+  await ann.choose('Team menu', 'Guests')
+  for (const address of ['gil@b.test', 'kim@b.test']) {
+    await ann.dialog.getByLabel(/^pitch/).check()
+    await submit(admin, 'Invite guest', { 'Email address': address })
+    await ann.dialog.getByLabel(`Revoke: ${address}`).waitFor()
+  }
+  await ann.choose('Revoke: gil@b.test', 'Revoke invitation')
+  await admin.getByLabel('Revoke: gil@b.test').waitFor({ state: 'detached' })
+  await ann.choose('Close')
+
+  const { page: gil } = await newDevice()
+  await gil.goto(url)
+  await submit(gil, 'Sign in with Acme', {})
+  await gil.getByRole('link', { name: 'gil' }).click()
+  await shows(gil, 'Your account does not have access to this chat.')
+
+  const kim = new Person((await newDevice()).page)
+  await signInWithProvider(kim.page, url, 'kim')
+  await kim.listed(/^pitch/).click()
+  await kim.write('Hello from outside')
+  expect(await kim.page.locator('.conversation-item').count()).toBe(1)
+  await ann.listed(/^pitch/).click()
+  await admin
+    .locator('main .user-name', { hasText: /Kim Park\s+Guest/ })
+    .first()
+    .waitFor()
+}
+
 it('built-in accounts: invitation, devices, new password, reset, second factors', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'ringset-accounts-'))
   const test = await TestCluster.startIn(
@@ -219,11 +251,17 @@ it('built-in accounts: invitation, devices, new password, reset, second factors'
   expect(problems).toEqual([])
 })
 
-it('OpenID Connect: admission, the address is kept, and a sign-out ends the sign-in', async () => {
-  const oidc = { name: 'Acme', admission: { values: ['staff'] }, roles: { administrator: ['it'] } }
+it('OpenID Connect: admission, the address is kept, guests, and a sign-out ends the sign-in', async () => {
+  const oidc = {
+    name: 'Acme',
+    admission: { values: ['staff', 'partners'] },
+    roles: { administrator: ['it'], member: ['staff'] }
+  }
   const users = {
     ann: { name: 'Ann Lee', groups: ['staff', 'it'], email: 'Ann@a.test', email_verified: true },
-    eve: { groups: ['guests'] }
+    eve: { groups: ['guests'] },
+    gil: { groups: ['partners'], email: 'gil@b.test', email_verified: true },
+    kim: { name: 'Kim Park', groups: ['partners'], email: 'kim@b.test', email_verified: true }
   }
   const { test, url, close } = await startProviderCluster(await oneNode({ oidc }), users)
   onTestFinished(close)
@@ -253,6 +291,11 @@ it('OpenID Connect: admission, the address is kept, and a sign-out ends the sign
   expect(
     (await test.cluster.control.api.importUsers({ source: 'slack', users: [person] })).users
   ).toMatchObject([{ state: 'matched' }])
+
+  const { api } = test.cluster.control
+  const [{ uid } = { uid: '' }] = (await api.listAccounts({})).accounts
+  await api.createGroup({ group: 'pitch', owner: uid })
+  await inviteProviderGuests(page, url)
 
   await openSettings(page, 'Sign out')
   await expect

@@ -1,3 +1,5 @@
+import { once } from 'node:events'
+import { type AddressInfo, createServer } from 'node:net'
 import { expect, it, onTestFinished } from 'vitest'
 import { launchBrowser } from '../support/browser.ts'
 import { WebhookReceiver } from '../support/receivers.ts'
@@ -10,10 +12,19 @@ it('the console creates, changes and removes a webhook, but none with a private 
   const { admin, ann } = story
   const receiver = await new WebhookReceiver().start()
   onTestFinished(() => receiver.close())
+  // The cluster allows only 127.0.0.1, so this other loopback address counts as private.
+  let connections = 0
+  const forbidden = createServer(socket => {
+    connections++
+    socket.destroy()
+  })
+  await once(forbidden.listen(0, '127.0.0.2'), 'listening')
+  onTestFinished(() => void forbidden.close())
+  const { port } = forbidden.address() as AddressInfo
   await follow(admin, 'Integrations')
   await admin.choose('New webhook')
-  await submit(admin, 'Save', { Name: 'crm', Address: 'https://169.254.169.254/' })
-  await admin.page.getByRole('alert').waitFor()
+  await submit(admin, 'Save', { Name: 'crm', Address: `https://127.0.0.2:${port}/` })
+  await admin.page.getByRole('alert').getByText('not public').waitFor()
   await submit(admin, 'Save', { Address: `${receiver.url}?hidden`, 'Event types': 'group.*' })
   receiver.secret = await shownValue(admin, 'Secret')
   await admin.choose('Close', 'Change crm')
@@ -27,6 +38,7 @@ it('the console creates, changes and removes a webhook, but none with a private 
   await inspect(admin, 'sinks')
   await admin.choose('Remove crm', 'Confirm')
   await shows(admin, 'No sinks.')
+  expect(connections).toBe(0)
 })
 
 it('the console changes keys, settings, roles and groups, and records no secret', async () => {

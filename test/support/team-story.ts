@@ -245,7 +245,9 @@ async function discuss({ test, people }: TeamStory): Promise<void> {
   await cid!.write('Green')
   await bob!.message('Green').waitFor()
   await Promise.all([test.killLeader(await test.setOf('Design')), dora!.write('Blue')])
+  await bob!.act('Green', 'React with 🎉')
   await bob!.write('Both')
+  await cid!.page.getByRole('button', { name: '🎉 1' }).waitFor()
   for (const person of writers) {
     for (const text of ['Green', 'Blue', 'Both']) await person.message(text).waitFor()
   }

@@ -10,11 +10,17 @@ export async function startTeamCluster(
 ) {
   const nodes = layout(await withEntryPoint(['s1', 's2']))
   const { httpPort } = nodes.flatMap(({ roles }) => roles).find(role => role.role === 'entry')!
+  const url = `http://127.0.0.1:${httpPort}`
   const test = await TestCluster.start({
     nodes,
     cluster: { name: 'team', slotCount: 64 },
-    entry: { signIn: 'accounts', administrators: ['listed'], requestsPerMinutePerAddress: 10_000 },
+    entry: {
+      signIn: 'accounts',
+      administrators: ['listed'],
+      requestsPerMinutePerAddress: 10_000,
+      ...(settings.mail && { publicUrl: url })
+    },
     ...settings
   })
-  return { test, url: `http://127.0.0.1:${httpPort}` }
+  return { test, url }
 }
