@@ -7,7 +7,7 @@ import { SessionStore } from '@ringset/services/foundation/devices/stored-sessio
 import { directoryService } from '@ringset/services/foundation/directory/directory-service.ts'
 import type { ExamineField } from '@ringset/services/foundation/routes/examine-field.ts'
 import type { EntryService } from '@ringset/services/foundation/routes/service.ts'
-import { Guests } from '@ringset/services/foundation/users/guests.ts'
+import { hideWithdrawnGroups } from '@ringset/services/foundation/users/demotion.ts'
 import { hasLinkSource } from '@ringset/services/foundation/users/link-sources.ts'
 import { currentUid } from '@ringset/services/foundation/users/retired-uids.ts'
 import { defaultGroups } from '@ringset/services/team/default-groups.ts'
@@ -34,7 +34,7 @@ export function entryServices(
     ({ signIns }) => {
       // The provider's guests join their groups only at the first sign-in.
       if (config.entry.signIn !== 'accounts') return
-      signIns.beforeBegin(({ uid }) => new Guests(context).revokeWithdrawnGroups(uid))
+      signIns.beforeBegin(({ uid }) => hideWithdrawnGroups(context, uid))
     },
     directoryService({ directory, config, http, log, clock, examine, features, welcome }),
     () => new SessionStore(records, clock.wallMs).handleExpiry(),

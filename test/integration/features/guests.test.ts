@@ -106,23 +106,49 @@ describe('the invitation', () => {
   })
 })
 
-describe('a guest', () => {
+describe.each(['guest', 'member'])('an invited %s', kind => {
+  async function groupWithHistory(group: string): Promise<string> {
+    await api.createGroup({ group, owner: 'root', settings: { history: 'all' } })
+    await api.sendMessage({ from: 'root', group, text: `${group} history` })
+    return group
+  }
+  /** As an administrator on the chat page. */
+  async function invite(as: string, uid: string, groups: string[]) {
+    if (as === 'guest') return await call('admin/invite-guest', { uid, groups }, root)
+    const link = await call('admin/invite-account', { uid }, root)
+    for (const group of groups) await api.addGroupMembers({ group, uids: [uid] })
+    return link
+  }
+
   it('who is removed before the first sign-in sees nothing of that group', async () => {
-    for (const group of ['wrong', 'right']) {
-      await api.createGroup({ group, owner: 'ann', settings: { history: 'all' } })
-      await api.sendMessage({ from: 'ann', group, text: `${group} history` })
-    }
-    const { code } = await api.inviteGuest({ uid: 'wes', groups: ['wrong', 'right'] })
-    await api.removeGroupMembers({ group: 'wrong', uids: ['wes'] })
+    const uid = `wes-${kind}`
+    const [wrong, right] = await Promise.all([`w-${kind}`, `r-${kind}`].map(groupWithHistory))
+    const { code } = await invite(kind, uid, [wrong, right])
+    await api.removeGroupMembers({ group: wrong, uids: [uid] })
     await signIn(code)
-    const client = await connected('wes')
+    const client = await connected(uid)
     const shown = async (group: string) =>
       (await client.history({ group }, { from: 1 })).messages.map(({ text }) => text).join()
-    await eventually(() => shown('right')).toContain('right history')
-    expect(await shown('wrong')).not.toContain('history')
+    await eventually(() => shown(right)).toContain(`${right} history`)
+    expect(await shown(wrong)).not.toContain('history')
     expect((await client.search('history')).messages).toHaveLength(1)
   })
 
+  it.each(['guest', 'member'])('who is revoked leaves, and can return as a %s', async again => {
+    const uid = `rex-${kind}-${again}`
+    const group = await groupWithHistory(`of-${uid}`)
+    await invite(kind, uid, [group])
+    await call('admin/revoke-invitation', { uid }, root)
+    expect(await membersOf(group)).toEqual(['root'])
+    await signIn((await invite(again, uid, again === 'guest' ? ['project'] : [])).code)
+    expect((await guestOf(uid)) !== undefined).toBe(again === 'guest')
+    const { messages } = await (await connected(uid)).history({ group }, { from: 1 })
+    expect(messages.filter(({ text }) => text?.includes('history'))).toEqual([])
+    await api.removeGroupMembers({ group: 'project', uids: [uid] })
+  })
+})
+
+describe('a guest', () => {
   it('cannot widen their own access, and neither can a member', async () => {
     const { client, group, token } = await newGuest('max')
     await ann.group(group).update({ adding: 'members' })

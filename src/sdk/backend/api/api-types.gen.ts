@@ -2563,7 +2563,7 @@ export interface Methods<Options> {
   readonly revokeTeamLink: (request: RevokeTeamLinkRequest, options?: Options) => Promise<Done>
   /** Lists the built-in accounts, except guests, whose invitation is unused or has expired. Needs the scope `accounts:read`. */
   readonly listInvitations: (request?: PageRequest, options?: Options) => Promise<ListAccountsResponse>
-  /** Revokes the invitation of a member or a guest who has never signed in. A guest also leaves all groups. The user can be invited again. Needs the scope `accounts:write`. */
+  /** Revokes the invitation of a member or a guest who has never signed in. The user leaves all groups, unless they had conversations before the invitation, and can be invited again. Needs the scope `accounts:write`. */
   readonly revokeInvitation: (request: RevokeInvitationRequest, options?: Options) => Promise<Done>
   /** Lists the built-in accounts and the users of the identity provider, by uid. Needs the scope `accounts:read`. */
   readonly listAccounts: (request?: PageRequest, options?: Options) => Promise<ListAccountsResponse>

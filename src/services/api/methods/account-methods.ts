@@ -6,6 +6,7 @@ import { mustBeProduction } from '@ringset/routing-table/lineage.ts'
 import {
   type AccountGuard,
   accountNameOrUid,
+  isRevoked,
   preferredHandle
 } from '../../foundation/accounts/accounts.ts'
 import type { LinkCreator } from '../../foundation/accounts/link-creator.ts'
@@ -194,7 +195,8 @@ export const accountMethods = {
       guard?.(role)
       const account = await call.accounts.get(uid)
       // Elsewhere this gives a guest a new link. On the chat page it would seem to make a member.
-      if (call.caller.isOnChatPage && (await new Guests(call).has(uid)))
+      const isGuest = call.caller.isOnChatPage && (await new Guests(call).has(uid))
+      if (isGuest && !isRevoked(account))
         throw new RingsetError('ACCOUNT_EXISTS', `${uid} is a guest`, { reason: 'isGuest' })
       await refuseTakeover(call, uid, account)
       const mail = mailerOf(call, request.email, false)
@@ -202,6 +204,7 @@ export const accountMethods = {
       inRange('the length of name', name.length, 0, nameLength)
       // An invitation can also replace a password reset link.
       const lifetimeMs = lifetimeOf(call, ttlSeconds, account?.link?.isReset)
+      if (isGuest) await new Guests(call).promote(uid)
       if (await new Deactivations(call).has(uid)) throw new RingsetError('USER_DEACTIVATED')
       await checkRole(call, uid, role)
       const isOfNewUser = !(await hasConversations(call, uid))

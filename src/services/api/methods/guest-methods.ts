@@ -169,6 +169,7 @@ export const guestMethods = {
       const by = await checkGroups(call, request)
       const guests = new Guests(call)
       const account = await accounts.get(uid)
+      guard?.(account?.role)
       if (account !== undefined) await refuseTakeover(call, uid, account)
       // Whoever uses the link gets the conversations left over from a lost account.
       const mayBeLost = !caller.isOnChatPage && call.table().table?.recovery !== undefined

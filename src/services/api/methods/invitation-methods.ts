@@ -37,8 +37,9 @@ export const invitationMethods = {
       }
       const isGuest = await guests.has(uid)
       if (isGuest) requireScope(call, 'groups:write', 'removing a guest')
-      await call.accounts.revokeInvitation(uid, linkGuard(call, uid))
-      if (isGuest) await confineToGroups(call, uid, [])
+      const { isOfNewUser } = await call.accounts.revokeInvitation(uid, linkGuard(call, uid))
+      // Earlier memberships, such as imported ones, do not come from the invitation.
+      if (isGuest || isOfNewUser) await confineToGroups(call, uid, [])
     }
   }
 } satisfies Partial<Methods>

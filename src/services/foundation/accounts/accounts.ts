@@ -159,11 +159,14 @@ export class Accounts {
   }
 
   /** Disables the link of an invitation. Rejects with ACCOUNT_NOT_FOUND and ACCOUNT_EXISTS. */
-  async revokeInvitation(uid: string, guard?: AccountGuard): Promise<void> {
-    await this.change(uid, before => {
+  async revokeInvitation(uid: string, guard?: AccountGuard): Promise<Account> {
+    return await this.change(uid, before => {
       guard?.(before.role)
-      if (before.link?.isReset === false) return { ...before, link: revokedLink }
-      throw new RingsetError('ACCOUNT_EXISTS', `${uid} has already accepted the invitation`)
+      if (before.link?.isReset !== false)
+        throw new RingsetError('ACCOUNT_EXISTS', `${uid} has already accepted the invitation`)
+      // Its creator may invite the user again: see `refuseTakeover`.
+      const { creatorUid, teamLink } = before.link
+      return { ...before, link: { ...revokedLink, creatorUid, teamLink } }
     })
   }
 

@@ -42,6 +42,19 @@ export async function confineToGroups(
   if (!isComplete) throw new RingsetError('SET_UNAVAILABLE')
 }
 
+/**
+ * Prepares a first sign-in. Somebody who was removed from a group before ever signing in was added
+ * by mistake, and must see nothing of it. A user who had conversations before the invitation keeps
+ * them.
+ */
+export async function hideWithdrawnGroups(context: ServiceContext, uid: string): Promise<void> {
+  if ((await context.directory.fullProfile(uid))?.state !== 'invited') return
+  if (!(await context.accounts.get(uid))?.isOfNewUser) return
+  for await (const { session, role, state } of conversationsOf(context, uid, true)) {
+    if (role === undefined) await leaveAndClear(context, uid, session, state)
+  }
+}
+
 async function leaveAndClear(
   context: ServiceContext,
   uid: string,

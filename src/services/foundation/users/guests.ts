@@ -78,8 +78,9 @@ export class Guests {
   }
 
   /**
-   * Makes an unused uid a guest, before it gets an account. For a guest whose account is not in use
-   * yet, it replaces the expiry. Rejects with ACCOUNT_EXISTS.
+   * Makes an unused uid a guest, before it gets an account. A new member whose invitation was revoked
+   * counts as unused. For a guest whose account is not in use yet, it replaces the expiry.
+   * Rejects with ACCOUNT_EXISTS.
    * @param mayBeLost true if a recovery may have lost the account, in which case the uid may
    * already have conversations.
    */
@@ -89,10 +90,14 @@ export class Guests {
     mayBeLost: boolean
   ): Promise<void> {
     const { accounts, records } = this.#context
+    const account = await accounts.get(uid)
     if (await this.has(uid)) {
-      const account = await accounts.get(uid)
       if (account?.passwordHash ?? account?.link?.isReset) throw new RingsetError('ACCOUNT_EXISTS')
       return await this.setExpiry(uid, untilMs)
+    }
+    if (isRevoked(account) && account?.isOfNewUser) {
+      await this.demote(uid, { groups: [], untilMs, invitedBy })
+      return
     }
     const guest = { sinceMs: Math.floor(records.wallMs()), untilMs, invitedBy }
     // The second change is a precondition: a concurrent invitation must not turn into a guest
@@ -187,22 +192,6 @@ export class Guests {
       const change = this.#guests.putting(uid, { ...value, untilMs }, { version })
       return (await this.#change(uid, [change])) ? undefined : conflict
     })
-  }
-
-  /**
-   * Prepares a guest's first sign-in. A former member normally keeps what they could read. But a
-   * guest who was removed before ever signing in was invited by mistake, and must see nothing.
-   */
-  async revokeWithdrawnGroups(uid: string): Promise<void> {
-    if (!(await this.has(uid))) return
-    if ((await this.#context.directory.fullProfile(uid))?.state !== 'invited') return
-    const groups = await this.#groupsOf(uid)
-    if (groups.every(({ isMember }) => isMember)) return
-    await confineToGroups(
-      this.#context,
-      uid,
-      groups.flatMap(one => (one.isMember ? one.name : []))
-    )
   }
 
   /** Makes a guest an ordinary user. Rejects with ACCOUNT_NOT_FOUND. */

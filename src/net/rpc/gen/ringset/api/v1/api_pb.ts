@@ -3380,7 +3380,7 @@ export const ServerApi: GenService<{
     input: typeof PageRequestSchema;
     output: typeof ListAccountsResponseSchema;
   },
-  /** Revokes the invitation of a member or a guest who has never signed in. A guest also leaves all groups. The user can be invited again. */
+  /** Revokes the invitation of a member or a guest who has never signed in. The user leaves all groups, unless they had conversations before the invitation, and can be invited again. */
   revokeInvitation: {
     methodKind: "unary";
     input: typeof RevokeInvitationRequestSchema;
