@@ -1,7 +1,7 @@
 /*
  * Divides the messages of the whole cluster into old and new by their timestamps, although the
- * clocks differ. A first round reads the clock of each set, and the latest one becomes the *cut*. In
- * a second round, each set logs a floor above the cut for its timestamps, which binds its later
+ * clocks differ. A first round reads the clock of each set, and the latest one becomes the *cut*.
+ * In a second round, each set logs a floor above the cut for its timestamps, which binds its later
  * leaders too.
  *
  * Invariant: a message that was acknowledged before the first round has a timestamp up to the cut,
