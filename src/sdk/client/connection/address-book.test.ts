@@ -16,4 +16,12 @@ describe('an address book', () => {
     expect([...taken.keys()].sort()).toEqual(gateways)
     expect(Math.max(...taken.values())).toBeLessThan(200)
   })
+
+  it('tries a gateway that was down at the last report, after the reported ones', () => {
+    const book = new AddressBook([], new Prng(1))
+    book.assigned(['tcp://a:1', 'tcp://b:1'], [])
+    book.assigned(['tcp://a:1'], [])
+    book.learn(['tcp://a:1'])
+    expect([book.next(), book.next()]).toEqual(['tcp://a:1', 'tcp://b:1'])
+  })
 })

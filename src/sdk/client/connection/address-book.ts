@@ -2,19 +2,22 @@ import { preferringTcp } from '@ringset/base/host-port.ts'
 import type { Random } from '@ringset/base/ports.ts'
 
 const maxPreferred = 64
+const maxFormer = 2
 
 /**
  * Selects the addresses of the next connection attempt: first the gateways of the user's set that a
- * gateway or the entry point has reported, then the configured addresses.
+ * gateway or the entry point has reported, then the former and the configured addresses.
  */
 export class AddressBook {
   /** Addresses of the relays that the entry point has assigned, best first. */
   relays: readonly string[] = []
   #configuredAddresses: readonly string[]
   #preferredAddresses: readonly string[] = []
+  /** Gateways that were reported earlier. They may have returned while nobody could say so. */
+  #formerAddresses: readonly string[] = []
   /** Where each list starts. Random, so that the clients spread over the gateways. */
   #startIndex: number
-  /** Failed attempts since the last success. */
+  /** Failed attempts since the last success, or since a new gateway was reported. */
   #failures = 0
   readonly #select: typeof preferringTcp
 
@@ -36,7 +39,7 @@ export class AddressBook {
 
   /** Whether no address is known, or all have failed since the last connection. */
   get isExhausted(): boolean {
-    const count = this.#preferredAddresses.length + this.#configuredAddresses.length
+    const count = this.#preferredAddresses.length + this.#otherAddresses.length
     return count === 0 || (this.#failures > 0 && this.#failures % count === 0)
   }
 
@@ -47,7 +50,11 @@ export class AddressBook {
 
   /** Records the gateways that currently serve the user. */
   learn(addresses: readonly string[]): void {
-    if (addresses.length > 0) this.#preferredAddresses = addresses.slice(0, maxPreferred)
+    if (addresses.length === 0) return
+    if (addresses.some(one => !this.isPreferred(one))) this.#failures = 0
+    const known = [...this.#preferredAddresses, ...this.#formerAddresses]
+    this.#formerAddresses = known.filter(one => !addresses.includes(one)).slice(0, maxFormer)
+    this.#preferredAddresses = addresses.slice(0, maxPreferred)
   }
 
   /**
@@ -77,8 +84,7 @@ export class AddressBook {
   }
 
   /**
-   * The next address to try. The configured addresses are tried once all preferred addresses have
-   * failed.
+   * The next address to try. The others are tried once all preferred addresses have failed.
    */
   next(): string {
     this.#startIndex++
@@ -90,10 +96,15 @@ export class AddressBook {
     return this.#address(this.#startIndex + count, this.#failures - 1 + count)
   }
 
+  get #otherAddresses(): readonly string[] {
+    return [...new Set([...this.#configuredAddresses, ...this.#formerAddresses])]
+  }
+
   #address(at: number, failures: number): string {
     const preferred = this.#preferredAddresses.length
-    const wanted = failures % (preferred + this.#configuredAddresses.length)
-    const list = wanted < preferred ? this.#preferredAddresses : this.#configuredAddresses
+    const others = this.#otherAddresses
+    const list =
+      failures % (preferred + others.length) < preferred ? this.#preferredAddresses : others
     return list[at % list.length]!
   }
 }
