@@ -1,7 +1,7 @@
 import { breakMessage } from '@ringset/protocol/eras.ts'
 import { ReceivedMessage } from '@ringset/sdk/client/receiving/received-message.ts'
 import { describe, expect, it } from 'vitest'
-import { messageJson, messageLine } from './message-text.ts'
+import { bodyText, messageJson, messageLine } from './message-text.ts'
 
 describe('messages', () => {
   it('are printed as text and as JSON', () => {
@@ -35,4 +35,11 @@ describe('messages', () => {
     const first = new ReceivedMessage('p2p/ann/bob', breakMessage(1, 0, 0))
     expect(messageLine(first)).toContain('if it had messages before')
   })
+})
+
+it('names the author of a forward as the claim of its sender', () => {
+  const content = { text: 'Approved', forwarded: { from: 'bob', atMs: 1 } }
+  expect(bodyText({ type: 'structured', body: new Uint8Array(), text: 'Approved', content })).toBe(
+    '(forwarded from bob according to the sender) Approved'
+  )
 })

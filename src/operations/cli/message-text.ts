@@ -78,7 +78,8 @@ export function bodyText(message: Shown & { readonly recalled?: boolean }): stri
   const { text, replyTo, forwarded, customType, mentions = [], files = [] } = content
   const notes = [
     replyTo && `reply to #${replyTo}`,
-    forwarded && `forwarded from ${forwarded.from}`,
+    // The cluster does not verify the author.
+    forwarded && `forwarded from ${forwarded.from} according to the sender`,
     customType,
     ...files.map(({ name, sizeBytes }) => `file ${name} of ${bytesText(sizeBytes)}`),
     ...mentions.map(uid => `@${uid}`).filter(mention => !text.includes(mention))
