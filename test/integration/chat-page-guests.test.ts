@@ -302,12 +302,34 @@ it('a member downloads the same data as the operator exports', async () => {
   expect(JSON.stringify(data.messages)).toContain('I will send it on Thursday')
 })
 
+it('a reserved handle is refused as such', async () => {
+  await ann.choose('Profile')
+  await ann.dialog.locator('[name=handle]').fill('HERE')
+  await ann.choose('Save')
+  await ann.dialog.getByText('This handle is reserved').waitFor()
+})
+
 it('removing the last second factor names the consequence, and can be cancelled', async () => {
   await ann.choose('Security')
   await submit(ann, 'Set up two-factor authentication', { 'Confirm your password': teamPassword })
   await ann.choose('Add an authenticator app')
   const secret = (await ann.page.locator('.factors pre').textContent())!.replace(/\s/g, '')
   await submit(ann, 'Confirm', { 'Code from your app': new TOTP({ secret }).generate() })
+  await ann.dialog.getByText('They are not shown again').waitFor()
+  for (const leave of [
+    () => ann.page.keyboard.press('Escape'),
+    () => ann.page.keyboard.press('Escape'),
+    () => ann.page.evaluate('history.back()'),
+    () => ann.choose('Privacy')
+  ]) {
+    const asked = ann.page.waitForEvent('dialog').then(async question => {
+      await question.dismiss()
+      return question.message()
+    })
+    await leave()
+    expect(await asked).toContain('recovery codes are not shown again')
+    await ann.dialog.getByText('They are not shown again').waitFor()
+  }
   await ann.choose('I have saved them')
   for (const answer of ['Cancel', 'Turn off two-factor authentication']) {
     await ann.choose('Remove: Authenticator app')

@@ -105,6 +105,7 @@ export const chineseErrors: Texts['errors'] = {
 export const chineseCauses = {
   storeDamaged: '此浏览器中保存的数据已损坏，未发送的消息可能已丢失。请检查最近的会话。',
   guestExpired: '你的访客权限已结束。请联系邀请人延长。',
+  reservedHandle: '此用户名已保留，用于提及所有人。请换一个。',
   offline: '此设备处于离线状态。请联网后重试。',
   provider: '身份验证服务出现故障。请联系管理员。',
   proxy: (status: string) => `代理代替服务器作出了响应（状态 ${status}）。请稍后再试。`,

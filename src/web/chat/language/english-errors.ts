@@ -125,6 +125,7 @@ export const englishCauses = {
   storeDamaged:
     'The data stored in this browser was damaged. Unsent messages may have been lost. Check your latest conversations.',
   guestExpired: 'Your guest access has expired. Ask the person who invited you to extend it.',
+  reservedHandle: 'This handle is reserved for mentioning everyone. Choose another one.',
   offline: 'This device is offline. Connect it, and try again.',
   provider: 'Single sign-on failed. Contact an administrator.',
   proxy: (status: string) =>

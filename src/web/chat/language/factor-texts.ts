@@ -37,6 +37,7 @@ export const englishFactorTexts = {
   saveCodes:
     'Keep these recovery codes in a safe place. Each one replaces your second factor once. They are not shown again.',
   saved: 'I have saved them',
+  discardCodes: 'Your recovery codes are not shown again. Close them anyway?',
   noPasskey: 'The passkey was not used. Try again, or choose another way.',
   otherAddress: (origins: string) =>
     `Your passkey was added at ${origins}, and works only there. Open that address, or enter a code.`,
@@ -83,6 +84,7 @@ export const chineseFactorTexts: FactorTexts = {
   turnOff: '关闭两步验证',
   saveCodes: '请妥善保存这些恢复码。每个恢复码可代替第二步验证一次，之后不会再显示。',
   saved: '我已保存',
+  discardCodes: '恢复码之后不会再显示。仍要关闭吗？',
   noPasskey: '未能使用通行密钥。请重试或选择其他方式。',
   otherAddress: origins =>
     `你的通行密钥是在 ${origins} 添加的，只能在该地址使用。请打开该地址，或输入验证码。`,

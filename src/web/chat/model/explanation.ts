@@ -51,6 +51,7 @@ function causeOf({ code, facts, message, cause }: RingsetError): string | undefi
   const refused = code === 'CANCELLED' && texts[facts.reason as ErrorCode]
   if (refused) return refused
   if (code === 'BANNED' && /guest/.test(message)) return t.causes.guestExpired
+  if (code === 'BAD_PROFILE' && /mentions everyone/.test(message)) return t.causes.reservedHandle
   // A hook's reason is written for the user.
   if (code === 'MESSAGE_REFUSED' && message !== new RingsetError(code).message)
     return t.causes.refusedText(message)

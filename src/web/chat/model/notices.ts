@@ -9,6 +9,9 @@ export class Notices {
     undefined
   )
   #timer: ReturnType<typeof setTimeout> | undefined
+  #holds = 0
+  /** Whether the current failure has outlasted its time because of a hold. */
+  #isOverdue = false
 
   /**
    * Runs an action, and shows its error, or `result` on success.
@@ -30,14 +33,28 @@ export class Notices {
     this.#show(text, false)
   }
 
+  /** Keeps a failure from vanishing by itself, until the returned function is called. */
+  holdFailures(): () => void {
+    this.#holds++
+    return () => {
+      if (--this.#holds === 0 && this.#isOverdue) this.dismiss()
+    }
+  }
+
   dismiss(): void {
     clearTimeout(this.#timer)
+    this.#isOverdue = false
     this.current.value = undefined
   }
 
   #show(text: string, isFailure: boolean): void {
     clearTimeout(this.#timer)
     this.current.value = { text, isFailure }
-    this.#timer = setTimeout(() => this.dismiss(), isFailure ? shownMs.failure : shownMs.result)
+    this.#isOverdue = false
+    const expire = (): void => {
+      if (isFailure && this.#holds > 0) this.#isOverdue = true
+      else this.dismiss()
+    }
+    this.#timer = setTimeout(expire, isFailure ? shownMs.failure : shownMs.result)
   }
 }

@@ -235,10 +235,15 @@ function NewApp({ calls, state: { totp }, texts, run }: StepProps) {
 }
 
 function RecoveryCodes({ state, texts, run }: StepProps) {
+  useLayoutEffect(() => {
+    const ask = (event: Event): void => event.preventDefault()
+    window.addEventListener('beforeunload', ask)
+    return () => window.removeEventListener('beforeunload', ask)
+  }, [])
   return (
     <>
       <p>{texts.saveCodes}</p>
-      <pre>{state.recoveryCodes.join('\n')}</pre>
+      <pre data-unsaved={texts.discardCodes}>{state.recoveryCodes.join('\n')}</pre>
       <Action
         text={texts.saved}
         onClick={() => run(async () => ({ ...state, recoveryCodes: [] }))}

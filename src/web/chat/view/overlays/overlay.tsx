@@ -27,10 +27,19 @@ export function showOverlay(node: VNode): void {
   closeOnBack(closeTopmost)
 }
 
+/**
+ * Asks before the topmost dialog discards an element with a question in `data-unsaved`. The question
+ * is the browser's own, because one Escape key can close a dialog and another that it has opened.
+ */
+export function mayDiscard(dialog = [...document.querySelectorAll('dialog')].at(-1)): boolean {
+  const question = dialog?.querySelector<HTMLElement>('[data-unsaved]')?.dataset.unsaved
+  return question === undefined || confirm(question)
+}
+
 function closeTopmost(): boolean {
   const open = overlays.peek()
-  overlays.value = open.slice(0, -1)
-  if (open.length > 1) closeOnBack(closeTopmost)
+  if (mayDiscard()) overlays.value = open.slice(0, -1)
+  if (overlays.peek().length > 0) closeOnBack(closeTopmost)
   return open.length > 0
 }
 
@@ -82,13 +91,19 @@ export function useModal() {
   }, [])
   return {
     ref,
-    // Keep the overlay open if this dialog, such as a placeholder, was replaced by another.
-    onClose: ({ target }: Event) => (target as Element).isConnected && close(),
+    onClose: ({ target }: Event) => {
+      const dialog = target as HTMLDialogElement
+      // Keep the overlay open if this dialog, such as a placeholder, was replaced by another.
+      if (!dialog.isConnected) return
+      // Reopen it, because browsers do not let a page cancel every Escape key.
+      if (mayDiscard(dialog)) close()
+      else dialog.showModal()
+    },
     onPointerDown: ({ target }: Event) => {
       pressed.current = target
     },
     onClick: ({ target }: Event) => {
-      if (target === ref.current && target === pressed.current) close()
+      if (target === ref.current && target === pressed.current && mayDiscard()) close()
     }
   }
 }
@@ -102,14 +117,21 @@ interface DialogProps {
 export function Dialog({ title, children, ...rest }: DialogProps) {
   const { notices, close } = useOverlay()
   const id = useId()
-  useLayoutEffect(() => notices.dismiss(), [])
+  useLayoutEffect(() => {
+    notices.dismiss()
+    return notices.holdFailures()
+  }, [])
   return (
     <dialog class={`dialog ${rest.class ?? ''}`} aria-labelledby={id} {...useModal()}>
       <header>
         <h2 id={id} dir="auto">
           {title}
         </h2>
-        <IconButton icon={CloseIcon} label={t.common.close} onClick={close} />
+        <IconButton
+          icon={CloseIcon}
+          label={t.common.close}
+          onClick={() => mayDiscard() && close()}
+        />
       </header>
       <div class="dialog-body">{children}</div>
       {/* The rest of the page is inert, including for screen readers. */}

@@ -1,7 +1,7 @@
 import { useSignal } from '@preact/signals'
 import { t } from '../../language/language.ts'
 import { SignOutIcon } from '../icons.tsx'
-import { Dialog, showOverlay, useOverlay } from '../overlays/overlay.tsx'
+import { Dialog, mayDiscard, showOverlay, useOverlay } from '../overlays/overlay.tsx'
 import type { SectionProps } from './section-props.ts'
 import { sections } from './sections.ts'
 
@@ -20,6 +20,7 @@ function Settings({ first, ...props }: SectionProps & { readonly first: string |
   const shown = sections.filter(({ isShown }) => isShown?.(props) ?? true)
   const current = shown.find(({ id }) => id === chosen.value) ?? shown[0]!
   const signOut = (): void => {
+    if (!mayDiscard()) return
     close()
     void props.account.requestSignOut()
   }
@@ -33,6 +34,7 @@ function Settings({ first, ...props }: SectionProps & { readonly first: string |
             aria-current={id === current.id}
             autofocus={id === current.id}
             onClick={() => {
+              if (id !== current.id && !mayDiscard()) return
               notices.dismiss()
               chosen.value = id
             }}
