@@ -188,6 +188,38 @@ it('an edit, a reaction and a deletion wait through an outage and a reload', asy
   await other.page.close()
 })
 
+it('a waiting forward is sent only if its original is still there', async () => {
+  await api().createGroup({ group: 'source', owner: 'bob', members: ['ann'] })
+  await write('source', 'A true claim')
+  const { msgid } = await write('source', 'A wrong claim')
+  await ann.listed(/source/).click()
+  await expect.poll(stored).toContain('A wrong claim')
+  await setOffline(true)
+  await ann.page.reload()
+  for (const text of ['A wrong claim', 'A true claim']) await ann.act(text, 'Forward', 'carla')
+  await ann.page.reload()
+  await backend.recall({ uid: 'bob', group: 'source', msgid })
+  await setOffline(false)
+  await ann.page.evaluate(`dispatchEvent(new Event('online'))`)
+  await ann.listed(/carla.*Not sent.*not forwarded/).click()
+  await ann.page.getByRole('main', { name: /carla/ }).getByText('A true claim').waitFor()
+  const carla = cluster.client('carla')
+  await carla.connect()
+  const { messages } = await carla.history({ to: 'ann' })
+  expect(messages.map(({ text }) => text)).not.toContain('A wrong claim')
+  const refusal = ann.page.locator('.waiting-message', { hasText: /not forwarded.*deleted/ })
+  await refusal.getByRole('button', { name: 'Cancel' }).click()
+  await ann.listed(/carla.*A true claim/).waitFor()
+})
+
+it('the log for screen readers drops a deleted message', async () => {
+  const log = () => ann.page.locator('.for-screen-readers[role=log]').textContent()
+  const { msgid } = await write('plans', 'Said in haste')
+  await expect.poll(log).toContain('Said in haste')
+  await backend.recall({ uid: 'bob', group: 'plans', msgid })
+  await expect.poll(log).toBe('')
+})
+
 it('the copy of earlier releases is deleted', async () => {
   await ann.page.evaluate(`caches.open('ringset user ${url} 1 ann').then(cache => Promise.all(
     ['list', 'items%20group%2Fclub'].map(key => cache.put('stored?' + key, Response.json('Old copy')))

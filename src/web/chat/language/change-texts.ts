@@ -7,7 +7,10 @@ const english = {
   unreact: 'removal of reaction',
   pin: 'pin',
   unpin: 'removal of pin',
-  forwardWaits: (name: string) => `It will be forwarded to ${name} after your upload.`
+  editedElsewhere: 'You have edited this message on another device in the meantime.',
+  forwardWaits: (name: string) => `It will be forwarded to ${name} after your upload.`,
+  forwardWaitsOffline: (name: string) => `It will be forwarded to ${name} when you are connected.`,
+  notForwarded: (reason: string) => `The message was not forwarded. ${reason}`
 }
 
 const chinese: typeof english = {
@@ -17,7 +20,10 @@ const chinese: typeof english = {
   unreact: '取消回应',
   pin: '置顶',
   unpin: '取消置顶',
-  forwardWaits: name => `上传完成后将转发给 ${name}。`
+  editedElsewhere: '你已在其他设备上编辑过这条消息。',
+  forwardWaits: name => `上传完成后将转发给 ${name}。`,
+  forwardWaitsOffline: name => `恢复连接后将转发给 ${name}。`,
+  notForwarded: reason => `消息未转发。${reason}`
 }
 
 /** The names of the changes to a message, shown while they are not sent. */

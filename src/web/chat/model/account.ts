@@ -98,11 +98,12 @@ export class Account {
   /** True if there are unsent messages that would be lost if the page closed. */
   get wouldLoseMessages(): boolean {
     const chat = this.#current?.chat
-    if (chat?.uploads.waiting.value.length) return true
     if (!chat) return false
-    const { connection, later, changes } = chat
+    const { connection, later, changes, uploads } = chat
+    const queued = uploads.waiting.value.filter(({ failure }) => !failure)
+    if (queued.some(message => message.uploads.length > 0)) return true
     const kept = connection.waiting.value + later.outbox.value.length + changes.unsent.value.length
-    if (kept === 0) return false
+    if (kept + queued.length === 0) return false
     return this.storesNothing || chat.client.storeError !== undefined
   }
 

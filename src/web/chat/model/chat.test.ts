@@ -145,6 +145,7 @@ describe('the chat of a user', () => {
     open.draft.text = 'in progress'
     expect(drafts.sessions().map(drafts.draftOf).join()).not.toContain('secret')
     fake.setState('connected')
+    await expect.poll(() => edit.mock.calls).toHaveLength(1)
     edit.mockClear().mockResolvedValue()
     const next = new Chat(fake.asClient(), 'ann', drafts)
     onTestFinished(() => next.stop())
@@ -275,6 +276,81 @@ describe('the chat of a user', () => {
       .poll(() => chat.changes.shown.value)
       .toMatchObject([{ kind: 'recall', failure: expect.any(String) }])
     expect(edit.mock.calls).toMatchObject([[item.msgid, { text: 'newer' }]])
+  })
+
+  it('keeps a newer edit of another device, and marks the waiting one as refused', async () => {
+    const { fake, chat, open, live, write } = chatOfAnn()
+    const edit = vi.spyOn(open.live, 'edit').mockResolvedValue()
+    const item = live.add('ann', 'meet at 1')
+    open.beginEdit(item)
+    await write('meet at 2')
+    live.change({ items: [{ ...item, text: 'meet at 3', content: { text: 'meet at 3' } }] })
+    fake.setState('connected')
+    await expect.poll(() => chat.changes.shown.value[0]?.failure).toMatch(/another device/)
+    expect(edit).not.toHaveBeenCalled()
+    expect([...chat.drafts.marks.value]).toEqual([
+      [live.session, { kind: 'failed', text: 'edit to meet at 2' }]
+    ])
+    chat.changes.submit(chat.changes.shown.value[0]!)
+    await expect.poll(() => edit.mock.calls).toMatchObject([[1, { text: 'meet at 2' }]])
+    await expect.poll(() => chat.drafts.marks.value.size).toBe(0)
+  })
+
+  it('replaces its own edit whose response was lost', async () => {
+    const { fake, open, live, write } = chatOfAnn()
+    const edit = vi.spyOn(open.live, 'edit').mockResolvedValue()
+    const item = live.add('ann', 'first')
+    for (const text of ['second', 'third']) {
+      open.beginEdit(item)
+      await write(text)
+    }
+    live.change({ items: [{ ...item, text: 'second', content: { text: 'second' } }] })
+    fake.setState('connected')
+    await expect.poll(() => edit.mock.calls).toMatchObject([[1, { text: 'third' }]])
+  })
+
+  it('keeps the waiting edit of a deleted message out of the composer', async () => {
+    const { fake, chat, open, live, write } = chatOfAnn()
+    const item = live.add('ann', 'old')
+    open.beginEdit(item)
+    await write('new')
+    live.change({ items: [{ ...item, recalled: true }] })
+    fake.setState('connected')
+    await expect
+      .poll(() => chat.changes.shown.value)
+      .toMatchObject([{ text: 'new', failure: expect.stringContaining('deleted') }])
+    expect(open.subject.value).toBeUndefined()
+  })
+
+  it.each(['deleted', 'unreadable'])('forwards no original that is %s by then', async state => {
+    const { fake, chat, live, write } = chatOfAnn()
+    const source = fake.with('carla')
+    const item = source.add('carla', 'wrong claim')
+    const forward = vi.fn()
+    Object.assign(source, { forward })
+    chat.uploads.forwardInTurn({ session: source.session, msgid: 1 }, live.session, '')
+    await write('after it')
+    if (state === 'deleted') source.change({ items: [{ ...item, recalled: true }] })
+    else vi.spyOn(fake, 'history').mockRejectedValue(new RingsetError('NOT_MEMBER'))
+    fake.setState('connected')
+    await expect.poll(() => live.messages.map(({ text }) => text)).toEqual(['after it'])
+    expect(forward).not.toHaveBeenCalled()
+    expect(chat.drafts.marks.value.get(live.session)).toEqual({
+      kind: 'failed',
+      text: expect.stringMatching(/not forwarded.*(deleted|not a member)/)
+    })
+  })
+
+  it('shows a failure for as long as its dialog is open', async () => {
+    vi.useFakeTimers()
+    onTestFinished(() => void vi.useRealTimers())
+    const { notices } = chatOfAnn().chat
+    const release = notices.holdFailures()
+    await notices.attempt(() => Promise.reject(new RingsetError('NOT_MEMBER')))
+    vi.advanceTimersByTime(60_000)
+    expect(notices.current.value?.isFailure).toBe(true)
+    release()
+    expect(notices.current.value).toBeUndefined()
   })
 
   it('moves a refused message back into the draft', async () => {

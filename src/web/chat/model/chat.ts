@@ -30,7 +30,7 @@ import { inSections } from './sections.ts'
 import { Changes } from './unsent/changes.ts'
 import { keepUploads } from './unsent/kept-uploads.ts'
 import { Later } from './unsent/later.ts'
-import { forwardStored } from './unsent/stored-message.ts'
+import { forwarderOf } from './unsent/stored-message.ts'
 import { UnsentWork } from './unsent/unsent-work.ts'
 
 /** The number of users whose presence is watched, taken from the most recent conversations. */
@@ -114,8 +114,7 @@ export class Chat {
     this.guestGroups = new GuestGroups(new Team(client), drafts)
     this.later = new Later({ uid, request: client.request.bind(client) }, drafts)
     this.uploads = new Uploads(client, () => import('./files/uploader.ts'))
-    this.uploads.forward = (original, session) =>
-      this.notices.attempt(() => forwardStored(client, original, session))
+    this.uploads.forwarder = forwarderOf(client, this.notices)
     this.drafts = new UnsentWork(drafts, client, this.uploads)
     this.changes = new Changes(this)
     this.bodyLimitBytes = computed(() => {

@@ -313,8 +313,10 @@ export class OpenConversation {
     const msgid = subject.item.msgid!
     const before = contentOf(subject)
     if (edited.text !== (this.#waitingEdit(msgid) ?? before?.text)) {
-      const { session } = this.live
-      this.changes.submit({ kind: 'edit', session, msgid, place: this.key, before, ...edited })
+      const { session, snapshot } = this.live
+      const shown = snapshot.items.find(item => item.msgid === msgid) as MessageItem | undefined
+      const known = [...new Set([before?.text, shown?.text])].filter(text => text !== undefined)
+      this.changes.submit({ kind: 'edit', session, msgid, place: this.key, known, ...edited })
       void this.#noteUnreached(edited.text, subject.item.content, subject.item.text)
     }
     this.endSubject()

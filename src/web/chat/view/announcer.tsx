@@ -6,10 +6,12 @@ import { previewOf } from './message/message-text.tsx'
 /** Announces new messages to screen readers. */
 export function Announcer({ chat }: { readonly chat: Chat }) {
   const message = chat.incoming.value
+  const current = message && chat.messages.current(message.session, message)
   return (
     <div class="for-screen-readers" role="log" aria-label={t.conversation.newMessages}>
-      {message &&
-        `${message.isNotice ? t.common.notice : labelOf(message.from)}: ${previewOf(message)}`}
+      {current &&
+        !current.recalled &&
+        `${message.isNotice ? t.common.notice : labelOf(message.from)}: ${previewOf(current)}`}
     </div>
   )
 }

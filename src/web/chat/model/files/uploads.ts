@@ -1,5 +1,5 @@
 import { batch, signal } from '@preact/signals'
-import type { Attachment, BasicClient, Content, MediaDetails } from '@ringset/sdk/client'
+import type { Attachment, BasicClient, Content, MediaDetails, Message } from '@ringset/sdk/client'
 import { t } from '../../language/language.ts'
 import { placeKey, sessionOfKey } from '../draft.ts'
 import { explanation, isOutage, PageError } from '../explanation.ts'
@@ -8,6 +8,8 @@ import { explanation, isOutage, PageError } from '../explanation.ts'
 const maxFiles = 10
 /** After an outage, an upload is retried after this delay or on reconnect. */
 const retryMs = 30_000
+/** The same delay for reading the original of a forward. */
+const rereadMs = 3_000
 
 /** A file that the user has chosen for a message. */
 export class Upload {
@@ -40,7 +42,7 @@ export class Upload {
   }
 }
 
-/** A sent message that is waiting for its uploads, or for those of an earlier message. */
+/** A sent message that is waiting for its uploads, for its original, or for an earlier message. */
 export interface WaitingMessage {
   /** When the user sent it. It orders the messages, and is unique in a tab. */
   readonly atMs: number
@@ -49,12 +51,23 @@ export interface WaitingMessage {
   readonly uploads: readonly Upload[]
   /** Set for a forward, whose `content` is empty. */
   readonly original?: Original
+  /** The notice that is shown once the forward is sent. */
+  readonly confirmation?: string
+  /** Why the original cannot be forwarded. The message stays until the user withdraws it. */
+  readonly failure?: string
 }
 
 /** The message to forward. It is read in its turn, so one that was deleted is not delivered. */
 export interface Original {
   readonly session: string
   readonly msgid: number
+}
+
+export interface Forwarder {
+  /** Resolves with undefined in an outage. Rejects if the original is deleted or unreadable. */
+  read(original: Original): Promise<Message | undefined>
+  /** Must not reject. */
+  send(original: Message, forward: WaitingMessage): Promise<unknown>
 }
 
 /** Lazily loads the upload code. */
@@ -69,8 +82,7 @@ export class Uploads {
   readonly attached = signal<readonly Upload[]>([])
   readonly waiting = signal<readonly WaitingMessage[]>([])
   isSentElsewhere: (message: WaitingMessage) => boolean = () => false
-  /** Forwards a message whose turn has come. It must not reject. */
-  forward: (original: Original, session: string) => Promise<unknown> = async () => {}
+  forwarder: Forwarder | undefined
   /** The places in which a forward is being sent. */
   readonly #forwarding = new Set<string>()
   readonly #client: BasicClient
@@ -93,7 +105,7 @@ export class Uploads {
 
   /** Whether a new message in this place has to wait for an earlier one. */
   isHolding(place: string): boolean {
-    return this.#forwarding.has(place) || this.waitingIn(place).length > 0
+    return this.#forwarding.has(place) || this.waitingIn(place).some(({ failure }) => !failure)
   }
 
   /** Begins to upload the files. Throws a `PageError` if a message cannot hold that many. */
@@ -140,9 +152,10 @@ export class Uploads {
     return await uploader.upload(this.#client, upload)
   }
 
-  /** Retries the uploads that failed in an outage. */
+  /** Retries the uploads and forwards that an outage has held up. */
   resume(): void {
     for (const upload of this.#all()) if (upload.retryTimer) void this.begin(upload)
+    this.sendComplete()
   }
 
   #all(): Upload[] {
@@ -156,8 +169,8 @@ export class Uploads {
   }
 
   /** Forwards a message after the waiting messages of the conversation. */
-  forwardInTurn(original: Original, session: string): void {
-    this.#enqueue({ session, content: { text: '' }, uploads: [], original })
+  forwardInTurn(original: Original, session: string, confirmation: string): void {
+    this.#enqueue({ session, content: { text: '' }, uploads: [], original, confirmation })
   }
 
   #enqueue(message: Omit<WaitingMessage, 'atMs'>): void {
@@ -205,7 +218,7 @@ export class Uploads {
 
   /**
    * Sends the messages whose files are stored, in order within each place. A message with a refused
-   * file waits for the user, and holds up no others.
+   * file or original waits for the user, and holds up no others.
    */
   sendComplete(): void {
     const held = new Set(this.#forwarding)
@@ -213,19 +226,18 @@ export class Uploads {
       const { session, content, uploads, original } = message
       const files = uploads.map(({ result }) => result.peek())
       const place = placeKey(session, content.thread)
+      if (message.failure) continue
       if (uploads.some(({ failure, retryTimer }) => failure.peek() && !retryTimer)) continue
       if (held.has(place) || !files.every(file => file !== undefined)) {
         held.add(place)
         continue
       }
-      const isSent = this.isSentElsewhere(message)
-      this.waiting.value = this.waiting.peek().filter(other => other !== message)
-      if (isSent) continue
       if (original) {
         held.add(place)
-        void this.#forwardNow(original, session)
+        if (this.#client.status.state === 'connected') void this.#forward(message, original)
         continue
       }
+      if (!this.#take(message)) continue
       // Failures are shown on the message itself.
       this.#client
         .conversation({ session })
@@ -234,10 +246,30 @@ export class Uploads {
     }
   }
 
-  async #forwardNow(original: Original, session: string): Promise<void> {
-    this.#forwarding.add(session)
-    await this.forward(original, session)
-    this.#forwarding.delete(session)
-    this.sendComplete()
+  /** Removes a message from the queue. Returns false if it was withdrawn or sent by another tab. */
+  #take(message: WaitingMessage): boolean {
+    const waiting = this.waiting.peek()
+    const others = waiting.filter(({ content }) => content !== message.content)
+    const isDue = others.length < waiting.length && !this.isSentElsewhere(message)
+    this.waiting.value = others
+    return isDue
+  }
+
+  /** A forward stays in the queue, which survives a reload, until its original has been read. */
+  async #forward(message: WaitingMessage, original: Original): Promise<void> {
+    const forwarder = this.forwarder!
+    let mustWait = false
+    this.#forwarding.add(message.session)
+    try {
+      const found = await forwarder.read(original)
+      mustWait = !found
+      if (found && this.#take(message)) await forwarder.send(found, message)
+    } catch (error) {
+      const refused = { ...message, failure: explanation(error) }
+      if (this.#take(message)) this.waiting.value = [refused, ...this.waiting.peek()]
+    }
+    this.#forwarding.delete(message.session)
+    if (mustWait) setTimeout(() => this.sendComplete(), rereadMs)
+    else this.sendComplete()
   }
 }

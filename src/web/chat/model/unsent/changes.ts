@@ -6,20 +6,31 @@
  */
 import { computed, effect, signal, untracked } from '@preact/signals'
 import { type BasicClient, type Content, RingsetError } from '@ringset/sdk/client'
+import { changeTexts } from '../../language/change-texts.ts'
 import type { Connection } from '../connection.ts'
-import { changesOfOtherTabs, type DraftStore, storedJson } from '../draft.ts'
-import { explanation, isOutage } from '../explanation.ts'
+import { changesOfOtherTabs, storedJson } from '../draft.ts'
+import { explanation, isOutage, PageError } from '../explanation.ts'
 import { requestPreview } from '../link-previews.ts'
 import type { Notices } from '../notices.ts'
-import { storedMessage } from './stored-message.ts'
-import { editKey } from './unsent-work.ts'
+import { intactMessage } from './stored-message.ts'
+import { editKey, type UnsentWork } from './unsent-work.ts'
 
 interface Edit extends Pick<Content, 'text' | 'mentions'> {
   readonly kind: 'edit'
   /** The composer to which a refused edit returns; see `placeKey`. */
   readonly place: string
-  /** The content before the edit. Undefined if it has yet to be read. */
-  readonly before: Content | undefined
+  /** The texts of the message that the user knew of. The edit replaces no other, unless empty. */
+  readonly known: readonly string[]
+}
+
+/** The message has a text that its editor has not seen. */
+class EditConflict extends PageError {
+  readonly text: string
+
+  constructor(text: string) {
+    super(changeTexts().editedElsewhere)
+    this.text = text
+  }
 }
 
 export type Change = { readonly session: string; readonly msgid: number } & (
@@ -31,14 +42,15 @@ export type Change = { readonly session: string; readonly msgid: number } & (
 export type UnsentChange = Change & {
   /** When the user made the change. It orders the changes. */
   readonly atMs: number
-  /** Why the cluster refused it. */
+  readonly isMadeOffline?: boolean
+  /** Why it was refused. */
   readonly failure?: string | undefined
 }
 
 interface Surroundings {
   readonly client: BasicClient
   readonly connection: Connection
-  readonly drafts: DraftStore
+  readonly drafts: UnsentWork
   readonly notices: Notices
 }
 
@@ -52,6 +64,12 @@ const none: readonly UnsentChange[] = []
 function keyOf(change: Change): string {
   const what = 'emoji' in change ? `react ${change.emoji}` : change.kind.replace('unpin', 'pin')
   return `${prefix}${what} ${change.msgid} ${change.session}`
+}
+
+/** Names a change for the user. */
+export function describeChange(change: Change): string {
+  const detail = change.kind === 'edit' ? change.text : 'emoji' in change ? change.emoji : ''
+  return `${changeTexts()[change.kind]} ${detail}`.trim()
 }
 
 export class Changes {
@@ -72,6 +90,7 @@ export class Changes {
   readonly #sending = new Set<string>()
   readonly #with: Surroundings
   readonly #stopRetries: () => void
+  readonly #stopMarks: () => void
   #lastAtMs = 0
   #isStopped = false
 
@@ -83,6 +102,12 @@ export class Changes {
       untracked(() => this.#sendAll())
       const timer = setInterval(() => this.#sendAll(), retryMs)
       return () => clearInterval(timer)
+    })
+    this.#stopMarks = effect(() => {
+      const refused = this.unsent.value.filter(({ failure }) => failure)
+      const marks = surroundings.drafts.refusedChanges
+      if (refused.length + marks.peek().size === 0) return
+      marks.value = new Map(refused.map(change => [change.session, describeChange(change)]))
     })
   }
 
@@ -102,7 +127,8 @@ export class Changes {
         this.#prompt.value = this.#prompt.peek().filter(other => other !== atMs)
       }, promptMs)
     }
-    this.#write(change, { ...change, atMs, failure: undefined })
+    const isMadeOffline = !this.#isConnected
+    this.#write(change, { ...this.#succeeding(change), atMs, isMadeOffline, failure: undefined })
     this.#sendAll()
   }
 
@@ -113,10 +139,19 @@ export class Changes {
   stop(): void {
     this.#isStopped = true
     this.#stopRetries()
+    this.#stopMarks()
   }
 
   get #isConnected(): boolean {
     return !this.#isStopped && this.#with.client.status.state === 'connected'
+  }
+
+  /** An edit may also replace the text of the unsent one before it, whose outcome can be unknown. */
+  #succeeding(change: Change): Change {
+    const earlier = storedJson<UnsentChange>(this.#with.drafts, keyOf(change))
+    if (change.kind !== 'edit' || earlier?.kind !== 'edit' || change.known.length === 0)
+      return change
+    return { ...change, known: [...new Set([...change.known, ...earlier.known, earlier.text])] }
   }
 
   #read(): UnsentChange[] {
@@ -176,27 +211,33 @@ export class Changes {
     const live = client.conversation({ session })
     if ('emoji' in change) return await live[change.kind](msgid, change.emoji)
     if (change.kind !== 'edit') return await live[change.kind](msgid)
-    const { text, mentions, before: kept } = change
-    // Custom fields may be binary, which the stored JSON does not preserve.
-    const before = kept && !kept.fields ? kept : (await storedMessage(client, change)).content
+    const { text, mentions, known } = change
+    const before = (await intactMessage(client, change)).content
+    if (known.length > 0 && ![...known, text].includes(before.text))
+      throw new EditConflict(before.text)
     const content = { ...before, text, mentions, forwarded: undefined }
     await live.edit(msgid, content)
     requestPreview(client, { session, msgid }, content)
   }
 
   /**
-   * A refused edit returns to the composer. Any other change that has waited stays on its message,
-   * because the user may no longer be looking.
+   * A change that has waited stays on its message, because the user may no longer be looking. So
+   * does an edit in conflict. Any other edit returns to the composer.
    */
   #refused(change: UnsentChange, error: unknown): void {
     const { drafts, notices } = this.#with
     void notices.attempt(() => Promise.reject(error))
     const isGone = /^MESSAGE_(NOT_FOUND|RECALLED)$/.test((error as RingsetError).code)
-    const stays = change.kind !== 'edit' && !isGone && !this.#prompt.peek().includes(change.atMs)
-    if (change.kind === 'edit') {
-      const key = editKey(change.place, change.msgid)
-      if (drafts.draftOf(key) === '') drafts.saveDraft(key, change.text)
+    const isLate = !this.#prompt.peek().includes(change.atMs)
+    const refused = { ...change, failure: explanation(error) }
+    if (refused.kind !== 'edit') this.#write(change, isLate && !isGone ? refused : undefined)
+    // The user sees both texts, so sending the edit again replaces the newer one.
+    else if (error instanceof EditConflict) this.#write(change, { ...refused, known: [error.text] })
+    else if (refused.isMadeOffline || (isGone && isLate)) this.#write(change, refused)
+    else {
+      const key = editKey(refused.place, refused.msgid)
+      if (drafts.draftOf(key) === '') drafts.saveDraft(key, refused.text)
+      this.discard(change)
     }
-    this.#write(change, stays ? { ...change, failure: explanation(error) } : undefined)
   }
 }

@@ -14,7 +14,7 @@ const textKey = /^(?:edit (\d+) )?((?:p2p|group)\/.+)$/s
 
 export const editKey = (place: string, msgid: number): string => `edit ${msgid} ${place}`
 
-/** Stores the drafts, and tracks all places that have a draft, files or a refused message. */
+/** Stores the drafts, and tracks all places that have a draft, files or refused work. */
 export class UnsentWork implements DraftStore {
   /** The badges, keyed by `placeKey`. */
   readonly marks: ReadonlySignal<ReadonlyMap<string, UnsentBadge>>
@@ -24,6 +24,8 @@ export class UnsentWork implements DraftStore {
   readonly unseenFailures = computed(() =>
     this.#failed.value.filter(message => !this.#seen.value.has(message.atMs)).map(placeOf)
   )
+  /** Describes a refused change for each session that has one. `Changes` maintains it. */
+  readonly refusedChanges = signal<ReadonlyMap<string, string>>(new Map())
   readonly #store: DraftStore
   readonly #texts = signal<ReadonlyMap<string, string>>(new Map())
   readonly #failed = signal<readonly OutgoingMessage[]>([])
@@ -39,7 +41,10 @@ export class UnsentWork implements DraftStore {
       for (const [key, text] of this.#texts.value) {
         if (text.trim()) marks.set(textKey.exec(key)![2]!, { kind: 'draft', text })
       }
-      for (const { content, uploads: files } of uploads.waiting.value) {
+      for (const [session, text] of this.refusedChanges.value)
+        marks.set(session, { kind: 'failed', text })
+      for (const { session, content, failure: text, uploads: files } of uploads.waiting.value) {
+        if (text) marks.set(session, { kind: 'failed', text })
         const failed = files.find(({ failure }) => failure.value)
         if (failed)
           marks.set(failed.place, { kind: 'failed', text: content.text || failed.file.name })

@@ -12,6 +12,7 @@ import { CloseIcon, EditIcon, MicrophoneIcon, ReplyIcon } from '../icons.tsx'
 import { lazy, lazyDialog } from '../lazy.tsx'
 import { isChangeable } from '../message/message-menu.tsx'
 import { placeholderOf, previewOf } from '../message/message-text.tsx'
+import { OtherRefusedChanges } from '../message/unsent-changes.tsx'
 import { confirmAction, showOverlay } from '../overlays/overlay.tsx'
 import { Composer } from './composer.tsx'
 import { blockItem } from './conversation-menu.tsx'
@@ -43,8 +44,17 @@ const canRecord = 'MediaRecorder' in window && 'mediaDevices' in navigator
 /** The longest delay that `setTimeout` supports. */
 const maxDelayMs = 2 ** 31 - 1
 
+export function ConversationFooter(props: ConversationProps) {
+  return (
+    <>
+      <OtherRefusedChanges {...props} />
+      <ComposerOrObstacle {...props} />
+    </>
+  )
+}
+
 /** The composer, or the reason why the user cannot write. */
-export function ConversationFooter({ chat, open }: ConversationProps) {
+function ComposerOrObstacle({ chat, open }: ConversationProps) {
   const { group } = open.snapshot.value
   const mutedUntilMs = group?.mutedUntilMs ?? 0
   const [, setRenderedAtMs] = useState(0)

@@ -26,16 +26,22 @@ export function UploadList({ uploads, open }: UploadListProps) {
     </ul>
   )
   const attached = uploads.attachedTo(open.key)
+  const waiting = uploads.waitingIn(open.key)
+  const hasFiles = waiting.some(message => message.uploads.length > 0)
   return (
     <div class="uploads">
-      {uploads.waitingIn(open.key).map(message => (
+      {waiting.map(message => (
         <div class="waiting-message" key={message.content}>
-          <p class="hint">
-            <b>{t.files.waiting}</b>
-            {(message.content.text || message.original) && ' · '}
-            {message.original && t.messageMenu.forward}
-            <bdi>{message.content.text.slice(0, 200)}</bdi>
-          </p>
+          {message.failure ? (
+            <p class="danger">{message.failure}</p>
+          ) : (
+            <p class="hint">
+              <b>{hasFiles ? t.files.waiting : t.message.states.waiting}</b>
+              {(message.content.text || message.original) && ' · '}
+              {message.original && t.messageMenu.forward}
+              <bdi>{message.content.text.slice(0, 200)}</bdi>
+            </p>
+          )}
           {message.uploads.length > 0 ? (
             listOf(message.uploads)
           ) : (
@@ -45,6 +51,7 @@ export function UploadList({ uploads, open }: UploadListProps) {
               onClick={event => {
                 focusField(event)
                 open.addToDraft(uploads.withdraw(message))
+                uploads.sendComplete()
               }}
             >
               {t.common.cancel}

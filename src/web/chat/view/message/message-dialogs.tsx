@@ -42,13 +42,12 @@ export function ForwardDialog({ chat, open, item }: ItemProps) {
   const forward = ({ title, to }: (typeof recipients)[number]): void => {
     close()
     const target = chat.client.conversation(to).session
-    if (chat.uploads.isHolding(target)) {
-      chat.uploads.forwardInTurn({ session, msgid: item.msgid! }, target)
+    const { uploads, client } = chat
+    if (client.status.state !== 'connected')
+      notices.inform(changeTexts().forwardWaitsOffline(title))
+    else if (uploads.waitingIn(target).some(message => message.uploads.length > 0))
       notices.inform(changeTexts().forwardWaits(title))
-      return
-    }
-    const current = { ...item, ...chat.messages.current(session, item) }
-    void notices.attempt(() => open.live.forward(current, to), t.messageMenu.forwarded(title))
+    uploads.forwardInTurn({ session, msgid: item.msgid! }, target, t.messageMenu.forwarded(title))
   }
   return (
     <Dialog title={t.messageMenu.forwardTo}>

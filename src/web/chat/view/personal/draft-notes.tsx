@@ -153,7 +153,8 @@ export function KeptDraft({ chat, open }: ConversationProps) {
   const { draft, key } = open
   const files = chat.uploads.attachedTo(key)
   const waiting = chat.uploads.waitingIn(key)
-  const text = [...waiting.map(({ content }) => content.text), draft.text].join('\n').trim()
+  const texts = waiting.map(({ content, failure }) => failure ?? content.text)
+  const text = [...texts, draft.text].join('\n').trim()
   const uploads = [...files, ...waiting.flatMap(message => message.uploads)]
   const remove = (): void => {
     for (const message of waiting) chat.uploads.withdraw(message)
