@@ -291,6 +291,7 @@ it('an owner is told that a group with only a guest left will be deleted', async
   await ann.dialog.getByText('The group will be deleted for everyone').waitFor()
   await ann.choose('Leave')
   await ann.sees('You left, and the group was deleted')
+  await ann.sees('This group was deleted.')
 })
 
 it('a member downloads the same data as the operator exports', async () => {

@@ -70,6 +70,7 @@ export function sortedMembers(members: Iterable<GroupMember>): GroupMember[] {
 export function summaryAfter<T extends GroupSummary>(group: T, event: GroupEvent, uid: string): T {
   const { action, uids, title } = event
   const state = statesAfter[action]
+  const isLastLeave = action === 'leave' && event.owner === ''
   const hasLeft = uids.includes(uid) && (state === 'left' || state === 'removed')
   return {
     ...group,
@@ -78,7 +79,7 @@ export function summaryAfter<T extends GroupSummary>(group: T, event: GroupEvent
     ...(group.data && hasLeft && { data: undefined }),
     title,
     memberCount: Math.max(group.memberCount + memberCountChange(event), 0),
-    dissolved: group.dissolved || action === 'dissolve',
+    dissolved: group.dissolved || action === 'dissolve' || isLastLeave,
     state: (uids.includes(uid) && state) || group.state,
     role: roleAfter(uid, group.role, event)
   }
