@@ -78,8 +78,8 @@ export class Guests {
   }
 
   /**
-   * Makes an unused uid a guest, before it gets an account. A new member whose invitation was revoked
-   * counts as unused. For a guest whose account is not in use yet, it replaces the expiry.
+   * Makes an unused uid a guest, before it gets an account. A new member whose invitation was
+   * revoked counts as unused. For a guest whose account is not in use yet, it replaces the expiry.
    * Rejects with ACCOUNT_EXISTS.
    * @param mayBeLost true if a recovery may have lost the account, in which case the uid may
    * already have conversations.

@@ -146,7 +146,7 @@ export class Changes {
     return !this.#isStopped && this.#with.client.status.state === 'connected'
   }
 
-  /** An edit may also replace the text of the unsent one before it, whose outcome can be unknown. */
+  /** An edit may also replace the text of the unsent one before it, which may have arrived. */
   #succeeding(change: Change): Change {
     const earlier = storedJson<UnsentChange>(this.#with.drafts, keyOf(change))
     if (change.kind !== 'edit' || earlier?.kind !== 'edit' || change.known.length === 0)

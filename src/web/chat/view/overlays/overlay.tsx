@@ -28,8 +28,8 @@ export function showOverlay(node: VNode): void {
 }
 
 /**
- * Asks before the topmost dialog discards an element with a question in `data-unsaved`. The question
- * is the browser's own, because one Escape key can close a dialog and another that it has opened.
+ * Asks before the topmost dialog discards an element with a question in `data-unsaved`.
+ * It uses `confirm`, because one Escape key can close both a dialog and another that it has opened.
  */
 export function mayDiscard(dialog = [...document.querySelectorAll('dialog')].at(-1)): boolean {
   const question = dialog?.querySelector<HTMLElement>('[data-unsaved]')?.dataset.unsaved
