@@ -101,6 +101,23 @@ describe('the changes of a user', () => {
     expect(stage.changesOf('cid', 1).sessions).toBeUndefined()
   })
 
+  it('need no index of the whole log after a restart, if the position is recent', () => {
+    const stage = new Stage(changesKept)
+    for (let i = 0; i < 10_000; i++) stage.apply([[p2pSession('shop', `c${i}`), 3]])
+    stage.restart()
+    for (const behind of [1, 16, 17, 900]) {
+      const { done, value } = stage.index.changesOf('shop', stage.applied - behind, 1_000).next()
+      expect(done).toBe(true)
+      expect([...value!.sessions!].sort()).toEqual(
+        stage.all
+          .slice(-behind)
+          .map(({ session }) => session)
+          .sort()
+      )
+    }
+    expect(stage.changesOf('c0', 0).sessions).toEqual(new Set([p2pSession('shop', 'c0')]))
+  })
+
   it('are unknown for a position in the future, and above the limit', () => {
     const stage = new Stage(128)
     stage.apply(['b', 'c', 'd'].map(peer => [`p2p/a/${peer}`, 3]))

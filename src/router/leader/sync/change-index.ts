@@ -12,6 +12,8 @@ import type { RouterParts } from '../admission.ts'
 const stepsMax = 16_384
 /** Has the same length as `ownPrefix`, so the first uid starts at the same offset after either. */
 const prefix = 'p2p/'
+/** The newest changes, which a lookup reads by itself rather than wait for the index. */
+const tailChanges = 16 * changesPerBlock
 /** The maximum number of groups whose newest change is indexed. */
 export const indexedGroupsMax = 131_072
 
@@ -32,8 +34,8 @@ type GroupSet = Pick<ReadonlySet<string>, 'size' | 'has'>
 
 /**
  * Finds the changes of one user in the change log. The index exists only in the leader's memory. It
- * is built lazily, by the first lookup that has changes to search. Later lookups add new changes
- * incrementally.
+ * is built lazily, by the first lookup that has many changes to search. Later lookups add new
+ * changes incrementally.
  */
 export class ChangeIndex {
   readonly #parts: RouterParts
@@ -71,7 +73,7 @@ export class ChangeIndex {
       const index = this.#parts.replica.status().applied
       return { index, sessions: since > index ? undefined : new Set(), groups: [] }
     }
-    let chains = this.#current()
+    let chains = this.#tailAfter(since) ?? this.#current()
     while (this.#addBlock(chains)) {
       yield
       chains = this.#current()
@@ -81,6 +83,24 @@ export class ChangeIndex {
     const candidates = (asSet && chains.recentGroups(asSet, since)) ?? ofUser
     const groups = sessions && chains.changedGroups(candidates, since, sessionsMax - sessions.size)
     return { index, sessions: groups && sessions, groups: groups ?? [] }
+  }
+
+  /** Indexes only the changes after `since`, if they are few and the whole index lags far behind. */
+  #tailAfter(since: number): Chains | undefined {
+    const { env, machine, rows } = this.#parts
+    const count = machine.changes.count(rows)
+    if (count - (this.#chains?.next ?? 0) <= 2 * tailChanges) return undefined
+    const blocks: (readonly SessionChange[])[] = []
+    let first = Math.ceil(count / changesPerBlock) * changesPerBlock
+    do {
+      if (blocks.length * changesPerBlock === tailChanges) return undefined
+      first -= changesPerBlock
+      blocks.unshift(machine.changes.block(rows, first))
+    } while (blocks[0]![0]!.index > since)
+    const capacity = (blocks.length + 1) * changesPerBlock
+    const tail = new Chains(capacity, first, blocks[0]![0]!.index, env.random.id48() >>> 0)
+    for (const block of blocks) tail.add(block)
+    return tail
   }
 
   #newestIndex(): number {
