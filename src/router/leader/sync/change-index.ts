@@ -85,7 +85,7 @@ export class ChangeIndex {
     return { index, sessions: groups && sessions, groups: groups ?? [] }
   }
 
-  /** Indexes only the changes after `since`, if they are few and the whole index lags far behind. */
+  /** Indexes only the changes after `since`, if they are few and the index lags far behind. */
   #tailAfter(since: number): Chains | undefined {
     const { env, machine, rows } = this.#parts
     const count = machine.changes.count(rows)
