@@ -135,6 +135,7 @@ export default defineConfig({
       project('integration-alone', {
         ...withTools,
         include: soloDrills,
+        exclude: [...exclude, ...(isQuick ? slowIntegration : [])],
         sequence: { groupOrder: 2 }
       }),
       // test/long/media.test.ts runs it in a network namespace.

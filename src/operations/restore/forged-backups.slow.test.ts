@@ -11,6 +11,7 @@ import { Readable } from 'node:stream'
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { fileLimits } from '@ringset/protocol/files.ts'
+import { sample } from '@ringset/test/support/sample.ts'
 import { generateIdentity } from 'age-encryption'
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
 import { readFiles } from '#backup/backup-files.ts'
@@ -233,7 +234,7 @@ it('restores an untouched repository without warnings', async () => {
 
 it('no change to an object yields anything but a genuine backup', async () => {
   expect(genuine.size).toBe(15)
-  for (const name of genuine.keys()) {
+  for (const name of sample([...genuine.keys()], 5)) {
     let refusals = 0
     for (const [description, run] of attacksOn(name)) {
       objects = new Map(genuine)

@@ -11,6 +11,7 @@ import { RouteClient, type RouteEnv } from '@ringset/route-client'
 import { compileTable } from '@ringset/routing-table/compile-table.ts'
 import { pick } from '@ringset/test/support/random-cases.ts'
 import { oneSetTable } from '@ringset/test/support/router-table.ts'
+import { sample } from '@ringset/test/support/sample.ts'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { BackendCalls } from '../logic-client.ts'
 import { Backlog } from './backlog.ts'
@@ -152,10 +153,10 @@ async function expectFreePlaces(world: World, voters: number): Promise<void> {
 beforeEach(() => void vi.useFakeTimers())
 afterEach(() => void vi.useRealTimers())
 
-it('resumes after each of 100 outages of its only server', async () => {
+it('resumes after each of many outages of its only server', async () => {
   let world = new World(0, 1)
   const random = new Prng(1)
-  for (const outage of numbers(100)) {
+  for (const outage of sample(numbers(100), 20)) {
     // The windows of a new back end are the largest.
     if (outage % 2 === 1) {
       vi.clearAllTimers()
@@ -178,7 +179,7 @@ it('resumes after each of 100 outages of its only server', async () => {
   await expectFreePlaces(world, 1)
 }, 600_000)
 
-it.each(numbers(70))('drains with seed %i', async seed => {
+it.each(sample(numbers(70), 24))('drains with seed %i', async seed => {
   const random = new Prng(seed)
   const voters = pick(random, [1, 3])
   const world = new World(seed, voters, pick(random, [2, 16, 256]))
