@@ -10,7 +10,7 @@ import { createLevel, type Level } from '../../src/raft/storage/level.ts'
 import { PointReads } from '../../src/raft/storage/reads/point-reads.ts'
 import { hashOf } from '../../src/raft/storage/reads/table-search.ts'
 import { ManifestReader, readManifest } from '../../src/raft/storage/recovery/level-manifest.ts'
-import { isLongRun } from '../support/sample.ts'
+import { isLongRun, repetitions } from '../support/sample.ts'
 import { testSeed } from '../support/seed.ts'
 import { openAt, TestFolder } from './level-harness.ts'
 import { runAsync } from './store-workload.ts'
@@ -98,7 +98,10 @@ const rowsOf = (count: number, text: string) =>
   Array.from({ length: count }, (_, i) => [numbered(i), Buffer.from(`${text} ${i}`)] as const)
 
 describe('reads of single keys', () => {
-  const seeds = Array.from({ length: isLongRun ? 40 : 2 }, (_, i) => testSeed() + i)
+  const seeds = Array.from(
+    { length: repetitions({ usual: 2, gate: 6, explore: 40 }) },
+    (_, i) => testSeed() + i
+  )
 
   it.each(seeds)('agree with a map during flushes, compactions and restarts: %i', async seed => {
     const random = new Prng(seed, 'reads')

@@ -28,6 +28,7 @@ import { uncoveredKinds } from '../support/confidentiality/stored-data.ts'
 import { type Caller, isActive, victim, World } from '../support/confidentiality/world.ts'
 import { featureCoverage } from '../support/feature-coverage.ts'
 import { isLongRun } from '../support/sample.ts'
+import { isExploring } from '../support/seed.ts'
 import { until } from '../support/until.ts'
 
 const timeout = isLongRun ? 1_200_000 : 600_000
@@ -124,7 +125,7 @@ function placesOf(caller: Caller): Place[] {
   return [...new Set([...fewPlaces, ...guestPlaces, ...share])]
 }
 
-/** The ports of one family are used in rotation. A long run uses all of them for each request. */
+/** The ports of one family are used in rotation. The exploration uses all for each request. */
 async function attack(
   caller: Caller,
   chosen: readonly Operation[],
@@ -139,7 +140,7 @@ async function attack(
         if (caller.relation === 'guest' && isLeave(operation, request, scene)) continue
         // The event of a join can arrive before its response.
         if (joins && mayJoin(scene)) caller.joined.add(scene.place)
-        for (const port of isLongRun ? all : [all[++turn % all.length]!]) {
+        for (const port of isExploring ? all : [all[++turn % all.length]!]) {
           const outcome = await deviceOf(caller).call(port, operation, request)
           outcomes.set(operation.name, (outcomes.get(operation.name) ?? new Set()).add(outcome))
         }

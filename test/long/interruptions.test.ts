@@ -4,17 +4,14 @@ import { Prng } from '@ringset/base/prng.ts'
 import { shippedScenarios } from '@ringset/verify/chaos/scenario-files.ts'
 import { afterEach, describe, expect, it } from 'vitest'
 import { Drill, taken } from '../support/drill.ts'
-import { testSeed } from '../support/seed.ts'
+import { isExploring, testSeed } from '../support/seed.ts'
 
-const count = Number(process.env.RINGSET_INTERRUPTIONS ?? 20)
+const count = Number(process.env.RINGSET_INTERRUPTIONS ?? (isExploring ? 20 : 4))
 const seed = testSeed()
 /** Between the start of the first process and a moment during the load. */
 const latestMs = 25_000
 
-/**
- * `RINGSET_INTERRUPTIONS` drills (20), selected by `RINGSET_SEED`, each interrupted at a random
- * time.
- */
+/** Selects drills by the seed, and a time at which each is interrupted. */
 function draw() {
   const random = new Prng(seed, 'interruptions')
   const scenarios = shippedScenarios().filter(({ byNameOnly }) => !byNameOnly)

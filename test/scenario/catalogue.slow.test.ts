@@ -2,7 +2,8 @@ import { type SimVerdict, simulate } from '@ringset/verify/sim/simulate.ts'
 import type { Swarm } from '@ringset/verify/sim/swarm.ts'
 import { describe, expect, it } from 'vitest'
 import type { FaultKind } from '../../src/verify/sim/swarm.ts'
-import { isLongRun, sample } from '../support/sample.ts'
+import { sample } from '../support/sample.ts'
+import { isExploring } from '../support/seed.ts'
 
 /**
  * A known bug from other Raft implementations that takes a whole cluster to reproduce. The numbers
@@ -289,8 +290,8 @@ describe('the catalogue in whole clusters', () => {
     const met: Record<string, number> = {}
     for (const seed of scenario.seeds) {
       const counts = Object.values(met)
-      // A long run continues after the situation has occurred.
-      if (!isLongRun && counts.length > 0 && !counts.includes(0)) break
+      // The exploration continues after the situation has occurred.
+      if (!isExploring && counts.length > 0 && !counts.includes(0)) break
       for (const [what, times] of Object.entries(scenario.met(run(scenario, seed)))) {
         met[what] = (met[what] ?? 0) + (times ?? 0)
       }
@@ -302,7 +303,7 @@ describe('the catalogue in whole clusters', () => {
     const faults = { crash: 150, reset: 20, storm: 2_000 }
     const world = { ...quick, snapshotChunkBytes: 128 * 1024 }
     const scenario: Scenario = { name: '', faults, world, seeds: [], met: () => ({}) }
-    for (const seed of sample([1, 2, 3], 1)) {
+    for (const seed of isExploring ? [1, 2, 3] : [1]) {
       const { virtualMs, counts } = run(scenario, seed)
       expect(counts.fault_crash! + counts.fault_reset!).toBeGreaterThan(200)
       // Lost receipts are retransmitted with the next heartbeat, after 30 s. The rest takes much

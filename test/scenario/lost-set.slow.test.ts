@@ -9,7 +9,7 @@ import { atArbiter } from '../../src/verify/sim/faults/slot-operations.ts'
 import { pick } from '../../src/verify/sim/swarm.ts'
 import { arbiterGroup } from '../../src/verify/sim/topology.ts'
 import type { World } from '../../src/verify/sim/world.ts'
-import { isLongRun, sample } from '../support/sample.ts'
+import { isLongRun, repetitions, sample } from '../support/sample.ts'
 import { leaderOf, play, repeatedly } from '../support/scripted-world.ts'
 import { testSeed } from '../support/seed.ts'
 
@@ -88,7 +88,10 @@ function loseNewestEntries(seed: number) {
 }
 
 describe('groups after the loss of a set and its newest entries', () => {
-  const seeds = Array.from({ length: isLongRun ? 20 : 1 }, (_, i) => testSeed() + i)
+  const seeds = Array.from(
+    { length: repetitions({ usual: 1, gate: 5, explore: 20 }) },
+    (_, i) => testSeed() + i
+  )
   it.each(seeds)('agree again, seed %s', seed => {
     const verdict = loseNewestEntries(seed)
     expect(verdict.ok, `${verdict.check}: ${verdict.text}`).toBe(true)

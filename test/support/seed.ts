@@ -5,3 +5,6 @@
 export function testSeed(fixed = 1): number {
   return Number(process.env.RINGSET_SEED ?? fixed)
 }
+
+/** The exploration also runs the cases that only combine those of the gate in further ways. */
+export const isExploring = process.env.RINGSET_RUN === 'explore'

@@ -7,7 +7,8 @@ import { hangTimeoutMs } from '../../support/hang-timeout.ts'
 import { erase } from '../../support/revocations/grants.ts'
 import { AccessModel } from '../../support/revocations/model.ts'
 import { Site } from '../../support/revocations/site.ts'
-import { isLongRun, sample } from '../../support/sample.ts'
+import { isLongRun } from '../../support/sample.ts'
+import { testSeed } from '../../support/seed.ts'
 
 /** Lets users and operators act, rolls the data back, and checks the result. */
 type Way = (site: Site, model: AccessModel) => Promise<Site>
@@ -120,7 +121,7 @@ const ways: Record<string, Way> = {
   }
 }
 
-it.each(sample([1, 2, 3], 1))(
+it.each([testSeed()])(
   'revocations hold, and nothing else is lost: seed %i',
   async seed => {
     const random = new Prng(seed, 'ways')

@@ -2,7 +2,7 @@ import { effect } from '@preact/signals'
 import { p2pSession } from '@ringset/protocol/session.ts'
 import type { OwnProfile } from '@ringset/sdk/client'
 import { ModelCluster, stateOf } from '@ringset/test/support/model-cluster.ts'
-import { isLongRun } from '@ringset/test/support/sample.ts'
+import { isLongRun, repetitions } from '@ringset/test/support/sample.ts'
 import fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { Chat } from './chat.ts'
@@ -124,7 +124,10 @@ describe('what the page shows', () => {
           }
         }
       )
-      await fc.assert(property, { numRuns: isLongRun ? 300 : 12, endOnFailure: true })
+      await fc.assert(property, {
+        numRuns: repetitions({ usual: 12, gate: 40, explore: 300 }),
+        endOnFailure: true
+      })
     },
     isLongRun ? 600_000 : undefined
   )
