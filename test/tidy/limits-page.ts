@@ -23,7 +23,9 @@ interface Limit {
 
 /** @throws if a tag is malformed, or is not followed by a number or a product of numbers. */
 export function limitsIn(code: string): Limit[] {
-  return [...code.matchAll(/@limit ([\s\S]*?)\*\/\s*(.*)/g)].map(([, tag = '', line = '']) => {
+  // A comment can have several tags.
+  const tags = code.matchAll(/@limit ([\s\S]*?)(?=\* @limit|\*\/)(?=[\s\S]*?\*\/\s*(.*))/g)
+  return [...tags].map(([, tag = '', line = '']) => {
     const text = tag.replaceAll(/\s*\n\s*\*?\s*/g, ' ').trim()
     const [, section, what, effect = '–'] = /^([^:]+): (.+?)(?: → (.+))?$/.exec(text) ?? []
     const factors = /[=:] (\d[\w.]*(?: \* \d[\w.]*)*),?$/.exec(line)?.[1]?.split(' * ')
@@ -36,7 +38,8 @@ export function limitsIn(code: string): Limit[] {
 function rowOf({ what, value, effect }: Limit): string {
   const unit = / \((ms|bytes)\)/.exec(what)
   const size = value % 1024 === 0 ? `${grouped(value / 1024)} KiB` : `${grouped(value)} bytes`
-  const shown = unit === null ? grouped(value) : unit[1] === 'ms' ? exactDuration(value) : size
+  const number = Number.isInteger(value) ? grouped(value) : `${value}`
+  const shown = unit === null ? number : unit[1] === 'ms' ? exactDuration(value) : size
   return `| ${what.replace(unit?.[0] ?? '', '')} | ${shown} | ${effect} |`
 }
 

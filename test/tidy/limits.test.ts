@@ -13,5 +13,10 @@ describe('docs/reference/limits.md', () => {
       { section: 'Files', what: 'size of a name (bytes)', value: 2_048, effect: '`BAD_NAME`' }
     ])
     expect(() => limitsIn(`${tag}const nameBytes = 2 * other`)).toThrow('cannot read')
+    const twoTags = '/**\n * @limit A: one\n * @limit B: other → `FULL`\n */\nconst most = 5'
+    expect(limitsIn(twoTags)).toEqual([
+      { section: 'A', what: 'one', value: 5, effect: '–' },
+      { section: 'B', what: 'other', value: 5, effect: '`FULL`' }
+    ])
   })
 })

@@ -10,16 +10,17 @@ import { checkShape, type ShapeLimits } from '@ringset/protocol/work/json-shape.
 /* Cheap checks on a request before its much more expensive conversion (ADR 310). */
 
 /** Shape limits for user requests. They are enough to list all members of a regular-size group. */
-export const userShape: ShapeLimits = { values: 6_000, depth: 32 }
+export const userShape: ShapeLimits = {
+  /** @limit Server API: values per request from a user or bot → `REQUEST_TOO_LARGE` */
+  values: 6_000,
+  depth: 32
+}
 /**
  * Shape limits for requests made with an API key. At three bytes each, that many values fill the
  * largest allowed request.
  */
 export const keyShape: ShapeLimits = {
-  /**
-   * @limit Server API: values per request with an API key → `REQUEST_TOO_LARGE`
-   * @limit Server API: values per request from a user or bot → `REQUEST_TOO_LARGE`
-   */
+  /** @limit Server API: values per request with an API key → `REQUEST_TOO_LARGE` */
   values: 262_144,
   /** @limit Server API: nesting depth of a request with an API key → `REQUEST_TOO_LARGE` */
   depth: 32
