@@ -45,7 +45,7 @@ export const handlerLimits = {
   /** Maximum sizes of the code and text with which a handler rejects a request. */
   reasonBytes: 64,
   textBytes: 1_000,
-  /** @limit Handlers: deadline of a request → `INVALID_ARGUMENT` */
+  /** @limit Handlers: deadline of a request (ms) → `INVALID_ARGUMENT` */
   timeoutMs: 60_000,
   /** How long an instance caches a user's results after their last request. */
   keepMs: 600_000,

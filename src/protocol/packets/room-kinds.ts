@@ -18,7 +18,7 @@ import { body, hardLimits, hookMs, uid } from './layouts.ts'
 
 /** Limits on rooms that several roles apply. */
 export const roomLimits = {
-  /** @limit Groups and rooms: size of a body (bytes) → `BODY_TOO_LARGE` */
+  /** @limit Groups and rooms: size of a room message (bytes) → `BODY_TOO_LARGE` */
   bodyBytes: 4 * 1024,
   /**
    * Maximum messages that a room can keep.

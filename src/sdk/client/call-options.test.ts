@@ -1,9 +1,12 @@
 import { getEventListeners } from 'node:events'
+import { RingsetError } from '@ringset/base/errors.ts'
 import { pause } from '@ringset/base/wait.ts'
 import { type CallSamples, groupSamples, sampleCalls } from '@ringset/test/support/call-samples.ts'
 import { GatewayHarness, platforms } from '@ringset/test/support/gateway-harness.ts'
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import type { BasicClient, CallOptions } from './api.ts'
+import { Bots } from './bots/bots.ts'
+import { Team } from './directory/team.ts'
 import type { Room } from './rooms/room-api.ts'
 
 const to = 'p2p/ann/bob'
@@ -55,6 +58,30 @@ const samples: Omit<CallSamples<BasicClient>, Others> = {
   updatePrivacy: [{}]
 }
 const roomSamples: CallSamples<Room> = { join: [], send: ['hi'] }
+const access = { groups: ['team'] }
+const teamSamples: CallSamples<Team> = {
+  groups: ['word', 'cursor'],
+  otherGroups: [],
+  setName: ['Team'],
+  invite: ['bob', 'Bob'],
+  invitations: ['cursor'],
+  revokeInvitation: ['bob'],
+  inviteGuest: ['bob', access, 'Bob'],
+  guests: ['cursor'],
+  updateGuest: ['bob', access],
+  demoteMember: ['bob', access],
+  promoteGuest: ['bob'],
+  groupsWithGuests: [['team']],
+  createLink: [{ limit: 1, ttlSeconds: 60 }],
+  links: [],
+  revokeLink: ['id']
+}
+const botSamples: CallSamples<Bots> = {
+  commands: [to],
+  webhooks: ['team'],
+  createWebhook: ['team', 'Builds'],
+  removeWebhook: ['team', 'id']
+}
 const callsOf = (client: BasicClient) => [
   ...sampleCalls(samples, () => client),
   ...sampleCalls(groupSamples, () => client.group('team'), 'group.'),
@@ -70,6 +97,19 @@ describe('the client of a user', () => {
     await client.connect()
     for (const [method, call] of callsOf(client)) {
       expect.soft(await call({ signal }), method).toBe('CANCELLED')
+    }
+  })
+
+  it('passes the options on in calls to the entry point', async () => {
+    const options = { signal, timeoutMs: 5 }
+    const request = vi.fn().mockRejectedValue(new RingsetError('CANCELLED'))
+    for (const [method, call] of [
+      ...sampleCalls(teamSamples, () => new Team({ request })),
+      ...sampleCalls(botSamples, () => new Bots({ request, on: vi.fn() }))
+    ]) {
+      await call(options)
+      expect.soft(request.mock.lastCall?.[2], method).toMatchObject(options)
+      request.mockClear()
     }
   })
 

@@ -1,4 +1,4 @@
-import type { BasicClient, Signal } from '../api.ts'
+import type { BasicClient, CallOptions, Signal } from '../api.ts'
 
 /** A message that a bot is writing. */
 export interface StreamedMessage {
@@ -54,26 +54,30 @@ export class Bots {
   }
 
   /** Lists the commands offered by the bots in a conversation. */
-  commands(session: string): Promise<SlashCommand[]> {
-    return this.#list('commands', { session })
+  commands(session: string, options?: CallOptions): Promise<SlashCommand[]> {
+    return this.#list('commands', { session }, options)
   }
 
   /** Lists a group's webhooks. All webhook methods reject with FORBIDDEN for non-admins. */
-  webhooks(group: string): Promise<IncomingWebhook[]> {
-    return this.#list('webhooks', { group })
+  webhooks(group: string, options?: CallOptions): Promise<IncomingWebhook[]> {
+    return this.#list('webhooks', { group }, options)
   }
 
   /**
    * Creates a webhook. The returned `url` is a secret that cannot be retrieved later.
    * @param name the sender name shown on the webhook's messages.
    */
-  createWebhook(group: string, name: string): Promise<{ id: string; url: string }> {
-    return this.#post('create-webhook', { group, name }, false)
+  createWebhook(
+    group: string,
+    name: string,
+    options?: CallOptions
+  ): Promise<{ id: string; url: string }> {
+    return this.#post('create-webhook', { group, name }, options, false)
   }
 
   /** Removes a webhook. Its messages are kept. */
-  removeWebhook(group: string, id: string): Promise<unknown> {
-    return this.#post('remove-webhook', { group, id })
+  removeWebhook(group: string, id: string, options?: CallOptions): Promise<unknown> {
+    return this.#post('remove-webhook', { group, id }, options)
   }
 
   /**
@@ -119,12 +123,16 @@ export class Bots {
     }
   }
 
-  async #list<T>(items: 'commands' | 'streams' | 'webhooks', body: object): Promise<T[]> {
-    return (await this.#post<Record<typeof items, T[]>>(`list-${items}`, body))[items]
+  async #list<T>(
+    items: 'commands' | 'streams' | 'webhooks',
+    body: object,
+    options?: CallOptions
+  ): Promise<T[]> {
+    return (await this.#post<Record<typeof items, T[]>>(`list-${items}`, body, options))[items]
   }
 
-  #post<T>(path: string, body: object, idempotent = true): Promise<T> {
-    return this.#client.request('POST', path, { body, idempotent })
+  #post<T>(path: string, body: object, options?: CallOptions, idempotent = true): Promise<T> {
+    return this.#client.request('POST', path, { ...options, body, idempotent })
   }
 }
 

@@ -54,9 +54,12 @@ type GuestPage = { guests: Guest[]; isPartial: boolean; nextPageToken?: string }
 type InvitationPage = { accounts: PendingInvitation[]; isPartial: boolean; nextPageToken?: string }
 type LinkPage = { links: TeamLink[]; isPartial: boolean; nextPageToken?: string }
 
-/** The timeout for an invitation. A slow mail server may take 8 s for each of several steps. */
-const inviteMs = 60_000
 const groupPagesMax = 10
+
+/** Sets a longer default timeout. A slow mail server may take 8 s for each of several steps. */
+function patiently(options?: CallOptions): CallOptions {
+  return { ...options, timeoutMs: options?.timeoutMs ?? 60_000 }
+}
 
 /**
  * Open groups, invitations and guests: see docs/build/features.md. Calls reject like `request`. All
@@ -102,8 +105,12 @@ export class Team {
    * @param options with `ifNew`, the call takes effect only for a cluster's first user. The team
    *   then also gets the default group `general`.
    */
-  async setName(name: string, { ifNew = false } = {}): Promise<boolean> {
-    return (await this.#post<{ isChanged: boolean }>('admin/team', { name, ifNew })).isChanged
+  async setName(
+    name: string,
+    { ifNew = false, ...options }: CallOptions & { readonly ifNew?: boolean } = {}
+  ): Promise<boolean> {
+    const body = { name, ifNew }
+    return (await this.#post<{ isChanged: boolean }>('admin/team', body, options)).isChanged
   }
 
   /**
@@ -111,11 +118,8 @@ export class Team {
    * @param user a user name, or an e-mail address. The link is mailed there if the cluster can send
    * mail.
    */
-  invite(user: string, name?: string): Promise<PersonalLink> {
-    return this.#client.request('POST', 'admin/invite-account', {
-      body: { uid: user, name },
-      timeoutMs: inviteMs
-    })
+  invite(user: string, name?: string, options?: CallOptions): Promise<PersonalLink> {
+    return this.#postOnce('admin/invite-account', { uid: user, name }, patiently(options))
   }
 
   /**
@@ -123,9 +127,11 @@ export class Team {
    * @param after the `next` cursor from the previous page, even if that page was empty.
    */
   async invitations(
-    after?: string
+    after?: string,
+    options?: CallOptions
   ): Promise<{ invitations: PendingInvitation[]; next?: string; isPartial: boolean }> {
-    const page = await this.#post<InvitationPage>('admin/list-invitations', { pageToken: after })
+    const body = { pageToken: after }
+    const page = await this.#post<InvitationPage>('admin/list-invitations', body, options)
     const { accounts: invitations, isPartial, nextPageToken: next } = page
     return { invitations, isPartial, ...(next && { next }) }
   }
@@ -133,28 +139,33 @@ export class Team {
   /**
    * Revokes the invitation of a member or a guest. Rejects with ACCOUNT_EXISTS if it was accepted.
    */
-  revokeInvitation(uid: string): Promise<unknown> {
-    return this.#client.request('POST', 'admin/revoke-invitation', { body: { uid } })
+  revokeInvitation(uid: string, options?: CallOptions): Promise<unknown> {
+    return this.#postOnce('admin/revoke-invitation', { uid }, options)
   }
 
   /**
    * Like `invite`, for a guest. Without `untilMs`, a guest who is invited again keeps the expiry.
    * Rejects with ACCOUNT_EXISTS, NOT_MEMBER and NOT_ADMIN.
    */
-  inviteGuest(user: string, access: GuestAccess, name?: string): Promise<PersonalLink> {
-    return this.#client.request('POST', 'admin/invite-guest', {
-      body: { uid: user, name, ...access },
-      timeoutMs: inviteMs
-    })
+  inviteGuest(
+    user: string,
+    access: GuestAccess,
+    name?: string,
+    options?: CallOptions
+  ): Promise<PersonalLink> {
+    return this.#postOnce('admin/invite-guest', { uid: user, name, ...access }, patiently(options))
   }
 
   /**
    * Lists up to 50 guests, ordered by uid.
    * @param after the `next` cursor from the previous page, even if that page was empty.
    */
-  async guests(after?: string): Promise<{ guests: Guest[]; next?: string; isPartial: boolean }> {
-    const body = { pageToken: after }
-    const { nextPageToken: next, ...page } = await this.#post<GuestPage>('admin/list-guests', body)
+  async guests(
+    after?: string,
+    options?: CallOptions
+  ): Promise<{ guests: Guest[]; next?: string; isPartial: boolean }> {
+    const answer = this.#post<GuestPage>('admin/list-guests', { pageToken: after }, options)
+    const { nextPageToken: next, ...page } = await answer
     return { ...page, ...(next && { next }) }
   }
 
@@ -164,22 +175,23 @@ export class Team {
    */
   updateGuest(
     uid: string,
-    change: Partial<GuestAccess> & { readonly removedGroups?: readonly string[] }
+    change: Partial<GuestAccess> & { readonly removedGroups?: readonly string[] },
+    options?: CallOptions
   ): Promise<unknown> {
-    return this.#post('admin/update-guest', { uid, ...change })
+    return this.#post('admin/update-guest', { uid, ...change }, options)
   }
 
   /**
    * Makes a member a guest of these groups. The user leaves all others, and permanently loses
    * access to their past messages. Rejects with ACCOUNT_NOT_FOUND, NOT_MEMBER and NOT_ADMIN.
    */
-  demoteMember(uid: string, access: GuestAccess): Promise<unknown> {
-    return this.#post('admin/demote-member', { uid, ...access }, { timeoutMs: inviteMs })
+  demoteMember(uid: string, access: GuestAccess, options?: CallOptions): Promise<unknown> {
+    return this.#post('admin/demote-member', { uid, ...access }, patiently(options))
   }
 
   /** Makes a guest an ordinary user. Rejects with ACCOUNT_NOT_FOUND. */
-  promoteGuest(uid: string): Promise<unknown> {
-    return this.#client.request('POST', 'admin/promote-guest', { body: { uid } })
+  promoteGuest(uid: string, options?: CallOptions): Promise<unknown> {
+    return this.#postOnce('admin/promote-guest', { uid }, options)
   }
 
   /**
@@ -196,16 +208,19 @@ export class Team {
    * Creates a team link. To build its URL, append `/#team=` and `code` to the chat page's URL. The
    * code cannot be retrieved later.
    */
-  createLink(body: { limit: number; ttlSeconds: number }): Promise<TeamLink & { code: string }> {
-    return this.#client.request('POST', 'admin/create-team-link', { body })
+  createLink(
+    body: { limit: number; ttlSeconds: number },
+    options?: CallOptions
+  ): Promise<TeamLink & { code: string }> {
+    return this.#postOnce('admin/create-team-link', body, options)
   }
 
   /** Lists the team links that have not expired. */
-  async links(): Promise<{ links: TeamLink[]; isPartial: boolean }> {
+  async links(options?: CallOptions): Promise<{ links: TeamLink[]; isPartial: boolean }> {
     const all = { links: [] as TeamLink[], isPartial: false }
     let pageToken: string | undefined
     do {
-      const page = await this.#post<LinkPage>('admin/list-team-links', { pageToken })
+      const page = await this.#post<LinkPage>('admin/list-team-links', { pageToken }, options)
       all.links.push(...page.links)
       all.isPartial ||= page.isPartial
       pageToken = page.nextPageToken
@@ -214,8 +229,12 @@ export class Team {
   }
 
   /** Revokes a team link. Accounts created with it are kept. */
-  revokeLink(id: string): Promise<unknown> {
-    return this.#client.request('POST', 'admin/revoke-team-link', { body: { id } })
+  revokeLink(id: string, options?: CallOptions): Promise<unknown> {
+    return this.#postOnce('admin/revoke-team-link', { id }, options)
+  }
+
+  #postOnce<T>(path: string, body: object, options?: CallOptions): Promise<T> {
+    return this.#client.request('POST', path, { ...options, body })
   }
 
   /** Sends a request that is safe to retry. */
