@@ -21,7 +21,6 @@ import { runOnMachines } from '../support/machines.ts'
 import { programPath } from '../support/programs.ts'
 import { readText, root } from '../tidy/files.ts'
 
-/** The first test takes more than 20 minutes on two cores. */
 const runSeconds = hangTimeoutMs(1_800_000) / 1_000
 const timeout = (runSeconds + 20) * 1_000
 const work = mkdtempSync(join(tmpdir(), 'ringset-debian-'))
@@ -64,10 +63,6 @@ it('a server is installed from the archive, grows, moves, is upgraded, restored 
   timeout
 }, async () => {
   const output = await run('debian')
-  const { sent, acked } = JSON.parse(output('traffic.txt').split('\n')[1]!)
-  expect(sent).toBeGreaterThan(500)
-  expect(acked).toBe(sent)
-  expect(output('check.txt')).toMatch(/^pass: /m)
   expect(output('restored.txt').match(/(?<=ann: ).*/g)).toEqual(['before the backup'])
 })
 

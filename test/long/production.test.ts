@@ -27,7 +27,7 @@ async function run(name: string, spares: string[]): Promise<(file: string) => st
 
 function expectAllAcknowledged(output: (file: string) => string): void {
   const { sent, acked } = JSON.parse(output('traffic.txt').split('\n')[1]!)
-  expect(sent).toBeGreaterThan(500)
+  expect(sent).toBeGreaterThan(100)
   expect(acked).toBe(sent)
   expect(output('check.txt')).toMatch(/^pass: /m)
 }

@@ -1,9 +1,10 @@
 # The life of a deployment on Debian roots without Node. The operator is the user `admin` of
 # a.example.com, and reaches the other machines with OpenSSH. Users are outside.
+# production.sh and upgrade.sh take the same steps under traffic.
 source /mnt/ringset/test/support/machines/helpers.sh
 admin() {
   ssh a.example.com "runuser -l admin -c 'export RINGSET_ACME_SERVER=$RINGSET_ACME_SERVER \
-    NODE_EXTRA_CA_CERTS=/mnt/public-ca.pem; $*'"
+    NODE_EXTRA_CA_CERTS=/mnt/public-ca.pem GZIP=-1; $*'"
 }
 # operate PAGE WORDS: runs a block of a guide as the operator.
 operate() { block "$@"; admin 'bash -e' <block.sh; }
@@ -40,7 +41,8 @@ admin tar -c deploy | tar -x
 export RINGSET_DATA=deploy
 ringset api update-profile uid=bob name=Bob
 ringset send --as ann --to bob 'before the backup'
-start_traffic
+head -c 9000000 /dev/urandom >attachment
+ringset send --as ann --to ann --file attachment
 
 echo '== Grow to three'
 admin ringset deploy machine add b.example.com,c.example.com --seaweedfs --yes &
@@ -80,10 +82,9 @@ admin 'bash -e' <<END
 cp -a ${archive%.tar.gz} next
 sed -i 's/"$version\\b/"99.0.0/g' next/archive.json next/dist/bin/*.cjs
 END
-admin next/ringset upgrade --rate 20 | tee rolled.txt
+admin next/ringset upgrade --rate 5 | tee rolled.txt
 [[ $(grep -c "$version → 99.0.0" rolled.txt) == 3 ]]
 refused 'has the newer version' admin "${archive%.tar.gz}/ringset deploy install"
-check_traffic
 
 echo '== Restore'
 ssh b.example.com systemctl start ringset-backup
@@ -92,7 +93,8 @@ admin ringset backup run
 ringset send --as ann --to bob 'after the backup'
 admin ringset restore latest --recovery-key recovery-key.txt --yes
 ringset chat history --as bob --with ann | tee restored.txt
-check_files files.txt
+ringset chat download 1 --as ann --with ann -o saved
+cmp attachment saved/attachment
 healthy
 admin ringset doctor
 

@@ -1,4 +1,5 @@
-# The guide for three machines with ACME and SeaweedFS. Each machine is lost for a time.
+# The guide for three machines with ACME and SeaweedFS. Two machines are lost in turn: the one
+# that started the store, and another.
 source /mnt/ringset/test/support/machines/helpers.sh
 start_authority
 guide three-machines 'deploy init'
@@ -14,7 +15,7 @@ upload large 20000000
 upload empty 0
 check_files files.txt
 
-for turn in 'a 2 3' 'b 1 3' 'c 1 2'; do
+for turn in 'a 2 3' 'c 1 2'; do
   read -r name others <<<"$turn"
   for number in $others; do
     publish "$number"

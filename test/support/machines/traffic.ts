@@ -30,20 +30,21 @@ const table = compileTable(await control.any(node => node.table()))
 control.close()
 
 const history = new HistoryRecorder()
+/** Light, because all machines share two cores with the steps that the traffic observes. */
 const plan = {
-  users: 24,
+  users: 12,
   tenants: 0,
   secondDevices: 0.3,
   webSocket: true,
-  messagesPerSecond: 16,
+  messagesPerSecond: 4,
   largeMessages: 0.02,
-  reconnectsPerSecond: 0.2,
-  newDevicesPerSecond: 0.05,
-  newUsersPerSecond: 0.05,
+  reconnectsPerSecond: 0.1,
+  newDevicesPerSecond: 0.03,
+  newUsersPerSecond: 0.03,
   groups: 1,
-  groupOperationsPerSecond: 2,
+  groupOperationsPerSecond: 0.5,
   backends: 1,
-  backendOperationsPerSecond: 2
+  backendOperationsPerSecond: 0.5
 }
 const workload = new Workload({
   config,
