@@ -3,7 +3,7 @@ import { resolve } from 'node:path'
 import { dataFolder } from '@ringset/control/config/data-folder.ts'
 import { freePorts } from '@ringset/operations/launch/free-ports.ts'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
-import { benchmark } from '../support/benchmark.ts'
+import { benchmark, isBenchmarkRun } from '../support/benchmark.ts'
 import { cpuMsOf } from '../support/cpu-time.ts'
 import { type OneNode, startOneNode } from '../support/one-node.ts'
 import {
@@ -26,7 +26,8 @@ import { builtProgram } from '../support/test-cluster.ts'
 const build = process.env.RINGSET_FUZZ_BUILD
 const program = build === undefined ? builtProgram : resolve(build, 'dist/bin/ringset.js')
 
-const floodMs = isLongRun ? 8_000 : 700
+/** Only the measurement of the CPU time needs a long flood. */
+const floodMs = isBenchmarkRun ? 8_000 : isLongRun ? 2_500 : 700
 /**
  * The long runs have the defaults. The lower rates let a slow machine exceed them in a short flood.
  */

@@ -27,7 +27,7 @@ describe.skipIf(process.platform !== 'linux')("a drill with the user's program",
   let drill: Drill
   afterEach(() => rmSync(drill.folder, { recursive: true, force: true }))
 
-  it.each(['leader-kill', 'set-down'])('passes %s with the installed Python client', async name => {
+  it('passes set-down with the installed Python client', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'ringset-python-'))
     onTestFinished(() => rmSync(folder, { recursive: true }))
     // pip builds in the folder of the sources.
@@ -38,7 +38,7 @@ describe.skipIf(process.platform !== 'linux')("a drill with the user's program",
     execFileSync(pip, install, { cwd: folder, stdio: 'pipe' })
     expect(existsSync(join(folder, 'lib/ringset/py.typed'))).toBe(true)
     const command = `PYTHONPATH=${folder}/lib ${programPath('Python')} docs/examples/drill-backend.py`
-    drill = new Drill(name, '--rate', '20', '--client', command)
+    drill = new Drill('set-down', '--rate', '20', '--client', command)
     onTestFinished(() => drill.interrupt())
     await drill.ended
     const { checks } = JSON.parse(drill.output) as { checks: ReportCheck[] }

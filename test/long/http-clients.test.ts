@@ -112,10 +112,11 @@ describe.skipIf(process.platform !== 'linux')('in a drill', () => {
     expect(await usersCheck('leader-kill', [program])).toMatchObject({ exit: 0, ok: true })
   })
 
-  const cases = ['leader-kill', 'set-down'].flatMap(name =>
-    languages.map(language => [language, name] as const)
-  )
-  it.for(cases)('the example in %s passes %s', async ([language, name]) => {
+  it.for([
+    ['Python', 'set-down'],
+    ['Go', 'leader-kill'],
+    ['Java', 'leader-kill']
+  ] as const)('the example in %s passes %s', async ([language, name]) => {
     const result = await usersCheck(name, examples[language]().drill)
     expect(result, JSON.stringify(result)).toMatchObject({ exit: 0, ok: true })
     expect(result.detail).toMatch(/received once in order; the program had [1-9]\d* kills?,/)

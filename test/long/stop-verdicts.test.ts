@@ -6,7 +6,7 @@ import { root } from '../tidy/files.ts'
 
 const files = readdirSync(join(root, 'cluster-configs')).filter(name => name.endsWith('.yaml'))
 
-it.each(files)('in %s, users lose what `node drain` says about each node', async file => {
+it.each(files)('in %s, users lose what `node drain` says about each kind of node', async file => {
   const cluster = await ShippedCluster.start(file)
   for (const id of cluster.nodes) await cluster.compareVerdict(id)
 })

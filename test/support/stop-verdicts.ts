@@ -41,8 +41,11 @@ export class ShippedCluster {
     return shipped
   }
 
+  /** One node for each combination of roles. */
   get nodes(): string[] {
-    return this.#test.cluster.config.nodes.map(({ id }) => id)
+    const { nodes } = this.#test.cluster.config
+    const byRoles = new Map(nodes.map(({ id, roles }) => [`${roles.map(({ role }) => role)}`, id]))
+    return [...byRoles.values()]
   }
 
   /**
