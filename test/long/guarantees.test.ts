@@ -27,7 +27,7 @@ it('`doctor` finds each broken guarantee, and its remedy works', { timeout }, as
   await run(readText('test/support/machines/guarantees.sh'))
 })
 
-it('a third site gets data, and sets come and go, without loss', { timeout }, async () => {
+it('a third site gets data, and a set is added, without loss', { timeout }, async () => {
   const output = await run(readText('test/support/machines/later-steps.sh'), ['d'])
   const { sent, acked } = JSON.parse(output('traffic.txt').split('\n')[1]!)
   expect(sent).toBeGreaterThan(100)

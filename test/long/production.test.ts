@@ -48,8 +48,8 @@ it('machines with several processes are added and removed, without loss', { time
   expect(output('deploy/cluster.yaml')).toContain('id: m4-r5')
 })
 
-it('files in SeaweedFS are read and written without any one machine', { timeout }, async () => {
-  expect((await run('store', []))('files.txt')).toContain('without-c')
+it('files in SeaweedFS are read and written without the first machine', { timeout }, async () => {
+  expect((await run('store', []))('files.txt')).toContain('without-a')
 })
 
 it('SeaweedFS tolerates another loss after its first member is replaced', { timeout }, async () => {

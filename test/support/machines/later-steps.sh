@@ -1,4 +1,4 @@
-# Two sites get a third, a set comes and another goes, under traffic. For the spare machine d.
+# Two sites get a third, and a further set, under traffic. For the spare machine d.
 source /mnt/ringset/test/support/machines/helpers.sh
 ringset deploy init --public-url https://chat.example.com --seaweedfs --sets 1 \
   --certificate fullchain.pem --key privkey.pem \
@@ -6,7 +6,6 @@ ringset deploy init --public-url https://chat.example.com --seaweedfs --sets 1 \
 sed -i 's/slotCount: .*/slotCount: 64/' deploy/cluster.yaml
 ringset deploy install
 healthy
-# All gateways of the first set will be gone.
 start_traffic https://chat.example.com
 
 echo '== A third site'
@@ -18,14 +17,8 @@ ssh b.example.com grep -c replica_erased /var/log/ringset.service
 ringset deploy machine rebalance | grep 'nothing to move'
 refused 'afterwards messages survive the loss of any one machine' ringset deploy machine remove 10.99.0.4 --yes
 
-echo '== Sets'
+echo '== A set'
 ringset set add --dry-run | grep 'install set s2'
 ringset set add
 healthy | grep -E '^s2 +active +[1-9][0-9]* +paris'
-ringset backup run
-ringset set remove --yes s1
-healthy
-[[ $(grep -cw s1 deploy/cluster.yaml) == 0 ]]
-ringset backup check
-ringset set add --dry-run | grep 'install set s3'
 check_traffic

@@ -1,5 +1,5 @@
-# The guide for three machines with ACME and SeaweedFS. Two machines are lost in turn: the one
-# that started the store, and another.
+# The guide for three machines with ACME and SeaweedFS. The machine that started the store is lost
+# for a time. production.sh and store-member.sh lose the other two.
 source /mnt/ringset/test/support/machines/helpers.sh
 start_authority
 guide three-machines 'deploy init'
@@ -15,21 +15,17 @@ upload large 20000000
 upload empty 0
 check_files files.txt
 
-for turn in 'a 2 3' 'c 1 2'; do
-  read -r name others <<<"$turn"
-  for number in $others; do
-    publish "$number"
-    until upload "$name$number" 50000; do sleep 1; done
-  done
-  disconnect "$name"
-  { head -n 1 files.txt; tail -n 2 files.txt; } >some.txt
-  for number in $others; do
-    publish "$number"
-    RINGSET_CONNECT=10.99.0.$number:7011 check_files some.txt
-  done
-  until upload "without-$name" 50000; do sleep 1; done
-  ip link set "port-$name" up
-  healthy
-  ringset deploy install
+for number in 2 3; do
+  publish $number
+  until upload "through-$number" 50000; do sleep 1; done
 done
+disconnect a
+for number in 2 3; do
+  publish $number
+  RINGSET_CONNECT=10.99.0.$number:7011 check_files files.txt
+done
+until upload without-a 50000; do sleep 1; done
+ip link set port-a up
+healthy
+ringset deploy install
 check_files files.txt
