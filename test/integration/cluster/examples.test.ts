@@ -37,7 +37,7 @@ describe('the examples', () => {
   })
   afterAll(() => cluster?.close())
 
-  it('are all tested here, except those that the tests of hooks, bots and drills run', () => {
+  it('are all tested here, unless the test of their subject runs them', () => {
     const names = [
       'drill-backend.py',
       'drill-users.mjs',
@@ -45,6 +45,7 @@ describe('the examples', () => {
       'http',
       'llm-bot.ts',
       'load.ts',
+      'marketplace.mjs',
       'order-service.ts',
       'word-filter.mjs'
     ]
