@@ -107,7 +107,7 @@ export class Team {
    */
   async setName(
     name: string,
-    { ifNew = false, ...options }: CallOptions & { readonly ifNew?: boolean } = {}
+    { ifNew = false, ...options }: CallOptions & { readonly ifNew?: boolean | undefined } = {}
   ): Promise<boolean> {
     const body = { name, ifNew }
     return (await this.#post<{ isChanged: boolean }>('admin/team', body, options)).isChanged
