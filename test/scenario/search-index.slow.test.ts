@@ -44,7 +44,7 @@ test('finds what a plain scan finds, in random histories', { timeout: 1_200_000 
     for (const kind of history.happened) happened.add(kind)
     if (world.files.reads > 0) happened.add('file')
   }
-  expect([...happened].sort()).toEqual('block clock edit failover file move recall'.split(' '))
+  expect([...happened].sort()).toEqual('block clock edit era failover file move recall'.split(' '))
   expect(results).toBeGreaterThan(100 * seeds)
 })
 
@@ -79,6 +79,30 @@ test.each([8, 16_384])('drops the keys of removed texts, with segments of %i', s
   world.skip(297_000)
   expect(words.map(word => indexed(world, ann, word))).toEqual([0, 0, 0, 0, 1])
   expect(world.found(ann, { words: 'final' })).toHaveLength(1)
+})
+
+test.each([8, 16_384])('finds the messages of all eras, with segments of %i', segment => {
+  const world = new SearchWorld({ searchSegmentMessages: segment })
+  const session = p2pSession(ann, bob)
+  for (const count of [9, 1, 0, 7, 30]) {
+    for (let i = 0; i < count; i++) world.write(session, ann, 'note')
+    world.beginEra()
+  }
+  for (const uid of [ann, bob]) expect(world.found(uid, { words: 'note' })).toHaveLength(47)
+})
+
+test('short conversations share a segment in a new era too', () => {
+  const world = new SearchWorld()
+  const write = () => {
+    for (let i = 0; i < 20; i++) world.write(p2pSession(bob, `customer${i}`), bob, 'order')
+  }
+  write()
+  world.beginEra()
+  write()
+  expect(world.found(bob, { words: 'order' })).toHaveLength(40)
+  const withAll = vi.spyOn(Postings.prototype, 'withAll')
+  world.found(bob, { words: 'absent' })
+  expect(new Set(withAll.mock.contexts).size).toBe(1)
 })
 
 test('drops the keys of expired messages', () => {

@@ -4,6 +4,7 @@ import type { KindName, PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import { answer, type Packet, packet } from '@ringset/protocol/packets/packet.ts'
 import { p2pSession, parseSession } from '@ringset/protocol/session.ts'
 import { type EventOptions, Router, type SearchFiles } from '@ringset/router'
+import { encodeEra, eraKey } from '@ringset/router/rows'
 import { compileTable } from '@ringset/routing-table/compile-table.ts'
 import { assignRuns } from '@ringset/routing-table/runs.ts'
 import type { TableView } from '@ringset/routing-table/table-view.ts'
@@ -64,6 +65,7 @@ export class RouterWorld {
   view: TableView
   readonly #options: WorldOptions
   #sequence = 0
+  #era = 0
 
   constructor(view: TableView, setIds: readonly string[], options: WorldOptions = {}) {
     this.view = view
@@ -222,6 +224,19 @@ export class RouterWorld {
       }
       this.lead(setId, 1)
     }
+  }
+
+  /** As after restoring a backup of this moment, the msgids of each session jump. */
+  beginEra(): void {
+    const era = encodeEra(++this.#era)
+    for (const group of this.groups.values()) group.lead(0)
+    for (const { setId, replica } of this.nodes.values()) {
+      for (let slot = 0; slot < this.view.table!.slotCount; slot++) {
+        const key = eraKey(slot)
+        if (this.view.owner(slot)!.setId === setId) replica.rewind(key, new Map([[key, era]]))
+      }
+    }
+    for (const setId of this.groups.keys()) this.lead(setId, 1)
   }
 
   /** Advances time in ticks of 10 ms. */

@@ -183,9 +183,12 @@ export class SearchHistory {
     if (choice < 55 || this.#sent.length === 0) this.#send(uid)
     else if (choice < 72) this.#amend('edit', this.#text())
     else if (choice < 78) this.#amend('recall', '')
-    else if (choice < 90) {
+    else if (choice < 89) {
       const action = this.pick(['join', 'leave'] as const)
       world.changeGroup(this.pick(world.groupNames), uid, { action })
+    } else if (choice < 90) {
+      world.beginEra()
+      this.happened.add('era')
     } else if (choice < 95) this.#restrict(uid)
     else if (choice < 96) world.skip(300_000)
     else if (choice < 97) this.#skewClock()

@@ -1,9 +1,9 @@
 /* Estimates how much a move copies for a slot's conversations, from a sample of them. */
 
-import { eraMessages } from '@ringset/protocol/eras.ts'
 import type { RouterParts } from '../leader/admission.ts'
 import { slotGroupRows } from '../messaging/groups/state/group-copies.ts'
 import { slotPrefix, slotRowName } from '../state/rows/row-keys.ts'
+import { storedMessages } from '../state/sessions/sessions.ts'
 import { getMessage } from '../state/sessions/timelines.ts'
 import { userRows } from '../state/users/user-index.ts'
 import { sessionStateBytes } from './write-log-reader.ts'
@@ -66,8 +66,9 @@ export function sampleSessions(
 
 /** Assumes that a conversation's messages are as large as its newest one. */
 function measure({ machine, rows }: RouterParts, session: string) {
-  const { slot: home, first, latest, state } = machine.sessions.at(rows, session)
-  const count = latest < eraMessages ? latest - first + 1 : state.ordinal
+  const row = machine.sessions.at(rows, session)
+  const { slot: home, latest } = row
+  const count = storedMessages(row)
   const newestBytes = getMessage(rows, home, session, latest)?.length ?? 0
   return {
     home,

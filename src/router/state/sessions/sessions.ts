@@ -1,4 +1,5 @@
 import type { ByteReader, ByteWriter } from '@ringset/base/bytes.ts'
+import { eraMessages } from '@ringset/protocol/eras.ts'
 import { hardLimits, type SessionState } from '@ringset/protocol/packets/layouts.ts'
 import { routingKeyOf } from '@ringset/protocol/session.ts'
 import { slotOfKey } from '@ringset/routing-table/slot-of.ts'
@@ -56,6 +57,15 @@ export interface SessionRow extends Row {
    * `isWarm` reads it.
    */
   warmIn: number
+}
+
+/**
+ * The number of a session's stored messages. If they span several eras, the msgids do not tell it,
+ * and it is estimated by the number of content messages that were ever sent.
+ */
+export function storedMessages({ first, latest, state }: SessionRow): number {
+  const inNewestEra = (latest % eraMessages) + 1
+  return Math.min(latest - first + 1, Math.max(state.ordinal, inNewestEra))
 }
 
 const kindName = 'session'

@@ -2,7 +2,7 @@ import { decodeMessage } from '@ringset/protocol/content/stored-message.ts'
 import type { MsgidRange } from '@ringset/protocol/packets/group-layouts.ts'
 import { LRUCache } from 'lru-cache'
 import type { RouterParts } from '#leader/admission.ts'
-import type { SessionRow } from '#state/sessions/sessions.ts'
+import { type SessionRow, storedMessages } from '#state/sessions/sessions.ts'
 import { firstMessage } from '#state/sessions/timelines.ts'
 import { isWithdrawable } from '../state/erasure-commands.ts'
 
@@ -44,8 +44,8 @@ export class SenderSpans {
    */
   next(row: SessionRow, uid: string, from: number): { msgid: number; isDue: boolean } {
     const { machine, rows } = this.#parts
-    const { slot, session, first, latest } = row
-    if (latest - first < shortMessages) return { msgid: from, isDue: true }
+    const { slot, session, latest } = row
+    if (storedMessages(row) <= shortMessages) return { msgid: from, isDue: true }
     const slotEpoch = machine.ownership.slotEpoch(rows, slot)
     const known = this.#sessions.get(session)
     const spans = known?.slotEpoch === slotEpoch ? known : { slotEpoch, to: 0, bySender: new Map() }

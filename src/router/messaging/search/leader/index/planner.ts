@@ -1,6 +1,6 @@
 import type { RouterParts } from '#leader/admission.ts'
 import type { RouterLimits } from '#limits.ts'
-import type { SessionRow } from '#state/sessions/sessions.ts'
+import { type SessionRow, storedMessages } from '#state/sessions/sessions.ts'
 import { readMessage } from '#state/sessions/timelines.ts'
 import { peekSession, SearchedSession } from '../searched-session.ts'
 import type { Steps } from './jobs.ts'
@@ -94,7 +94,7 @@ export class Planner {
     const row = peekSession(this.#parts, session)
     if (scope.user !== undefined) {
       scope.archived.delete(session)
-      if (row.latest - row.first >= this.#limits.searchSegmentMessages / 4) {
+      if (storedMessages(row) > this.#limits.searchSegmentMessages / 4) {
         scope.long.add(session)
         if (entry.plannedTo > 0) scope.noteRemoved(entry, entry.plannedTo)
         return undefined

@@ -1,6 +1,5 @@
 import { getOrInsert } from '@ringset/base/collections/lookup.ts'
 import { decodeMessage } from '@ringset/protocol/content/stored-message.ts'
-import { eraMessages } from '@ringset/protocol/eras.ts'
 import type { Message } from '@ringset/protocol/packets/layouts.ts'
 import { isContent, messageKinds } from '@ringset/protocol/packets/message-header.ts'
 import { addMessageKeys, replacedKey } from '@ringset/protocol/search/index-keys.ts'
@@ -128,13 +127,17 @@ export class SegmentBuilder {
     if (from > run.to) return undefined
     let to = run.to
     while (to >= from && !this.#isFull()) {
-      // The msgids jump between eras.
-      if (from < eraStart(to)) to = lastMessageWith(rows, row, from, to)?.msgid ?? from
       const wanted = Math.min(this.#pageMessages, this.#options.messagesMax - this.#messages)
-      const low = Math.max(from, eraStart(to), to - wanted + 1)
+      const low = Math.max(from, to - wanted + 1)
       const page = yield* this.#read(row, low, to)
-      if (page !== undefined) this.#readAhead(run, low - 1, page.length)
-      if (page !== undefined) to = (yield* this.#addPage(row, run.entry, page)) ?? low - 1
+      if (page === undefined) continue
+      if (page.length === 0) {
+        // Billions of msgids are unused between two eras.
+        to = lastMessageWith(rows, row, from, low - 1)?.msgid ?? from - 1
+        continue
+      }
+      this.#readAhead(run, low - 1, page.length)
+      to = (yield* this.#addPage(row, run.entry, page)) ?? low - 1
     }
     this.#runs.push({ ...run, from: Math.max(to + 1, from) })
     const newest = lastMessageWith(rows, row, from, to)
@@ -185,7 +188,7 @@ export class SegmentBuilder {
    */
   #readAhead({ session, from }: Run, to: number, before: number): void {
     const room = this.#options.messagesMax - this.#messages - before
-    const low = Math.max(from, eraStart(to), to - Math.min(this.#pageMessages, room) + 1)
+    const low = Math.max(from, to - Math.min(this.#pageMessages, room) + 1)
     if (to - low < this.#options.pointReadsMax || this.#reads.size >= readsAheadMax) return
     const row = peekSession(this.#parts, session)
     if (low >= row.first) this.#begin(row, low, to)
@@ -249,5 +252,3 @@ export class SegmentBuilder {
       )
   }
 }
-
-const eraStart = (msgid: number): number => msgid - (msgid % eraMessages)
