@@ -223,9 +223,12 @@ export class RevocationReplay {
     // The plan may not list every effect of a change, but it did list every deletion.
     const changes = plan.due.filter(one => !isDeletion(one) || (listed.has(one) && !isSkipped(one)))
     const refused = new Map<AccessChange, string>()
-    for (const [batch, done] of batchesOf([...plan.precautions, ...changes])) {
-      onProgress(`${done} of ${plan.precautions.length + changes.length} revocations replayed`)
+    const replayed = [...plan.precautions, ...changes]
+    let tried = 0
+    for (const batch of batchesOf(replayed)) {
       await apply(control, batch, refused)
+      tried += batch.length
+      onProgress(`${tried - refused.size} of ${replayed.length} revocations replayed`)
     }
     if (refused.size > 0) hooks.onRefused?.(refused)
     for (const { name: uid } of changes.filter(({ kind }) => kind === 'erasure')) {
@@ -236,7 +239,7 @@ export class RevocationReplay {
     // Do not record a refused revocation, so that a later run can still replay it.
     const open = new Set([...refused.keys()].map(permissionOf))
     const declines = this.choices.deletions === 'skip'
-    for (const [batch] of batchesOf(plan.copies.filter(one => !open.has(permissionOf(one))))) {
+    for (const batch of batchesOf(plan.copies.filter(one => !open.has(permissionOf(one))))) {
       const records = batch.map(one =>
         JSON.stringify(declines && isDeletion(one) ? { ...one, isDeclined: true } : one)
       )
@@ -292,13 +295,13 @@ async function readClosedSlots(
   )
 }
 
-/** Yields batches whose items are all of the same kind, together with each batch's offset. */
-function* batchesOf<T extends AccessChange>(items: readonly T[]): Generator<[T[], number]> {
+/** Yields batches whose items are all of the same kind. */
+function* batchesOf<T extends AccessChange>(items: readonly T[]): Generator<T[]> {
   for (let done = 0; done < items.length; ) {
     const next = items.slice(done, done + itemsPerCall)
     const end = next.findIndex(({ kind }) => kind !== next[0]!.kind)
     const batch = end < 0 ? next : next.slice(0, end)
-    yield [batch, done]
+    yield batch
     done += batch.length
   }
 }
