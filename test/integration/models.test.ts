@@ -3,7 +3,8 @@ import { slotSteps } from '../../src/router/state/ownership.ts'
 import { SlotMoveReplay } from '../models/slot-move-replay.ts'
 import { randomPath, search } from '../models/spin.ts'
 import { replayVouching } from '../models/vouching-replay.ts'
-import { isLongRun, sample } from '../support/sample.ts'
+import { isLongRun, repetitions, sample } from '../support/sample.ts'
+import { isExploring } from '../support/seed.ts'
 
 /** A model that stops early has few states, and would pass. */
 const leastStates = 100_000
@@ -34,7 +35,8 @@ describe('the model of slot moves', { timeout }, () => {
   })
 
   if (isLongRun) {
-    it.each(['EPOCHS=7', 'EPOCHS=4 SETS=3', 'EPOCHS=6 SPLIT'])('holds with %s', async macros => {
+    const longer = isExploring ? ['EPOCHS=7', 'EPOCHS=6 SPLIT'] : []
+    it.each(['EPOCHS=4 SETS=3', ...longer])('holds with %s', async macros => {
       const { take } = new SlotMoveReplay()
       expect(await search('slot-move', macros, take)).toMatchObject({ isViolated: false })
     })
@@ -86,7 +88,8 @@ describe('the model of vouching', { timeout }, () => {
 
   it('has the verdicts and standings of the code on random paths', async () => {
     const seen = new Set<string>()
-    for (let seed = 1; seed <= (isLongRun ? 1_000 : 60); seed++) {
+    const paths = repetitions({ usual: 60, gate: 200, explore: 1_000 })
+    for (let seed = 1; seed <= paths; seed++) {
       const macros = `REPLAY PEERS_KNOW_NOTHING COPIED=${seed % 3} ENTRIES=9 FAULTS=4 RESTARTS=9`
       replayVouching(await randomPath('vouching', macros, seed), seen)
     }
@@ -109,18 +112,19 @@ describe('the model of the lineage', { timeout }, () => {
   const witnesses = 'ROUTERS=1 ENTRIES=5'
   const bounds = [
     'ENTRIES=3 ROLLBACKS=1',
-    'ENTRIES=4',
     `${witnesses} ROLLBACKS=3`,
-    `${witnesses} COMMANDS=2`,
     `${witnesses} COMMANDS=2 COPIES`,
-    'ROUTERS=1 ARBITERS=3 ENTRIES=4',
     'ARBITERS=3 ENTRIES=3'
   ]
-  it.each(sample(bounds, 1))('holds with %s', async macros => {
-    const { isViolated, states } = await search('lineage', macros)
-    expect(isViolated).toBe(false)
-    expect(states).toBeGreaterThan(leastStates / 10)
-  })
+  const longer = ['ENTRIES=4', `${witnesses} COMMANDS=2`, 'ROUTERS=1 ARBITERS=3 ENTRIES=4']
+  it.each(isExploring ? [...bounds, ...longer] : sample(bounds, 1))(
+    'holds with %s',
+    async macros => {
+      const { isViolated, states } = await search('lineage', macros)
+      expect(isViolated).toBe(false)
+      expect(states).toBeGreaterThan(leastStates / 10)
+    }
+  )
 
   const errors = [
     'ENTRIES=3 TERMS_ONLY',
