@@ -1,9 +1,11 @@
 import { once } from 'node:events'
 import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { type AddressInfo, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { connect, type TLSSocket } from 'node:tls'
 import { noMetrics, silentLog } from '@ringset/base/ports.ts'
+import { HostileClient } from '@ringset/test/contract/hostile-client.ts'
 import { certificateFiles, testAuthorities } from '@ringset/test/support/certificates.ts'
 import { startListener } from '@ringset/test/support/client-listener-harness.ts'
 import { publicPem } from '@ringset/test/support/deployment.ts'
@@ -109,4 +111,22 @@ it('does not let a client choose an expensive key exchange', async () => {
   await once(socket, 'secureConnect')
   expect(socket.getEphemeralKeyInfo()).toMatchObject({ size: 256 })
   socket.destroy()
+})
+
+it('closes a connection that is reset at the end of its handshake', async () => {
+  const certificate = new Certificate(files, log)
+  const server = createServer().listen(0, '127.0.0.1')
+  onTestFinished(() => void server.close())
+  await once(server, 'listening')
+  const client = new HostileClient((server.address() as AddressInfo).port)
+  const [plain] = await once(server, 'connection')
+  const socket = certificate.secure(plain).on('error', () => {})
+  onTestFinished(() => void socket.destroy())
+  // The reset arrives before the session tickets are sent, and the response is written after them.
+  socket.resume().on('secure', () => {
+    client.reset()
+    setImmediate(() => socket.write('response'))
+  })
+  void client.startTls()
+  await expect.poll(() => socket.destroyed).toBe(true)
 })

@@ -54,8 +54,19 @@ export class Certificate extends Reloaded<Loaded> {
    */
   secure(socket: Socket, protocols?: string[]): TLSSocket {
     const options = { isServer: true, secureContext: this.value.context }
-    return new TLSSocket(socket, protocols ? { ...options, ALPNProtocols: protocols } : options)
+    const all = protocols ? { ...options, ALPNProtocols: protocols } : options
+    return new TLSSocket(socket, all).on('end', closeIfStalled)
   }
+}
+
+const stalledMs = 3_000
+
+/**
+ * If a client resets its connection while the session tickets are sent, Node reports only the end
+ * of its data. Later writes never complete, so the socket would stay open.
+ */
+function closeIfStalled(this: TLSSocket): void {
+  if (this.writableLength > 0) this.setTimeout(stalledMs, () => this.destroy())
 }
 
 function load([cert = '', key = '']: readonly string[], files: CertificateFiles): Loaded {
