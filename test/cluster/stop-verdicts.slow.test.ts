@@ -9,7 +9,7 @@ it('all commands name the role that a stop interrupts in the default cluster', a
     const { code, stdout, stderr } = await cluster.ringset.run('node', ...words)
     return `exit ${code}: ${stdout}${stderr}`.replaceAll(/\s+/g, ' ')
   }
-  const api = 'no API server would be left without web1'
+  const api = 'without web1, no API server would be left'
   expect.soft((await cluster.ringset.run('status')).stdout).toContain('entry/e1 api/api1')
   const restart = await node('restart', 'web1', '--dry-run')
   expect.soft(restart).toMatch(new RegExp(`^exit 0: .*${api}`))
@@ -23,7 +23,7 @@ it('all commands name the role that a stop interrupts in the default cluster', a
   expect.soft(await cluster.compareVerdict('web1')).toContain(api)
 
   await node('kill', 'web2')
-  const entry = 'no entry point would be left without web1; unavailable: web2'
+  const entry = 'without web1, no entry point would be left; unavailable: web2'
   for (const [code, ...options] of [['1'], ['5', '--force'], ['1']]) {
     const text = await node('drain', 'web1', ...options)
     expect.soft(text).toMatch(new RegExp(`^exit ${code}: .*${entry}`))

@@ -61,7 +61,7 @@ it('three-machines.yaml survives a machine and a drain, and then spreads its lea
   const other = nodes.find(({ id }) => id !== node)!.zone
   await expect(zones.drain(other)).rejects.toMatchObject({
     code: 'ZONE_NEEDED',
-    message: expect.stringMatching(`set s1: 1 of 3 voters .* unavailable: ${node} .drained`),
+    message: expect.stringMatching(`set s1: .* 1 of 3 voters .* unavailable: ${node} .drained`),
     facts: { remedy: `First run \`ringset node zone undrain ${zone}\`.` }
   })
   await zones.undrain(zone)

@@ -132,7 +132,7 @@ export const toolErrors = {
   NOT_RUNNING: refusal(
     102,
     'No cluster is running from this data directory.',
-    'If a supervisor such as systemd runs the nodes, specify their data directory with `--data`, or a node with `--connect`. To start a cluster on this machine, run `ringset up`.'
+    'If you started the cluster in another folder, run the command there. Or specify its data directory with `--data`, or a node with `--connect`. To start a new cluster here, run `ringset up`.'
   ),
   PREFIX_REUSED: refusal(
     925,

@@ -123,8 +123,8 @@ function shortfallOf(need: Need, { ids, stays, nameOf }: Departure) {
   const leaving = [...gone].filter(node => ids.includes(node)).join(', ')
   const unavailable = [...gone].filter(node => !ids.includes(node))
   const lack = raft
-    ? `${left} of ${providers.length} ${name} would be left without ${leaving}, but it takes ${needed}`
-    : `no ${name} would be left without ${leaving}`
+    ? `without ${leaving}, ${left} of ${providers.length} ${name} would be left, but it takes ${needed}`
+    : `without ${leaving}, no ${name} would be left`
   const why = unavailable.length > 0 ? `; unavailable: ${unavailable.map(nameOf).join(', ')}` : ''
   return { text: `${prefixOf(need)}${lack}${why} (${effect})`, unavailable }
 }

@@ -101,7 +101,7 @@ it('a drained node is safe to stop, and makes the other voters indispensable', a
   expect(clusterStatus(sample).drainedZones).toBeUndefined()
   expect(healthOf(sample).warnings).toContain(`node ${leader} is drained`)
   const other = leader === 'm1' ? 'm2' : 'm1'
-  expect(await refusal(other)).toContain('set s1: 1 of 3 voters')
+  expect(await refusal(other)).toMatch(/set s1: without .*, 1 of 3 voters/)
   const forced = await ringset.run('node', 'drain', other, '--force', '--json', ...connect)
   expect([forced.code, JSON.parse(forced.stdout).isSafeToStop]).toEqual([5, false])
   await node('undrain', other)
