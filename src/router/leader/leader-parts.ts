@@ -29,6 +29,7 @@ import { RevocationStart } from '../messaging/revocations/leader/revocation-star
 import { RoomHome } from '../messaging/rooms/leader/room-home.ts'
 import { SearchIndex } from '../messaging/search/leader/index/search-index.ts'
 import { ActiveUsers } from '../messaging/statistics/leader/active-users.ts'
+import { ThreadedSessions } from '../messaging/threads/leader/threaded-sessions.ts'
 import { CopyDropper } from '../moves/recovery/copy-dropper.ts'
 import { Relisting } from '../moves/recovery/relisting.ts'
 import { SetResumption } from '../moves/recovery/set-resumption.ts'
@@ -267,7 +268,8 @@ function createIndexes(shared: SharedPorts) {
   const changes = new ChangeIndex(parts, limits.indexedChanges)
   const orders = new OrderCache(parts, limits, changes, leftGroups)
   const inboxes = new InboxCache(parts, limits, orders)
+  const threaded = new ThreadedSessions(parts, limits, orders)
   const startTimes = new StartTimes(parts, clock, limits.clockMarginMs)
   const formerChanges = new FormerChanges(parts, limits, changes)
-  return { changes, formerChanges, orders, inboxes, orderBuilder, leftGroups, startTimes }
+  return { changes, formerChanges, orders, inboxes, threaded, orderBuilder, leftGroups, startTimes }
 }

@@ -3,9 +3,10 @@ import type { HandlerTable } from '#leader/requests/handler.ts'
 import type { SharedPorts } from '#leader/shared-ports.ts'
 import { writeCommand } from '#state/commands.ts'
 import { listMentions, listThreads, readThread } from './thread-requests.ts'
+import type { ThreadedSessions } from './threaded-sessions.ts'
 
-export function threadHandlers(ports: SharedPorts) {
-  const { parts, limits, routes } = ports
+export function threadHandlers(ports: SharedPorts & { readonly threaded: ThreadedSessions }) {
+  const { parts, limits, routes, threaded } = ports
   return {
     THREAD: {
       admit: request => atMemberOrHome(ports, request),
@@ -13,11 +14,11 @@ export function threadHandlers(ports: SharedPorts) {
     },
     THREADS: {
       admit: request => atUser(ports, request),
-      steps: ({ payload }) => listThreads(parts, payload)
+      steps: ({ payload }) => listThreads(parts, threaded, payload)
     },
     MENTIONS: {
       admit: request => atUser(ports, request),
-      steps: ({ payload }) => listMentions(parts, payload, limits.pageBytes)
+      steps: ({ payload }) => listMentions(parts, threaded, payload, limits.pageBytes)
     },
     THREAD_MARK: {
       admit(request) {

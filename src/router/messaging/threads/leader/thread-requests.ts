@@ -31,6 +31,7 @@ import {
 import { FollowedThreads } from '../state/followed-threads.ts'
 import { pairMember } from '../state/pair-threads.ts'
 import { allMembers } from '../state/threads.ts'
+import type { ThreadedSessions } from './threaded-sessions.ts'
 
 /* Handles requests about threads and mentions. Runs in the requesting user's set. */
 
@@ -187,14 +188,14 @@ function readMessages(
 /** Answers THREADS, listing unread threads first and then the newest. Yields after each session. */
 export function* listThreads(
   parts: RouterParts,
+  threaded: ThreadedSessions,
   { uid, session }: PayloadOf<'THREADS'>
 ): Generator<void, PayloadOf<'THREADS_OK'>> {
   const found: ThreadState[] = []
   const best = (): ThreadState[] =>
     found.sort((a, b) => Math.sign(b.unread) - Math.sign(a.unread) || b.atMs - a.atMs)
-  const { slot } = userOf(parts, uid)
   let examined = 0
-  for (const id of session ? [session] : parts.machine.users.sessions(parts.rows, slot, uid)) {
+  for (const id of session ? [session] : yield* threaded.of(uid)) {
     examined++
     const participant = listedParticipant(parts, uid, id)
     const threads = participant && threadsOf(parts, participant, uid)
@@ -207,19 +208,17 @@ export function* listThreads(
   return { threads: best(), examined }
 }
 
-function groupsOf(parts: RouterParts, uid: string): Iterable<string> {
-  return parts.machine.users.groups(parts.rows, userOf(parts, uid).slot, uid)
-}
-
 /** Answers MENTIONS, yielding after each group or message. */
 export function* listMentions(
   parts: RouterParts,
+  threaded: ThreadedSessions,
   { uid, skip }: PayloadOf<'MENTIONS'>,
   limitBytes: number
 ): Generator<void, PayloadOf<'MENTIONS_OK'>> {
   const { machine, rows } = parts
   const found: { session: string; msgid: number; atMs: number }[] = []
-  for (const session of groupsOf(parts, uid)) {
+  for (const session of yield* threaded.of(uid)) {
+    if (!isGroup(session)) continue
     yield
     const { row, member } = listedParticipant(parts, uid, session) ?? {}
     if (!row || !member || !isPresent(member)) continue
