@@ -37,3 +37,19 @@ it('repeats a change of a group with an unknown outcome until its deadline', () 
   calls.tick(20_000, true)
   expect(results).toMatchObject([{ code: 'TIMEOUT', outcome: 'unknown' }])
 })
+
+it.each(['CONVERSATIONS', 'THREADS', 'MENTIONS'] as const)(
+  'repeats %s after the timeout of the gateway, until its own deadline',
+  kind => {
+    const asked: Packet[] = []
+    const results: unknown[] = []
+    const calls = new Calls(request => asked.push(request))
+    const request = packet(kind, {} as never, { bootId: 1, sequence: 3 })
+    calls.add(request, 60_000, result => results.push(result))
+    calls.refused(5_000, 3, new RingsetError('TIMEOUT'), 0)
+    calls.tick(5_100, true)
+    expect([asked, results]).toEqual([[request], []])
+    calls.tick(60_000, true)
+    expect(results).toMatchObject([{ code: 'TIMEOUT' }])
+  }
+)

@@ -32,6 +32,11 @@ interface OpenCall {
 }
 
 const doubtRetryMs = 250
+/**
+ * A new leader may need longer to examine a large account than a gateway waits. A repeated request
+ * continues that work.
+ */
+const continuedKinds = new Set<KindName>(['CONVERSATIONS', 'THREADS', 'MENTIONS'])
 
 /** Tracks pending requests. Each one completes exactly once, at its deadline at the latest. */
 export class Calls {
@@ -84,7 +89,8 @@ export class Calls {
       }
     }
     const retryAtMs = nowMs + retryAfterMs
-    const isBusy = error.code === 'RATE_LIMITED' || error.code === 'OVERLOADED'
+    const isContinued = error.code === 'TIMEOUT' && continuedKinds.has(call.request.kind)
+    const isBusy = isContinued || error.code === 'RATE_LIMITED' || error.code === 'OVERLOADED'
     if (isBusy && call.request.kind !== 'REQUEST' && retryAtMs < call.deadlineAtMs)
       call.retryAtMs = retryAtMs
     else this.done(sequence, error)
