@@ -13,6 +13,7 @@ import { sameTenant } from '@ringset/routing-table/tenants.ts'
 import type { PayloadOf, RequestWith } from '../packets/kinds.ts'
 import { type MessageHeader, messageKinds } from '../packets/message-header.ts'
 import type { Packet } from '../packets/packet.ts'
+import { probePrefix } from '../records/directory-records.ts'
 import { readSession } from '../session.ts'
 
 /**
@@ -132,8 +133,14 @@ export function authorize(
   if (policy.length === 1 && policy[0]!.allow.includes(use)) return request
   const names = placeOf(request)
   const isOwnNotes = names.length === 2 && names.every(name => name === uid)
-  if (isOwnNotes) return request
+  if (isOwnNotes || isTestTraffic(uid, names, request)) return request
   return actionRefusal(policy, use, names.length === 1 ? names[0]! : '') ?? request
+}
+
+/** The users with which restarts and drills check a cluster may do anything among themselves. */
+function isTestTraffic(uid: string, place: readonly string[], request: Packet): boolean {
+  const changed = request.kind === 'GROUP_CHANGE' ? request.payload.change.uids : []
+  return place.length > 0 && [uid, ...place, ...changed].every(name => name.startsWith(probePrefix))
 }
 
 /** Restricts a request to the user's tenant. Returns undefined if it must be refused. */

@@ -4,6 +4,7 @@ import { type KindName, requestsWith } from '@ringset/protocol/packets/kinds.ts'
 import { messageKinds, plainHeader } from '@ringset/protocol/packets/message-header.ts'
 import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
 import { authorize, uses } from '@ringset/protocol/permissions/permissions.ts'
+import { probePrefix } from '@ringset/protocol/records/directory-records.ts'
 import { p2pSession } from '@ringset/protocol/session.ts'
 import {
   type Action,
@@ -111,6 +112,22 @@ describe.each(actions)('a gateway whose policy denies %s', denied => {
 it("a user's own notes need no permission", () => {
   const refused = refusals(namespace(actions), uid => p2pSession(uid, uid), 'order-3')
   expect(refused).toEqual({})
+})
+
+it('test users need no permission among themselves, but cannot reach others', () => {
+  const [own, other] = [`${probePrefix}1`, `${probePrefix}2`]
+  const isRefused = (uid: string, session: string, name = 'SEND content', uids: string[] = []) => {
+    const sent = clientPackets(uid, session, 'lobby').get(name)!
+    if (sent.kind === 'GROUP_CHANGE') Object.assign(sent.payload.change, { uids })
+    return authorize(namespace([]), undefined, uid, sent) instanceof Error
+  }
+  expect(isRefused(own, p2pSession(own, other))).toBe(false)
+  expect(isRefused(own, `group/${own}`, 'GROUP_CHANGE create', [other])).toBe(false)
+  expect(isRefused(own, p2pSession(own, 'ann'))).toBe(true)
+  expect(isRefused('ann', p2pSession(own, 'ann'))).toBe(true)
+  expect(isRefused('ann', `group/${own}`)).toBe(true)
+  expect(isRefused(own, 'group/order-3')).toBe(true)
+  expect(isRefused(own, `group/${own}`, 'GROUP_CHANGE add', [other, 'ann'])).toBe(true)
 })
 
 it.each([
