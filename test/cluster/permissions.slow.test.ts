@@ -1,8 +1,10 @@
 /* Tries every HTTP route that a user can call, at both ports, under the denial of each action. */
 
 import { SettingsOperator } from '@ringset/operations/operators/settings-operator.ts'
+import { rolledCluster } from '@ringset/operations/roll/roll.ts'
 import { type Action, allActions } from '@ringset/routing-table/access/policy.ts'
 import { type ApiClient, createApiClient } from '@ringset/sdk/backend/backend.ts'
+import { Probe } from '@ringset/verify/traffic/probe.ts'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { CommandLine } from '../support/command-line.ts'
 import { type OneNode, startOneNode } from '../support/one-node.ts'
@@ -38,7 +40,8 @@ const needs: Partial<Record<Action, string[]>> = {
     ...['update-group', 'dissolve-group', 'decline-group-requests', 'set-group-role'],
     ...['create-webhook', 'list-webhooks', 'remove-webhook']
   ],
-  find: ['find-groups', 'find-profiles']
+  find: ['find-groups', 'find-profiles'],
+  profile: ['update-profile']
 }
 
 /** Values for the fields that a request requires, or that make it do something. */
@@ -151,4 +154,12 @@ it('a change applies to a connected user', async () => {
   await expect(cid.send({ group: 'order-1' }, 'hi')).rejects.toMatchObject(refusal)
   await allow('send')
   expect(await cid.send({ group: 'order-1' }, 'hi')).toMatchObject({ msgid: 2 })
+})
+
+it('the test traffic of a restart needs no permission', async () => {
+  await new SettingsOperator(node.test.cluster.control).set({ 'permissions.default': [] })
+  const { control, config } = node.test.cluster
+  const probe = await Probe.start(rolledCluster(control, await control.sample(), config))
+  await expect.poll(() => probe.acked + probe.errors).toBeGreaterThan(3)
+  expect(await probe.end()).toMatchObject({ ok: true, findings: [] })
 })

@@ -15,7 +15,8 @@ export const actions = [
   'create',
   'manage',
   'presence',
-  'find'
+  'find',
+  'profile'
 ] as const
 export type Action = (typeof actions)[number]
 
@@ -44,7 +45,7 @@ export const openPolicy: Policy = [{ prefix: '', allow: allActions, name: 'permi
  */
 export const foldPrefix = (text: string): string => foldName(text).replaceAll('ς', 'σ')
 
-/** @param name a group or a room; empty for a direct session, and for `find`. */
+/** @param name a group or a room; empty for a direct session, `find` and `profile`. */
 function ruleFor(policy: Policy, name: string): Rule {
   const folded = policy.length === 1 ? '' : foldPrefix(name)
   return policy.find(({ prefix }) => folded.startsWith(prefix))!

@@ -21,7 +21,9 @@ const namespace = z.strictObject({
       "The beginning of the names of a namespace's groups and rooms, including any tenant prefix. Case is ignored, and the longest prefix decides.",
     tradeOff: 'Groups that users have already created under the prefix keep their members.'
   }),
-  allow: z.array(withNote(z.enum(actions).exclude(['find']), allowed)).max(actions.length)
+  allow: z
+    .array(withNote(z.enum(actions).exclude(['find', 'profile']), allowed))
+    .max(actions.length)
 })
 
 export const permissions = z.strictObject({

@@ -130,6 +130,7 @@ function addOwnProfile(context: EntryContext, options: DirectoryServiceOptions):
   const updateProfile: ServedMethod = {
     fields: ['name', 'handle', 'status', 'isListed', 'picture'],
     async complete(change, caller) {
+      requireAction(config, 'profile', '')
       changes.of(caller.uid).take()
       return await examined(options, caller.uid, await callers.isGuest(caller), change)
     }
