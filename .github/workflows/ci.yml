@@ -17,17 +17,11 @@ concurrency:
 
 jobs:
   test:
-    name: Node ${{ matrix.node }}
     runs-on: ubuntu-latest
     timeout-minutes: 40
-    strategy:
-      fail-fast: false
-      matrix:
-        # A change runs everything on one version. Each night and each release run all versions.
-        node: ${{ fromJSON((github.event_name == 'schedule' || github.ref_type == 'tag') && '[20, 22, 24, 26]' || '[24]') }}
     # The integration tests use Debian's packages, and create network namespaces.
     container:
-      image: node:${{ matrix.node }}-bookworm
+      image: node:26-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
@@ -41,20 +35,16 @@ jobs:
         run: npm run test:gate -- test/integration/program-archive.test.ts
 
   quick:
-    name: npm test, Node ${{ matrix.node }}
+    name: npm test
     runs-on: ubuntu-latest
     timeout-minutes: 15
-    strategy:
-      fail-fast: false
-      matrix:
-        node: [20, 22, 24, 26]
     steps:
       - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
         with:
           persist-credentials: false
       - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
         with:
-          node-version: ${{ matrix.node }}
+          node-version-file: cmd/packaging/node-version
           cache: npm
       - run: npm ci
       - run: npm test

@@ -42,7 +42,7 @@ jobs:
     timeout-minutes: 240
     # The tests use Debian's packages, and create network namespaces.
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
@@ -54,20 +54,16 @@ jobs:
       - run: .ci/run explore
 
   fuzz:
-    name: Fuzzing, Node ${{ matrix.node }}
+    name: Fuzzing
     runs-on: ubuntu-latest
     timeout-minutes: 60
-    strategy:
-      fail-fast: false
-      matrix:
-        node: [20, 24]
     steps:
       - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
         with:
           persist-credentials: false
       - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
         with:
-          node-version: ${{ matrix.node }}
+          node-version-file: cmd/packaging/node-version
       - run: npm ci
       - run: npm run test:explore -- test/integration/fuzz.test.ts
         env:
@@ -75,6 +71,6 @@ jobs:
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         if: ${{ !success() }}
         with:
-          name: failing-inputs-node-${{ matrix.node }}-${{ github.sha }}
+          name: failing-inputs-${{ github.sha }}
           path: failures
           retention-days: 90

@@ -22,7 +22,7 @@ jobs:
         part: [1, 2, 3, 4, 5, 6, 7, 8]
     # The tests use Debian's packages, and create network namespaces.
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
@@ -77,7 +77,7 @@ jobs:
     timeout-minutes: 180
     # A power loss needs root and a loop device.
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0

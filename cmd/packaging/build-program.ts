@@ -5,6 +5,7 @@ import type { Plugin } from 'rolldown'
 import { writeContents } from './contents/contents.ts'
 import { librariesOf, recordSources } from './contents/libraries.ts'
 import { selfContained } from './self-contained.ts'
+import { shippedNode } from './shipped-node.ts'
 
 const root = join(import.meta.dirname, '../..')
 
@@ -71,7 +72,7 @@ const onlyNodeCommand: Plugin = {
 
 /**
  * Bundles the modules of the program, and those of its libraries, into files that are loaded on
- * demand. They use the CommonJS format, for which Node 20 can cache code. Bundling shortens each
+ * demand. They use the CommonJS format, whose code can be cached. Bundling shortens each
  * start, because Node takes longer to find hundreds of modules than to compile them. Returns the
  * folders of the libraries.
  */
@@ -83,9 +84,14 @@ export async function buildProgram(
   const shared = {
     cwd: root,
     platform: 'node',
-    checks: { bundlerTimings: false, eval: false, ineffectiveDynamicImport: false }
+    checks: {
+      bundlerTimings: false,
+      eval: false,
+      ineffectiveDynamicImport: false,
+      ineffectiveChunkOptimization: false
+    }
   } as const
-  const target = 'node20.19'
+  const target = `node${shippedNode}`
   const fileNames = '[name]-[hash].cjs'
   const { dependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
   const installed = Object.keys(dependencies)
@@ -136,7 +142,7 @@ export async function buildProgram(
   await build({
     ...shared,
     input: 'cmd/packaging/start-program.ts',
-    transform: { target, define: { MAIN_FILE, NODE_FILE } },
+    transform: { target, define: { MAIN_FILE, NODE_FILE, LEAST_NODE: shippedNode } },
     output: { file }
   })
   await chmod(file, 0o755)

@@ -76,7 +76,7 @@ async function reply({ id, data }: BotEvent, question: string): Promise<void> {
   const waiting: string[] = []
   const done = generate(question, part => waiting.push(part)).then(() => true)
   done.catch(() => {})
-  for (let index = 1, last = false; !last; ) {
+  for (let index = 1, last = false; !last;) {
     last = await Promise.race([done, sleep(100, false)])
     const text = waiting.splice(0).join('')
     if (text !== '' || last) await call('stream-message', { ...stream, index: index++, text, last })

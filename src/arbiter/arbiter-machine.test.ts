@@ -1,7 +1,7 @@
 import type { Rows } from '@ringset/raft'
 import { decodeTable, encodeTable } from '@ringset/routing-table/table-codec.ts'
 import { MapRows } from '@ringset/test/support/map-rows.ts'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { type AnnouncedProcess, type ArbiterCommand, encodeCommands } from './arbiter-commands.ts'
 import { ArbiterMachine, storedTable, tableRow } from './arbiter-machine.ts'
@@ -169,8 +169,8 @@ describe('arbiter machine', () => {
     expect(bootIdOf(harness.table, known)).toBe(12)
   })
 
-  it('is the same on every replica, and after any restart; epochs only rise, by one', () => {
-    fc.assert(
+  it('is the same on every replica, and after any restart; epochs only rise, by one', async () => {
+    await fc.assert(
       fc.property(entries, fc.nat(), (list, restartAt) => {
         const one = started()
         const two = started()
@@ -190,8 +190,8 @@ describe('arbiter machine', () => {
     )
   })
 
-  it('never changes the owner of a slot because of an announcement', () => {
-    fc.assert(
+  it('never changes the owner of a slot because of an announcement', async () => {
+    await fc.assert(
       fc.property(entries, list => {
         const harness = started()
         const { runs } = harness.table

@@ -22,13 +22,7 @@ import { placementAgainst } from '@ringset/routing-table/tenants/placements.ts'
 
 /** Why a slot cannot move. */
 export type MoveRefusal =
-  | 'drainingSet'
-  | 'lostSet'
-  | 'unknownSet'
-  | 'unknownSlot'
-  | 'pinned'
-  | 'moving'
-  | 'full'
+  'drainingSet' | 'lostSet' | 'unknownSet' | 'unknownSlot' | 'pinned' | 'moving' | 'full'
 
 /**
  * Starts moving a slot to another set. Returns the same object when the slot is already moving

@@ -9,13 +9,7 @@ import type { PlacedReplica } from './arbiter-commands.ts'
 
 /** Why a replica cannot be placed in the table. */
 export type PlaceRefusal =
-  | 'malformed'
-  | 'unknownSet'
-  | 'unknownReplica'
-  | 'full'
-  | 'usedReplica'
-  | 'lastReplica'
-  | 'lostSet'
+  'malformed' | 'unknownSet' | 'unknownReplica' | 'full' | 'usedReplica' | 'lastReplica' | 'lostSet'
 
 /** Pseudo set id that denotes the arbiter group. */
 export const arbiterGroupId = ''

@@ -5,7 +5,7 @@ import type { CanaryRule } from '@ringset/routing-table/table.ts'
 import { decodeTable, encodeTable } from '@ringset/routing-table/table-codec.ts'
 import { tableLimits } from '@ringset/routing-table/table-rules.ts'
 import { ArbiterLog, end, move } from '@ringset/test/support/arbiter-log.ts'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import type { ArbiterCommand } from './arbiter-commands.ts'
 import { firstTable } from './first-table.ts'
@@ -109,7 +109,7 @@ describe('pins', () => {
     expect(log.table.moves).toEqual([{ slot: annsSlot, to: 's3', epoch: 2 }])
   })
 
-  it('and moves never contradict each other, in any order of requests', () => {
+  it('and moves never contradict each other, in any order of requests', async () => {
     const uid = fc.constantFrom(...users.slice(0, 12), 'acme-ann', 'acme-bob')
     const set = fc.constantFrom('s1', 's2', 's3')
     const slot = fc.nat(slotCount - 1)
@@ -122,7 +122,7 @@ describe('pins', () => {
       fc.tuple(slot, fc.integer({ min: 1, max: 12 }), fc.boolean()).map(args => end(...args))
     )
     const entries = fc.array(fc.array(command, { minLength: 1, maxLength: 3 }), { maxLength: 12 })
-    fc.assert(
+    await fc.assert(
       fc.property(entries, list => {
         const log = new ArbiterLog(first)
         for (const entry of list) {

@@ -4,7 +4,7 @@ import { decodeTable, encodeTable } from '@ringset/routing-table/table-codec.ts'
 import { tableFault } from '@ringset/routing-table/table-rules.ts'
 import { ArbiterLog } from '@ringset/test/support/arbiter-log.ts'
 import { MapRows } from '@ringset/test/support/map-rows.ts'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import type { SetChange } from './arbiter-commands.ts'
 import type { ArbiterResult } from './arbiter-machine.ts'
@@ -330,8 +330,8 @@ describe('sets, under random requests', () => {
   const step = fc.constantFrom('add', 'drain', 'clean', 'lose', 'remove', 'move', 'end', 'abort')
   const action = fc.tuple(step, fc.constantFrom(...ids), fc.nat(7), fc.nat(6))
 
-  it('form a valid table, in which no removed set returns and each slot keeps an owner', () => {
-    fc.assert(
+  it('form a valid table, in which no removed set returns and each slot keeps an owner', async () => {
+    await fc.assert(
       fc.property(fc.array(action, { maxLength: 40 }), actions => {
         const scene = new Scene()
         const gone = new Set<string>()

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { ByteArena } from './byte-arena.ts'
 
@@ -9,9 +9,9 @@ function heldBytes(buffers: readonly Buffer[]): number {
 }
 
 describe('ByteArena', () => {
-  it('keeps its bytes, whatever follows', () => {
+  it('keeps its bytes, whatever follows', async () => {
     const sizes = fc.array(fc.uint8Array({ maxLength: 9_000, size: 'max' }), { maxLength: 60 })
-    fc.assert(
+    await fc.assert(
       fc.property(sizes, given => {
         const arena = new ByteArena()
         const originals = given.map(bytes => Buffer.from(bytes))

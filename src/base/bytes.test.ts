@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { ByteReader, ByteWriter } from './bytes.ts'
 
@@ -16,19 +16,19 @@ function read(bytes: Uint8Array): string {
 }
 
 describe('a text', () => {
-  it('is read as it was written', () => {
-    fc.assert(
+  it('is read as it was written', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: 'binary', maxLength: 31 }), text => {
         expect(new ByteReader(written(text)).string(limitBytes)).toBe(text)
       })
     )
   })
 
-  it('is refused, or takes the same bytes when it is written again', () => {
+  it('is refused, or takes the same bytes when it is written again', async () => {
     const pieces = [0xff, 0xc3, 0x28, 0xe2, 0x82, 0xac, 0xf0, 0x9f, 0x98, 0x80, 0xed, 0xa0, 0x41]
     const bytes = fc.array(fc.oneof(fc.nat(255), fc.constantFrom(...pieces)), { maxLength: 100 })
     let accepted = 0
-    fc.assert(
+    await fc.assert(
       fc.property(bytes, given => {
         let text: string
         try {

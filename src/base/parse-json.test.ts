@@ -1,9 +1,9 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { hasLoneSurrogate, parseExactJson, parseWithLongNumbers } from './parse-json.ts'
 
-it('reads all that `JSON.stringify` writes', () => {
-  fc.assert(
+it('reads all that `JSON.stringify` writes', async () => {
+  await fc.assert(
     fc.property(fc.jsonValue(), value => {
       const json = JSON.stringify(value)
       expect(parseExactJson(json)).toEqual(JSON.parse(json))
@@ -12,9 +12,9 @@ it('reads all that `JSON.stringify` writes', () => {
   )
 })
 
-it('reads doubles with 17 digits, and other spellings of exact values', () => {
+it('reads doubles with 17 digits, and other spellings of exact values', async () => {
   const doubles = fc.double({ noNaN: true, noDefaultInfinity: true })
-  fc.assert(fc.property(doubles, value => parseExactJson(value.toExponential(16)) === value))
+  await fc.assert(fc.property(doubles, value => parseExactJson(value.toExponential(16)) === value))
   const json = '[1.50, 1E2, -0, 0.0e-999, 9007199254740991, "1234567890123456789 \\":"]'
   expect(parseExactJson(json)).toEqual(JSON.parse(json))
 })

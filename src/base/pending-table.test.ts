@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { PendingTable } from './pending-table.ts'
 
@@ -76,13 +76,13 @@ describe('PendingTable', () => {
     expect([woken.size, table.size]).toEqual([2_999, 2_999])
   })
 
-  it('agrees with a naive one under any history', () => {
+  it('agrees with a naive one under any history', async () => {
     const step = fc.record({
       op: fc.constantFrom('add' as const, 'wake' as const, 'delete' as const, 'pass' as const),
       at: fc.nat(20),
       ms: fc.nat(300)
     })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 80 }), steps => {
         const table = new PendingTable<Entry>(0, 100)
         const naive = new Map<number, number>()

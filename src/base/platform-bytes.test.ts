@@ -1,12 +1,12 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { platformBytes, webBytes } from './platform-bytes.ts'
 
 const text = fc.string({ unit: 'binary', maxLength: 60 })
 
-it('encodes and decodes texts in browsers as in Node', () => {
+it('encodes and decodes texts in browsers as in Node', async () => {
   expect(platformBytes).not.toBe(webBytes)
-  fc.assert(
+  await fc.assert(
     fc.property(text, given => {
       const bytes = platformBytes.encode(given)
       expect([...webBytes.encode(given)]).toEqual([...bytes])
@@ -19,10 +19,10 @@ it('encodes and decodes texts in browsers as in Node', () => {
   )
 })
 
-it('recognises and replaces invalid UTF-8 in browsers as in Node', () => {
+it('recognises and replaces invalid UTF-8 in browsers as in Node', async () => {
   const pieces = [0xef, 0xbb, 0xbf, 0xc3, 0x28, 0xe2, 0x82, 0xac, 0xed, 0xa0, 0x80, 0x41]
   const some = fc.array(fc.constantFrom(...pieces), { maxLength: 12 })
-  fc.assert(
+  await fc.assert(
     fc.property(some, given => {
       const bytes = Buffer.from(given)
       expect(webBytes.isUtf8(bytes)).toBe(platformBytes.isUtf8(bytes))

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { TimerWheel } from './timer-wheel.ts'
 
@@ -35,13 +35,13 @@ describe('TimerWheel', () => {
     expect(woken).toEqual([[1, 50]])
   })
 
-  it('agrees with a naive timer list under any schedule, move, cancel and stall', () => {
+  it('agrees with a naive timer list under any schedule, move, cancel and stall', async () => {
     const step = fc.oneof(
       fc.record({ op: fc.constant('set' as const), id: fc.nat(5), inMs: fc.nat(400) }),
       fc.record({ op: fc.constant('cancel' as const), id: fc.nat(5), inMs: fc.constant(0) }),
       fc.record({ op: fc.constant('pass' as const), id: fc.constant(0), inMs: fc.nat(300) })
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), steps => {
         const wheel = new TimerWheel<Entry>(0, 10, 8)
         const entries = Array.from({ length: 6 }, (_, id) => entry(id))

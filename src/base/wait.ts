@@ -84,9 +84,6 @@ export function inSteps<T>(
  */
 export function signalWithTimeout(signal?: AbortSignal, timeoutMs?: number): AbortSignal {
   const timeout = timeoutMs === undefined ? undefined : AbortSignal.timeout(Math.ceil(timeoutMs))
-  // `AbortSignal.any` holds its sources weakly. Without a listener, the garbage collector of
-  // Node 20 removes the timeout, which then never fires.
-  timeout?.addEventListener('abort', () => {})
   return AbortSignal.any([signal, timeout].filter(source => source !== undefined))
 }
 

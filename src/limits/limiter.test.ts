@@ -1,5 +1,5 @@
 import { noMetrics } from '@ringset/base/ports.ts'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { LimitedCallers, periodMs } from './limited-callers.ts'
 import { Limiter } from './limiter.ts'
@@ -11,9 +11,9 @@ function reporting() {
   return { time, limited, env: { nowMs: () => time.nowMs, metrics } }
 }
 
-it('no minute has more than twice the permitted events, and a patient client is never refused', () => {
+it('no minute has more than twice the permitted events, and a patient client is never refused', async () => {
   const steps = fc.array(fc.nat(30_000), { minLength: 1, maxLength: 200 })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 50 }), steps, (perMinute, pauses) => {
       let nowMs = 0
       const limit = new Limiter(

@@ -11,7 +11,7 @@ interface Set {
 function storm(window: SignInWindow, { usualMs, perSecond }: Set, fromMs: number, forMs: number) {
   let signIns = 0
   let slowestMs = 0
-  for (let nowMs = fromMs; nowMs < fromMs + forMs; ) {
+  for (let nowMs = fromMs; nowMs < fromMs + forMs;) {
     const size = window.sizeAt(nowMs)
     const tookMs = Math.max(usualMs, (1_000 * size) / perSecond)
     nowMs += tookMs

@@ -69,7 +69,7 @@ class Harness {
   }
 
   pass(ms: number): void {
-    for (const end = this.env.now + ms; this.env.now < end; ) {
+    for (const end = this.env.now + ms; this.env.now < end;) {
       this.env.now += 10
       this.logic.tick()
     }

@@ -1,5 +1,6 @@
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { trickle } from '@ringset/test/support/trickle.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { PublicHttpClient } from './http-client.ts'
 
@@ -12,9 +13,8 @@ const server = createServer((request, response) => {
   else if (action === 'large') response.end(Buffer.alloc(1_001))
   else if (action === 'slow') response.write('a')
   else if (action === 'pieces') {
-    // Write to the socket, because recent versions of Node merge a response's chunks.
-    const head = 'HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n'
-    request.socket.end(`${head}${'1\r\na\r\n'.repeat(2_000)}0\r\n\r\n`)
+    request.socket.write('HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n')
+    void trickle(request.socket, 1, 5_000)
   } else if (action === 'interim') {
     for (let i = 0; i < 2_000; i++) response.writeProcessing()
     response.end()

@@ -1,9 +1,6 @@
-/** Whether OpenSSL supports the post-quantum hybrid key exchange, which was added in 3.5. */
-const hasHybrid = !/^([0-2]|3\.[0-4])\./.test(process.versions.openssl)
-
 /**
  * The key exchange groups that our TLS ports accept, for the `ecdhCurve` option. The client chooses
  * among them before it is authenticated, and OpenSSL's other groups take many times the CPU time.
  * Every implementation of TLS 1.3 supports P-256 (RFC 8446, section 9.1).
  */
-export const keyExchangeGroups = `${hasHybrid ? 'X25519MLKEM768:' : ''}X25519:P-256`
+export const keyExchangeGroups = 'X25519MLKEM768:X25519:P-256'

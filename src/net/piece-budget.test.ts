@@ -1,6 +1,7 @@
 import { once } from 'node:events'
 import { type AddressInfo, connect } from 'node:net'
 import { text } from 'node:stream/consumers'
+import { trickle } from '@ringset/test/support/trickle.ts'
 import { expect, it, onTestFinished } from 'vitest'
 import { HttpServer } from './clients/http-server.ts'
 
@@ -21,8 +22,8 @@ it.each([
   onTestFinished(() => void server.close())
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const socket = connect((server.address() as AddressInfo).port, '127.0.0.1')
-  const chunks = `${chunkBytes.toString(16)}\r\n${'a'.repeat(chunkBytes)}\r\n`.repeat(5_000)
   const head = 'POST / HTTP/1.1\r\nhost: a\r\nconnection: close\r\ntransfer-encoding: chunked'
-  socket.write(`${head}\r\n\r\n${chunks}0\r\n\r\n`)
+  socket.write(`${head}\r\n\r\n`)
+  void trickle(socket, chunkBytes, 5_000)
   expect((await text(socket).catch(() => '')).includes('complete')).toBe(isRead)
 })

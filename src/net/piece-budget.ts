@@ -1,8 +1,8 @@
 export const pieceLimits = { free: 1_024, averageBytes: 64 } as const
 
 /**
- * Bounds the number of chunks in an HTTP message. Each chunk costs a callback and a buffer, so 256
- * KiB in chunks of one byte would occupy the event loop for more than half a second.
+ * Bounds the number of chunks in an HTTP message. Each chunk that arrives by itself costs a read, a
+ * callback and a buffer, which for a few bytes is far more work than the sender has.
  */
 export class PieceBudget {
   #pieces: number = pieceLimits.free

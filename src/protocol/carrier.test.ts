@@ -1,5 +1,5 @@
 import { emptyTableView } from '@ringset/routing-table/compile-table.ts'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { TableCarrier } from './carrier.ts'
 
@@ -42,13 +42,13 @@ describe('TableCarrier', () => {
     expect(carrier.shouldAttach(4)).toBe(false)
   })
 
-  it('attaches at most once per epoch, in any order of packets', () => {
+  it('attaches at most once per epoch, in any order of packets', async () => {
     const step = fc.oneof(
       fc.record({ heard: fc.nat(10) }),
       fc.record({ adopt: fc.constant(true) }),
       fc.record({ send: fc.constant(true) })
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), steps => {
         const carrier = new TableCarrier('stamp')
         const attached: number[] = []

@@ -1,5 +1,5 @@
 import { thrownBy } from '@ringset/test/support/codes.ts'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import {
   checkUid,
@@ -42,13 +42,13 @@ describe('a uid', () => {
   })
 })
 
-it('the short ways to read a session agree with the whole one', () => {
+it('the short ways to read a session agree with the whole one', async () => {
   const uid = fc.string({
     unit: fc.constantFrom('a', 'b', '/', '%', '2', 'F', 'é'),
     minLength: 1,
     maxLength: 4
   })
-  fc.assert(
+  await fc.assert(
     fc.property(uid, uid, uid, (a, b, other) => {
       const session = p2pSession(a, b)
       const parts = parseSession(session)

@@ -1,12 +1,12 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { isInShare, shareAfter, wholeShare } from './share.ts'
 
 const share = fc.integer({ min: wholeShare, max: 2 ** 30 - 1 })
 
 describe('shares of the sessions', () => {
-  it('each is what its two halves are', () => {
-    fc.assert(
+  it('each is what its two halves are', async () => {
+    await fc.assert(
       fc.property(share, fc.string(), (whole, session) => {
         const halves = [2 * whole, 2 * whole + 1].filter(half => isInShare(half, session))
         expect(halves).toHaveLength(isInShare(whole, session) ? 1 : 0)
@@ -15,9 +15,9 @@ describe('shares of the sessions', () => {
     expect(isInShare(wholeShare, 'p2p/ann/bob')).toBe(true)
   })
 
-  it('a client that goes from one to the next, and splits some, covers each session once', () => {
-    fc.assert(
-      fc.property(fc.string(), fc.infiniteStream(fc.boolean()), (session, halve) => {
+  it('a client that goes from one to the next, and splits some, covers each session once', async () => {
+    await fc.assert(
+      fc.property(fc.string(), fc.iterator(fc.boolean()), (session, halve) => {
         let met = 0
         let at: number = wholeShare
         do {

@@ -1,5 +1,5 @@
 import { RingsetError } from '@ringset/base/errors.ts'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { decodeRaftMessage, encodeRaftMessage } from './codec.ts'
 import { decodeMembership, encodeMembership } from './membership-codec.ts'
@@ -165,8 +165,8 @@ function decodesOrRefuses(bytes: Buffer): boolean {
 const trailerBytes = 7
 
 describe('Raft codec', () => {
-  it('gives back every message', () => {
-    fc.assert(
+  it('gives back every message', async () => {
+    await fc.assert(
       fc.property(message, sent => {
         expect(decodeRaftMessage(encodeRaftMessage(sent))).toEqual(sent)
       }),
@@ -174,15 +174,15 @@ describe('Raft codec', () => {
     )
   })
 
-  it('refuses garbage with BAD_PACKET', () => {
-    fc.assert(
+  it('refuses garbage with BAD_PACKET', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), bytes => decodesOrRefuses(Buffer.from(bytes))),
       { numRuns: 20_000 }
     )
   })
 
-  it('refuses or reads damaged messages, and never a shortened one', () => {
-    fc.assert(
+  it('refuses or reads damaged messages, and never a shortened one', async () => {
+    await fc.assert(
       fc.property(message, fc.nat(), fc.nat(255), (sent, at, byte) => {
         const bytes = encodeRaftMessage(sent)
         expect(() => decodeRaftMessage(bytes.subarray(0, at % bytes.length))).toThrow(RingsetError)
@@ -229,8 +229,8 @@ describe('Raft codec', () => {
     expect(() => decodeRaftMessage(lie)).toThrow('the entry count exceeds the message size')
   })
 
-  it('gives back every membership and refuses unsound ones', () => {
-    fc.assert(
+  it('gives back every membership and refuses unsound ones', async () => {
+    await fc.assert(
       fc.property(membership, sent => {
         expect(decodeMembership(encodeMembership(sent))).toEqual(sent)
       })

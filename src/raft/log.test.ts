@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { RaftLog } from './log.ts'
 import type { LogReader } from './raft-api.ts'
@@ -54,9 +54,9 @@ function termsOf(log: RaftLog): number[] {
 }
 
 describe('Raft log', () => {
-  it('finds the last index at which two logs can match, like a linear search (18, 29)', () => {
+  it('finds the last index at which two logs can match, like a linear search (18, 29)', async () => {
     const terms = fc.array(fc.nat(5), { maxLength: 20 }).map(list => list.sort((a, b) => a - b))
-    fc.assert(
+    await fc.assert(
       fc.property(terms, fc.nat(25), fc.nat(6), (list, index, term) => {
         const { log } = logOf(list)
         let expected = Math.min(index, list.length)
@@ -67,9 +67,9 @@ describe('Raft log', () => {
     )
   })
 
-  it('merges like the paper: only a conflict truncates (19, 20)', () => {
+  it('merges like the paper: only a conflict truncates (19, 20)', async () => {
     const sorted = fc.array(fc.integer({ min: 1, max: 4 }), { maxLength: 8 })
-    fc.assert(
+    await fc.assert(
       fc.property(sorted, sorted, fc.nat(8), fc.boolean(), (a, b, at, handed) => {
         const mine = [...a].sort((x, y) => x - y)
         const { log, store } = logOf(handed ? mine : [])

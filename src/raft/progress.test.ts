@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { Inflight, Progress } from './progress.ts'
 
@@ -16,13 +16,13 @@ describe('inflight window (86)', () => {
     expect(inflight.count).toBe(1)
   })
 
-  it('behaves like a plain list', () => {
+  it('behaves like a plain list', async () => {
     const action = fc.oneof(
       fc.record({ add: fc.integer({ min: 1, max: 5 }), bytes: fc.nat(50) }),
       fc.record({ free: fc.nat(40) }),
       fc.constant({ first: true })
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 6 }), fc.array(action), (limit, actions) => {
         const inflight = new Inflight(limit, 100)
         let list: { index: number; bytes: number }[] = []
@@ -61,13 +61,13 @@ describe('progress (25)', () => {
     return progress
   }
 
-  it('keeps next above match for all answers', () => {
+  it('keeps next above match for all answers', async () => {
     const answer = fc.oneof(
       fc.record({ ok: fc.nat(20) }),
       fc.record({ rejected: fc.nat(20), hint: fc.nat(20) }),
       fc.constantFrom('probe' as const, 'replicate' as const, 'snapshot' as const)
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(answer), answers => {
         const progress = fresh()
         for (const each of answers) {

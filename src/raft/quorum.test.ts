@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { jointValue, jointVote, majorityValue, majorityVote } from './quorum.ts'
 
@@ -25,15 +25,15 @@ const ballots = fc
   .map(pairs => new Map(pairs))
 
 describe('quorum (27)', () => {
-  it('finds the value that a majority has reached', () => {
-    fc.assert(
+  it('finds the value that a majority has reached', async () => {
+    await fc.assert(
       fc.property(values, list => majorityValue(list, identity) === naiveMajority(list)),
       { numRuns: 50_000 }
     )
   })
 
-  it('takes the lesser of both halves', () => {
-    fc.assert(
+  it('takes the lesser of both halves', async () => {
+    await fc.assert(
       fc.property(
         values,
         values,
@@ -43,8 +43,8 @@ describe('quorum (27)', () => {
     )
   })
 
-  it('decides votes like counting by hand', () => {
-    fc.assert(
+  it('decides votes like counting by hand', async () => {
+    await fc.assert(
       fc.property(
         voters,
         ballots,
@@ -54,8 +54,8 @@ describe('quorum (27)', () => {
     )
   })
 
-  it('wins a joint vote only in both halves and loses it in either (66)', () => {
-    fc.assert(
+  it('wins a joint vote only in both halves and loses it in either (66)', async () => {
+    await fc.assert(
       fc.property(voters, voters, ballots, (a, b, votes) => {
         const halves = [naiveVote(a, votes), naiveVote(b, votes)]
         const result = jointVote(a, b, votes)

@@ -11,13 +11,7 @@ import type {
 
 /** Why a proposal, a read or an operator request was refused; it had no effect. */
 export type Refusal =
-  | 'notLeader'
-  | 'handingOver'
-  | 'overloaded'
-  | 'notMember'
-  | 'changePending'
-  | 'notReady'
-  | 'unsafe'
+  'notLeader' | 'handingOver' | 'overloaded' | 'notMember' | 'changePending' | 'notReady' | 'unsafe'
 
 /**
  * The core's read-only view of the log. It includes entries that are written but not yet durable

@@ -1,5 +1,5 @@
 import { Prng } from '@ringset/base/prng.ts'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import type { RaftConfig, RaftStatus } from './raft-api.ts'
 import { BareRaft } from './testing/bare-raft.ts'
@@ -137,12 +137,12 @@ describe('votes', () => {
     }
   })
 
-  it('decide a round of one to nine replicas (4)', () => {
+  it('decide a round of one to nine replicas (4)', async () => {
     const ballots = fc.array(fc.constantFrom(true, false, undefined), {
       minLength: 0,
       maxLength: 8
     })
-    fc.assert(
+    await fc.assert(
       fc.property(ballots, fc.boolean(), (votes, preVote) => {
         const voters = [1, ...votes.map((_, at) => at + 2)]
         const replica = new BareRaft({ voters, changes: { preVote } })

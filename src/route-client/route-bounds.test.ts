@@ -3,7 +3,7 @@ import { answer, type Packet } from '@ringset/protocol/packets/packet.ts'
 import { emptyTableView } from '@ringset/routing-table/compile-table.ts'
 import { hint, RouteHarness } from '@ringset/test/support/route-harness.ts'
 import { oneSetTable, twoSetTable } from '@ringset/test/support/router-table.ts'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 
 describe('bounds', () => {
@@ -146,8 +146,8 @@ describe('under random faults', () => {
     fc.record({ op: fc.constant('pass' as const), ms: fc.nat(800) })
   )
 
-  it('every request ends exactly once, by its deadline, under one id', () => {
-    fc.assert(
+  it('every request ends exactly once, by its deadline, under one id', async () => {
+    await fc.assert(
       fc.property(fc.array(event, { maxLength: 80 }), events => {
         const harness = new RouteHarness()
         const sent: { to: string; packet: Packet }[] = []

@@ -28,9 +28,7 @@ export interface RouteEnv {
  * targets that set's router group, for requests that belong to no slot.
  */
 export type RouteTarget =
-  | { readonly key: string }
-  | { readonly slot: number }
-  | { readonly setId: string }
+  { readonly key: string } | { readonly slot: number } | { readonly setId: string }
 
 /**
  * The response packet, or an error: `error.outcome` tells whether the request may still take

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { CanaryRules } from './canary-rules.ts'
 import { slotOfKey } from './slot-of.ts'
@@ -22,10 +22,10 @@ const spread = (percent: number, count: number) =>
   6 * Math.sqrt((percent / 100) * (1 - percent / 100) * count) + 1
 
 describe('rules of canary releases', () => {
-  it('select the given percentage for any version', () => {
+  it('select the given percentage for any version', async () => {
     const percents = fc.integer({ min: 0, max: 10_000 }).map(hundredths => hundredths / 100)
     const version = fc.stringMatching(/^[a-z0-9.-]{1,12}$/)
-    fc.assert(
+    await fc.assert(
       fc.property(percents, version, (percent, name) => {
         const taken = takenBy(percent, name).length
         const expected = (percent / 100) * users.length

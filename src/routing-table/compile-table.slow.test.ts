@@ -1,13 +1,13 @@
 import { arbitraryTable } from '@ringset/test/support/arbitrary-table.ts'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { clusterTagOf, compileTable, emptyTableView } from './compile-table.ts'
 import { slotOfKey } from './slot-of.ts'
 import { encodeTable } from './table-codec.ts'
 
 describe('compiled table', () => {
-  it('agrees with the table for every slot and set', () => {
-    fc.assert(
+  it('agrees with the table for every slot and set', async () => {
+    await fc.assert(
       fc.property(arbitraryTable, table => {
         const view = compileTable(table)
         for (const run of table.runs) {
@@ -26,8 +26,8 @@ describe('compiled table', () => {
     )
   })
 
-  it('maps a key to the slot of the table', () => {
-    fc.assert(
+  it('maps a key to the slot of the table', async () => {
+    await fc.assert(
       fc.property(arbitraryTable, fc.string({ unit: 'binary' }), (table, key) => {
         expect(compileTable(table).slotOf(key)).toBe(slotOfKey(key, table))
       }),

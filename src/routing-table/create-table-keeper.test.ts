@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { createTableKeeper } from './create-table-keeper.ts'
 import type { RoutingTable } from './table.ts'
@@ -34,8 +34,8 @@ describe('table keeper', () => {
     expect(keeper.view().epoch).toBe(9)
   })
 
-  it('reaches the newest table although tables are lost, duplicated or reordered', () => {
-    fc.assert(
+  it('reaches the newest table although tables are lost, duplicated or reordered', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.integer({ min: 1, max: 50 }), { minLength: 1 }), epochs => {
         const keeper = createTableKeeper()
         const seen: number[] = []
@@ -81,8 +81,8 @@ describe('table keeper', () => {
     expect(learning.view().epoch).toBe(1)
   })
 
-  it('reports malicious input, and keeps its table', () => {
-    fc.assert(
+  it('reports malicious input, and keeps its table', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 100 }), fc.nat(), (bytes, at) => {
         const keeper = createTableKeeper()
         keeper.adopt(encodedOf(5))

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { assignRuns, ownersOf, runsOf, slotEpochsOf } from './runs.ts'
 
@@ -8,8 +8,8 @@ const slots = fc.array(fc.tuple(fc.constantFrom('s1', 's2'), fc.integer({ min: 1
 })
 
 describe('runs', () => {
-  it('are minimal and expand to their input', () => {
-    fc.assert(
+  it('are minimal and expand to their input', async () => {
+    await fc.assert(
       fc.property(slots, list => {
         const owners = list.map(([owner]) => owner)
         const epochs = list.map(([, epoch]) => epoch)
@@ -24,8 +24,8 @@ describe('runs', () => {
     )
   })
 
-  it('raise the epoch of exactly the slots whose owner changes', () => {
-    fc.assert(
+  it('raise the epoch of exactly the slots whose owner changes', async () => {
+    await fc.assert(
       fc.property(
         slots,
         fc.array(fc.tuple(fc.nat(), fc.constantFrom('s1', 's2'))),

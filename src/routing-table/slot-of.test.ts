@@ -1,6 +1,6 @@
 import { crc32 as zlibCrc32 } from 'node:zlib'
 import { tenantsOf } from '@ringset/test/support/arbitrary-table.ts'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { reserveSlots, slotOfKey } from './slot-of.ts'
 
@@ -10,16 +10,16 @@ const key = fc
   .map(parts => parts.join(''))
 
 describe('the slot of a key', () => {
-  it('is its CRC-32 over UTF-8, in a cluster without tenants', () => {
-    fc.assert(
+  it('is its CRC-32 over UTF-8, in a cluster without tenants', async () => {
+    await fc.assert(
       fc.property(key, uid => {
         expect(slotOfKey(uid, { slotCount: 1_024, tenants: [] })).toBe(zlibCrc32(uid) % 1_024)
       })
     )
   })
 
-  it('belongs to its tenant, or to no tenant', () => {
-    fc.assert(
+  it('belongs to its tenant, or to no tenant', async () => {
+    await fc.assert(
       fc.property(fc.constantFrom(8, 64), key, fc.gen(), (slotCount, uid, draw) => {
         const tenants = draw(tenantsOf, slotCount)
         const slot = slotOfKey(uid, { slotCount, tenants })

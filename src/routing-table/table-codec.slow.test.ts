@@ -1,7 +1,7 @@
 import { arbitraryTable } from '@ringset/test/support/arbitrary-table.ts'
 import { thrownBy } from '@ringset/test/support/codes.ts'
 import { sampleTable } from '@ringset/test/support/sample-table.ts'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { tableLevels } from './feature-level.ts'
 import { targetOwners } from './ring/ring.ts'
@@ -52,8 +52,8 @@ it('a table from version 2.2.0 on has any number of moves', () => {
 })
 
 describe('table codec', () => {
-  it('decodes every table to its original, with one encoding per table', () => {
-    fc.assert(
+  it('decodes every table to its original, with one encoding per table', async () => {
+    await fc.assert(
       fc.property(arbitraryTable, table => {
         const encoded = encodeTable(table)
         expect(decodeTable(encoded)).toEqual(table)
@@ -117,10 +117,10 @@ describe('table codec', () => {
     expect(thrownBy(() => decodeTable(Buffer.concat([encoded, Buffer.of(0)])))).toBe('BAD_PACKET')
   })
 
-  it('throws BAD_PACKET for random bytes with any header', () => {
+  it('throws BAD_PACKET for random bytes with any header', async () => {
     const head = encodeTable(smallTable).subarray(0, 10)
     const garbage = fc.tuple(fc.boolean(), fc.uint8Array({ maxLength: 200 }))
-    fc.assert(
+    await fc.assert(
       fc.property(garbage, ([withHead, bytes]) => {
         const input = withHead ? Buffer.concat([head, bytes]) : Buffer.from(bytes)
         expect(thrownBy(() => decodeTable(input))).toBe('BAD_PACKET')
@@ -129,8 +129,8 @@ describe('table codec', () => {
     )
   })
 
-  it('never crashes on a table with a few changed bytes', () => {
-    fc.assert(
+  it('never crashes on a table with a few changed bytes', async () => {
+    await fc.assert(
       fc.property(arbitraryTable, fc.nat(), fc.nat(255), (table, at, value) => {
         const encoded = encodeTable(table)
         if (encoded[at % encoded.length] === value) return
@@ -275,8 +275,8 @@ describe('a table that follows another one', () => {
     }
   }
 
-  it('is decoded as it is alone, whichever set has a new text', () => {
-    fc.assert(
+  it('is decoded as it is alone, whichever set has a new text', async () => {
+    await fc.assert(
       fc.property(arbitraryTable, fc.nat(), (table, at) => {
         const earlier = decodeTable(encodeTable(table))
         const changed = at % table.sets.length
@@ -287,8 +287,8 @@ describe('a table that follows another one', () => {
     )
   })
 
-  it('is decoded, or refused, as it is alone, whichever byte has changed', () => {
-    fc.assert(
+  it('is decoded, or refused, as it is alone, whichever byte has changed', async () => {
+    await fc.assert(
       fc.property(arbitraryTable, fc.nat(), fc.nat(3), (table, at, bit) => {
         const encoded = encodeTable(table)
         const earlier = decodeTable(encoded)

@@ -1,7 +1,7 @@
 import { arbitraryTable } from '@ringset/test/support/arbitrary-table.ts'
 import { thrownBy } from '@ringset/test/support/codes.ts'
 import { sampleTable } from '@ringset/test/support/sample-table.ts'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { assignRuns } from './runs.ts'
 import type { RoutingTable } from './table.ts'
@@ -11,8 +11,8 @@ import { applyDelta, isDelta, makeDelta, peekDelta } from './table-delta.ts'
 const labelled = (table: RoutingTable) => ({ ...table, encoded: encodeTable(table) })
 
 describe('table delta', () => {
-  it('converts any table into any newer one', () => {
-    fc.assert(
+  it('converts any table into any newer one', async () => {
+    await fc.assert(
       fc.property(arbitraryTable, arbitraryTable, (table, other) => {
         const base = labelled(table)
         const next = labelled(other)
@@ -36,10 +36,10 @@ describe('table delta', () => {
     expect(applyDelta(labelled({ ...sampleTable(2), epoch: 8 }).encoded, delta)).toBeUndefined()
   })
 
-  it('with malicious bytes throws BAD_PACKET or returns bytes to verify', () => {
+  it('with malicious bytes throws BAD_PACKET or returns bytes to verify', async () => {
     const base = labelled(sampleTable(2))
     const delta = makeDelta(base, labelled({ ...sampleTable(3), epoch: 10 }))
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(), fc.nat(255), (at, value) => {
         const damaged = Buffer.from(delta)
         damaged[at % damaged.length] = value

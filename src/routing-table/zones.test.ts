@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { decisiveZone } from './zones.ts'
 
@@ -22,8 +22,8 @@ describe('decisiveZone', () => {
     expect(decisiveZone(zonesOf(voters), zones)).toBe(zone)
   })
 
-  it('leaves no majority without it, and does not exist for evenly spread voters', () => {
-    fc.assert(
+  it('leaves no majority without it, and does not exist for evenly spread voters', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.constantFrom(...'abcd'), { maxLength: 9 }), voters => {
         const zone = decisiveZone(voters, 4)
         const majority = Math.floor(voters.length / 2) + 1

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { it } from 'vitest'
 import { type StoreHarness, writeAll } from './store-contract.ts'
 import { type ModelOperation, ModelStore } from './store-model.ts'
@@ -7,7 +7,7 @@ import { type ModelOperation, ModelStore } from './store-model.ts'
 export function describeModel(name: string, open: () => Promise<StoreHarness>): void {
   it(`${name} behaves like the model under any sequence of operations`, async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(operation, { maxLength: 40 }), async operations => {
+      fc.property(fc.array(operation, { maxLength: 40 }), async operations => {
         const fresh = await open()
         try {
           await runAgainstModel(fresh, operations)

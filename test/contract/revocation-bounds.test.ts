@@ -6,7 +6,7 @@ import {
   type RevocationRecord
 } from '@ringset/protocol/revocations/revocations.ts'
 import { exactChangesMax, exactWindowMs } from '@ringset/protocol/revocations/summaries.ts'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { floods, LoggedSet } from '../support/revocations/logged-set.ts'
 import { twoSetTable } from '../support/router-table.ts'
@@ -44,10 +44,10 @@ it('the log is bounded for two permissions with the same digest, and keeps both'
   expect(latest.map(({ subject }) => subject).sort()).toEqual(pair.sort())
 })
 
-it('a summary never leaves more access than its changes, and without a cut-off no less', () => {
+it('a summary never leaves more access than its changes, and without a cut-off no less', async () => {
   const steps = fc.array(fc.tuple(fc.nat(1), fc.nat(4)), { maxLength: 8 })
   const padding = fc.integer({ min: exactChangesMax - 12, max: exactChangesMax })
-  fc.assert(
+  await fc.assert(
     fc.property(padding, steps, steps, steps, fc.boolean(), (used, common, early, late, cuts) => {
       const set = flooded(floods['leaves and joins']!, used)
       const levels = [4, 2]

@@ -65,7 +65,7 @@ const losses: Record<string, (bytes: Buffer, syncedBytes: number, random: Prng) 
   'the end of each file': (bytes, syncedBytes, random) =>
     bytes.subarray(0, syncedBytes + random.below(bytes.length - syncedBytes + 1)),
   'sectors in any order': (bytes, syncedBytes, random) => {
-    for (let at = syncedBytes; at < bytes.length; ) {
+    for (let at = syncedBytes; at < bytes.length;) {
       const end = Math.min(bytes.length, at - (at % sectorBytes) + sectorBytes)
       if (random.below(3) === 0) bytes.fill(0, at, end)
       at = end

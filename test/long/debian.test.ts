@@ -37,7 +37,7 @@ beforeAll(async () => {
     '--include=systemd,systemd-sysv,dbus,openssh-server,openssh-client,sudo',
     // The machines have no network, so apt-get must find these packages in its cache.
     '--skip=cleanup/apt',
-    '--customize-hook=chroot "$1" apt-get -qq install --download-only --no-install-recommends nginx libnginx-mod-stream iproute2 caddy curl prometheus-node-exporter',
+    '--customize-hook=chroot "$1" apt-get -qq install --download-only --no-install-recommends nginx libnginx-mod-stream iproute2 caddy curl prometheus-node-exporter libatomic1',
     'bookworm',
     debian
   ])

@@ -21,7 +21,7 @@ const options = ['--contacts=10', '--warm-up=5', '--seconds=30']
  */
 const periodicCallsAtSaturation = 19_500_000
 /** Other versions of V8 and of Node's own functions give different counts. */
-const recordedNode = 'v24.'
+const recordedNode = 'v26.'
 
 describe.runIf(process.version.startsWith(recordedNode))('the work for each message', () => {
   it.each(Object.entries(recorded))(

@@ -127,7 +127,7 @@ const hasReceived = (peer: RawPeer, kind: KindName): Promise<boolean> =>
 /** A gateway closes a connection after 100 unexpected packets. */
 export async function tryGateway(port: number, token = ''): Promise<string[]> {
   const allowed = ['CONNECT']
-  for (const left = kindNames.filter(kind => kind !== 'BYE'); left.length > 0; ) {
+  for (const left = kindNames.filter(kind => kind !== 'BYE'); left.length > 0;) {
     const peer = new RawPeer(port)
     peer.write(frameOf(packet('CONNECT', { ...packetSamples.CONNECT, token, connSeq: Date.now() })))
     if (!(await hasReceived(peer, 'CONNECTED'))) return []

@@ -1,7 +1,7 @@
 import { ownersOf, runsOf } from '@ringset/routing-table/runs.ts'
 import { reserveSlots } from '@ringset/routing-table/slot-of.ts'
 import type { Pin, RoutingTable, SetEntry, Tenant } from '@ringset/routing-table/table.ts'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 const bootId = fc.integer({ min: 0, max: 2 ** 48 - 1 })
 const nodeId = fc.constantFrom('n1', 'n2', 'node-三', 'a'.repeat(128))

@@ -28,7 +28,7 @@ export async function bundledScript(path: string): Promise<string> {
     plugins: [externalLibraries],
     platform: 'node',
     format: 'esm',
-    target: 'node20.19'
+    target: 'node26'
   })
   renameSync(outfile, file)
   return file

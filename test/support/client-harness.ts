@@ -121,7 +121,7 @@ export class ClientHarness {
   }
 
   pass(ms: number): void {
-    for (const end = this.now + ms; this.now < end; ) {
+    for (const end = this.now + ms; this.now < end;) {
       this.now += 100
       this.core.tick()
     }

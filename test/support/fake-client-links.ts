@@ -35,7 +35,7 @@ export class FakeClientLinks implements ClientLinks {
   /** Returns and removes the packets of one kind that were sent to a connection. */
   take<K extends KindName>(connId: number, kind: K): Packet<K>[] {
     const taken: Packet<K>[] = []
-    for (let i = 0; i < this.sent.length; ) {
+    for (let i = 0; i < this.sent.length;) {
       const { connId: to, packet } = this.sent[i]!
       if (to === connId && packet.kind === kind) {
         taken.push(packet as Packet<K>)

@@ -121,7 +121,7 @@ export class GroupWorld extends RouterWorld {
   /** The msgids that a new device gets by PING. */
   catchUp(uid: string): number[] {
     const msgids: number[] = []
-    for (let more = true; more; ) {
+    for (let more = true; more;) {
       const cursors = [{ session: this.session, msgid: msgids.at(-1) ?? 0 }]
       const sync = { uid, share: wholeShare, cursors, fromNewest: false, skip: 0 }
       const answer = this.get(uid, 'SYNC', sync)

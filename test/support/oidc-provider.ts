@@ -1,4 +1,4 @@
-import { createPrivateKey, generateKeyPairSync, randomBytes } from 'node:crypto'
+import { generateKeyPairSync, randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
@@ -23,13 +23,7 @@ export class TestProvider {
   /** How long ago the user entered credentials, which a later sign-in then reports. */
   sessionAgeSeconds = 0
   readonly #server = createServer()
-  /** A copy, because Node 20 can deadlock if it exports a generated key as JWK. */
-  readonly #key = createPrivateKey(
-    generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey.export({
-      type: 'pkcs8',
-      format: 'pem'
-    })
-  )
+  readonly #key = generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey
   readonly #secret = randomBytes(24).toString('base64url')
 
   private constructor(users: Record<string, Claims>) {

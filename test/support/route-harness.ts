@@ -43,7 +43,7 @@ export class RouteHarness {
   }
 
   pass(ms: number): void {
-    for (const end = this.env.now + ms; this.env.now < end; ) {
+    for (const end = this.env.now + ms; this.env.now < end;) {
       this.env.now += 10
       this.client.tick()
     }

@@ -133,7 +133,7 @@ export class TransferHarness {
 
   /** Advances time. The router grants every lease. */
   pass(ms: number): void {
-    for (const end = this.env.now + ms; this.env.now < end; ) {
+    for (const end = this.env.now + ms; this.env.now < end;) {
       this.env.now += 10
       this.transfer.tick()
       for (const renew of this.take('RENEW')) {

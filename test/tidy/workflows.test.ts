@@ -21,7 +21,7 @@ describe.each(readdirSync(join(root, '.github/workflows')))('the workflow %s', n
     }
   })
 
-  it('names another Node than the one that ships only in a matrix', () => {
+  it('names only the Node that ships', () => {
     const named = readText(`.github/workflows/${name}`).match(/(?<=node-version: |node:)\d+/g) ?? []
     expect(named.filter(version => version !== shippedNode)).toEqual([])
   })

@@ -58,7 +58,7 @@ async function read(control: ClusterControl, { actor, since = 0, limit }: AuditO
   if (node === undefined) throw new RingsetError('UNREACHABLE', 'no node responds')
   const found: Entry[] = []
   let isPartial = false
-  for (let after = ''; found.length <= limit; ) {
+  for (let after = ''; found.length <= limit;) {
     const page = await control.node(node.id).calls.listAuditLog({ after })
     const entries = page.entries.filter(({ atMs }) => atMs >= since)
     found.push(...entries.filter(entry => entry.actor === (actor ?? entry.actor)))

@@ -139,7 +139,7 @@ async function listEvents(options: ListOptions): Promise<void> {
     return pause(5 * followMs).then(() => true)
   }
   await withControl(options, async control => {
-    for (let more = true; (more || follow) && left > 0 && !signals.stop.aborted; ) {
+    for (let more = true; (more || follow) && left > 0 && !signals.stop.aborted;) {
       more = await readPage(control).catch(retry)
     }
   }).finally(() => signals.release())

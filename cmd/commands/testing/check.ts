@@ -69,7 +69,7 @@ function* chunksOf(file: string): Generator<Uint8Array> {
   try {
     const { size } = fstatSync(handle)
     const buffer = Buffer.allocUnsafe(chunkBytes)
-    for (let done = 0; ; ) {
+    for (let done = 0; ;) {
       const count = readSync(handle, buffer)
       if (count === 0) break
       yield buffer.subarray(0, count)

@@ -5,7 +5,7 @@ import { slotOfKey } from '@ringset/routing-table/slot-of.ts'
 import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import { decodeTable, encodeTable } from '@ringset/routing-table/table-codec.ts'
 import { twoSetTable } from '@ringset/test/support/router-table.ts'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { type AccessCommand, withAccessCommand } from './access-commands.ts'
 
@@ -25,9 +25,9 @@ const open = (table: RoutingTable, atMs: number, epoch = table.closure!.epoch) =
 const refused = (table: RoutingTable, issuedAtMs: number) =>
   uids.filter(uid => credentialRefusal({ uid, issuedAtMs }, table))
 
-it('no revoked sign-in counts again, whatever the clocks of later leaders say', () => {
+it('no revoked sign-in counts again, whatever the clocks of later leaders say', async () => {
   const step = fc.record({ sets: fc.subarray(['s1', 's2']), atMs: fc.integer({ min: 1, max: 99 }) })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 20, size: 'max' }), steps => {
       let table = first
       for (const { sets, atMs } of steps)

@@ -5,7 +5,7 @@ import { decodeTable, encodeTable } from '@ringset/routing-table/table-codec.ts'
 import { tableFault } from '@ringset/routing-table/table-rules.ts'
 import { separateAdditions } from '@ringset/routing-table/tenants/additions.ts'
 import { oneSetTable, routerTable } from '@ringset/test/support/router-table.ts'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { withMove, withMovesFinished } from '../moves.ts'
 import { type RoutingCommand, withRoutingCommand } from '../routing-commands.ts'
@@ -68,8 +68,8 @@ describe('the changes of tenants', () => {
     }
   }
 
-  it('give valid tables, in which a split has changed no owner and no ownership epoch', () => {
-    fc.assert(
+  it('give valid tables, in which a split has changed no owner and no ownership epoch', async () => {
+    await fc.assert(
       fc.property(fc.array(change, { maxLength: 20, size: 'max' }), changes => {
         let table = first
         for (const one of changes) {

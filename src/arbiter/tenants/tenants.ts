@@ -13,11 +13,7 @@ const settled = 0
 
 /** Why a tenant cannot be added, placed or removed. */
 export type TenantRefusal =
-  | PinRefusal
-  | 'overlappingTenant'
-  | 'tooManyTenants'
-  | 'fixedTenant'
-  | 'lastSet'
+  PinRefusal | 'overlappingTenant' | 'tooManyTenants' | 'fixedTenant' | 'lastSet'
 
 /**
  * Adds a tenant by splitting its keys off every slot. Each new slot inherits the owner and the

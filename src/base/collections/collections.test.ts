@@ -1,16 +1,16 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { Queue } from './queue.ts'
 import { SmallMap } from './small-map.ts'
 import { Tally } from './tally.ts'
 import { TickList } from './tick-list.ts'
 
-it('a small map behaves like a map, also in its order', () => {
+it('a small map behaves like a map, also in its order', async () => {
   const steps = fc.array(fc.record({ key: fc.nat(3), value: fc.option(fc.nat()) }), {
     size: 'max',
     maxLength: 40
   })
-  fc.assert(
+  await fc.assert(
     fc.property(steps, all => {
       const small = new SmallMap<number, number>()
       const map = new Map<number, number>()
@@ -29,9 +29,9 @@ it('a small map behaves like a map, also in its order', () => {
   )
 })
 
-it('a queue keeps its order, even if it never becomes empty', () => {
+it('a queue keeps its order, even if it never becomes empty', async () => {
   const runs = fc.array(fc.record({ pushes: fc.nat(6_000), shifts: fc.nat(6_000) }))
-  fc.assert(
+  await fc.assert(
     fc.property(runs, all => {
       const queue = new Queue<number>()
       let pushed = 0

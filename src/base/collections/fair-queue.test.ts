@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { FairQueue } from './fair-queue.ts'
 
@@ -35,9 +35,9 @@ describe('a fair queue', () => {
     expect(drain(queue)).toEqual(['a', 'c'])
   })
 
-  it('loses nothing and keeps the order of each key', () => {
+  it('loses nothing and keeps the order of each key', async () => {
     const adds = fc.array(fc.record({ key: fc.constantFrom('a', 'b', 'c'), cost: fc.nat(100) }))
-    fc.assert(
+    await fc.assert(
       fc.property(adds, all => {
         const queue = new FairQueue<string>(7)
         const items = all.map(({ key, cost }, i) => ({ key, cost, item: `${key}${i}` }))

@@ -1,10 +1,10 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { Link, LinkedSet } from './linked-set.ts'
 
-it('behaves like a Set', () => {
+it('behaves like a Set', async () => {
   const step = fc.tuple(fc.constantFrom('add', 'add', 'delete', 'clear'), fc.nat(4))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40, size: 'max' }), steps => {
       const links = [0, 1, 2, 3, 4].map(item => new Link(item))
       const linked = new LinkedSet<number>()

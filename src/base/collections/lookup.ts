@@ -1,4 +1,4 @@
-/** Like `Map.prototype.getOrInsertComputed`, which Node.js 20 lacks. */
+/** Like `Map.prototype.getOrInsertComputed`, which Hermes and older browsers lack. */
 export function getOrInsert<K, V>(
   map: { get(key: K): V | undefined; set(key: K, value: V): unknown },
   key: NoInfer<K>,

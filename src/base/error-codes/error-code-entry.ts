@@ -1,12 +1,6 @@
 /** A system outside the cluster on which user requests depend. */
 type Dependency =
-  | 'hook'
-  | 'sign-in-service'
-  | 'file-store'
-  | 'archive'
-  | 'media-server'
-  | 'sms-gateway'
-  | 'handler'
+  'hook' | 'sign-in-service' | 'file-store' | 'archive' | 'media-server' | 'sms-gateway' | 'handler'
 
 /** Who is responsible for an error. All faults but the caller's count against cluster health. */
 export type Fault = 'caller' | 'cluster' | Dependency

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { fileText } from './file-text.ts'
 import { readList, readWords } from './list.ts'
@@ -32,22 +32,22 @@ const spelledUser = fc.oneof(
 )
 
 describe('a user', () => {
-  it('is the same in every spelling', () => {
+  it('is the same in every spelling', async () => {
     const property = fc.property(blank, spelledUser, blank, (before, { text, user }, after) => {
       expect(readUser(before + text + after)).toEqual(user)
     })
-    fc.assert(property, seeded)
+    await fc.assert(property, seeded)
     expect(readUser('mailto:ann@x.org').name).toBe('ann@x.org')
     expect(readUser('“ann”')).toEqual({ name: 'ann', kind: 'exact' })
   })
 
-  it('is read as it is written', () => {
+  it('is read as it is written', async () => {
     const property = fc.property(anyUid, uid => {
       expect(readUsers(userText(uid))).toEqual([
         { name: uid, kind: expect.not.stringMatching('handle') }
       ])
     })
-    fc.assert(property, seeded)
+    await fc.assert(property, seeded)
   })
 
   it.each([
@@ -68,22 +68,22 @@ describe('a user', () => {
 describe('a list', () => {
   const between = fc.constantFrom(',', ', ', ' ,', ';', '，', '、', '\n', '\r\n', '\t', ',,', ',\n')
 
-  it('of users has the same items with every separator', () => {
+  it('of users has the same items with every separator', async () => {
     const items = fc.array(fc.tuple(spelledUser, between), { minLength: 1, maxLength: 6 })
     const property = fc.property(items, all => {
       const text = all.map(([{ text }, after]) => text + after).join('')
       expect(readUsers(text)).toEqual(all.map(([{ user }]) => user))
     })
-    fc.assert(property, seeded)
+    await fc.assert(property, seeded)
   })
 
-  it('of words is also split at spaces', () => {
+  it('of words is also split at spaces', async () => {
     const items = fc.array(fc.tuple(fc.nat(), fc.oneof(between, fc.constantFrom(' ', '\u00a0'))))
     const property = fc.property(items, all => {
       const text = `7 ${all.flat().join('')}`
       expect(readWords(text, Number)).toEqual([7, ...all.map(([number]) => number)])
     })
-    fc.assert(property, seeded)
+    await fc.assert(property, seeded)
   })
 
   it('reports the position in the whole text', () => {
@@ -94,7 +94,7 @@ describe('a list', () => {
 })
 
 describe('a time', () => {
-  it('is the same in every spelling and in every zone of the machine', () => {
+  it('is the same in every spelling and in every zone of the machine', async () => {
     vi.stubEnv('TZ', 'America/Los_Angeles')
     onTestFinished(() => void vi.unstubAllEnvs())
     const zone = fc.constantFrom<[string, number]>(
@@ -112,7 +112,7 @@ describe('a time', () => {
       const shown = new Date((at + offset) * 60_000).toISOString().slice(0, length)
       expect(readTime(pad + shown.replace('T', t) + suffix + pad, { nowMs })).toBe(at * 60_000)
     })
-    fc.assert(property, seeded)
+    await fc.assert(property, seeded)
   })
 
   it('completes a date and a duration as its field says', () => {
@@ -143,14 +143,14 @@ describe('a time', () => {
   })
 })
 
-it('any text gives a value, or an error with a position in it', () => {
+it('any text gives a value, or an error with a position in it', async () => {
   const pieces = fc.constantFrom(...'a@<>"\',; \n-:T2', '2027-01-31', '10:00', '\ud800', '„')
   const texts = fc.oneof(fc.string({ unit: 'binary-ascii' }), fc.string({ unit: pieces }))
   const property = fc.property(texts, text => {
     for (const read of [readUser, readUsers, readWords, () => readTime(text, { nowMs })])
       expect(positionOf(() => read(text)) ?? 0).toBeLessThanOrEqual(text.length)
   })
-  fc.assert(property, { ...seeded, numRuns: 2_000 })
+  await fc.assert(property, { ...seeded, numRuns: 2_000 })
 })
 
 it('a file is UTF-8, with or without a byte-order mark', () => {

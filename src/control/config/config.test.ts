@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import type { RingsetError } from '@ringset/base/errors.ts'
 import { defaultRouterLimits } from '@ringset/router'
 import { defaultTransferLimits, defaultTransferTimes } from '@ringset/transfer'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterAll, describe, expect, it } from 'vitest'
 import { allowsEveryone } from './allow-lists.ts'
 import { describeProblem, readYaml } from './checked-yaml.ts'
@@ -187,14 +187,14 @@ describe('an invalid file', () => {
     })
   })
 
-  it('never causes an exception in the check', () => {
-    fc.assert(
+  it('never causes an exception in the check', async () => {
+    await fc.assert(
       fc.property(fc.anything({ maxDepth: 4 }), value => {
         const { config, problems } = checkConfigText(JSON.stringify(value) ?? '')
         expect(config === undefined).toBe(problems.length > 0)
       })
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(single.length - 1), fc.string({ maxLength: 4 }), (at, noise) => {
         const { config, problems } = checkConfigText(
           single.slice(0, at) + noise + single.slice(at + 1)

@@ -35,7 +35,7 @@ export function bytesUpTo(path: string, maxBytes: number): Buffer | undefined {
   try {
     const buffer = Buffer.allocUnsafe(chunkBytes)
     const chunks: Buffer[] = []
-    for (let sizeBytes = 0; sizeBytes <= maxBytes; ) {
+    for (let sizeBytes = 0; sizeBytes <= maxBytes;) {
       const readBytes = readSync(descriptor, buffer)
       if (readBytes === 0) return Buffer.concat(chunks)
       chunks.push(Buffer.from(buffer.subarray(0, readBytes)))

@@ -1,6 +1,6 @@
 import { type CallKind, callLimits } from '@ringset/protocol/calls/call-types.ts'
 import { recordLimits } from '@ringset/protocol/packets/record-kinds.ts'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { noticesOf } from './call-notices.ts'
 import { applyEvent, type CallEvent, checkMs, infoOf, isBusyIn } from './call-rules.ts'
@@ -46,7 +46,7 @@ class CallTarget {
 
   /** Advances time, while the task runs and these devices send heartbeats. */
   pass(timeMs: number, ...devices: string[]): void {
-    for (const endMs = this.nowMs + timeMs; this.nowMs < endMs; ) {
+    for (const endMs = this.nowMs + timeMs; this.nowMs < endMs;) {
       this.nowMs += checkMs
       for (const device of devices) this.act('report', device)
       this.act('check')
@@ -61,7 +61,7 @@ class CallTarget {
 it.each([
   ['pair', 2, 2],
   ['conference', 5, callLimits.directMembers]
-] as const)('a %s keeps its rules in any order of events', (kind, users, places) => {
+] as const)('a %s keeps its rules in any order of events', async (kind, users, places) => {
   const step = fc.record({
     type: fc.constantFrom('start', ...types),
     user: fc.nat(users - 1),
@@ -104,7 +104,7 @@ it.each([
     place.pass(callLimits.silenceMs + checkMs)
     expect(place.call?.members ?? []).toEqual([])
   })
-  fc.assert(property, { numRuns: 300 })
+  await fc.assert(property, { numRuns: 300 })
 })
 
 function talking(): CallTarget {

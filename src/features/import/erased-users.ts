@@ -48,7 +48,7 @@ export class ErasedUsers {
     const tasks = records.collection(importRecords.write)
     const key = randomUUID()
     const lists: string[][] = []
-    for (const rest = this.#uids.filter(uid => !this.has(uid)); rest.length > 0; ) {
+    for (const rest = this.#uids.filter(uid => !this.has(uid)); rest.length > 0;) {
       lists.push(rest.splice(0, uidsPerTask))
     }
     const store = (uids: string[]) =>

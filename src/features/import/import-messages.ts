@@ -228,7 +228,7 @@ class Batch {
     const changes = [records.collection(importRecords.progress).putting(key, progress, { version })]
     for (const [at, msgid] of step.roots)
       changes.push(records.collection(importRecords.root).putting(`${key}/${at}`, msgid))
-    for (const rest = [...step.index]; rest.length > 0; ) {
+    for (const rest = [...step.index]; rest.length > 0;) {
       const entries = rest.splice(0, indexEntries)
       const index = records.collection(importRecords.index)
       changes.push(index.putting(this.#part.indexKey(entries.at(-1)![0]), entries))

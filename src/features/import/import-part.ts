@@ -83,7 +83,7 @@ export class ImportPart {
     const { owner, session } = this
     const { asBackend } = this.#context
     const uid = isGroup(session) ? (await asBackend().group(owner).info()).owner : owner
-    for (let from = first; uid && from <= last; ) {
+    for (let from = first; uid && from <= last;) {
       const range = {
         uid,
         session,
@@ -142,7 +142,7 @@ export class ImportPart {
   /** Filters the users to members of the group. */
   async presentAmong(users: Iterable<string>): Promise<Set<string>> {
     const present = new Set<string>()
-    for (const rest = [...users]; rest.length > 0; ) {
+    for (const rest = [...users]; rest.length > 0;) {
       const uids = rest.splice(0, groupLimits.changeUsers)
       for (const uid of await this.#members({ uids })) present.add(uid)
     }

@@ -9,7 +9,7 @@ import { SessionStore } from '@ringset/services/foundation/devices/stored-sessio
 import type { ListenerTestOptions } from '@ringset/test/support/client-listener-harness.ts'
 import { MemoryRecords } from '@ringset/test/support/memory-records.ts'
 import { RawMqtt, startMqttListener } from '@ringset/test/support/mqtt.ts'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { generate, type IConnectPacket } from 'mqtt-packet'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { MqttCodec } from './mqtt-codec.ts'
@@ -17,9 +17,9 @@ import { bodyOf } from './payloads.ts'
 import { escapeLevel, inboxTopic, TopicFilter, targetOf } from './topics.ts'
 
 describe('topics', () => {
-  it('every uid is one level that MQTT clients accept', () => {
+  it('every uid is one level that MQTT clients accept', async () => {
     const unit = fc.constantFrom(...'a/+#%2F 张\uFFFF\uFFFD\u{1FFFE}')
-    fc.assert(
+    await fc.assert(
       fc.property(fc.string({ unit }).filter(isUid), uid => {
         const level = escapeLevel(uid)
         expect(level).not.toMatch(/[/+#\p{Noncharacter_Code_Point}]/u)
@@ -59,7 +59,7 @@ it('strings and structured payloads arrive unchanged, or are refused', () => {
   }
 })
 
-it('the codec reads packets in any pieces, and has only coded errors for damaged ones', () => {
+it('the codec reads packets in any pieces, and has only coded errors for damaged ones', async () => {
   const properties = { userProperties: { key: 'k' }, contentType: 'a' }
   const fields = { topic: 'a/b', payload: 'x'.repeat(200), messageId: 7, properties }
   const flags = { cmd: 'publish', qos: 1, dup: false, retain: false } as const
@@ -78,7 +78,7 @@ it('the codec reads packets in any pieces, and has only coded errors for damaged
     expect(read(Buffer.concat([bytes, bytes]), pieceBytes)).toMatchObject(expected)
   }
   expect(() => read(Buffer.from([0x30, 0xff, 0x7f]), 1)).toThrow('must not exceed 300 bytes')
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(30), fc.nat(255), (at, byte) => {
       try {
         read(Buffer.from(bytes).fill(byte, at, at + 1), 50)

@@ -7,7 +7,10 @@ import {
 import { NodeTransport } from '@nats-io/transport-node/lib/node_transport.js'
 import { dialServer } from '@ringset/net/dial/dial-server.ts'
 
-/** The library tries the addresses of a name in turn, each for the whole timeout. */
+/**
+ * The library tries the addresses of a name in turn, each for the whole timeout. It stays at
+ * version 3.4, because later ones do not export their transport.
+ */
 class DialingTransport extends NodeTransport {
   override dial({ hostname, port }: { hostname: string; port: number }): Promise<Socket> {
     const host = hostname.replace(/^\[|\]$/g, '')

@@ -11,7 +11,7 @@ import type { EntryContext } from '@ringset/services/foundation/routes/service.t
 import { EntryHarness } from '@ringset/test/support/entry-harness.ts'
 import { allowLoopback, PushEndpoint } from '@ringset/test/support/push-endpoint.ts'
 import { until } from '@ringset/test/support/until.ts'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { pushApi } from './methods.ts'
 import { PushService } from './push.ts'
@@ -35,9 +35,9 @@ const notification: Notification = {
 }
 
 describe('the payload', () => {
-  it('has a limit in bytes, and its text is cut between characters', () => {
+  it('has a limit in bytes, and its text is cut between characters', async () => {
     const characters = fc.constantFrom('a', '"', '\u0001', '中', '👩‍👩‍👧', 'e\u0301', '🇩🇪')
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(characters, { maxLength: 80, size: 'max' }), parts => {
         const content = encodeBody(parts.join(''), 'body')
         const payload = payloadOf({ ...notification, content }, 300)

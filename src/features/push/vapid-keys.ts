@@ -1,4 +1,4 @@
-import { createPrivateKey, generateKeyPairSync } from 'node:crypto'
+import { generateKeyPairSync } from 'node:crypto'
 import type { Collection } from '@ringset/services/foundation/records/collection.ts'
 import type { Records } from '@ringset/services/foundation/records/records.ts'
 import { ignoreUnavailable, type Sets } from '@ringset/services/foundation/records/sets.ts'
@@ -65,9 +65,6 @@ function newKeys(): KeyPair {
   const point = publicKey.export({ type: 'spki', format: 'der' }).subarray(-65)
   return {
     publicKey: point.toString('base64url'),
-    // Node 20 can deadlock if it exports a generated key as JWK, but not a copy of that key.
-    privateKey: createPrivateKey(privateKey.export({ type: 'pkcs8', format: 'pem' })).export({
-      format: 'jwk'
-    }).d!
+    privateKey: privateKey.export({ format: 'jwk' }).d!
   }
 }

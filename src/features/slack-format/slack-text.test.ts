@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { slackEmoji } from './emoji.ts'
 import { parseSlackJson } from './slack-json.ts'
@@ -78,11 +78,11 @@ it('puts the colour above code, and adds none to an empty attachment', () => {
   expect(textOf({ attachments })).toBe('🟢\n```\nok\n```')
 })
 
-it('accepts raw control characters in the strings of JSON', () => {
+it('accepts raw control characters in the strings of JSON', async () => {
   const json = '\ufeff{\n\t"text": "a\r\nb\t\\"\u001b\\\\",\n"next": "\n"\n}'
   expect(parseSlackJson(json)).toEqual({ text: 'a\r\nb\t"\u001b\\', next: '\n' })
   expect(() => parseSlackJson('{"text": "a\n')).toThrow()
-  fc.assert(
+  await fc.assert(
     fc.property(fc.json(), json => void expect(parseSlackJson(json)).toEqual(JSON.parse(json)))
   )
 })
@@ -96,10 +96,10 @@ it('leaves no markup in blocks and plain texts', () => {
   expect(textOf({ text: '*<@U1>* &lt;@U1&gt;', mrkdwn: false })).toBe('*@ann* <@U1>')
 })
 
-it('accepts any JSON, also deeply nested', () => {
+it('accepts any JSON, also deeply nested', async () => {
   const deep = JSON.parse(`${'{"type":"context","elements":['.repeat(5_000)}${']}'.repeat(5_000)}`)
   expect(textOf({ blocks: [deep] })).toBe('')
-  fc.assert(
+  await fc.assert(
     fc.property(fc.jsonValue(), value =>
       textOf({ text: value, blocks: value, attachments: [value, { fields: value }] }).isWellFormed()
     )

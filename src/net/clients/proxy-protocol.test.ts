@@ -7,7 +7,7 @@ import { thrownBy } from '@ringset/test/support/codes.ts'
 import { connectPacket } from '@ringset/test/support/listener-suite.ts'
 import { frameOf, RawPeer } from '@ringset/test/support/raw-peer.ts'
 import { until } from '@ringset/test/support/until.ts'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it, onTestFinished } from 'vitest'
 import { parseProxyHeader } from './proxy-protocol.ts'
 
@@ -52,9 +52,9 @@ it.each([
   expect(thrownBy(() => parseProxyHeader(Buffer.from(header)))).toBe('BAD_FRAME')
 })
 
-it('throws nothing but BAD_FRAME', () => {
+it('throws nothing but BAD_FRAME', async () => {
   const start = fc.constantFrom(Buffer.from('PROXY TCP6 '), binary(0x21, 0x21, '').subarray(0, 15))
-  fc.assert(
+  await fc.assert(
     fc.property(start, fc.uint8Array({ maxLength: 300, size: 'max' }), (first, rest) => {
       try {
         parseProxyHeader(Buffer.concat([first, rest]))

@@ -1,5 +1,5 @@
 import { createHmac } from 'node:crypto'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { createToken, verifyToken } from './token.ts'
 
@@ -37,9 +37,9 @@ describe('connect tokens', () => {
 
   it.each([undefined, 'oidc'])(
     'of origin %s are rejected after any change of one character',
-    origin => {
+    async origin => {
       const token = createToken(secret, 'ann', 5_000, 0, origin)
-      fc.assert(
+      await fc.assert(
         fc.property(
           fc.nat(token.length - 1),
           fc.constantFrom('A', 'x', '9', '.', '-'),
@@ -70,8 +70,8 @@ describe('connect tokens', () => {
     expect(verifyToken([secret], createToken(secret, 'ann', 5_000, 0) + end, 0)).toBe('BAD_TOKEN')
   })
 
-  it('can be checked for any text', () => {
-    fc.assert(
+  it('can be checked for any text', async () => {
+    await fc.assert(
       fc.property(fc.string(), text => {
         expect(verifyToken([secret], text, 0)).toBe('BAD_TOKEN')
       })

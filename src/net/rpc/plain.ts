@@ -36,8 +36,7 @@ export type Plain<T> = T extends bigint
               : Readonly<T>
 
 type PlainField<T, K extends keyof T> =
-  | Plain<T[K]>
-  | (object extends Pick<T, K> ? undefined : never)
+  Plain<T[K]> | (object extends Pick<T, K> ? undefined : never)
 
 export type Fields = Readonly<Record<string, unknown>>
 

@@ -77,7 +77,7 @@ export function applyTail(
     add: (key, value) => changed.set(key, value),
     delete: key => changed.set(key, undefined)
   }
-  for (let index = first; index <= store.lastIndex(); ) {
+  for (let index = first; index <= store.lastIndex();) {
     for (const { kind, data } of store.entries(index, store.lastIndex() + 1, pageBytes)) {
       if (kind === entryKinds.normal) machine.apply(index, data, rows)
       index++

@@ -39,7 +39,7 @@ export async function measureSlots(
   }
   const sizes = new Map<number, number>()
   const conversations: number[] = []
-  for (const endMs = clock.nowMs() + callMs; clock.nowMs() < endMs; ) {
+  for (const endMs = clock.nowMs() + callMs; clock.nowMs() < endMs;) {
     const left = slots.filter(slot => !sizes.has(slot))
     const found = await new Promise<readonly Size[]>(resolve =>
       runner.run(role, () => role.measureSlots(left, resolve))

@@ -12,7 +12,7 @@ const collectGarbage = runInNewContext('gc') as () => void
  * collections.
  */
 function heapBytes(): number {
-  for (let before = Number.POSITIVE_INFINITY; ; ) {
+  for (let before = Number.POSITIVE_INFINITY; ;) {
     collectGarbage()
     const { heapUsed } = process.memoryUsage()
     if (before - heapUsed < 65_536) return heapUsed

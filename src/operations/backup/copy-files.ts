@@ -105,7 +105,7 @@ async function* piecesOf(
   calls: ControlCalls,
   { bytesPerSecond, signal }: FileOptions
 ): AsyncGenerator<Buffer> {
-  for (let offset = 0; offset <= sizeBytes; ) {
+  for (let offset = 0; offset <= sizeBytes;) {
     signal?.throwIfAborted()
     const read = () => calls.readFile({ id, offset })
     const { data, found, last } = await repeated(read, unanswered, signal)

@@ -35,7 +35,7 @@ export const planArchive: PlanStore = async context => {
     warnings: problem === undefined ? [] : [accepted(context, problem)],
     take: async () => void (await take('fence')),
     refill: async () => {
-      for (let after: string | undefined = ''; after !== undefined; ) {
+      for (let after: string | undefined = ''; after !== undefined;) {
         after = (await take('sweep', after)).next
       }
       for await (const messages of isUsable ? archivedMessages(backup.reader) : []) {

@@ -5,7 +5,7 @@ import { plannedVerdicts } from '@ringset/control/config/guarantees/guarantees.t
 import { homeNodesOf } from '@ringset/control/config/rules/zone-rules.ts'
 import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
 import { testDeployment } from '@ringset/test/support/deployment.ts'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { placeNodes, placeSet, replicasOf } from '../machines/placement.ts'
 import { planChange, type Request } from '../machines/plan.ts'
@@ -33,13 +33,13 @@ function expectToSurviveAnySite(config: ClusterConfig): void {
   }
 }
 
-it('with three sites or more, each group survives any one, and each set has a replica at home', () => {
+it('with three sites or more, each group survives any one, and each set has a replica at home', async () => {
   const sizes = fc.array(fc.integer({ min: 1, max: 3 }), { minLength: 3, maxLength: 6 })
   const holds = (machines: number[], sets: number): void => {
     const zones = machines.flatMap((count, site) => Array<string>(count).fill(`site${site}`))
     expectToSurviveAnySite(checkConfigText(textOf(zones, sets)).config!)
   }
-  fc.assert(fc.property(sizes, fc.integer({ min: 1, max: 6 }), holds), { numRuns: 12 })
+  await fc.assert(fc.property(sizes, fc.integer({ min: 1, max: 6 }), holds), { numRuns: 12 })
 })
 
 it('the replicas of a machine that leaves stay in its site', () => {

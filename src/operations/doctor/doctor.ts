@@ -34,8 +34,7 @@ import {
   fileLimit,
   forgottenNodes,
   locks,
-  machineFaults,
-  nodeVersion
+  machineFaults
 } from './machine-checks.ts'
 import { isHere, ports } from './port-checks.ts'
 import { publicReach } from './public-checks.ts'
@@ -107,7 +106,7 @@ async function runChecks(options: DoctorOptions): Promise<Finding[]> {
       ...deploymentChecks(folder, sample)
     ])
   }
-  const findings = [nodeVersion()]
+  const findings: Finding[] = []
   const [own] = supervisedNodes(folder)
   // The node of a new machine may never have started.
   const isDeployed = folder.changeFile === installed.change && existsSync(installed.config)

@@ -15,8 +15,7 @@ import {
   ended,
   fileLimit,
   forgottenNodes,
-  locks,
-  nodeVersion
+  locks
 } from './machine-checks.ts'
 import { secretFiles } from './security-checks.ts'
 
@@ -27,12 +26,6 @@ const config = parseConfig(await wholeClusterConfig(['s1']))
 const levels = (findings: readonly Finding[]): string[] => findings.map(({ level }) => level)
 
 describe('the checks of a machine', () => {
-  it('include the version of Node.js', () => {
-    const judged = ['18.20.1', '20.18.9', '20.19.0', '22.0.0'].map(one => nodeVersion(one).level)
-    expect(judged).toEqual(['fail', 'fail', 'ok', 'ok'])
-    expect(nodeVersion().level).toBe('ok')
-  })
-
   it('include the limit of open files', () => {
     expect(fileLimit(config, 1_024).level).toBe('ok')
     const open = {

@@ -18,16 +18,7 @@ import { logTail } from '../launch/node-process.ts'
 import { changesText, type DrillRecord, drillLives, readDrill } from '../launch/open-changes.ts'
 import { fail, ok, orOk, warn } from './finding.ts'
 
-const leastNode = [20, 19] as const
 const problemsShown = 5
-
-export function nodeVersion(version = process.versions.node): Finding {
-  const [major = 0, minor = 0] = version.split('.').map(Number)
-  const enough = major > leastNode[0] || (major === leastNode[0] && minor >= leastNode[1])
-  if (enough) return ok('node-version', `Node.js ${version}`)
-  const least = leastNode.join('.')
-  return fail('node-version', `Node.js ${version} is too old`, `install ${least} or newer`)
-}
 
 /** @param limit this process's open file limit, which the nodes that it starts inherit. */
 export function fileLimit(config: ClusterConfig | undefined, limit = descriptorLimit()): Finding {

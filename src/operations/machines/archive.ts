@@ -6,6 +6,7 @@ import { RingsetError } from '@ringset/base/errors.ts'
 import { installed } from '@ringset/control/config/data-folder.ts'
 import { packagePath } from '@ringset/control/config/package-path.ts'
 import { z } from 'zod'
+import { render } from '#deploy/templates.ts'
 import { removeAtExit } from '#launch/at-exit.ts'
 import { type Shell, send } from './shell.ts'
 
@@ -65,7 +66,9 @@ export const commandOf = ({ id }: Archive): string => `${installed.programs}/${i
  */
 export function installArchive(shell: Shell, host: string, archive: Archive): Promise<void> {
   const { programs, command } = installed
-  const script = `chmod -R u=rwX,go=rX "$d"; chmod 755 ${programs}
+  const script = `${render('functions.sh')}
+    chmod -R u=rwX,go=rX "$d"; chmod 755 ${programs}
+    if "$d/node" --version 2>&1 | grep -q libatomic; then add_package libatomic1; fi
     "$d/ringset" --version >/dev/null
     [ -d ${programs}/${archive.id} ] || { sync -f "$d"; mv "$d" ${programs}/${archive.id}; }
     used=$(readlink ${command} /proc/[0-9]*/exe || true)

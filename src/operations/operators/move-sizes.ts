@@ -103,7 +103,7 @@ export async function withSizes(
     const { state, router } = sets.find(({ id }) => id === set) ?? {}
     const having = (wanted: string) => router?.replicas.find(({ role }) => role === wanted)
     const replica = state === 'lost' ? undefined : (having('follower') ?? having('leader'))
-    for (let slots = [...all]; replica !== undefined && slots.length > 0; ) {
+    for (let slots = [...all]; replica !== undefined && slots.length > 0;) {
       const found = await nodeOf(replica.node).calls.measureSlots({ set, slots, isTarget: false })
       if (found.slots.length === 0) return
       for (const [i, slot] of found.slots.entries()) {

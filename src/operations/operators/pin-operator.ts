@@ -15,9 +15,7 @@ type PinNode = Callable<'addPin' | 'removePin' | 'moveSlots' | 'abortMoves' | 'm
 
 /** The subject of a pin: a user, or a tenant identified by id or prefix. */
 export type Pinned =
-  | { readonly uid: string }
-  | { readonly tenant: string }
-  | { readonly prefix: string }
+  { readonly uid: string } | { readonly tenant: string } | { readonly prefix: string }
 
 /** A user or a tenant, and the locations of its slots. */
 export interface PinView {

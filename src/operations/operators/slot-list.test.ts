@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { readSlots, slotsText } from './slot-list.ts'
 
@@ -30,9 +30,9 @@ describe('a list of slots', () => {
     }
   })
 
-  it('reads what it writes', () => {
+  it('reads what it writes', async () => {
     const lists = fc.uniqueArray(fc.nat(200), { maxLength: 50, minLength: 1 })
-    fc.assert(
+    await fc.assert(
       fc.property(lists, list => {
         const slots = list.sort((a, b) => a - b)
         expect(readSlots(slotsText(slots))).toEqual(slots)

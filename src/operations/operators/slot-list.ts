@@ -27,7 +27,7 @@ export function readSlots(text: string): number[] {
 /** The inverse of `readSlots`, for ascending slots. */
 export function slotsText(slots: readonly number[]): string {
   const parts: string[] = []
-  for (let i = 0; i < slots.length; ) {
+  for (let i = 0; i < slots.length;) {
     const first = slots[i]!
     let last = first
     while (slots[++i] === last + 1) last++

@@ -171,7 +171,7 @@ export class SlotOperator {
     const all = { total: moves.length, totalBytes: bytesOf(moves) }
     const copiedBytes = new Map<number, number>()
     let finishByMs: number | undefined
-    for (let asked: unknown; ; ) {
+    for (let asked: unknown; ;) {
       const next = signal?.aborted ? [] : window.take(underWay)
       if (next.length > 0) poller.began(await this.#begin(next))
       underWay = [...underWay, ...next]

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { Packr, pack } from 'msgpackr'
 import { describe, expect, it, vi } from 'vitest'
 import { unpack } from './bounded-pack.ts'
@@ -25,9 +25,9 @@ describe('structured content', () => {
     expect(JSON.stringify(received)).toBe(JSON.stringify(content))
   })
 
-  it('keeps each well-formed text, also one that begins with U+FEFF', () => {
+  it('keeps each well-formed text, also one that begins with U+FEFF', async () => {
     const texts = fc.tuple(fc.constantFrom('', '\ufeff'), fc.string({ unit: 'binary' }))
-    fc.assert(
+    await fc.assert(
       fc.property(texts, parts => {
         const text = parts.join('').repeat(30)
         const content = { text, fields: { [`${text}.`]: [text] } }
@@ -105,10 +105,10 @@ describe('a hostile body', () => {
     expect([decoded, compiled]).toEqual([{ type: 'other', content: { text: '' } }, 0])
   })
 
-  it('passes the scanner only if msgpackr reads it to its end', () => {
+  it('passes the scanner only if msgpackr reads it to its end', async () => {
     const limits = { depth: 100, values: 10_000 }
     const damage = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 3 })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.jsonValue({ maxDepth: 4 }), damage, (value, changes) => {
         const bytes = Uint8Array.from(pack(value))
         expect(unpack(bytes, limits)).not.toBeUndefined()

@@ -1,6 +1,6 @@
 import { ByteWriter } from '@ringset/base/bytes.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { decodeFrame, encodeFrame, type Frame, FrameReader, headerBytes } from './frame.ts'
 import { type KindName, kinds } from './kinds.ts'
@@ -132,8 +132,8 @@ describe('encodeFrame', () => {
 })
 
 describe('decodeFrame', () => {
-  it('gives back what was encoded', () => {
-    fc.assert(
+  it('gives back what was encoded', async () => {
+    await fc.assert(
       fc.property(anyPacket, anyTable, (sent, table) => {
         const frame = decoded(encoded(sent, table))
         expect(frame.packet).toEqual({ ...sent, clusterTag: 0xabcd, epoch: 9 })
@@ -191,8 +191,8 @@ describe('decodeFrame', () => {
     expect(errorOf(() => decodeFrame(table, 0, headerBytes + 2)).code).toBe('BAD_PACKET')
   })
 
-  it('throws nothing but coded errors, whatever the bytes', () => {
-    fc.assert(
+  it('throws nothing but coded errors, whatever the bytes', async () => {
+    await fc.assert(
       fc.property(
         fc.uint8Array({ maxLength: 300 }),
         fc.constantFrom(...Object.values(kinds).map(kind => kind.number)),
@@ -230,8 +230,8 @@ describe('decodeFrame', () => {
 })
 
 describe('FrameReader', () => {
-  it('finds the same packets however the stream is cut', () => {
-    fc.assert(
+  it('finds the same packets however the stream is cut', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.tuple(anyPacket, anyTable), { maxLength: 8 }),
         fc.array(fc.integer({ min: 1, max: 200 }), { maxLength: 10 }),
@@ -289,8 +289,8 @@ describe('FrameReader', () => {
     expect(raised.next()).toBe(true)
   })
 
-  it('uses at most twice the received bytes, whatever length was announced', () => {
-    fc.assert(
+  it('uses at most twice the received bytes, whatever length was announced', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.integer({ min: 1, max: 3_000 }), { maxLength: 20 }), sizes => {
         const reader = new FrameReader(16 * 1024 * 1024)
         const start = Buffer.alloc(8)
@@ -309,8 +309,8 @@ describe('FrameReader', () => {
     )
   })
 
-  it('throws nothing but coded errors on noise', () => {
-    fc.assert(
+  it('throws nothing but coded errors on noise', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 2_000 }), fc.nat(50), (noise, size) => {
         try {
           readAll(Buffer.from(noise), [size + 1], 4_096)

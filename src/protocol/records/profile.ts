@@ -21,12 +21,7 @@ export interface Profile {
 
 /** A feature that may be disabled, by configuration or until an upgrade is finalized. */
 export type Feature =
-  | 'calls'
-  | 'directorySearch'
-  | 'disappearingMessages'
-  | 'files'
-  | 'linkPreviews'
-  | 'push'
+  'calls' | 'directorySearch' | 'disappearingMessages' | 'files' | 'linkPreviews' | 'push'
 
 /** The user's own profile, and how the directory works for this user. */
 export interface OwnProfile extends Profile {

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { addMessageKeys, queryKeys } from './index-keys.ts'
 import { SearchQuery } from './words.ts'
@@ -18,9 +18,9 @@ function keysOf(text: string): number[] {
   return keys
 }
 
-test('a message has all the keys of a query that finds it', () => {
+test('a message has all the keys of a query that finds it', async () => {
   let found = 0
-  fc.assert(
+  await fc.assert(
     fc.property(texts, fc.nat(13), fc.nat(6), (parts, start, length) => {
       const words = parts.slice(start % parts.length).slice(0, length + 1)
       if (!/[a-c1上한𠮷]/u.test(words.join(''))) return

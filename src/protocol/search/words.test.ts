@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { encodeBody } from '../content/content.ts'
 import { messageTypes } from '../content/message-check.ts'
@@ -41,10 +41,10 @@ test.each([
   if (isMatch) expect(indexKeys(text)).toEqual(expect.arrayContaining(query.keys()))
 })
 
-test('an ASCII text matches as any other text does', () => {
+test('an ASCII text matches as any other text does', async () => {
   const texts = (maxLength: number) =>
     fc.string({ unit: fc.constantFrom(...'aaAb1 _'), minLength: 1, maxLength })
-  fc.assert(
+  await fc.assert(
     fc.property(texts(4), texts(12), (words, text) => {
       const query = new SearchQuery(`a${words}`)
       expect(query.matches(text)).toBe(query.matches(`${text}…`))

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { HeldRows } from '../replica/held-rows.ts'
 import { MemoryDisk } from '../storage/memory/memory-store.ts'
@@ -12,15 +12,15 @@ const key = fc.string({
 const change = fc.tuple(key, fc.option(fc.string({ maxLength: 8 }), { nil: undefined }))
 const byBytes = (a: string, b: string) => Buffer.compare(Buffer.from(a), Buffer.from(b))
 
-it('orders keys as their UTF-8 bytes', () => {
-  fc.assert(fc.property(key, key, (a, b) => Math.sign(compareKeys(a, b)) === byBytes(a, b)))
+it('orders keys as their UTF-8 bytes', async () => {
+  await fc.assert(fc.property(key, key, (a, b) => Math.sign(compareKeys(a, b)) === byBytes(a, b)))
 })
 
-it('shows the rows as of its call, whether they are stored, being written or held', () => {
+it('shows the rows as of its call, whether they are stored, being written or held', async () => {
   const changes = fc.array(change, { maxLength: 30 })
   const phases = fc.tuple(changes, changes, changes, changes)
   const range = fc.record({ after: key, through: fc.option(key, { nil: undefined }) })
-  fc.assert(
+  await fc.assert(
     fc.property(phases, range, fc.nat(200), ([stored, writing, held, later], range, maxBytes) => {
       const disk = new MemoryDisk()
       const store = disk.group('g')

@@ -47,7 +47,7 @@ function merged(
 ): RangeView {
   const rows: Row[] = []
   let sizeBytes = 0
-  for (let s = 0, h = 0; s < stored.length || h < held.length; ) {
+  for (let s = 0, h = 0; s < stored.length || h < held.length;) {
     const order = !held[h] ? -1 : !stored[s] ? 1 : compareKeys(stored[s]![0], held[h]![0])
     if (order === 0) s++
     const [key, value] = order < 0 ? stored[s++]! : held[h++]!

@@ -1,5 +1,5 @@
 import { atOnce } from '@ringset/base/collections/turn-budget.ts'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import type { Membership } from '../types.ts'
 import { HeldRows } from './held-rows.ts'
@@ -334,7 +334,7 @@ describe('rows that are held', () => {
     expect(harness.write()).toMatchObject({ applied: 1_000 })
   })
 
-  it('are read and survive crashes like rows that are written immediately', () => {
+  it('are read and survive crashes like rows that are written immediately', async () => {
     const step = fc.oneof(
       fc.record({ op: fc.constant('put' as const), key: fc.constantFrom(...keys) }),
       fc.record({ op: fc.constant('delete' as const), key: fc.constantFrom(...keys) }),
@@ -347,7 +347,7 @@ describe('rows that are held', () => {
       { weight: 2, arbitrary: fc.record({ op: fc.constant('complete' as const) }) },
       { weight: 1, arbitrary: fc.record({ op: fc.constant('crash' as const) }) }
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(event, { maxLength: 60 }), fc.boolean(), (events, prepares) => {
         const harness = new Harness()
         harness.prepares = prepares

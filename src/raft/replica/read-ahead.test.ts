@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it, vi } from 'vitest'
 import { MemoryDisk } from '../storage/memory/memory-store.ts'
 import { ReplicaGroup } from '../testing/replica-group.ts'
@@ -74,9 +74,9 @@ it('a plan that fails, or whose rows are unreadable, leaves the error to its wor
   expect(`${rows.get('a')}`).toBe('end')
 })
 
-it('reading ahead never returns an outdated row', () => {
+it('reading ahead never returns an outdated row', async () => {
   const names = ['put', 'delete', 'ahead', 'submit', 'write', 'complete', 'complete', 'get']
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.constantFrom(...names), { minLength: 80 }), steps => {
       const { disk, rows, write } = heldRows()
       let value: Buffer | undefined

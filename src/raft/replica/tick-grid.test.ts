@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { TickGrid } from './tick-grid.ts'
 
@@ -18,9 +18,9 @@ function run(grid: TickGrid, times: readonly number[]): { ticks: number; beats: 
 }
 
 describe('TickGrid', () => {
-  it('ticks as often as time passes, at most a tenth early', () => {
+  it('ticks as often as time passes, at most a tenth early', async () => {
     const steps = fc.array(fc.double({ min: 0.1, max: 60, noNaN: true }), { maxLength: 200 })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.double({ min: 0, max: 1e6, noNaN: true }), steps, (startMs, stepsMs) => {
         const grid = new TickGrid(tickMs, heartbeatTicks, startMs)
         let nowMs = startMs

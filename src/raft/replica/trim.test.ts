@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { entryKinds, type LogEntry } from '../types.ts'
 import { LogTrimmer } from './trim.ts'
@@ -10,12 +10,12 @@ function entry(index: number, sizeBytes: number): LogEntry {
 }
 
 describe('LogTrimmer', () => {
-  it('never drops entries within both limits, and keeps little more than the smaller one', () => {
+  it('never drops entries within both limits, and keeps little more than the smaller one', async () => {
     const sizes = fc.array(fc.integer({ min: overheadBytes, max: 400 }), {
       minLength: 1,
       maxLength: 400
     })
-    fc.assert(
+    await fc.assert(
       fc.property(sizes, fc.integer({ min: 0, max: 60 }), (entrySizes, trailingEntries) => {
         const limits = { trailingEntries, trailingBytes: 4_000 }
         const trimmer = new LogTrimmer(limits)

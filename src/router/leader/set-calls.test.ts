@@ -21,7 +21,7 @@ function calling({ isLinked = true, nodeId = 'own' } = {}) {
     return env.take()[0]!
   }
   const wait = (forMs: number) => {
-    for (const untilMs = env.now + forMs; env.now < untilMs; ) {
+    for (const untilMs = env.now + forMs; env.now < untilMs;) {
       env.now += 100
       calls.tick(env.now)
     }

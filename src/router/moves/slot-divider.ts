@@ -139,7 +139,7 @@ export class SlotDivider {
     const slots = this.#slotsAtRest(original)
     if (slots === undefined) return
     const needs = hasGroups ? [] : yield* this.#corrections(slots)
-    for (let isLast = hasGroups; !isLast; ) {
+    for (let isLast = hasGroups; !isLast;) {
       const some = needs.splice(0, needsPerEntry)
       isLast = needs.length === 0
       const command = { original, changedIndex, needs: some, isLast }
@@ -179,7 +179,7 @@ export class SlotDivider {
   /** The distinct results of `convert` for the ids of all rows with a prefix. */
   *#ids(prefix: string, convert: (id: string) => string): Steps<Set<string>> {
     const found = new Set<string>()
-    for (let after: string | undefined = prefix; after !== undefined; ) {
+    for (let after: string | undefined = prefix; after !== undefined;) {
       const page: PrefixPage = yield* readPage(this.#ports, prefix, after)
       for (const [key] of page.rows) found.add(convert(key.slice(prefix.length)))
       after = page.next

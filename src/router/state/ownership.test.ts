@@ -1,5 +1,5 @@
 import { MapRows } from '@ringset/test/support/map-rows.ts'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { Ownership, type SlotStep, slotSteps } from './ownership.ts'
 import { RowCatalog } from './rows/row-kind.ts'
@@ -100,14 +100,14 @@ describe('the ownership of slots', () => {
     expect(ownership.refusal(rows, 1, 1)).toBeUndefined()
   })
 
-  it('is equal in rows and memory, after any steps', () => {
+  it('is equal in rows and memory, after any steps', async () => {
     const step = fc.record({
       slot: fc.nat(slotCount - 1),
       step: fc.constantFrom(...slotSteps),
       move: fc.integer({ min: 2, max: 5 }),
       epoch: fc.integer({ min: 1, max: 7 })
     })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), steps => {
         const rows = new MapRows()
         const ownership = owned(rows)

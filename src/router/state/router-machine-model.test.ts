@@ -21,7 +21,7 @@ import {
   unregister
 } from '@ringset/test/support/router-entries.ts'
 import { oneSetTable } from '@ringset/test/support/router-table.ts'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it, vi } from 'vitest'
 import { RouterMachine } from './router-machine.ts'
 import { getMessage } from './sessions/timelines.ts'
@@ -175,8 +175,8 @@ it('keeps the rows of short-lived back ends in memory only within its cache size
 })
 
 describe('router machine against a model', () => {
-  it('answers appends as the model does, and its timelines are contiguous', () => {
-    fc.assert(
+  it('answers appends as the model does, and its timelines are contiguous', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.array(send, { minLength: 1, maxLength: 40 }), { maxLength: 12 }),
         batches => {
@@ -216,8 +216,8 @@ describe('router machine against a model', () => {
     )
   })
 
-  it('same entries, same rows and results: for all caches and restarts', () => {
-    fc.assert(
+  it('same entries, same rows and results: for all caches and restarts', async () => {
+    await fc.assert(
       fc.property(log, fc.nat(), fc.boolean(), (batches, cut, home) => {
         const entries = [ownership(home), ...batches.map(batch => entryOf(...batch))]
         const wide = new MapRows()
@@ -239,7 +239,7 @@ describe('router machine against a model', () => {
     )
   })
 
-  it('imports keep a copy contiguous and its position monotonic', () => {
+  it('imports keep a copy contiguous and its position monotonic', async () => {
     const imports = fc.array(
       fc.record({
         first: fc.integer({ min: 1, max: 12 }),
@@ -247,7 +247,7 @@ describe('router machine against a model', () => {
       }),
       { maxLength: 30 }
     )
-    fc.assert(
+    await fc.assert(
       fc.property(imports, batches => {
         const machine = machineOf(tiny)
         const rows = new MapRows()

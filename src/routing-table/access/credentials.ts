@@ -78,11 +78,7 @@ export const isGuestOrigin = (origin: string | undefined): boolean =>
  * recovery. That code is used because clients of all versions retry after it and keep their data.
  */
 export type CredentialRefusal =
-  | 'SET_UNAVAILABLE'
-  | 'BANNED'
-  | 'TOKEN_REVOKED'
-  | 'TOKEN_EXPIRED'
-  | 'TENANT_SUSPENDED'
+  'SET_UNAVAILABLE' | 'BANNED' | 'TOKEN_REVOKED' | 'TOKEN_EXPIRED' | 'TENANT_SUSPENDED'
 
 /**
  * Returns why a credential with a valid signature is refused, or undefined if it is accepted.

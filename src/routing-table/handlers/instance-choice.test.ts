@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { type Candidate, InstanceChoice } from './instance-choice.ts'
 
@@ -9,9 +9,9 @@ const instance = (instanceId: number, version = '1'): Candidate => ({
 })
 const uids = Array.from({ length: 4_000 }, (_, i) => `user${i}`)
 
-it('the instance of a user stays a former home, whichever others start and stop', () => {
+it('the instance of a user stays a former home, whichever others start and stop', async () => {
   const ids = fc.uniqueArray(fc.nat(), { minLength: 1, maxLength: 12 })
-  fc.assert(
+  await fc.assert(
     fc.property(ids, fc.nat(), fc.nat(), fc.string(), (all, count, stopped, uid) => {
       const instances = all.map((id, startedAtMs) => ({ ...instance(id), startedAtMs }))
       const early = instances.slice(0, 1 + (count % instances.length))

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { type RingSet, targetOwners } from './ring.ts'
 
@@ -24,8 +24,8 @@ describe('ring', () => {
     )
   })
 
-  it('depends on the sets, not on their order', () => {
-    fc.assert(
+  it('depends on the sets, not on their order', async () => {
+    await fc.assert(
       fc.property(ringSets, sets => {
         expect(targetOwners(64, [...sets].reverse())).toEqual(targetOwners(64, sets))
       }),
@@ -33,8 +33,8 @@ describe('ring', () => {
     )
   })
 
-  it('moves slots only to the added set, for any weights', () => {
-    fc.assert(
+  it('moves slots only to the added set, for any weights', async () => {
+    await fc.assert(
       fc.property(ringSets, sets => {
         const added = sets[0]!
         const before = targetOwners(slotCount, sets.slice(1))

@@ -78,7 +78,7 @@ const optionFields = rules.fields({
 })
 /** Shared by all logic clients of this process. */
 const sharedTables = new SharedTables()
-const tracing = tracingChannel<unknown, TracedCall>('ringset:logic-client')
+const tracing = tracingChannel<TracedCall>('ringset:logic-client')
 
 /** For `ringset send --stale`. */
 interface TracedStart {

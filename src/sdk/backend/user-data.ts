@@ -266,7 +266,7 @@ async function readRecords(
 ): Promise<ExportedRecords<unknown>> {
   const range = { owner, key: prefix, limit: recordLimits.page }
   const records: StoredRecord[] = []
-  for (let hasMore = true; hasMore; ) {
+  for (let hasMore = true; hasMore;) {
     const after = records.at(-1)?.key ?? ''
     const page = await calls.call(owner, 'RECORDS_READ', { ...range, after })
     records.push(...page.records)

@@ -176,7 +176,7 @@ export class Call extends EventTarget {
         { id, hasVideo: video, number, media: this.#mediaState() },
         3 * requestTimeoutMs
       )
-    for (let aliveAtMs = performance.now(); this.state !== 'ended'; ) {
+    for (let aliveAtMs = performance.now(); this.state !== 'ended';) {
       const woken = new Promise<void>(resolve => {
         this.#wake = resolve
       })

@@ -112,7 +112,7 @@ export class Calls extends EventTarget {
    * never because of an old message.
    */
   async #follow(session: string): Promise<void> {
-    for (let failures = 0; this.#checked.get(session) && !this.#isClosed; ) {
+    for (let failures = 0; this.#checked.get(session) && !this.#isClosed;) {
       this.#checked.set(session, false)
       const status = await this.status(session).catch(() => undefined)
       failures = status ? 0 : failures + 1

@@ -12,14 +12,7 @@ import type { Room } from './rooms/room-api.ts'
 const to = 'p2p/ann/bob'
 /** These methods do not wait for the cluster, or have a test of their own. */
 type Others =
-  | 'connect'
-  | 'messages'
-  | 'close'
-  | 'forget'
-  | 'stored'
-  | 'countUnsent'
-  | 'flushReads'
-  | 'fetch'
+  'connect' | 'messages' | 'close' | 'forget' | 'stored' | 'countUnsent' | 'flushReads' | 'fetch'
 const samples: Omit<CallSamples<BasicClient>, Others> = {
   send: [to, 'hi'],
   sendAll: [[{ to: 'bob', body: 'hi' }]],

@@ -3,7 +3,7 @@ import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import type { Page } from '@ringset/protocol/packets/layouts.ts'
 import { answer, packet } from '@ringset/protocol/packets/packet.ts'
 import { ClientHarness, page } from '@ringset/test/support/client-harness.ts'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { Outgoing } from './sending/outbox.ts'
 
@@ -384,8 +384,8 @@ describe('with a gateway that loses, duplicates and reorders messages, and crash
     fc.record({ op: fc.constant('pass' as const), ms: fc.integer({ min: 100, max: 15_000 }) })
   )
 
-  it('everything stored is delivered exactly once, in order', () => {
-    fc.assert(
+  it('everything stored is delivered exactly once, in order', async () => {
+    await fc.assert(
       fc.property(fc.array(event, { maxLength: 50 }), fc.nat(), (events, seed) => {
         const harness = new ClientHarness(false, seed)
         let stored = 0

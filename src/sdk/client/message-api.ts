@@ -251,9 +251,7 @@ export interface SendOptions extends CallOptions {
 
 /** A user, the name of a group, or a session such as `p2pSession('ann', 'bob')`. */
 export type Recipient =
-  | { readonly to: string }
-  | { readonly group: string }
-  | { readonly session: string }
+  { readonly to: string } | { readonly group: string } | { readonly session: string }
 
 /** A `Recipient`, or the id of a session. */
 export type ConversationId = Recipient | string

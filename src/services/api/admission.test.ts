@@ -4,7 +4,7 @@ import { isStruct } from '@ringset/net/rpc/plain.ts'
 import { contentLimits } from '@ringset/protocol/content/content.ts'
 import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
 import { admitJson } from '@ringset/protocol/work/json-shape.ts'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { Budgets } from '../foundation/budgets/budgets.ts'
 import { keyShape, rulesOf, userShape } from './admission.ts'
@@ -89,14 +89,14 @@ describe('a request', () => {
     )
   })
 
-  it('has its values counted, whatever its texts contain', () => {
+  it('has its values counted, whatever its texts contain', async () => {
     const count = (value: unknown): number => {
       if (typeof value !== 'object' || value === null) return 1
       const items = Object.values(value)
       return 1 + (items.reduce((sum, item) => sum + count(item), 0) || 1)
     }
     const text = fc.string({ unit: fc.constantFrom(...'"\\,[]{}a') })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.oneof(text, fc.jsonValue({ maxDepth: 4 }))), value => {
         expect(admitJson(JSON.stringify(value), keyShape)).toBe(count(value))
       })
@@ -117,7 +117,7 @@ describe('an answer in pieces', () => {
       latestMsgid: fc.nat(),
       nextPageToken: fc.option(text, { nil: undefined })
     })
-    const isSame = fc.asyncProperty(answers, async answer => {
+    const isSame = fc.property(answers, async answer => {
       const work = budgets.admit('key', budgets.keyWork)
       const json = Buffer.concat(await encodeAnswer(jsonAnswers, schema, answer, work))
       expect(json.toString()).toBe(jsonAnswers.whole(schema, answer).toString())

@@ -1,5 +1,5 @@
 import { pieceLimits } from '@ringset/net/piece-budget.ts'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { Http2Frames } from './http2-frames.ts'
 
@@ -12,9 +12,9 @@ function frame(type: number, sizeBytes: number): Buffer {
   return bytes
 }
 
-it('counts the data of any frames, however the bytes are divided', () => {
+it('counts the data of any frames, however the bytes are divided', async () => {
   const frames = fc.array(fc.tuple(fc.nat(3), fc.nat(300)))
-  fc.assert(
+  await fc.assert(
     fc.property(frames, fc.integer({ min: 1, max: 500 }), (sent, chunkBytes) => {
       const bytes = Buffer.concat([preface, ...sent.map(([type, size]) => frame(type, size))])
       const reader = new Http2Frames()

@@ -21,7 +21,7 @@ export class Http2Frames {
   /** Returns the size of the DATA frames that begin in this chunk. */
   take(chunk: Buffer): number {
     let dataBytes = 0
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       const skipped = Math.min(this.#skippedBytes, chunk.length - at)
       this.#skippedBytes -= skipped
       const copied = chunk.copy(this.#header, this.#filledBytes, at + skipped)

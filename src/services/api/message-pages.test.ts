@@ -1,7 +1,7 @@
 import type { Message } from '@ringset/protocol/packets/layouts.ts'
 import { isContent, messageKinds, plainHeader } from '@ringset/protocol/packets/message-header.ts'
 import type { ReadPage } from '@ringset/sdk/client/conversations/page-before.ts'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { contentAfter, contentBefore, type MessagePage } from './message-pages.ts'
 
@@ -38,27 +38,23 @@ describe('the pages of a history', () => {
       fc.constantFrom(1, 3, 1_000),
       fc.nat(200)
     ] as const
-    const property = fc.asyncProperty(
-      runs,
-      ...sizes,
-      async (runs, limit, pageMessages, rowsMax) => {
-        const { read, seen, content } = timelineOf(runs, pageMessages)
-        const isFull = () => seen.rows > rowsMax
-        const older: number[] = []
-        for (let next: number | undefined = end; next !== undefined; seen.rows = 0) {
-          const page: MessagePage = await contentBefore(read, next, limit, { isFull, readsMax: 4 })
-          older.unshift(...msgidsOf(page))
-          next = page.next
-        }
-        const newer: number[] = []
-        for (let next: number | undefined = 0; next !== undefined; seen.rows = 0) {
-          const page: MessagePage = await contentAfter(read, next, limit, isFull)
-          newer.push(...msgidsOf(page))
-          next = page.next
-        }
-        expect([older, newer]).toEqual([content, content])
+    const property = fc.property(runs, ...sizes, async (runs, limit, pageMessages, rowsMax) => {
+      const { read, seen, content } = timelineOf(runs, pageMessages)
+      const isFull = () => seen.rows > rowsMax
+      const older: number[] = []
+      for (let next: number | undefined = end; next !== undefined; seen.rows = 0) {
+        const page: MessagePage = await contentBefore(read, next, limit, { isFull, readsMax: 4 })
+        older.unshift(...msgidsOf(page))
+        next = page.next
       }
-    )
+      const newer: number[] = []
+      for (let next: number | undefined = 0; next !== undefined; seen.rows = 0) {
+        const page: MessagePage = await contentAfter(read, next, limit, isFull)
+        newer.push(...msgidsOf(page))
+        next = page.next
+      }
+      expect([older, newer]).toEqual([content, content])
+    })
     await fc.assert(property)
   })
 

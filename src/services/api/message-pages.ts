@@ -60,7 +60,7 @@ export async function contentAfter(
 ): Promise<MessagePage> {
   const messages: Message[] = []
   let stale = false
-  for (let last = after, skipped = 0; ; ) {
+  for (let last = after, skipped = 0; ;) {
     const page = await read(last + 1, Math.min(limit - messages.length + skipped, readMessagesMax))
     const latest = Math.min(page.latest, page.readable?.at(-1)?.to ?? page.latest)
     const found = page.messages.filter(isContent).slice(0, limit - messages.length)

@@ -35,7 +35,7 @@ export async function namePage(
     isPartial = true
     return { names: [], next: '' }
   }
-  for (let requests = 0; slot < end && requests < requestsMax && names.length < namesPage; ) {
+  for (let requests = 0; slot < end && requests < requestsMax && names.length < namesPage;) {
     // One slot may fill the page, or most slots may be empty, so the batch size doubles each round.
     const length = after === '' ? Math.min(requests + 1, slotsAtOnce, end - slot) : 1
     const reads = Array.from({ length }, (_, i) =>

@@ -7,7 +7,7 @@ import type { TransferEntry } from '@ringset/routing-table/table.ts'
 import type { TableView } from '@ringset/routing-table/table-view.ts'
 import { arbitraryTable } from '@ringset/test/support/arbitrary-table.ts'
 import { imTable } from '@ringset/test/support/fake-im-table.ts'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import type { z } from 'zod'
 import { ChoiceRules } from './choice-rules.ts'
@@ -99,10 +99,10 @@ describe('the gateways for a user', () => {
     expect(new Set(ofRooms).size).toBe(3)
   })
 
-  it('are those of the set, then some of other sets, only with the wanted schemes', () => {
+  it('are those of the set, then some of other sets, only with the wanted schemes', async () => {
     const schemes = fc.subarray([...clientSchemes], { minLength: 1 })
     const uid = fc.string({ minLength: 1 })
-    fc.assert(
+    await fc.assert(
       fc.property(arbitraryTable, uid, schemes, (table, uid, schemes) => {
         const view = compileTable(table)
         const query = { ...client, uid, schemes }

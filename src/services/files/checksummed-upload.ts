@@ -25,7 +25,7 @@ export function checksummedUpload(content: Readable, sizeBytes: number): S3Reque
     let rest = Buffer.alloc(0)
     for await (const piece of content) {
       checksum = crc32(piece, checksum)
-      for (rest = Buffer.concat([rest, piece]); rest.length >= chunkBytes; ) {
+      for (rest = Buffer.concat([rest, piece]); rest.length >= chunkBytes;) {
         yield framed(rest.subarray(0, chunkBytes))
         rest = rest.subarray(chunkBytes)
       }

@@ -58,7 +58,7 @@ it.each([1, 2])('a client that does not read stalls no other (%i relays)', async
   slow.socket.pause()
   const large = push(100_000)
   let sent = 0
-  for (let isAccepted = true; isAccepted; ) {
+  for (let isAccepted = true; isAccepted;) {
     isAccepted = listener.send(slowId, large)
     for (const [, connId] of others) expect(listener.send(connId, large)).toBe(true)
     sent++

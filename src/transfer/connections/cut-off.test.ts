@@ -17,7 +17,7 @@ class LonelyHarness extends PairHarness {
 
   /** Advances the time without responses. */
   alone(ms: number): void {
-    for (const end = this.env.now + ms; this.env.now < end; ) {
+    for (const end = this.env.now + ms; this.env.now < end;) {
       this.env.now += 10
       this.transfer.tick()
       this.transfer.flush()

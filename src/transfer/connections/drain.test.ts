@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { Connection } from './connection.ts'
 import { Drain, reconnectWindowMs } from './drain.ts'
@@ -12,9 +12,9 @@ function openConnections(count: number): Connection[] {
 }
 
 describe('the schedule of a drain', () => {
-  it('asks each client once, never ahead of an even pace or more than one behind it', () => {
+  it('asks each client once, never ahead of an even pace or more than one behind it', async () => {
     const steps = fc.array(fc.integer({ min: 1, max: 700 }), { minLength: 1, maxLength: 60 })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: 300 }), steps, (count, waits) => {
         const windowMs = 5_000
         const drain = new Drain(0, windowMs, openConnections(count))

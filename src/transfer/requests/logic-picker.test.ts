@@ -2,7 +2,7 @@ import { compileTable } from '@ringset/routing-table/compile-table.ts'
 import type { CanaryRule, ProcessEntry } from '@ringset/routing-table/table.ts'
 import { imTable } from '@ringset/test/support/fake-im-table.ts'
 import { FakeRoleEnv } from '@ringset/test/support/fake-role-env.ts'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { LogicPicker } from './logic-picker.ts'
 
@@ -85,8 +85,8 @@ describe('choosing a logic', () => {
     evenly(harness.picks(users), ['a', 'b', 'c'])
   })
 
-  it('sends the share of a rule to its version, always the same users, evenly', () => {
-    fc.assert(
+  it('sends the share of a rule to its version, always the same users, evenly', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: 100 }), percent => {
         const harness = new Harness(versions)
         harness.set(versions, [rule('2', { percent })])

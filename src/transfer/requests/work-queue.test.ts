@@ -31,7 +31,7 @@ class Harness {
   }
 
   pass(ms: number): void {
-    for (const end = this.nowMs + ms; this.nowMs < end; ) {
+    for (const end = this.nowMs + ms; this.nowMs < end;) {
       this.nowMs += 20
       this.budgets.tick()
     }

@@ -1,5 +1,5 @@
 import { RingsetError } from '@ringset/base/errors.ts'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { scenarioText, withRandomFaults } from './faults/random-faults.ts'
 import type { Scenario } from './scenario.ts'
@@ -20,18 +20,15 @@ const needing =
 
 describe('a failed drill', () => {
   it('shrinks to a valid scenario with the faults that the same check needs', async () => {
-    const property = fc.asyncProperty(
-      fc.subarray(failing.faults, { maxLength: 2 }),
-      async needed => {
-        const run = needing(needed)
-        const shrunk = await shrinkDrill(failing, await run(failing), { ...unstopped, run })
-        expect(shrunk).toMatchObject({ check: 'loss', isComplete: true })
-        const { faults, seconds } = parseScenario(scenarioText(shrunk.scenario), 'shrunk.yaml')
-        expect(faults).toEqual(needed)
-        const endSeconds = Math.max(0, ...needed.map(fault => fault.at! + fault.seconds))
-        expect(seconds).toBe(Math.min(failing.seconds, endSeconds + 5))
-      }
-    )
+    const property = fc.property(fc.subarray(failing.faults, { maxLength: 2 }), async needed => {
+      const run = needing(needed)
+      const shrunk = await shrinkDrill(failing, await run(failing), { ...unstopped, run })
+      expect(shrunk).toMatchObject({ check: 'loss', isComplete: true })
+      const { faults, seconds } = parseScenario(scenarioText(shrunk.scenario), 'shrunk.yaml')
+      expect(faults).toEqual(needed)
+      const endSeconds = Math.max(0, ...needed.map(fault => fault.at! + fault.seconds))
+      expect(seconds).toBe(Math.min(failing.seconds, endSeconds + 5))
+    })
     await fc.assert(property, { numRuns: 20, examples: [[[]]] })
   })
 

@@ -7,7 +7,7 @@
 export function* subsetsToTry<T>(items: readonly T[]): Generator<T[], void, boolean> {
   if (items.length === 0 || (yield [])) return
   let kept = items
-  for (let parts = 2; kept.length > 1; ) {
+  for (let parts = 2; kept.length > 1;) {
     let part = 0
     for (; part < parts; part++) {
       const from = Math.floor((part * kept.length) / parts)

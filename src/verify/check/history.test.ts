@@ -1,5 +1,5 @@
 import type { RingsetError } from '@ringset/base/errors.ts'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import {
   formatLine,
@@ -53,8 +53,8 @@ function problem(text: string | Uint8Array): RingsetError | undefined {
 const good = '{"time":1,"process":"a","type":"ok","f":"x","key":null,"value":null}'
 
 describe('history lines', () => {
-  it('are read as they were written, for any chunk boundaries', () => {
-    fc.assert(
+  it('are read as they were written, for any chunk boundaries', async () => {
+    await fc.assert(
       fc.property(
         fc.array(line, { maxLength: 5 }),
         fc.array(fc.integer({ min: 1, max: 64 }), { minLength: 1 }),
@@ -119,8 +119,8 @@ describe('history lines', () => {
     expect(read).toBe(lineBytesMax / 65_536 + 1)
   })
 
-  it('of random bytes are parsed or refused with a line number', () => {
-    fc.assert(
+  it('of random bytes are parsed or refused with a line number', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), bytes => {
         const error = problem(bytes)
         if (error !== undefined) expect(error.code).toBe('HISTORY_INVALID')

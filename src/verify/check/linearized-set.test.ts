@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { LinearizedSet } from './linearized-set.ts'
 
@@ -26,8 +26,8 @@ function toggled(changes: readonly (readonly number[])[]): [LinearizedSet, Set<n
 }
 
 describe('LinearizedSet', () => {
-  it('contains what was added and not removed', () => {
-    fc.assert(
+  it('contains what was added and not removed', async () => {
+    await fc.assert(
       fc.property(toggles, changes => {
         const [set, plain] = toggled(changes)
         for (let index = 0; index < size; index++) expect(set.has(index)).toBe(plain.has(index))
@@ -35,8 +35,8 @@ describe('LinearizedSet', () => {
     )
   })
 
-  it('has the same key and copy for the same content', () => {
-    fc.assert(
+  it('has the same key and copy for the same content', async () => {
+    await fc.assert(
       fc.property(toggles, changes => {
         const [set, plain] = toggled(changes)
         const [straight] = toggled([[...plain]])

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { RunSet } from './run-set.ts'
 
@@ -11,8 +11,8 @@ function setOf(values: Iterable<number>): RunSet {
 const values = fc.array(fc.nat(40), { maxLength: 40 })
 
 describe('RunSet', () => {
-  it('contains each added number once, in the fewest runs', () => {
-    fc.assert(
+  it('contains each added number once, in the fewest runs', async () => {
+    await fc.assert(
       fc.property(values, added => {
         const set = new RunSet()
         const plain = new Set<number>()
@@ -30,8 +30,8 @@ describe('RunSet', () => {
     )
   })
 
-  it('returns the numbers that another set lacks within bounds', () => {
-    fc.assert(
+  it('returns the numbers that another set lacks within bounds', async () => {
+    await fc.assert(
       fc.property(values, values, fc.nat(40), fc.nat(40), (own, others, from, until) => {
         const missing: number[] = []
         for (const [first, last] of setOf(own).without(setOf(others), from, until)) {

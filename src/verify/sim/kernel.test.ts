@@ -1,10 +1,10 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { Kernel } from './kernel.ts'
 
 describe('Kernel', () => {
-  it('runs events by time, then in the order in which they were scheduled', () => {
-    fc.assert(
+  it('runs events by time, then in the order in which they were scheduled', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.integer({ min: 0, max: 20 }), { maxLength: 3000 }), delays => {
         const kernel = new Kernel()
         const ran: [number, number][] = []

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { shrink } from './shrink.ts'
 import type { SimOptions, SimVerdict } from './simulate.ts'
@@ -36,8 +36,8 @@ function world(needed: readonly number[], users = 2) {
 describe('a failing run', () => {
   const failing: SimOptions = { seed: 1, faultMs: 6_000 }
 
-  it('keeps only the faults, time and users that it needs', () => {
-    fc.assert(
+  it('keeps only the faults, time and users that it needs', async () => {
+    await fc.assert(
       fc.property(
         fc.subarray(all, { maxLength: 4 }),
         fc.integer({ min: 1, max: 9 }),

@@ -336,7 +336,7 @@ class Run {
 
   #compareReplicas(world: World, byMs: number): void {
     const { kernel } = world
-    for (let left = groupsOf(world); left.length > 0; ) {
+    for (let left = groupsOf(world); left.length > 0;) {
       if (kernel.nowMs() >= byMs) {
         throw new SimFailure('liveness', `a replica of ${left[0]} does not write its rows`)
       }

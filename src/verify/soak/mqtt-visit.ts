@@ -16,7 +16,7 @@ export function visitByMqtt(
   const send = (packet: Packet) => socket.write(generate(packet))
   const packets = parser()
   return new Promise<void>((resolve, reject) => {
-    socket.on('data', data => packets.parse(data)).on('error', reject)
+    socket.on('data', (data: Buffer) => packets.parse(data)).on('error', reject)
     socket.on('close', () => reject(new RingsetError('UNREACHABLE', 'the connection was closed')))
     packets.on('error', reject).on('packet', ({ cmd, messageId }) => {
       if (cmd === 'connack')

@@ -131,7 +131,7 @@ function drawn(
 ): string[] {
   const left = [...uids]
   const users: string[] = []
-  for (let messages = 0; left.length > 0 && messages < messagesMax; ) {
+  for (let messages = 0; left.length > 0 && messages < messagesMax;) {
     const [uid] = left.splice(random.below(left.length), 1) as [string]
     users.push(uid)
     messages += messagesOf(uid)

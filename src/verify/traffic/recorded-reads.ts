@@ -105,7 +105,7 @@ export class RecordedReads {
     settled: boolean,
     read: (from: number) => Promise<History>
   ): Promise<boolean> {
-    for (let from = 1; ; ) {
+    for (let from = 1; ;) {
       const page = await this.#page(uid, session, { from, settled }, () => read(from))
       if (page === undefined) return false
       const last = page.messages.at(-1)?.msgid ?? 0

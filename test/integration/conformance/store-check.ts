@@ -218,7 +218,7 @@ class StoreLife {
   async #historyOf(session: string) {
     const range = { uid: this.#names.user, session, afterMsgid: 0, limit: 200 }
     const all = []
-    for (let pageToken: string | undefined = ''; pageToken !== undefined; ) {
+    for (let pageToken: string | undefined = ''; pageToken !== undefined;) {
       const page = await this.#api.listMessages({ ...range, pageToken })
       all.push(...page.messages)
       pageToken = page.nextPageToken

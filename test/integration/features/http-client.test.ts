@@ -309,7 +309,7 @@ describe('sync with include', () => {
 
   /** Calls until a response has such an event. Returns that response and the position before it. */
   async function until(user: HttpUser, from: string, wanted: object, request = {}, url = near) {
-    for (let since = from; ; ) {
+    for (let since = from; ;) {
       const answer = await user.sync({ ...wishes, ...request, since }, url)
       const matches = (event: SyncEvent) => expect.objectContaining(wanted).asymmetricMatch(event)
       if (answer.events.some(matches)) return { ...answer, since }

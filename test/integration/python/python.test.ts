@@ -174,7 +174,7 @@ describe('the logic client for Python', () => {
       const over = fault.finally(() => {
         isOver = true
       })
-      for (let isLast = false; !isLast; ) {
+      for (let isLast = false; !isLast;) {
         isLast = isOver
         const calls = `logic.append("shop", "${session}", str(${msgids.length} + i)) for i in range(5)`
         const sent = await client.evaluate<Sent[]>(`await asyncio.gather(*(${calls}))`)

@@ -128,7 +128,7 @@ export class Device {
       watchGroups: groups.slice(0, 32).map(({ name }) => name)
     }
     const wishes = { include: syncIncludes, ...watched, passive: true, shown }
-    for (let since: string | undefined; ; ) {
+    for (let since: string | undefined; ;) {
       const answer = await fetch(`http://127.0.0.1:${ports.api}/v1/sync`, {
         method: 'POST',
         headers: this.#headers(),
@@ -358,7 +358,7 @@ async function pollingSocket(port: number): Promise<Socket> {
     }
   }).on('close', () => aborter.abort())
   const receive = async (): Promise<never> => {
-    for (let receivedBytes = 0; ; ) {
+    for (let receivedBytes = 0; ;) {
       const chunk = await post(pollingOperations.receive, secret, receivedBytes)
       receivedBytes += chunk.length
       stream.push(chunk)

@@ -137,7 +137,7 @@ async function addScheduled({ ports, token }: Target): Promise<void> {
   }
   const content = { text: 'a', fields: wideFields(1_000) }
   const item = { from: attacker, group: 'fields', content, atMs: Date.now() + 86_400_000 }
-  for (let lastId: string | undefined; ; ) {
+  for (let lastId: string | undefined; ;) {
     const { id, code } = await call('schedule-message', item)
     if (code === 'STORAGE_QUOTA_EXCEEDED')
       return void (await call('cancel-scheduled', { uid: attacker, id: lastId }))

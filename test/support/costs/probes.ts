@@ -35,14 +35,7 @@ const implemented = await loadMethods(nodeFeatures)
 
 /** `key`: the server API by HTTP, with an API key. `anonymous`: a gateway before the sign-in. */
 export type Port =
-  | 'http'
-  | 'grpc'
-  | 'entry'
-  | 'gateway'
-  | 'mqtt'
-  | 'key'
-  | 'websocket'
-  | 'anonymous'
+  'http' | 'grpc' | 'entry' | 'gateway' | 'mqtt' | 'key' | 'websocket' | 'anonymous'
 
 export interface Answer {
   /** `ok`, or the error code. */
@@ -443,7 +436,7 @@ function gatewayLink({ ports, token }: Target): Link {
   } as const
   const frames = new FrameReader(1 << 24)
   const link: Link = new Link(ports.tcp, frameOf(packet('CONNECT', device)), chunk => {
-    for (frames.push(chunk); frames.next(); ) {
+    for (frames.push(chunk); frames.next();) {
       const { buffer, start, end } = frames
       const sequence = buffer.readUIntBE(start + sequenceAt, 6)
       if (buffer[start + 5] !== kinds.ERROR.number) link.answered(sequence, 'ok')

@@ -130,7 +130,7 @@ async function sendAdmitted(probe: Probe): Promise<Answer> {
 const idle = { bytes: 1024 * 1024, windowMs: 250, timeoutMs: 60_000 }
 
 async function untilIdle(node: Inspected, last: Probe): Promise<void> {
-  for (const endMs = performance.now() + idle.timeoutMs; performance.now() < endMs; ) {
+  for (const endMs = performance.now() + idle.timeoutMs; performance.now() < endMs;) {
     await heapGrowthBytes.start(node)
     await pause(idle.windowMs)
     if ((await heapGrowthBytes.stop(node)) < idle.bytes) return
@@ -172,7 +172,7 @@ export async function searchCosts({
       await takeUsage()
       const sums = { requests: 0, sentBytes: 0, answerBytes: 0 }
       const most = probe.port in callsPerSecond ? repeatsMax / 8 : repeatsMax
-      for (const endMs = performance.now() + repeatMs; sums.requests < most; ) {
+      for (const endMs = performance.now() + repeatMs; sums.requests < most;) {
         answer = await sendAdmitted(probe)
         sums.requests++
         sums.sentBytes += answer.sentBytes

@@ -16,6 +16,8 @@ echo '== Prepare the machines'
 publish 1
 start_authority
 everywhere '! command -v node && ! command -v nginx'
+# The other machines get it from the installation.
+ssh a.example.com apt-get -qq install libatomic1
 everywhere 'useradd -m -s /bin/bash admin
   echo "admin ALL=(ALL) NOPASSWD: ALL" >/etc/sudoers.d/admin
   printf "10.99.0.%s talk.example.com\n" 1 2 3 >>/etc/hosts'

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { longestFirst, shards, sum } from './durations.ts'
 
@@ -6,9 +6,9 @@ it('takes the longest file first, and an unknown file for an average one', () =>
   expect(longestFirst(['a', 'b', 'c', 'new'], { a: 1, b: 9, c: 2 })).toEqual(['b', 'new', 'c', 'a'])
 })
 
-it('shards are a partition, whose parts differ by at most the longest file', () => {
+it('shards are a partition, whose parts differ by at most the longest file', async () => {
   const lists = fc.array(fc.nat(100), { minLength: 1 })
-  fc.assert(
+  await fc.assert(
     fc.property(lists, fc.integer({ min: 1, max: 8 }), (seconds, count) => {
       const durations = Object.fromEntries(seconds.map((value, i) => [`file-${i}`, value]))
       const files = Object.keys(durations)

@@ -1,11 +1,10 @@
-/* Module hooks that compile TypeScript. They work with both `register` and `registerHooks`. */
+/* Module hooks that compile TypeScript. */
 
 import { readFileSync } from 'node:fs'
-import { createRequire } from 'node:module'
 import { fileURLToPath } from 'node:url'
 import { transformSync } from 'rolldown/utils'
 
-const target = 'es2024'
+const target = 'esnext'
 
 /** Compiles `.ts` files, with source maps. Oxc takes a millisecond per file, and needs no cache. */
 export function load(url, context, nextLoad) {
@@ -25,13 +24,5 @@ function compile(path, source) {
     typescript: { onlyRemoveTypeImports: true }
   })
   if (result.errors.length > 0) throw new SyntaxError(result.errors[0].message)
-  if (Object.keys(result.helpersUsed).length === 0) return result
-  // For `using`, Oxc imports a helper from another package. esbuild is slower, but inlines it.
-  const { code, map } = createRequire(import.meta.url)('esbuild').transformSync(source, {
-    target,
-    sourcemap: true,
-    loader: 'ts',
-    tsconfigRaw: { compilerOptions: { verbatimModuleSyntax: true } }
-  })
-  return { code, map: JSON.parse(map) }
+  return result
 }

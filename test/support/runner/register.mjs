@@ -4,13 +4,11 @@
  * an import, and tsx defines the name of each closure that is created.
  */
 
-import module from 'node:module'
+import { registerHooks } from 'node:module'
 import { isMainThread } from 'node:worker_threads'
 
 // Worker threads inherit `--import`, but do not need the hooks.
 if (isMainThread) {
   process.setSourceMapsEnabled(true)
-  // Node 20 has only `register`, which Node 26 deprecates.
-  if (module.registerHooks) module.registerHooks(await import('./hooks.mjs'))
-  else module.register('./hooks.mjs', import.meta.url)
+  registerHooks(await import('./hooks.mjs'))
 }

@@ -1,5 +1,5 @@
 import '../registered-features.ts'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect } from 'vitest'
 import { testSeed } from '../seed.ts'
 

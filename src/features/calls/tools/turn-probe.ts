@@ -51,7 +51,7 @@ function encode(method: number, attributes: readonly Buffer[], key?: Buffer): Bu
 
 function decode(message: Buffer): Attributes {
   const found: Attributes = new Map()
-  for (let at = headerBytes; at + 4 <= message.length; ) {
+  for (let at = headerBytes; at + 4 <= message.length;) {
     const length = message.readUInt16BE(at + 2)
     found.set(message.readUInt16BE(at), message.subarray(at + 4, at + 4 + length))
     at += 4 + length + (-length & 3)
@@ -98,7 +98,7 @@ export async function probeTurn(
   let unread = Buffer.alloc(0)
   const read = async (): Promise<Buffer> => {
     while (unread.length < 4 || unread.length < headerBytes + unread.readUInt16BE(2))
-      unread = Buffer.concat([unread, (await link.chunks.next()).value[0]])
+      unread = Buffer.concat([unread, (await link.chunks.next()).value![0]])
     const message = unread.subarray(0, headerBytes + unread.readUInt16BE(2))
     unread = unread.subarray(message.length)
     return message

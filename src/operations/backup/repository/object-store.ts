@@ -167,7 +167,7 @@ class Bucket implements ObjectStore {
       .catch(failure => this.#fail('list', failure))
     const base = decodeURIComponent(this.#place.prefix)
     let query = `${this.#place.url}?list-type=2&prefix=${encodeURIComponent(base + prefix)}`
-    for (const first = query; ; ) {
+    for (const first = query; ;) {
       const page = `${await this.#request('GET', query)}`
       const values = (tag: string): string[] =>
         [...page.matchAll(new RegExp(`<${tag}>([^<]*)<`, 'g'))].map(([, value]) => value!)

@@ -109,7 +109,7 @@ export async function readPages(
   const collector = new ReplicaCollector(set, backupAtMs)
   // Only the first page has unapplied rows, which supersede the stored ones on any page.
   const firstKeys = new Set<string>()
-  for (let after = ''; ; ) {
+  for (let after = ''; ;) {
     const { keys, values, next, lastIndex } = await read(after)
     for (const [i, key] of keys.entries()) {
       if (!firstKeys.has(key) && values[i]!.length > 0) collector.add(key, values[i]!)

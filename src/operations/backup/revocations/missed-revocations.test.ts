@@ -1,5 +1,5 @@
 import type { RevocationRecord } from '@ringset/protocol/revocations/revocations.ts'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { missedRevocations } from './missed-revocations.ts'
 
@@ -35,8 +35,8 @@ class Timeline {
 
 const steps = fc.array(fc.tuple(fc.nat(2), fc.nat(3)), { maxLength: 8 })
 
-it('after a restore, each level is the lower one of the backup and of the cut-off', () => {
-  fc.assert(
+it('after a restore, each level is the lower one of the backup and of the cut-off', async () => {
+  await fc.assert(
     fc.property(steps, steps, steps, steps, (common, early, late, intruded) => {
       const backup = new Timeline().change(common, 1, 0)
       const lagging = backup.fork().change(early, 1, 100)
@@ -51,8 +51,8 @@ it('after a restore, each level is the lower one of the backup and of the cut-of
   )
 })
 
-it('a fork keeps what the other history has not revoked, and a second run changes nothing', () => {
-  fc.assert(
+it('a fork keeps what the other history has not revoked, and a second run changes nothing', async () => {
+  await fc.assert(
     fc.property(steps, steps, steps, steps, fc.nat(8), (common, own, other, later, count) => {
       const base = new Timeline().change(common, 1, 0)
       const chosen = base.fork().change(own, 2, 100)

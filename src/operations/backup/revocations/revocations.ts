@@ -297,7 +297,7 @@ async function readClosedSlots(
 
 /** Yields batches whose items are all of the same kind. */
 function* batchesOf<T extends AccessChange>(items: readonly T[]): Generator<T[]> {
-  for (let done = 0; done < items.length; ) {
+  for (let done = 0; done < items.length;) {
     const next = items.slice(done, done + itemsPerCall)
     const end = next.findIndex(({ kind }) => kind !== next[0]!.kind)
     const batch = end < 0 ? next : next.slice(0, end)

@@ -44,7 +44,7 @@ export function readSavedReplay(file: string): SavedReplay | undefined {
     return undefined
   }
   let saved: SavedReplay | undefined
-  for (let start = 0; start < content.length; ) {
+  for (let start = 0; start < content.length;) {
     const end = content.indexOf('\n', start) + 1 || content.length
     const value = JSON.parse(content.toString('utf8', start, end))
     if (saved === undefined) saved = value

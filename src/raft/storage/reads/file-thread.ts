@@ -100,7 +100,7 @@ export class FileThread {
       settle(this.#sent.shift()!, answer)
       if (this.#sent.length === 0) worker.unref()
     })
-    worker.on('error', error => {
+    worker.on('error', (error: Error) => {
       failure = error
     })
     worker.on('exit', () => {

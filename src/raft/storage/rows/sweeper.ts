@@ -116,7 +116,7 @@ export class Sweeper {
   }
 
   async #compact({ gte, lt }: KeyRange): Promise<void> {
-    for (let from = gte; !this.#stopped; ) {
+    for (let from = gte; !this.#stopped;) {
       const keys = await this.#level
         .keys({ gt: from, lt, limit: sliceKeys, fillCache: false })
         .all()

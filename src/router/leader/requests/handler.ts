@@ -78,9 +78,7 @@ export interface LongRead<K extends HandledKind = HandledKind> extends Reading<K
 }
 
 export type ReadHandler<K extends HandledKind = HandledKind> =
-  | ShortRead<K>
-  | CallbackRead<K>
-  | LongRead<K>
+  ShortRead<K> | CallbackRead<K> | LongRead<K>
 
 interface Writing<K extends HandledKind> extends Admitting<K> {
   /** Builds the response once the command is applied. By default, it is the command's result. */

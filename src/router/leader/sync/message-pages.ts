@@ -67,7 +67,7 @@ export class MessagePages {
     let bytes = 0
     for (const range of ranges) {
       const to = Math.min(range.to, latest)
-      for (let msgid = Math.max(from, first, range.from); msgid <= to; ) {
+      for (let msgid = Math.max(from, first, range.from); msgid <= to;) {
         if (messages.length >= count) return { page, bytes, whole: false }
         const found = firstMessage(rows, slot, session, msgid, latest)
         assert(found !== undefined, 'a timeline has no gap', { session, msgid })

@@ -60,7 +60,7 @@ export class CopyDropper {
     const group = { slot: routes.homeSlot(session), session }
     for (const slot of parts.machine.copies.slotsOf(parts.rows, group)) {
       const prefix = slotRowKey(slot, listingRows, `${session}/`)
-      for (let after: string | undefined = prefix; after !== undefined; ) {
+      for (let after: string | undefined = prefix; after !== undefined;) {
         const page: PrefixPage = yield* readPage(this.#ports, prefix, after)
         if (!(yield* reset(page.rows.map(([key]) => key.slice(prefix.length))))) return false
         after = page.next

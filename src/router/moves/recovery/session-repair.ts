@@ -149,7 +149,7 @@ export class SessionRepair {
       msgid > 0 && msgid >= machine.sessions.get(rows, source.slot, session).first
     // These msgids were skipped by a break in this set.
     const diverged = places.filter(place => isKept(place) && ownAt(place) === undefined)
-    for (let open = places.filter(ownAt); open.length > 0; ) {
+    for (let open = places.filter(ownAt); open.length > 0;) {
       const ranges = open.slice(0, rangesMax).map(({ session, msgid }) => {
         return { session, from: msgid, to: msgid, staged: undefined }
       })
@@ -224,7 +224,7 @@ export class SessionRepair {
     for (const prefix of ids.flatMap(
       session => attachmentsPrefix(parts, { slot, session }) ?? []
     )) {
-      for (let after: string | undefined = prefix; after !== undefined; ) {
+      for (let after: string | undefined = prefix; after !== undefined;) {
         const page: PrefixPage = yield* readPage(this.#ports, prefix, after)
         const keys = page.rows.map(([key]) => key)
         const rows = orphanedAttachments(parts, keys)
@@ -262,7 +262,7 @@ export class SessionRepair {
   ): Steps {
     for (const slot of yield* slotsWithRows(this.#ports, slots, [kind])) {
       const prefix = slotRowKey(slot, kind, '')
-      for (let after: string | undefined = prefix; after !== undefined; ) {
+      for (let after: string | undefined = prefix; after !== undefined;) {
         const page: PrefixPage = yield* readPage(this.#ports, prefix, after)
         if (page.rows.length > 0)
           yield* visit(

@@ -112,7 +112,7 @@ export class WriteLog implements RowCache {
   /** Yields the keys at the positions [`from`, `to`). They must be among the last `capacity`. */
   *keys(rows: RowReader, slot: number, from: number, to: number): Generator<string, void> {
     const head = this.#heads.peek(rows, slot, `${slot}`)
-    for (let position = from; position < to; ) {
+    for (let position = from; position < to;) {
       const { keys } = this.#blocks.peek(rows, slot, blockId(slot, head, position))
       const first = position % keysPerBlock
       const count = Math.min(keysPerBlock - first, to - position)

@@ -1,7 +1,7 @@
 import { groupSession, p2pSession, parseSession } from '@ringset/protocol/session.ts'
 import type { RowPage, RowRange } from '@ringset/raft'
 import { slotOfKey } from '@ringset/routing-table/slot-of.ts'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { RouterState } from '../router-state.ts'
 import { slotPrefix, slotRowKey } from './row-keys.ts'
@@ -38,9 +38,9 @@ const rowKeys = fc.tuple(name, name, fc.nat(3)).map(([a, b, n]) => [
   keyOf(a, 'slot-group', groupSession(b))
 ])
 
-it('a scan of a slot returns exactly its rows, in pages that are never empty', () => {
+it('a scan of a slot returns exactly its rows, in pages that are never empty', async () => {
   const kind = fc.constantFrom('', '/timeline', '/session', '/record', '/slot-group')
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(rowKeys), fc.nat(5), kind, fc.nat(300), (all, slot, kind, maxBytes) => {
       const stored = [...new Set(all.flat().map(key => keys.of(key)))].sort()
       const read = ({ after, before }: RowRange, done: (page: RowPage) => void): void => {
@@ -50,7 +50,7 @@ it('a scan of a slot returns exactly its rows, in pages that are never empty', (
       }
       const prefix = slotPrefix(slot) + kind
       const found: string[] = []
-      for (let more = true; more; ) {
+      for (let more = true; more;) {
         const range = { after: found.at(-1) ?? `${prefix}/`, before: `${prefix}0`, maxBytes }
         keys.read(range, space, read, page => {
           expect(page.more && page.rows.length === 0).toBe(false)

@@ -9,7 +9,7 @@ import { firstMessage } from './timelines.ts'
 export function ordinalAt(rows: RowReader, row: SessionRow, msgid: number): number {
   const { slot, session, latest } = row
   if (msgid >= latest) return row.state.ordinal
-  for (let at = Math.max(msgid, row.first); ; ) {
+  for (let at = Math.max(msgid, row.first); ;) {
     const found = firstMessage(rows, slot, session, at, latest)
     if (found === undefined) return row.state.ordinal
     const message = decodeMessage(found.row)

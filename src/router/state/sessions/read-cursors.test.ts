@@ -12,7 +12,7 @@ import {
   ownAll
 } from '@ringset/test/support/router-entries.ts'
 import { oneSetTable } from '@ringset/test/support/router-table.ts'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { writeCommand } from '../commands.ts'
 import { PairParticipant } from '../participants/pair-participant.ts'
@@ -122,12 +122,12 @@ describe('a read cursor', () => {
     expect(group.state('ann')).toMatchObject({ readTo: 0, unread: 1, peerReadTo: 3 })
   })
 
-  it('leaves exactly the messages of the other member unread that are above it', () => {
+  it('leaves exactly the messages of the other member unread that are above it', async () => {
     const step = fc.oneof(
       { weight: 3, arbitrary: fc.constantFrom('ann', 'bob') },
       fc.record({ uid: fc.constantFrom('ann', 'bob'), share: fc.integer({ min: 0, max: 12 }) })
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), steps => {
         const group = new Group()
         const senders: string[] = []

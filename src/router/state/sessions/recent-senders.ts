@@ -37,7 +37,7 @@ export function hasSenderRows(senders: string): boolean {
 
 /** Returns the offset of a sender's length-prefixed state, or 0 if the sender is not present. */
 export function findSender(senders: string, sender: string): number {
-  for (let at = 1; at < senders.length; ) {
+  for (let at = 1; at < senders.length;) {
     const stateAt = fieldEnd(senders, at)
     if (isSenderAt(senders, at, sender)) return stateAt
     at = fieldEnd(senders, stateAt)
@@ -71,7 +71,7 @@ export function withSender(
     scratch[length++] = state.length
     for (let i = 0; i < state.length; i++) scratch[length++] = state.target[i]!
   }
-  for (let at = 1; at < senders.length; ) {
+  for (let at = 1; at < senders.length;) {
     const stateAt = fieldEnd(senders, at)
     const end = fieldEnd(senders, stateAt)
     if (!isSenderAt(senders, at, sender)) {

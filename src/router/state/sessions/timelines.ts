@@ -134,7 +134,7 @@ export function* messagesOf(
   first: number,
   last: number
 ): Generator<Message> {
-  for (let found = firstMessage(rows, slot, session, first, last); found !== undefined; ) {
+  for (let found = firstMessage(rows, slot, session, first, last); found !== undefined;) {
     yield decodeMessage(found.row)
     found = firstMessage(rows, slot, session, found.msgid + 1, last)
   }

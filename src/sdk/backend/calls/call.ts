@@ -62,7 +62,7 @@ export interface BackendLink {
    * and report their own metrics.
    */
   readonly backlog?: Backlog
-  readonly tracing?: TracingChannel<unknown, TracedCall>
+  readonly tracing?: TracingChannel<TracedCall>
   /** Resolves when there is a routing table. */
   ready(timeoutMs: number): Promise<void>
   isClosed(): boolean

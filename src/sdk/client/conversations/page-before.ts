@@ -150,7 +150,7 @@ const probeMessages = 8
 export async function msgidAt(read: ReadPage, atMs: number): Promise<number> {
   const { first, latest } = await read(Number.MAX_SAFE_INTEGER, 1)
   let low = Math.max(first, 1)
-  for (let high = latest + 1; low < high; ) {
+  for (let high = latest + 1; low < high;) {
     const middle = low + Math.floor((high - low) / 2)
     const { messages } = await readForward(read, middle, probeMessages)
     const contents = messages.filter(isContent)

@@ -66,7 +66,7 @@ export function withOpenGroups(call: Call, range: SearchRange, given: SearchOpti
     const { uid, words, limit, after, from, hasFiles } = request
     const answers: Answer[] = []
     const missing = { results: [], next: '', isPartial: true, costBytes: 0, others: [] }
-    for (let rest = all; rest.length > 0; ) {
+    for (let rest = all; rest.length > 0;) {
       const sessions = rest.slice(0, searchLimits.openGroups)
       const query = { uid, words, sessions, limit, after, from, hasFiles }
       const answer = await call('SEARCH_OPEN', query, openOptions).catch(() => undefined)
@@ -177,7 +177,7 @@ export async function searchResults(
   const { from, hasFiles, sinceMs, beforeMs } = checked
   let after = checked.after || (beforeMs === undefined ? '' : placeText(placeBefore(beforeMs)))
   let partial = false
-  for (let stalls = 0; stalls < stallsMax; ) {
+  for (let stalls = 0; stalls < stallsMax;) {
     const limit = checked.limit - results.length
     const answer = await read({ uid, words, session, from, hasFiles, limit, after })
     results.push(...answer.results.filter(({ message }) => message.atMs >= sinceMs))

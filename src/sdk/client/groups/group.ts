@@ -129,7 +129,7 @@ export class GroupHandle implements Group {
   async members({ limit, ...query }: Parameters<Group['members']>[0] = {}): Promise<GroupMember[]> {
     const most = optional(integer(1), Number.POSITIVE_INFINITY)(limit, 'members.limit')
     const members: GroupMember[] = []
-    for (let after: number | undefined = 0; after !== undefined && members.length < most; ) {
+    for (let after: number | undefined = 0; after !== undefined && members.length < most;) {
       const page: MemberPage = await this.memberPage({ ...query, after, enough: limit })
       members.push(...page.members)
       after = page.next

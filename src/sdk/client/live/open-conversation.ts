@@ -288,7 +288,7 @@ export class OpenConversation {
     const older = await this.#pageBefore(read, to + 1, count)
     if (older.stale && older.latest < to) throw copyIsBehind()
     const newer = { ...older, messages: [] as Message[] }
-    for (let last = to, room = Math.max(keptItems - count, pageItems); room > 0; ) {
+    for (let last = to, room = Math.max(keptItems - count, pageItems); room > 0;) {
       if (last >= older.latest) break
       const { messages } = await this.#pageFrom(read, last + 1, room)
       newer.messages.push(...messages)

@@ -53,7 +53,7 @@ export class Timeline {
   find(msgid: number): TimelineMessage | undefined {
     const { entries } = this
     let low = 0
-    for (let high = entries.length; low < high; ) {
+    for (let high = entries.length; low < high;) {
       const middle = (low + high) >>> 1
       if (entries[middle]!.message.msgid < msgid) low = middle + 1
       else high = middle

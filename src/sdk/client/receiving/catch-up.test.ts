@@ -43,7 +43,7 @@ class Harness {
   }
 
   pass(ms: number): void {
-    for (const end = this.now + ms; this.now < end; ) {
+    for (const end = this.now + ms; this.now < end;) {
       this.now += stepMs
       this.#answer()
       for (let i = 0; i < this.pace; i++) this.#inbox.settled('s')
@@ -137,7 +137,7 @@ describe('a session whose listener fails', () => {
     }
     let now = 0
     const pass = (ms: number): void => {
-      for (const end = now + ms; now < end; ) {
+      for (const end = now + ms; now < end;) {
         now += 100
         if (answered < pings.length) answer(now)
         catchUp.tick(now)

@@ -41,7 +41,7 @@ class Harness {
   }
 
   pass(ms: number): void {
-    for (const end = this.now + ms; this.now < end; ) {
+    for (const end = this.now + ms; this.now < end;) {
       this.now += 100
       this.deliveries.tick()
     }

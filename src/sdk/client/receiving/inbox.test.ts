@@ -1,7 +1,7 @@
 import { summaryIn, summaryMessage } from '@ringset/protocol/content/summary.ts'
 import { breakMessage, eraMessages, isMissedRange, lastBefore } from '@ringset/protocol/eras.ts'
 import type { Message, Page } from '@ringset/protocol/packets/layouts.ts'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { HighWaterMark } from './high-water-mark.ts'
 import { type Deliver, Inbox } from './inbox.ts'
@@ -213,8 +213,8 @@ describe('any sequence of lost, duplicated and reordered pushes with catch-up pa
     settle: fc.constantFrom(undefined, ...sessions)
   })
 
-  it('is delivered exactly once, in order, without a gap', () => {
-    fc.assert(
+  it('is delivered exactly once, in order, without a gap', async () => {
+    await fc.assert(
       fc.property(
         fc.array(step, { maxLength: 80 }),
         fc.record({ aheadPerSession: fc.integer({ min: 1, max: 20 }), ahead: fc.nat(40) }),

@@ -1,7 +1,7 @@
 import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { firstKeyId } from '@ringset/protocol/message-key.ts'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it, vi } from 'vitest'
 import {
   defaultOutboxOptions,
@@ -56,7 +56,7 @@ class Harness {
   }
 
   pass(ms: number): void {
-    for (const end = this.now + ms; this.now < end; ) {
+    for (const end = this.now + ms; this.now < end;) {
       this.now += 50
       if (this.outbox.tick(this.now)) this.pump()
     }
@@ -456,7 +456,7 @@ describe('an outbox', () => {
     expect(harness.outbox.unacked).toBe(2)
   })
 
-  it('ends every message exactly once with any sequence of events', () => {
+  it('ends every message exactly once with any sequence of events', async () => {
     const step = fc.oneof(
       fc.record({ op: fc.constant('add' as const), session: fc.constantFrom('s', 't') }),
       fc.record({ op: fc.constant('ack' as const), at: fc.nat(40) }),
@@ -469,7 +469,7 @@ describe('an outbox', () => {
       fc.record({ op: fc.constant('full' as const), full: fc.boolean() }),
       fc.record({ op: fc.constant('pass' as const), ms: fc.nat(12_000) })
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), steps => {
         const harness = new Harness({ total: 4, queued: 10 })
         let added = 0
@@ -525,7 +525,7 @@ describe('after its last fault', () => {
     fc.record({ op: fc.constant('pass' as const), ms: fc.constantFrom(50, 1_000, 9_000) })
   )
 
-  it('an outbox drains, and has all its places again', () => {
+  it('an outbox drains, and has all its places again', async () => {
     const drains = fc.property(fc.array(step, { maxLength: 50, size: 'max' }), steps => {
       const harness = new Harness({ total: 8, totalBytes: 200_000, queued: 40 })
       const { outbox, sent } = harness
@@ -564,7 +564,7 @@ describe('after its last fault', () => {
       for (let i = 0; i < 60; i++) harness.add('x'.repeat(28_000), sessions[i] ?? `new ${i}`)
       expect([outbox.unacked, outbox.queued]).toEqual([8, 40])
     })
-    fc.assert(drains, { numRuns: 300, seed: 1 })
+    await fc.assert(drains, { numRuns: 300, seed: 1 })
   })
 })
 

@@ -53,7 +53,7 @@ export async function findHoles(
   foreignFrom = Number.MAX_SAFE_INTEGER
 ): Promise<SessionRange[]> {
   const holes: SessionRange[] = []
-  for (let open = ranges; open.length > 0; ) {
+  for (let open = ranges; open.length > 0;) {
     const limit = Math.ceil(examinedRows / open.length)
     // Select the last row of each page, and each row whose msgid is not consecutive with the
     // previous row's.

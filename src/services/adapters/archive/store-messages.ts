@@ -186,7 +186,7 @@ async function rewrite(
 ): Promise<void> {
   const select = `SELECT conversation AS session, encoded FROM messages
     WHERE conversation = $1 AND msgid > $2 AND ${condition} ORDER BY msgid LIMIT ${rewrittenRows}`
-  for (let after = 0; ; ) {
+  for (let after = 0; ;) {
     const rows = (await sql<StoredMessage>(select, [session, after, ...values])).map(decoded)
     await putRows(
       sql,

@@ -100,7 +100,7 @@ export class RequestLog {
   async #deliver(output: Output, sink: Sink): Promise<void> {
     const { config, waiting } = output
     const { signal } = output.stopped
-    for (let failures = 0; output.isOpen; ) {
+    for (let failures = 0; output.isOpen;) {
       const isPaused = (): boolean => this.#ports.isPaused(config.id)
       if (waiting.length < config.batchEvents || isPaused()) await pause(collectMs, signal)
       if (!output.isOpen || waiting.length === 0 || isPaused()) {

@@ -55,7 +55,7 @@ class HookThread {
     const workerData = pathToFileURL(path).href
     this.#worker = new Worker(workerCode, { eval: true, workerData, resourceLimits })
       .on('message', (reply: Reply) => this.#waiting.get(reply.id)?.(reply))
-      .on('error', error => void this.end(error))
+      .on('error', (error: Error) => void this.end(error))
       .on('exit', () => void this.end(new Error("the module's worker thread exited")))
     this.loaded = this.#watch(loadMs)
     this.loaded.catch(() => {})

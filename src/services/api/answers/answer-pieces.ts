@@ -88,7 +88,7 @@ function* partsOf(
     yield { value, bytes: workOfValue(value), isLast: true }
     return
   }
-  for (let end = 0; end < value.length; ) {
+  for (let end = 0; end < value.length;) {
     const start = end
     let bytes = 0
     while (end < value.length && bytes < pieceBytes) bytes += workOfValue(value[end++])

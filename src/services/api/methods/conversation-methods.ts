@@ -36,7 +36,7 @@ async function readList(
   // set.
   const found = new Map<string, Listed>()
   let next = after
-  for (let bytes = 0; ; ) {
+  for (let bytes = 0; ;) {
     const size = Math.min(limit - found.size, conversationLimits.listedAtOnce)
     const request = { uid, limit: size, after: next, inbox }
     const page = await readListPage(inbox, () => actor.request(uid, 'CONVERSATIONS', request))

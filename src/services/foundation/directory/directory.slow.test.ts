@@ -1,7 +1,7 @@
 import { RingsetError } from '@ringset/base/errors.ts'
 import { MemoryRecords } from '@ringset/test/support/memory-records.ts'
 import { pngOf } from '@ringset/test/support/pictures.ts'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import type { RecordPort } from '../records/collection.ts'
 import { Records, taskRetryMs } from '../records/records.ts'
@@ -71,7 +71,7 @@ describe('a handle', () => {
       expect(await codeFor(handle)).toBe('OK')
   })
 
-  it('that is offered to a new user is valid', () => {
+  it('that is offered to a new user is valid', async () => {
     const text = fc.string({
       unit: fc.oneof(
         fc.constantFrom(...'._-@ a\u0301ßİ'),
@@ -79,7 +79,7 @@ describe('a handle', () => {
       ),
       maxLength: 60
     })
-    fc.assert(
+    await fc.assert(
       fc.property(text, text, (uid, userName) => {
         for (const handle of handlesFor({ uid, userName }))
           expect(checkedHandle(handle)).toBe(handle)
@@ -93,7 +93,7 @@ describe('a handle', () => {
   })
 
   it('has one user, however the requests of several entry points are ordered', async () => {
-    const property = fc.asyncProperty(fc.scheduler(), async scheduler => {
+    const property = fc.property(fc.scheduler(), async scheduler => {
       const { store, directory, open, find, runTasks } = setUp()
       const uids = ['u1', 'u2', 'u3']
       for (const uid of uids) await directory.ensure({ uid })

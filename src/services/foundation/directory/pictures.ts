@@ -59,7 +59,7 @@ function longestSide(bytes: Buffer, type: string): number | undefined {
  * ends early.
  */
 function jpegSize(bytes: Buffer) {
-  for (let at = 2; bytes[at] === 0xff; ) {
+  for (let at = 2; bytes[at] === 0xff;) {
     const marker = bytes.readUInt8(at + 1)
     if (marker >= 0xc0 && marker <= 0xc2) {
       return { type: 'jpeg', height: bytes.readUInt16BE(at + 5), width: bytes.readUInt16BE(at + 7) }

@@ -227,7 +227,7 @@ async function* candidatesOf(
   admins: readonly GroupMember[]
 ): AsyncGenerator<readonly GroupMember[]> {
   yield admins
-  for (let after: number | undefined = 0; after !== undefined; ) {
+  for (let after: number | undefined = 0; after !== undefined;) {
     const members: GroupMember[] = []
     while (after !== undefined && members.length <= groupLimits.listedMembers) {
       const page: Awaited<ReturnType<Group['memberPage']>> = await group.memberPage({ after })

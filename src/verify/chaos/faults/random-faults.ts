@@ -36,7 +36,7 @@ export function withRandomFaults(scenario: Scenario, seed: number): Scenario {
   const faults = [...scenario.faults]
   const gapSeconds = Math.max(2, Math.ceil(scenario.seconds / faultsMax))
   let allRunAt = 0
-  for (let at = 0; at < scenario.seconds && faults.length < faultsMax; ) {
+  for (let at = 0; at < scenario.seconds && faults.length < faultsMax;) {
     const action = pick(pick(families))
     const node = pick(nodes)
     const seconds = pick(lengthsSeconds)

@@ -11,7 +11,7 @@ export function* blocksOf(file: string): Generator<Buffer> {
   if (sizeBytes === 0) return
   const descriptor = openSync(file, 'r')
   try {
-    for (let at = 0; at < sizeBytes; ) {
+    for (let at = 0; at < sizeBytes;) {
       const block = Buffer.allocUnsafe(blockBytes)
       const read = readSync(descriptor, block, 0, blockBytes, at)
       if (read === 0) break

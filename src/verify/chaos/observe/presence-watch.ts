@@ -49,7 +49,7 @@ export class PresenceWatch {
   async #poll(set: string, uids: readonly string[], group: number): Promise<void> {
     const { signal } = this.#stop
     // The last lookup begins after `end`, so that it shows the final state.
-    for (let isLast = false; !isLast; ) {
+    for (let isLast = false; !isLast;) {
       isLast = signal.aborted
       const askedMs = performance.now()
       const record = this.#history.presence.lookup(askedMs)

@@ -313,7 +313,7 @@ export class SimAmender implements Role {
   /** Reads from a copy, which must eventually catch up. */
   *#readCopy(conversation: Conversation, uid: string): Script {
     const { session, sent } = conversation
-    for (let from = 1; from <= (sent.at(-1)?.msgid ?? 0); ) {
+    for (let from = 1; from <= (sent.at(-1)?.msgid ?? 0);) {
       const { messages } = yield* ask('HISTORY_READ', {
         uid,
         session,

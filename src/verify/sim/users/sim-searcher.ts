@@ -99,7 +99,7 @@ export class SimSearcher extends RouteRole {
   *#scan(uid: string, query: SearchQuery): Script<Set<string>> {
     const lines = new Set<string>()
     for (const { session, members } of amendedConversations) {
-      for (let from = 1; members.includes(uid); ) {
+      for (let from = 1; members.includes(uid);) {
         const page = yield* ask('HISTORY_READ', { uid, session, from, limit: 1_000, copy: false })
         for (const message of page.messages) {
           if (isContent(message) && query.finds(message)) lines.add(lineOf(session, message))

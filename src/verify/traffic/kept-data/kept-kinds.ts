@@ -122,7 +122,7 @@ async function unchanged(
 
 async function historyOf(backend: LogicClient, uid: string, session: string): Promise<Message[]> {
   const all: Message[] = []
-  for (let from = 1; ; ) {
+  for (let from = 1; ;) {
     const { messages, latest } = await backend.history(uid, session, from, 1_000, patiently)
     all.push(...messages.filter(isWritten))
     const last = messages.at(-1)?.msgid ?? 0

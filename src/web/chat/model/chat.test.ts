@@ -1,6 +1,6 @@
 import { type Attachment, RingsetError } from '@ringset/sdk/client'
 import { FakeClient } from '@ringset/test/page/fake-client.ts'
-import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { loadLanguage } from '../language/language.ts'
 import { Chat } from './chat.ts'
 import { type Destination, parsePath, pathOf } from './destination.ts'
@@ -32,6 +32,10 @@ function see(open: OpenConversation, msgid: number): void {
 }
 
 describe('the chat of a user', () => {
+  // A tab releases its locks when it closes, but the chats of these tests share a process.
+  beforeEach(() => void vi.stubGlobal('navigator', {}))
+  afterEach(() => void vi.unstubAllGlobals())
+
   it('opens no conversation for a name that no user can have', () => {
     const { chat } = chatOfAnn()
     for (const name of ['x'.repeat(65), 'a\nb']) {

@@ -3,7 +3,7 @@ import { p2pSession } from '@ringset/protocol/session.ts'
 import type { OwnProfile } from '@ringset/sdk/client'
 import { ModelCluster, stateOf } from '@ringset/test/support/model-cluster.ts'
 import { isLongRun, repetitions } from '@ringset/test/support/sample.ts'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { Chat } from './chat.ts'
 import { draftsInMemory } from './draft.ts'
@@ -106,24 +106,19 @@ describe('what the page shows', () => {
         pauseMs: fc.constantFrom(0, 0, 10, 100, 1_000, 12_000)
       })
       const steps = fc.array(step, { maxLength: 40, size: 'max' })
-      const property = fc.asyncProperty(
-        fc.nat(),
-        fc.nat(300),
-        steps,
-        async (seed, count, steps) => {
-          const scene = new Scene(seed, count)
-          try {
-            scene.cluster.failureRate = 0.3
-            for (const { action, n, pauseMs } of steps) {
-              actions[action]!(scene, n)
-              await pass(pauseMs)
-            }
-            await scene.expectConvergence()
-          } finally {
-            await scene.close()
+      const property = fc.property(fc.nat(), fc.nat(300), steps, async (seed, count, steps) => {
+        const scene = new Scene(seed, count)
+        try {
+          scene.cluster.failureRate = 0.3
+          for (const { action, n, pauseMs } of steps) {
+            actions[action]!(scene, n)
+            await pass(pauseMs)
           }
+          await scene.expectConvergence()
+        } finally {
+          await scene.close()
         }
-      )
+      })
       await fc.assert(property, {
         numRuns: repetitions({ usual: 12, gate: 40, explore: 300 }),
         endOnFailure: true

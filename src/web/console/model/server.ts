@@ -102,7 +102,7 @@ export function write<Name extends keyof Writes>(
 
 export async function signIn(proof: Proof): Promise<void> {
   const body = { ...proof, deviceName: 'Console', deviceKey: proof.password && deviceKey() }
-  for (const untilMs = Date.now() + signInMs; ; ) {
+  for (const untilMs = Date.now() + signInMs; ;) {
     try {
       return setSession(await request<Session>('v1/login', body))
     } catch (error) {

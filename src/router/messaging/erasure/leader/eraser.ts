@@ -315,7 +315,7 @@ export class Eraser {
     let clearedTo = 0
     // Check the routers before the archive, because a message may be archived at any time.
     for (const inArchive of [false, true]) {
-      for (let from = 1; from > 0; ) {
+      for (let from = 1; from > 0;) {
         const answer = yield* this.#call(homeSlot, 'ERASE', { uid, session, from, inArchive })
         from = answer.next
         clearedTo = Math.max(clearedTo, answer.latest)

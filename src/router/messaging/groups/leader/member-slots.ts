@@ -60,7 +60,7 @@ export class MemberSlots {
   #continue(count: Count, group: GroupRef, isLarge: boolean, space: SlotSpace): void {
     const { machine, rows } = this.#parts
     const formerMax = isLarge ? formerMembersPerBucket : formerMembersPerShard
-    for (let work = 0; count.next !== undefined && (!isLarge || work < membersPerCall); ) {
+    for (let work = 0; count.next !== undefined && (!isLarge || work < membersPerCall);) {
       const { members, next } = machine.groups.page(rows, group, count.next)
       for (const { uid } of members) count.slots.add(slotOfKey(uid, space))
       // Check against half the limit. Rejoins lower the former-member count, so a row below the

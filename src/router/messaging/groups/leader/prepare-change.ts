@@ -179,9 +179,9 @@ function* successorsAfter(
     !isBotUid(member.uid) &&
     (after === undefined || bySuccession(after, member) < 0)
   let found: Member[] = []
-  for (let next: number | undefined = 0; next !== undefined; ) {
+  for (let next: number | undefined = 0; next !== undefined;) {
     if (next > 0) yield nextTurn
-    for (let count = 0; next !== undefined && count < membersPerTurn; ) {
+    for (let count = 0; next !== undefined && count < membersPerTurn;) {
       const page = groups.page(rows, group, next)
       found.push(...page.members.filter(isCandidate))
       count += page.members.length

@@ -191,7 +191,7 @@ export const groupCommands = {
     number: 40,
     layout: struct({ members: uint() }),
     apply(state, { members }, entry) {
-      for (let left = members; left > 0; ) {
+      for (let left = members; left > 0;) {
         const replaced = state.groups.takeReplaced(entry.rows)
         if (replaced === undefined) break
         left -= bucketCost + settleBucket(state, entry, replaced)

@@ -257,7 +257,7 @@ export function rosterParts({ groups, rows, group }: GroupRows): Buffer[] {
 export function restatedPart({ groups, rows, group }: GroupRows, from: number): Buffer {
   const buckets: Buffer[] = []
   const end = Math.min(from + packedPartBuckets, bucketCount)
-  for (let sizeBytes = 0; from + buckets.length < end && sizeBytes < packedPartBytes; ) {
+  for (let sizeBytes = 0; from + buckets.length < end && sizeBytes < packedPartBytes;) {
     buckets.push(groups.bucket(rows, group, from + buckets.length))
     sizeBytes += buckets.at(-1)!.length
   }

@@ -301,7 +301,7 @@ export class Groups {
 
   /** Yields all current and former members. For a large group, this is too slow for one turn. */
   *members(rows: RowReader, group: GroupRef): Generator<Member, void> {
-    for (let next: number | undefined = 0; next !== undefined; ) {
+    for (let next: number | undefined = 0; next !== undefined;) {
       const page = this.page(rows, group, next)
       yield* page.members
       next = page.next

@@ -1,6 +1,6 @@
 import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
 import { hardLimits } from '@ringset/protocol/packets/layouts.ts'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { endless, type Member } from './member.ts'
 import { pack, unpack } from './packed-members.ts'
@@ -24,10 +24,10 @@ it('packs the largest member, and refuses one whose size would not fit in its by
 const decodedFor = (prefix: string, uids: readonly string[]): string[] =>
   unpack(pack(uids.map(uid => ({ ...largestWith(1), uid }))), { prefix }).map(({ uid }) => uid)
 
-it('decodes each member whose uid has a prefix, in any case', () => {
+it('decodes each member whose uid has a prefix, in any case', async () => {
   const unit = fc.constantFrom(...'aAkK\u212aéÉiİ\u0307σςΣǅ界𐐀𐐨')
   const text = fc.string({ unit, maxLength: 3 })
-  fc.assert(
+  await fc.assert(
     fc.property(text, text, (prefix, rest) => {
       const uids = [prefix, prefix.toUpperCase(), prefix.toLowerCase()].map(start => start + rest)
       const matching = uids.filter(uid => uid.toLowerCase().startsWith(prefix.toLowerCase()))

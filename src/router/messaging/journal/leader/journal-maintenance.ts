@@ -22,11 +22,7 @@ const sweepBytes = 32 * 1024
 const scannedBytes = 4 * 1024
 
 type Upkeep =
-  | 'configureJournal'
-  | 'moveSink'
-  | 'trimJournal'
-  | 'trimSetAside'
-  | 'reportLostConnections'
+  'configureJournal' | 'moveSink' | 'trimJournal' | 'trimSetAside' | 'reportLostConnections'
 
 /**
  * The background work for the journal: logs its settings, deletes old events, and finds connections

@@ -135,7 +135,7 @@ export class Journal {
    */
   itemsAfter(rows: RowReader, slot: number, after: number): PlacedItem[] {
     const { deleted, latest, tail } = this.head(rows, slot)
-    for (let from = Math.max(after, deleted) + 1; from <= latest; ) {
+    for (let from = Math.max(after, deleted) + 1; from <= latest;) {
       const block = blockOf(from)
       const end = (block + 1) * blockItems
       const stored = end > latest ? undefined : rows.get(blockKey(slot, block))

@@ -102,7 +102,7 @@ function expiredMessages(
   wallMs: number
 ): number {
   let low = row.first
-  for (let high = row.latest; low <= high; ) {
+  for (let high = row.latest; low <= high;) {
     const middle = low + Math.floor((high - low) / 2)
     const [message] = messagesOf(rows, row, middle, high)
     if (message !== undefined && hasExpired(policy, row, message, wallMs)) low = message.msgid + 1

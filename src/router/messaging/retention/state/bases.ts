@@ -79,7 +79,7 @@ export function deleteExpired(
   // Discard any staged base pieces, since the copy has received the expired messages after all.
   if (group && state.groups.staged(rows, row).first <= first) discardPieces(state, rows, row)
   const last = Math.min(first - 1, row.latest)
-  for (let found = firstMessage(rows, slot, session, row.first, last); found !== undefined; ) {
+  for (let found = firstMessage(rows, slot, session, row.first, last); found !== undefined;) {
     const { msgid } = found
     const message = decodeMessage(found.row)
     countMessage({ session, state: base.state }, message)

@@ -211,7 +211,7 @@ function firstAfter(
   after: SearchPosition | undefined
 ): number {
   let low = 0
-  for (let high = numbers.length; after !== undefined && low < high; ) {
+  for (let high = numbers.length; after !== undefined && low < high;) {
     const middle = (low + high) >>> 1
     if (compare(after, postings.document(numbers[middle]!)) < 0) high = middle
     else low = middle + 1
