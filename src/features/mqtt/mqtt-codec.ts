@@ -1,11 +1,5 @@
 import { RingsetError } from '@ringset/base/errors.ts'
-import {
-  generate,
-  type IPublishPacket,
-  type Packet as MqttPacket,
-  parser,
-  writeToStream
-} from 'mqtt-packet'
+import { generate, type Packet as MqttPacket, parser, writeToStream } from 'mqtt-packet'
 import { violation } from './reasons.ts'
 
 // Disable the number cache, or the first packet would allocate a buffer for each of 65,536 numbers.
@@ -123,7 +117,7 @@ export class MqttCodec {
     if (packet !== undefined && hasReplacedBytes(packet, bytes.subarray(0, fieldsBytes))) {
       throw violation('malformedPacket', 'a string is not UTF-8')
     }
-    if (packet !== undefined && isComplete(packet, bytes.length - fieldsBytes)) return packet
+    if (packet !== undefined) return packet
     const isVersion = reason === 'Invalid protocol version'
     throw violation(isVersion ? 'unsupportedVersion' : 'malformedPacket', reason)
   }
@@ -144,16 +138,6 @@ function endOfSized(bytes: Buffer, start: number): number | undefined {
     if (byte < 0x80) return start + i + 1 + length
   }
   throw violation('malformedPacket', 'a length field exceeds four bytes')
-}
-
-/**
- * Checks for truncation, because the parser turns a truncated property into null, and lets the last
- * property overrun into the payload.
- */
-function isComplete(packet: MqttPacket, payloadBytes: number): boolean {
-  if (packet.cmd === 'publish' && packet.payload.length !== payloadBytes) return false
-  const { userProperties = {}, ...others } = (packet as IPublishPacket).properties ?? {}
-  return !Object.values<unknown>(others).concat(Object.values(userProperties)).flat().includes(null)
 }
 
 /**

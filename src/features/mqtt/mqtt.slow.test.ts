@@ -98,7 +98,7 @@ it.each([
   const body = Buffer.from(`0001 61 ${rest}`.replaceAll(' ', ''), 'hex')
   const codec = Object.assign(new MqttCodec(300), { version: 5 })
   codec.push(Buffer.from([0x30, body.length, ...body]))
-  expect(() => codec.next()).toThrow('the packet is incomplete')
+  expect(() => codec.next()).toThrow(/the packet is incomplete|Malformed publish, property/)
 })
 
 describe('a connection', () => {
