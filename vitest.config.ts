@@ -34,8 +34,11 @@ const shared = {
 /** These projects install the development tools before their first test. */
 const withTools = { globalSetup: '.tools/proxy/setup.mjs' }
 
-/** The number of files that run real clusters at the same time. A benchmark runs alone. */
-const processWorkers = process.env.RINGSET_RUN === 'bench' ? 1 : 2
+/**
+ * The number of files that run real clusters at the same time. A benchmark runs alone. The gate's
+ * clusters often wait for timers, so two would leave the cores idle.
+ */
+const processWorkers = { bench: 1, gate: 3 }[process.env.RINGSET_RUN ?? ''] ?? 2
 
 /** Their nodes have a low priority, so no other test runs beside them. */
 const soloDrills = ['test/integration/cluster/chaos.test.ts']

@@ -116,7 +116,7 @@ export class Gate implements Reporter {
     return this.#files.filter(file => this.#log.status(file) === status)
   }
 
-  /** The sum of the recorded durations. Two files run at a time. */
+  /** The sum of the recorded durations. Several files run at a time. */
   #expectedTime(files: readonly string[]): string {
     const known = files.flatMap(file => this.#durations[file] ?? [])
     if (known.length === 0) return 'not measured'
