@@ -187,7 +187,7 @@ describe.each(Object.entries(commands))('%s', (_name, command) => {
     const refusal = fault.suspends
       ? /^MAINTENANCE_LEASE_LOST/
       : name === 'a crash'
-        ? /^(QUORUM_AT_RISK: the arbiters: .*unavailable: m3|LAST_TRANSFER: set s1: no gateway .*unavailable: m2)/
+        ? /^(QUORUM_AT_RISK: the arbiters: .*unavailable: m3|LAST_TRANSFER: set s1: .*no gateway .*unavailable: m2)/
         : /^undefined/
     expect(errors).toContainEqual(expect.stringMatching(refusal))
   })

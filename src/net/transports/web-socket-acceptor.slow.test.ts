@@ -223,6 +223,8 @@ describe('a large message', () => {
   it('is not compressed while much data waits behind it', async () => {
     const [{ listener }, peer] = await connected({ compress: true })
     for (let i = 0; i < 5; i++) expect(listener.send(1, large(i))).toBe(true)
+    // Otherwise the last message is written in a later turn, with nothing behind it.
+    listener.flush()
     await until('all', () => peer.frames.length === 5)
     expect(peer.frames.map(frame => frame.packet.sequence)).toEqual([0, 1, 2, 3, 4])
     expect(peer.compressed).toBe(0)
