@@ -147,7 +147,8 @@ export function decodeEdit(record: Buffer, directory: string): ManifestEdit {
   const edit: ManifestEdit = { deleted: [], added: [] }
   const reader = new ByteReader(record)
   const text = (): Buffer => reader.bytes(reader.remaining)
-  const key = (): Buffer => text().subarray(0, -keySuffixBytes)
+  // A view, or a copy in Node's pool of buffers, would keep 64 KiB alive for each table.
+  const key = (): Buffer => Buffer.from(new Uint8Array(text().subarray(0, -keySuffixBytes)).buffer)
   while (reader.remaining > 0) {
     const tag = reader.varint()
     switch (tag) {
