@@ -79,6 +79,12 @@ export function isNearlySorted(values: readonly number[]): boolean {
   return falls.filter(Boolean).length <= falls.length / 10
 }
 
+/** Counts follow the connections that happen to be open, so a trend must exceed that noise. */
+function endsAboveStart(values: readonly number[]): boolean {
+  const third = Math.floor(values.length / 3)
+  return Math.min(...values.slice(-third)) > Math.max(...values.slice(0, third))
+}
+
 /**
  * Returns the series for a node's totals, its buffers, and any other retainer that grows.
  * @param sizes at least three measurements, oldest first.
@@ -107,9 +113,9 @@ export function seriesOf(sizes: readonly NodeSize[]): Series[] {
     .filter(one => one.isGrowing && isNearlySorted(one.values))
   return [
     series('heap', 'bytes', heapToleranceBytes, bytesIn(undefined)),
-    ...(['descriptors', 'timers', 'listeners'] as const).map(name =>
-      series(name, 'count', countTolerance, size => size[name])
-    ),
+    ...(['descriptors', 'timers', 'listeners'] as const)
+      .map(name => series(name, 'count', countTolerance, size => size[name]))
+      .map(one => ({ ...one, isGrowing: one.isGrowing && endsAboveStart(one.values) })),
     ...buffers.map(([name, , ceilingBytes]) => ({
       ...series(name, 'bytes', holderToleranceBytes, bytesIn(name)),
       ceilingBytes

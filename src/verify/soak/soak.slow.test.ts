@@ -63,6 +63,16 @@ it.each([
   expect(report).toMatchObject({ verdict, ok: verdict === 'pass' })
 })
 
+it('tells a count that grows from one that follows the open connections', () => {
+  const isReported = (counts: number[]) =>
+    seriesOf(
+      counts.map(listeners => ({ holders: new Map(), timers: 0, descriptors: 0, listeners }))
+    ).some(series => series.isGrowing)
+  const fluctuating = [702, 611, 627, 621, 663, 674, 690, 656, 652]
+  expect(isReported(fluctuating)).toBe(false)
+  expect(isReported(fluctuating.map((count, round) => count + 10 * round))).toBe(true)
+})
+
 /** Runs a program that writes heap snapshots to the files `0`, `1` and `2`, and compares them. */
 function seriesOfProgram(program: string): Series[] {
   const cwd = mkdtempSync(join(tmpdir(), 'ringset-heaps-'))
