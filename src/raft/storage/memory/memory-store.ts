@@ -280,8 +280,11 @@ export function pageOf(
 ): RowPage {
   const page: [string, Buffer][] = []
   let bytes = 0
-  const found = [...rows].filter(([key]) => isAfter(key, after) && isAfter(before, key))
-  for (const [key, value] of found.sort(([a], [b]) => (isAfter(a, b) ? 1 : -1))) {
+  const [toStart, toEnd] = [comparedWith(after), comparedWith(before)]
+  const found: string[] = []
+  for (const key of rows.keys()) if (toStart(key) > 0 && toEnd(key) < 0) found.push(key)
+  for (const key of found.sort((a, b) => comparedWith(b)(a))) {
+    const value = rows.get(key)!
     bytes += key.length + value.length
     if (page.length > 0 && bytes > maxBytes) return { rows: page, more: true }
     page.push([key, value])
@@ -289,13 +292,12 @@ export function pageOf(
   return { rows: page, more: false }
 }
 
-const surrogate = /[\ud800-\udfff]/
-
-/** Keys compare by their UTF-8 bytes. */
-function isAfter(key: string, other: string): boolean {
-  // Without surrogates, UTF-16 has the same order.
-  if (!surrogate.test(key) && !surrogate.test(other)) return key > other
-  return Buffer.compare(Buffer.from(key, 'utf8'), Buffer.from(other, 'utf8')) > 0
+/** Keys compare by their UTF-8 bytes. Returns the sign of a key's comparison with `bound`. */
+function comparedWith(bound: string): (key: string) => number {
+  // UTF-16 has another order only where both characters are in this range.
+  if (!/[\ud800-\uffff]/.test(bound)) return key => (key < bound ? -1 : Number(key > bound))
+  const bytes = Buffer.from(bound)
+  return key => Buffer.compare(Buffer.from(key), bytes)
 }
 
 class MemorySnapshotSource implements SnapshotSource {
