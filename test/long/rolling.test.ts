@@ -12,7 +12,7 @@ import { benchmark } from '../support/benchmark.ts'
 import { ChatWorkload, conversations } from '../support/chat-workload.ts'
 import { CommandLine } from '../support/command-line.ts'
 import { eventually } from '../support/eventually.ts'
-import { TestCluster } from '../support/test-cluster.ts'
+import { TestCluster, withEntryPoint, withOneArbiter } from '../support/test-cluster.ts'
 
 const lanes = 4
 const messagesPerSecond = 200
@@ -40,7 +40,8 @@ describe('a cluster with traffic', () => {
   let ringset: CommandLine
 
   beforeAll(async () => {
-    cluster = await TestCluster.start()
+    const { nodes } = await withEntryPoint(['s1', 's2'])
+    cluster = await TestCluster.start({ nodes: withOneArbiter(nodes) })
     ringset = new CommandLine(cluster.directory, cluster.directory, rollMs)
   })
   afterAll(async () => {
@@ -124,6 +125,17 @@ describe('a cluster with traffic', () => {
     const judgement = chat.history.judge(onlyMessages)
     expect(judgement.verdict, judgementText(judgement)).toBe('pass')
     console.log(`${judgementText(judgement)}\n  ${chat.summary()}`)
+  })
+
+  it('serves the command line through a draining gateway if it is the last one', async () => {
+    const [uid = ''] = await cluster.usersOf('s1', 1, 'operator')
+    await ringset.json('node', 'gateway', 'drain', 's1-t1')
+    await cluster.cluster.killNode('s1-b')
+    const states = () => Promise.all(['s1-t1', 's1-t2'].map(stateInTable))
+    await expect.poll(states).toEqual(['draining', 'down'])
+    expect(await ringset.json('send', '--as', uid, '--to', uid, 'hi')).toMatchObject({ msgid: 1 })
+    await ringset.json('node', 'gateway', 'undrain', 's1-t1')
+    await cluster.startAll()
   })
 
   it('restarts a set node by node without errors for users', async () => {

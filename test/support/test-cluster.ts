@@ -65,6 +65,11 @@ export function smallNodes({ nodes }: ClusterConfigInput): ClusterConfigInput['n
   return nodes.filter(({ roles }) => roles.some(role => 'replica' in role && role.replica === 1))
 }
 
+/** For tests in which only the nodes of sets fail. */
+export function withOneArbiter(nodes: ClusterConfigInput['nodes']): ClusterConfigInput['nodes'] {
+  return nodes.filter(({ id }) => !['a2', 'a3'].includes(id))
+}
+
 /** For tests in which a machine fails: the nodes `m1` to `m3` have one replica of each group. */
 export function threeNodes({ nodes }: ClusterConfigInput): ClusterConfigInput['nodes'] {
   return [1, 2, 3].map(replica => {

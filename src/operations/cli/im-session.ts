@@ -121,14 +121,18 @@ export async function entryPointsOf(control: ClusterControl): Promise<string[] |
   return urls.length === 0 ? undefined : [...new Set(urls)].slice(0, 100)
 }
 
-/** Addresses of the gateways of the user's set. Throws SET_UNAVAILABLE when none is up. */
+/**
+ * Addresses of the gateways of the user's set. A draining gateway is the last resort: it accepts
+ * clients if the set has no other. Throws SET_UNAVAILABLE if all are down.
+ */
 async function gatewaysOf(control: ClusterControl, uid: string): Promise<string[]> {
   const { set } = await lookUpUser(control, uid)
   const table = await control.any(node => node.table())
   const transfers = table.sets.find(({ id }) => id === set)?.transfers ?? []
-  const addresses = transfers
-    .filter(({ state }) => state === 'up')
-    .flatMap(({ clientAddresses }) => preferringTcp(sdkAddresses(clientAddresses)))
+  const { up, draining } = Object.groupBy(transfers, ({ state }) => state)
+  const addresses = (up ?? draining ?? []).flatMap(({ clientAddresses }) =>
+    preferringTcp(sdkAddresses(clientAddresses))
+  )
   if (addresses.length > 0) return addresses
   throw new RingsetError('SET_UNAVAILABLE', `set ${set} has no running gateway`, { set })
 }
