@@ -66,9 +66,12 @@ export async function measureNodes(
   })
 }
 
-/** The size of the logs of all nodes, excluding the security log line for each sign-in. */
-export function logBytes({ dataDirectory }: RunningCluster): number {
+/**
+ * The size of the logs of all nodes, without the lines that belong in a period without faults: the
+ * security log of sign-ins, and the rebalancing of clients, which lasts for minutes after a fault.
+ */
+export function logBytes({ dataDirectory }: Pick<RunningCluster, 'dataDirectory'>): number {
   const folder = dataFolder(dataDirectory)
   const logs = nodeIds.map(id => readFileSync(folder.nodeLogFile(id), 'latin1'))
-  return logs.join('').replaceAll(/^.*"event":"signed_in".*\n/gm, '').length
+  return logs.join('').replaceAll(/^.*"event":"(signed_in|transfer_rebalancing)".*\n/gm, '').length
 }
