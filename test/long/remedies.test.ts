@@ -298,7 +298,9 @@ describe('the advice leads to a healthy cluster', { timeout }, () => {
 
   it('after the requests of a set have timed out', async () => {
     const { test, cli, bob, eve } = await start(threeInFirstSet)
-    const user = test.client(bob, { token: () => test.token(bob) })
+    // At the gateway of s1-b, the user would be disconnected, and so make no requests.
+    const addresses = test.gateways('s1').slice(0, 1)
+    const user = test.client(bob, { addresses, token: () => test.token(bob) })
     await user.connect()
     for (const id of ['s1-b', 's1-c']) await test.cluster.killNode(id)
     const traffic = setInterval(() => user.send({ to: eve }, 'hello').catch(() => {}), 200)
