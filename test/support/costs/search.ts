@@ -2,6 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { dataFolder } from '@ringset/control/config/data-folder.ts'
 import { userCallsPerSecond } from '@ringset/services/api/callers.ts'
 import { type Inspected, inspectNode } from '../../../src/verify/bench/counts/inspected.ts'
+import { hangTimeoutMs } from '../hang-timeout.ts'
 import type { TestCluster } from '../test-cluster.ts'
 import { heapGrowthBytes } from './heap-growth.ts'
 import { startTarget } from './hostile-state.ts'
@@ -126,14 +127,19 @@ async function sendAdmitted(probe: Probe): Promise<Answer> {
   }
 }
 
-/** A node is idle if it allocates less than `bytes` within `windowMs`. */
-const idle = { bytes: 1024 * 1024, windowMs: 250, timeoutMs: 60_000 }
+/**
+ * A node is idle if it stays below these amounts within `windowMs`. With little CPU time, even a
+ * busy node allocates little, but it still reads rows.
+ */
+const idle = { bytes: 1024 * 1024, rows: 100, windowMs: 250, timeoutMs: hangTimeoutMs(60_000) }
 
-async function untilIdle(node: Inspected, last: Probe): Promise<void> {
+async function untilIdle(test: TestCluster, node: Inspected, last: Probe): Promise<void> {
   for (const endMs = performance.now() + idle.timeoutMs; performance.now() < endMs;) {
+    const { rowsRead } = await countersOf(test)
     await heapGrowthBytes.start(node)
     await pause(idle.windowMs)
-    if ((await heapGrowthBytes.stop(node)) < idle.bytes) return
+    const bytes = await heapGrowthBytes.stop(node)
+    if (bytes < idle.bytes && (await countersOf(test)).rowsRead - rowsRead < idle.rows) return
   }
   throw new Error(`The node is still busy ${idle.timeoutMs} ms after "${last.name}".`)
 }
@@ -144,8 +150,9 @@ export interface SearchOptions {
   readonly isCounting: boolean
   readonly only?: RegExp
   /**
-   * Such a finding is measured again when the node is idle, and the second result counts. The first
-   * one may include work that an earlier probe has left, such as the events for a large group.
+   * Such a finding is measured again when the node is idle, with all repetitions, and the second
+   * result counts. The first one may include work that an earlier probe has left, and on a busy
+   * machine it attributes the node's periodic work to a single request.
    */
   readonly needsConfirmation?: (finding: Finding) => boolean
 }
@@ -164,7 +171,7 @@ export async function searchCosts({
     const untimed = async () => ({ cpuMs: 0, stretchMs: 0 })
     const takeUsage = isCounting ? untimed : await meterUsage(node)
     const counter = isCounting ? heapGrowthBytes : undefined
-    const measure = async (probe: Probe): Promise<Finding> => {
+    const measure = async (probe: Probe, withinMs: number): Promise<Finding> => {
       // The first request fills the caches, and lets V8 compile its code.
       let answer = await sendAdmitted(probe)
       const before = await countersOf(test)
@@ -172,7 +179,7 @@ export async function searchCosts({
       await takeUsage()
       const sums = { requests: 0, sentBytes: 0, answerBytes: 0 }
       const most = probe.port in callsPerSecond ? repeatsMax / 8 : repeatsMax
-      for (const endMs = performance.now() + repeatMs; sums.requests < most;) {
+      for (const endMs = performance.now() + withinMs; sums.requests < most;) {
         answer = await sendAdmitted(probe)
         sums.requests++
         sums.sentBytes += answer.sentBytes
@@ -212,10 +219,10 @@ export async function searchCosts({
     const probes = (await attack.probes()).filter(({ name }) => only?.test(name) !== false)
     const findings: Finding[] = []
     for (const probe of probes.sort((a, b) => rankOf(a) - rankOf(b))) {
-      const finding = await measure(probe)
+      const finding = await measure(probe, repeatMs)
       const isDoubtful = needsConfirmation?.(finding) === true
-      if (isDoubtful) await untilIdle(node, probe)
-      findings.push(isDoubtful ? await measure(probe) : finding)
+      if (isDoubtful) await untilIdle(test, node, probe)
+      findings.push(isDoubtful ? await measure(probe, Infinity) : finding)
     }
     return findings
   } finally {
