@@ -50,6 +50,7 @@ import {
   chat,
   chatInPair,
   fillLibrary,
+  importUnread,
   importWorkspace,
   useBackEnds
 } from './write-messages.ts'
@@ -57,10 +58,15 @@ import { addAccounts, addFactors, personalize, removeUsers } from './write-peopl
 
 /**
  * The kinds of rows, the collections and the commands that one process cannot write: they need a
- * failed set, a restore, a second entry point or a media server. The recording fails if any other
- * kind is missing.
+ * failed set, a restore, 256 sets, a second entry point or a media server. The recording fails if
+ * any other kind is missing.
  */
 const unrecorded = [
+  // Only lower feature levels write these two, so earlier recordings have them.
+  'command boundRevocationLog',
+  'command keyedGroupChange',
+
+  'command appendWide',
   'command dropCopy',
   'command resetMembers',
   'command unlistSessions',
@@ -199,6 +205,7 @@ async function writeServices(site: ReleaseSite) {
     await chatInPair(mei, raj, `${serviceUrl}page`)
     await addLargeGroup(site, isArchived)
     await importWorkspace(site)
+    await importUnread(site)
     await personalize(mei, endpoint)
     await removeUsers(site)
     // `desk` has so many conversations that the move builds their sort index.

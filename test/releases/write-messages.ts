@@ -157,7 +157,7 @@ export async function call(caller: BasicClient, callee: BasicClient): Promise<vo
   await post(callee, 'leave', { id })
 }
 
-/** A room, a sequence, an MQTT session, and a user with many conversations. */
+/** A room, a sequence, an MQTT session, a group with data, and a user with many conversations. */
 export async function useBackEnds({ test, mqttPorts }: ReleaseSite): Promise<void> {
   const { api } = test.cluster.control
   await api.updateRoom({ room: 'lobby', keep: 5, ban: ['dan'], exact: true })
@@ -178,9 +178,26 @@ export async function useBackEnds({ test, mqttPorts }: ReleaseSite): Promise<voi
   await api.createGroup({ group: 'former', owner: 'raj', members: ['desk'] })
   await backend.group('former').mute(['desk'])
   await api.leaveGroup({ group: 'former', uid: 'desk' })
-  await Promise.all(
-    Array.from({ length: 520 }, (_, i) => backend.append({ uid: 'desk', to: `u${i}`, body: 'hi' }))
-  )
+  const settings = { title: 'Teapot', data: { state: 'paid' } }
+  await api.createGroup({ group: 'order', owner: 'desk', members: ['mei'], settings })
+  const customers = Array.from({ length: 1_100 }, (_, i) => `u${i}`)
+  await Promise.all(customers.map(to => backend.append({ uid: 'desk', to, body: 'hi' })))
+  // So many conversations have just changed that a new device makes the sets log a time floor.
+  await using device = test.client('desk', { startAt: 'newest' })
+  await device.connect()
+}
+
+/** A conversation of which `mei` has not read the last message. */
+export async function importUnread({ test }: ReleaseSite): Promise<void> {
+  const { api } = test.cluster.control
+  const conversation = { source: 'crm', id: 'ticket' }
+  const members = ['raj', 'mei']
+  const { session } = await api.importConversation({ ...conversation, members, name: 'ticket' })
+  const messages = [
+    { position: 1, from: 'raj', atMs: 1.5e12, text: 'read' },
+    { position: 2, from: 'raj', atMs: 1.6e12, text: 'unread', unreadBy: ['mei'] }
+  ]
+  await api.importMessages({ ...conversation, session, messages, last: true })
 }
 
 export async function importWorkspace({ test }: ReleaseSite): Promise<void> {
