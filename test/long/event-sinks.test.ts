@@ -4,8 +4,9 @@ import type { PublicEvent } from '@ringset/services/foundation/events/event-form
 import { expect, it, onTestFinished } from 'vitest'
 import { CommandLine } from '../support/command-line.ts'
 import { eventually } from '../support/eventually.ts'
+import { hangTimeoutMs } from '../support/hang-timeout.ts'
 import { startReceivers, withoutDuplicates } from '../support/receivers.ts'
-import { TestCluster } from '../support/test-cluster.ts'
+import { TestCluster, withEntryPoint, withOneArbiter } from '../support/test-cluster.ts'
 
 const withinMs = 90_000
 const senders = 12
@@ -18,11 +19,12 @@ it('all receivers get every message in order, whatever is killed', async () => {
   onTestFinished(async () => void (await close()))
   const cluster = await TestCluster.start({
     cluster: { name: 'sinks', slotCount: 32 },
-    events: { sinks }
+    events: { sinks },
+    nodes: withOneArbiter((await withEntryPoint(['s1', 's2'])).nodes)
   })
   const ringset = new CommandLine(cluster.directory, cluster.directory, 2 * withinMs)
   onTestFinished(() => cluster.close().then(() => ringset.close()))
-  const backend = cluster.logicClient({ deadlineMs: withinMs })
+  const backend = cluster.logicClient({ deadlineMs: hangTimeoutMs(withinMs) })
   const uids = Array.from({ length: senders }, (_, i) => `user-${i}`)
   await backend.group('all').create({ members: uids })
 
@@ -40,7 +42,9 @@ it('all receivers get every message in order, whatever is killed', async () => {
   const step = async (fault: () => Promise<unknown>): Promise<void> => {
     await fault()
     const enough = acked.size + messagesPerStep
-    await eventually('messages are acknowledged', withinMs, () => acked.size >= enough)
+    const isEnough = eventually('messages are acknowledged', withinMs, () => acked.size >= enough)
+    // A sender that fails ends the test with its error.
+    await Promise.race([isEnough, ...traffic])
   }
   const killExporter = async (): Promise<void> => {
     const exporter = await eventually('a node exports', withinMs, async () =>
