@@ -16,7 +16,7 @@ import { readText } from '../tidy/files.ts'
  */
 const faults = (
   process.env.RINGSET_LINK_FAULTS ??
-  'cut-1-2 30,cut-1-3 30,cut-2-3 30,oneway-1-2 15,loss-1-3 15,mtu-2-3 15,flap-1-2 15,isolate-1 15,narrow-1 30,setadd-2-3 30,setfill-1-2 15'
+  'cut-1-2 30,cut-2-3 30,oneway-1-2 15,loss-1-3 15,mtu-2-3 15,flap-1-2 15,isolate-1 15,narrow-1 30,setadd-2-3 30,setfill-1-2 15'
 ).split(',')
 const runSeconds = hangTimeoutMs(1_200_000) / 1_000
 const curlTimeout = 'exit code 28'

@@ -1,13 +1,13 @@
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { eventually } from '../support/eventually.ts'
-import { TestCluster } from '../support/test-cluster.ts'
+import { smallNodes, TestCluster, withEntryPoint } from '../support/test-cluster.ts'
 
 let test: TestCluster
 /** Names of users, and of groups, in the set that hangs. */
 let dead: string[]
 
 beforeAll(async () => {
-  test = await TestCluster.start()
+  test = await TestCluster.start({ nodes: smallNodes(await withEntryPoint(['s1', 's2'])) })
   dead = await test.usersOf('s2', 1_100)
 })
 afterAll(() => test?.close())

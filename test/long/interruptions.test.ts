@@ -4,9 +4,9 @@ import { Prng } from '@ringset/base/prng.ts'
 import { shippedScenarios } from '@ringset/verify/chaos/scenario-files.ts'
 import { afterEach, describe, expect, it } from 'vitest'
 import { Drill, taken } from '../support/drill.ts'
-import { isExploring, testSeed } from '../support/seed.ts'
+import { testSeed } from '../support/seed.ts'
 
-const count = Number(process.env.RINGSET_INTERRUPTIONS ?? (isExploring ? 20 : 4))
+const count = Number(process.env.RINGSET_INTERRUPTIONS ?? 20)
 const seed = testSeed()
 /** Between the start of the first process and a moment during the load. */
 const latestMs = 25_000

@@ -10,12 +10,12 @@ import { expect, it, onTestFinished } from 'vitest'
 import { floods, LoggedSet } from '../support/revocations/logged-set.ts'
 
 /** An odd number, so that the last change is a block. */
-const count = 10_000_001
+const count = 200_001
 const changeOf = floods['blocks one user']!
-/** 100 changes a second take 28 hours. */
-const timeOf = (i: number): number => 1e12 + 10 * i
+/** Two changes a second take 28 hours, which is more than one window of exact records. */
+const timeOf = (i: number): number => 1e12 + 500 * i
 
-it('ten million changes of one user leave a small log, which ends with the last one', () => {
+it('the changes of one user over 28 hours leave a small log, which ends with the last one', () => {
   const set = new LoggedSet(true)
   for (let i = 0; i < count; i++) set.add(changeOf(i), timeOf(i))
   const log = set.read()
@@ -23,7 +23,7 @@ it('ten million changes of one user leave a small log, which ends with the last 
   expect(missedRevocations([], [log], { sinceMs: 0 }).due).toMatchObject([{ kind: 'block' }])
 })
 
-it('a restore keeps little of ten million records that version 4.0 has logged', () => {
+it('a restore keeps little of a flood of records that version 4.0 has logged', () => {
   const bounded = new BoundedLog()
   for (let i = 0; i < count; i++) {
     bounded.add({ ...changeOf(i), atMs: timeOf(i), sequence: timeOf(i), branch: 0 })

@@ -29,7 +29,7 @@ describe('the sets of a cluster with traffic', () => {
   let workload: Workload
 
   beforeAll(async () => {
-    cluster = await TestCluster.start({ cluster: { name: 'sets', slotCount } })
+    cluster = await TestCluster.startOnThree({ cluster: { name: 'sets', slotCount } })
     ringset = new CommandLine(cluster.directory, cluster.directory)
     history = new HistoryRecorder()
     workload = new Workload({

@@ -10,8 +10,9 @@ import { launchBrowser } from '../support/browser.ts'
 import { CommandLine } from '../support/command-line.ts'
 import { TestCluster, threeNodes, withEntryPoint } from '../support/test-cluster.ts'
 
-const dayCount = 60
-const [failoverDay, setAddDay] = [20, 40]
+/** More than the 30 days of the longest window. */
+const dayCount = 33
+const [failoverDay, setAddDay] = [15, 30]
 /** A node uses the real time at startup, so the test avoids any month that includes today. */
 const firstDay = dayOf(Date.now()) + 32
 const patiently = { timeout: 60_000, interval: 100 }
@@ -96,9 +97,13 @@ async function reportedConnections(): Promise<number> {
   return leases.reduce((sum, { connections = 0 }) => sum + connections, 0)
 }
 
-it('real nodes have the true counts of 60 days, through a failover and `set add`', async () => {
+it('real nodes have the true counts of a month, through a failover and `set add`', async () => {
   for (let day = 0; day < dayCount; day++) await liveThrough(day)
-  const { days, sets } = await cli.json<ApiResponse<'getStatistics'>>('status', '--daily', '60')
+  const { days, sets } = await cli.json<ApiResponse<'getStatistics'>>(
+    'status',
+    '--daily',
+    `${dayCount}`
+  )
   const usersIn = (last: number, length: number): number => {
     const span = Array.from({ length }, (_, i) => last - i).filter(day => day >= 0)
     return new Set(span.flatMap(usersOn)).size

@@ -1,3 +1,4 @@
+import { setTimeout as pause } from 'node:timers/promises'
 import { dataFolder } from '@ringset/control/config/data-folder.ts'
 import { logTail } from '@ringset/operations/launch/node-process.ts'
 import { afterAll, beforeAll, expect, it } from 'vitest'
@@ -7,6 +8,7 @@ import { TestCluster } from '../support/test-cluster.ts'
 /** Longer than any stall of a busy machine. The scenario tests use the default, in virtual time. */
 const downAfterMs = 15_000
 const cutMs = 3 * downAfterMs
+const sampleMs = 100
 const unseen = { flapMs: 0, delayMs: 0, jitterMs: 0, lossShare: 0, bytesPerSecond: 0 }
 const noOther = { isolatedGroups: [], disk: undefined, clockOffsetMs: 0, pressure: undefined }
 
@@ -58,7 +60,9 @@ it('a node without a path to the leading arbiter stays in the table until it end
   await cut(leader, ['s1-b', 's1-c'])
   const endMs = performance.now() + cutMs
   const seen = new Set<string>()
-  while (performance.now() < endMs) for (const state of await statesOf('s1-a')) seen.add(state)
+  for (; performance.now() < endMs; await pause(sampleMs)) {
+    for (const state of await statesOf('s1-a')) seen.add(state)
+  }
   const log = logTail(leader, dataFolder(cluster.directory), 20_000).join('\n')
   expect([...seen]).toEqual(['up'])
   expect(log).toContain('arbiter.node_heard_by_others')

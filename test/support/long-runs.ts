@@ -66,6 +66,9 @@ const measurements = ['large-slot', 'level-snapshot-stall', 'work-counts'].map(
   name => `test/long/${name}.test.ts`
 )
 
+/** It varies only the moment of a fault that the gate injects in each phase. */
+const variations = ['test/long/interruptions.test.ts']
+
 /** They test the checkers, not the product. Like the mutants, they have a job of their own. */
 const checkerTests = ['confidentiality-mutants', 'soak'].map(name => `test/long/${name}.test.ts`)
 
@@ -87,7 +90,7 @@ const selections: Record<string, (file: string, imports: Set<string>) => boolean
   // `.ci/run` has already run all cases of the other files.
   gate: (file, imports) =>
     file.startsWith('test/long/')
-      ? !measurements.includes(file) && !checkerTests.includes(file)
+      ? ![...measurements, ...variations, ...checkerTests].includes(file)
       : slowIntegration.includes(file) || imports.has('test/support/sample.ts'),
   checkers: file => checkerTests.includes(file),
   explore: (_, imports) => imports.has('test/support/seed.ts') || imports.has('fast-check'),

@@ -26,6 +26,7 @@ faults:
 /** A short scenario whose faults last until the cleanup at its end. */
 const brief = `name: brief
 seconds: 1
+arbiters: 1
 workload: { users: 4, messagesPerSecond: 20, backends: 1 }
 faults:
   - { do: kill, target: follower of s1, at: 0.1, seconds: 9 }
@@ -142,7 +143,7 @@ describe.skipIf(process.platform !== 'linux')('a chaos drill', () => {
         )
         const file = join(drill.report, 'report.json')
         if (loaded) expect(JSON.parse(readFileSync(file, 'utf8')).verdict).toBe('interrupted')
-        expect(ports.length).toBe(text.includes('starting') ? 0 : 27)
+        expect(ports.length).toBe(text.includes('starting') ? 0 : 23)
       }
       expect(readdirSync(drill.temporary)).toEqual([])
       expect(drill.processes()).toEqual(new Map())
