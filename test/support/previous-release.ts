@@ -4,6 +4,7 @@ import { join, resolve } from 'node:path'
 import { promisify } from 'node:util'
 import { lock } from '../../cmd/packaging/process-lock.ts'
 import { readText, root } from '../tidy/files.ts'
+import { registryVariables } from './extra-certificates.ts'
 import { stateFolder } from './runner/durations.ts'
 
 /**
@@ -25,6 +26,6 @@ export async function previousRelease(): Promise<string> {
     npm ci --prefix . --no-progress
     touch .built`
   const words = ['-eo', 'pipefail', '-c', script, 'bash', resolve(root), commit]
-  await promisify(execFile)('bash', words, { cwd: folder })
+  await promisify(execFile)('bash', words, { cwd: folder, env: registryVariables() })
   return folder
 }

@@ -12,8 +12,6 @@ export function setup(): void {
   // PostgreSQL runs as another user.
   chmodSync(folder, 0o711)
   process.env.TMPDIR = folder
-  // Each process would parse these certificates at its start.
-  delete process.env.NODE_EXTRA_CA_CERTS
   process.once('exit', () => {
     const { stdout } = spawnSync('ps', ['-A', '-ww', '-o', 'pid=,command='], { encoding: 'utf8' })
     for (const line of stdout?.split('\n') ?? []) {

@@ -1,3 +1,4 @@
+import '../extra-certificates.ts'
 import '../registered-features.ts'
 import * as fc from 'fast-check'
 import { expect } from 'vitest'
