@@ -73,6 +73,7 @@ import { type BootstrapPlan, firstTable } from './first-table.ts'
 import { StablePoll } from './handlers/stable-poll.ts'
 import { IndirectProbes } from './indirect-probes.ts'
 import { LevelPoll } from './level-poll.ts'
+import { Listing } from './listing.ts'
 import { Liveness } from './liveness.ts'
 import { LostState } from './lost-state.ts'
 import { OperatorChanges } from './operator-changes.ts'
@@ -136,6 +137,7 @@ export class Arbiter implements Role {
   readonly #machine: ArbiterMachine
   readonly #replica: ReplicaApi
   readonly #callers: Callers
+  readonly #listing: Listing
   readonly #liveness: Liveness
   readonly #probes: IndirectProbes
   readonly #levelPoll: LevelPoll
@@ -149,7 +151,6 @@ export class Arbiter implements Role {
   /** The first table of a new cluster; undefined once the group has a table. */
   #firstTable: RoutingTable | undefined
   #publishedEpoch = 0
-  #removalLogged = false
   #lastTickMs: number
   #checkedMs = Number.NEGATIVE_INFINITY
   #stoppingSinceMs: number | undefined
@@ -179,6 +180,7 @@ export class Arbiter implements Role {
     }
     this.#lastTickMs = env.nowMs()
     const { downAfterMs } = options
+    this.#listing = new Listing(env, replicaId)
     this.#liveness = new Liveness(downAfterMs)
     this.#probes = new IndirectProbes(env, identity.nodeId, downAfterMs)
     const announcement = () => announcementOf(options, env.bootId)
@@ -220,10 +222,11 @@ export class Arbiter implements Role {
   tick(): void {
     this.tickRaft()
     if (!this.listed()) {
-      this.#noticeRemoval()
+      this.#listing.noticeRemoval(this.#replica.term())
+      this.#resignIfSuperseded()
       return
     }
-    if (this.#hasMoved()) this.#announcer.tick()
+    if (this.#listing.hasMoved(this.#options.identity)) this.#announcer.tick()
     const nowMs = this.#env.nowMs()
     const { downAfterMs } = this.#options
     const wasStalled = nowMs - this.#lastTickMs > downAfterMs / 4
@@ -346,7 +349,7 @@ export class Arbiter implements Role {
 
   /** Whether the routing table lists this arbiter; true while no table is known. */
   listed(): boolean {
-    return this.#lists(this.#options.replicaId)
+    return this.#listing.has(this.#options.replicaId)
   }
 
   /** Whether this arbiter leads but its log is behind the nodes' table, which blocks changes. */
@@ -398,25 +401,13 @@ export class Arbiter implements Role {
     return arbitersOf(this.#env.table(), founders)
   }
 
-  #lists(replicaId: number): boolean {
-    const { table } = this.#env.table()
-    return table?.arbiters.some(entry => entry.replicaId === replicaId) ?? true
-  }
-
-  /** Whether the table lists a different node or address for this arbiter. */
-  #hasMoved(): boolean {
-    const { replicaId, identity } = this.#options
-    const entry = this.#env.table().table?.arbiters.find(arbiter => arbiter.replicaId === replicaId)
-    if (entry === undefined) return false
-    return entry.nodeId !== identity.nodeId || entry.address !== identity.address
-  }
-
-  /** Logs this arbiter's removal once. An arbiter at term 0 is new and has yet to be added. */
-  #noticeRemoval(): void {
-    const term = this.#replica.term()
-    if (this.#removalLogged || term === 0) return
-    this.#removalLogged = true
-    this.#env.log.warn('replica_removed', { replicaId: this.#options.replicaId, term })
+  /**
+   * A removed leader may never miss a quorum: it may have started from a disk on which it is the
+   * only voter. A recovering arbiter is not listed either, but its table is the newest.
+   */
+  #resignIfSuperseded(): void {
+    if (!this.#replica.leading()) return
+    if ((this.#table()?.epoch ?? 0) < this.#env.table().epoch) this.#replica.resign()
   }
 
   #table(): RoutingTable | undefined {
@@ -452,7 +443,7 @@ export class Arbiter implements Role {
     // Accept Raft messages only between arbiters that the table lists. That covers all members,
     // which are listed before they join and until they have left. It excludes an arbiter that a
     // recovery has dropped, whose log may contradict this one.
-    if (this.listed() && this.#lists(message.from)) this.#replica.step(message)
+    if (this.listed() && this.#listing.has(message.from)) this.#replica.step(message)
   }
 
   #onLeadership(leading: boolean): void {

@@ -47,6 +47,13 @@ describe('the arbiters in the table', () => {
     expect(node.keeper.view().table!.arbiters[1]!.address).toBe('new:7000')
   })
 
+  it('stop leading when a newer table omits them, even if they have a quorum', () => {
+    const { group, node } = leading()
+    node.keeper.adopt(encodeTable({ ...first, epoch: 9, arbiters: [peers[2]!] }))
+    node.run(20)
+    expect(group.leader).toBe(0)
+  })
+
   it('ignore arbiters that it does not list, which in turn do nothing', () => {
     const nodes = [1, 2].map(id => new ArbiterNode(new FakeRaftGroup(), id))
     for (const [i, node] of nodes.entries()) {

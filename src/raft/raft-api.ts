@@ -183,6 +183,8 @@ export interface RaftCore {
    */
   readIndex(token: number): Refusal | undefined
   handOverLeadership(to: ReplicaId): Refusal | undefined
+  /** A leader steps down, as it does without a quorum. */
+  resign(): void
   /** Whether this replica should avoid leadership, so that others are preferred in a hand-over. */
   set reluctant(reluctant: boolean)
   /**

@@ -337,6 +337,10 @@ export class Raft implements RaftCore {
     return startHandOver(this.#state, to)
   }
 
+  resign(): void {
+    if (this.#state.role === 'leader') stepDown(this.#state)
+  }
+
   campaign(): void {
     campaign(this.#state)
   }

@@ -214,6 +214,10 @@ export class FakeReplica implements ReplicaApi {
     return this.leading() ? undefined : 'notLeader'
   }
 
+  resign(): void {
+    if (this.leading()) this.#group.lead(0)
+  }
+
   replaceLeader(): void {}
 
   changeMembers(): Refusal | undefined {

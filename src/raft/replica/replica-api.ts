@@ -154,6 +154,8 @@ export interface ReplicaApi {
    * @param to the target. Defaults to the most up-to-date voter, preferring those willing to lead.
    */
   handOverLeadership(to?: ReplicaId): Refusal | undefined
+  /** A leader steps down, even without a successor. It campaigns again only if it is ticked. */
+  resign(): void
   /**
    * Forces an election if the leader is one of the replicas to avoid and the other reachable
    * replicas form a majority. Otherwise does nothing.

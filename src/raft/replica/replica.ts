@@ -365,6 +365,10 @@ class Replica implements ReplicaApi {
     return target === undefined ? 'unsafe' : this.#raft.handOverLeadership(target)
   }
 
+  resign(): void {
+    this.#raft.resign()
+  }
+
   replaceLeader(isAvoided: (id: ReplicaId) => boolean): void {
     if (!this.#isWithdrawn && !this.#replacesLog) this.#evacuation.replaceLeader(isAvoided)
   }
