@@ -1,5 +1,7 @@
+import { setTimeout as pause } from 'node:timers/promises'
 import { freePorts } from '@ringset/operations/launch/free-ports.ts'
 import { KeyOperator } from '@ringset/operations/operators/key-operator.ts'
+import { userCallsPerSecond } from '@ringset/services/api/callers.ts'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { TestCluster } from '../support/test-cluster.ts'
 
@@ -111,6 +113,10 @@ it.for([
   const flood = dead.map(name => call(calls.flood(name), ended.signal).catch(() => 'aborted'))
   expect(await Promise.race(flood)).toBe('RATE_LIMITED')
   await expect.poll(callHealthy, { timeout: patienceMs }).toBe('ok')
-  for (let i = 0; i < 10; i++) expect(await callHealthy()).toBe('ok')
+  for (let i = 0; i < 10; i++) {
+    // The flood has used up a bot's burst, so faster calls would exceed its rate limit.
+    await pause(1_000 / userCallsPerSecond)
+    expect(await callHealthy()).toBe('ok')
+  }
   expect(performance.now() - startMs).toBeLessThan(patienceMs)
 })
