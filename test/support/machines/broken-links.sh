@@ -66,6 +66,8 @@ while read -r -u 3 name seconds; do
   repair
   [[ $kind != setadd ]] || wait $adding
   while metrics | grep '^ringset_link_detour{' >/dev/null; do sleep 1; done
+  # A machine that is still isolated has no detour, but would fail calls during the next fault.
+  [[ $kind != narrow ]] || until [[ $(call "$one" 5) == 200 ]]; do sleep 1; done
   record direct "$name"
 done 3<faults
 
