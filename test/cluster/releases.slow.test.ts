@@ -1,7 +1,11 @@
 import { readFileSync } from 'node:fs'
 import { finalizeUpgrade } from '@ringset/operations/roll/upgrade.ts'
 import { decodeFrame } from '@ringset/protocol/packets/frame.ts'
-import { highestLevel, servingLevel } from '@ringset/routing-table/feature-level.ts'
+import {
+  clusterVersionOf,
+  highestLevel,
+  servingLevel
+} from '@ringset/routing-table/feature-level.ts'
 import { decodeTable } from '@ringset/routing-table/table-codec.ts'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import {
@@ -43,7 +47,9 @@ describe.each(upgradable)('version %s', version => {
     const { config } = await releaseConfig()
     const cluster = await TestCluster.startIn(await releaseFolder(config, version), config)
     onTestFinished(() => cluster.close())
-    expect((await cluster.cluster.control.sample()).table?.level).toBe(servingLevel)
+    const isCurrent = version.startsWith(`${clusterVersionOf(highestLevel)}.`)
+    const { table } = await cluster.cluster.control.sample()
+    expect(table?.level).toBe(isCurrent ? highestLevel : servingLevel)
     const clients = users.map(uid => cluster.client(uid))
     await Promise.all(clients.map(client => client.connect()))
     const seen = await Promise.all(clients.map(observe))

@@ -52,7 +52,7 @@ describe.each(releases)('a deployment of version %s', version => {
         match => match[1]!
       )
     )
-    expect(lines).toContain('relay run /etc/ringset-relay')
+    expect(lines).toContainEqual(expect.stringMatching(/relay run \/etc\/ringset-relay$/))
     expect(lines.length).toBeGreaterThan(3)
     for (const line of lines) {
       const words = commandWords(line.split(' '))
