@@ -150,7 +150,7 @@ export interface SearchOptions {
   readonly isCounting: boolean
   readonly only?: RegExp
   /**
-   * Such a finding is measured again when the node is idle, with all repetitions, and the second
+   * Such a finding is measured again when the node is idle, with all its requests, and the second
    * result counts. The first one may include work that an earlier probe has left, and on a busy
    * machine it attributes the node's periodic work to a single request.
    */
