@@ -2,7 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { freePorts } from '@ringset/operations/launch/free-ports.ts'
 import { KeyOperator } from '@ringset/operations/operators/key-operator.ts'
 import { userCallsPerSecond } from '@ringset/services/api/callers.ts'
-import { afterEach, beforeEach, expect, it } from 'vitest'
+import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { TestCluster } from '../support/test-cluster.ts'
 
 /** More than the 256 concurrent calls that a key may have. */
@@ -112,11 +112,13 @@ it.for([
   const startMs = performance.now()
   const flood = dead.map(name => call(calls.flood(name), ended.signal).catch(() => 'aborted'))
   expect(await Promise.race(flood)).toBe('RATE_LIMITED')
-  await expect.poll(callHealthy, { timeout: patienceMs }).toBe('ok')
-  for (let i = 0; i < 10; i++) {
-    // The flood has used up a bot's burst, so faster calls would exceed its rate limit.
-    await pause(1_000 / userCallsPerSecond)
-    expect(await callHealthy()).toBe('ok')
+  // The rest of the flood may still be arriving, and shares a bot's rate limit with these calls.
+  const callTenTimes = async () => {
+    for (let i = 0; i < 10; i++) {
+      await pause(1_000 / userCallsPerSecond)
+      expect(await callHealthy()).toBe('ok')
+    }
   }
+  await vi.waitFor(callTenTimes, { timeout: patienceMs })
   expect(performance.now() - startMs).toBeLessThan(patienceMs)
 })
