@@ -107,7 +107,7 @@ export interface Swarm extends ClusterShape {
   readonly lasting: boolean
   /** If true, permanent random faults begin after the recovery; see `checkLiveness`. */
   readonly frozen: boolean
-  /** Whether links can detour. If not, as before finalization, roles see partial partitions. */
+  /** Whether links can detour. If not, roles see partial partitions, as when no detour exists. */
   readonly detours: boolean
   /** Whether back ends look up users continuously, for the `presence` check. */
   readonly lookups: boolean
