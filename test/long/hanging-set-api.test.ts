@@ -2,7 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { freePorts } from '@ringset/operations/launch/free-ports.ts'
 import { KeyOperator } from '@ringset/operations/operators/key-operator.ts'
 import { userCallsPerSecond } from '@ringset/services/api/callers.ts'
-import { afterEach, beforeEach, expect, it, vi } from 'vitest'
+import { afterEach, beforeEach, expect, it } from 'vitest'
 import { TestCluster } from '../support/test-cluster.ts'
 
 /** More than the 256 concurrent calls that a key may have. */
@@ -58,6 +58,11 @@ async function post(key: string, method: string, request: object, signal?: Abort
   return answer.ok ? 'ok' : code
 }
 
+async function arrivedCalls(): Promise<number> {
+  const { metrics } = await test.cluster.node('s1').status()
+  return metrics.api_calls_total!
+}
+
 async function appKey(name: string): Promise<string> {
   const key = { name, scopes: ['messages:write', 'messages:read'], tenant: '' }
   const keys = new KeyOperator(test.cluster.control)
@@ -100,6 +105,7 @@ it.for([
   const callHealthy = () => call(calls.healthy())
   await expect.poll(callHealthy, { timeout: 5_000 }).toBe('ok')
   await expect.poll(() => call(calls.flood(dead[0]!)), { timeout: 5_000 }).toMatch(/^ok|NOT_/)
+  const callsBefore = await arrivedCalls()
   const pid = test.pids().get('s2')!
   process.kill(pid, 'SIGSTOP')
   const ended = new AbortController()
@@ -112,13 +118,13 @@ it.for([
   const startMs = performance.now()
   const flood = dead.map(name => call(calls.flood(name), ended.signal).catch(() => 'aborted'))
   expect(await Promise.race(flood)).toBe('RATE_LIMITED')
-  // The rest of the flood may still be arriving, and shares a bot's rate limit with these calls.
-  const callTenTimes = async () => {
-    for (let i = 0; i < 10; i++) {
-      await pause(1_000 / userCallsPerSecond)
-      expect(await callHealthy()).toBe('ok')
-    }
+  // A flood that is still arriving would share a bot's rate limit with the healthy calls.
+  await expect.poll(arrivedCalls).toBeGreaterThanOrEqual(callsBefore + floodCalls)
+  await expect.poll(callHealthy, { timeout: patienceMs }).toBe('ok')
+  for (let i = 0; i < 10; i++) {
+    // The flood has used up a bot's burst, so faster calls would exceed its rate limit.
+    await pause(1_000 / userCallsPerSecond)
+    expect(await callHealthy()).toBe('ok')
   }
-  await vi.waitFor(callTenTimes, { timeout: patienceMs })
   expect(performance.now() - startMs).toBeLessThan(patienceMs)
 })
