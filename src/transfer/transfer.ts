@@ -224,6 +224,10 @@ export class Transfer implements TransferRole {
     return this.#connections.size
   }
 
+  get stalledSets(): string[] {
+    return this.#caller.stalledSets()
+  }
+
   /** Number of connected users. */
   get users(): number {
     return this.#connections.users

@@ -208,6 +208,38 @@ const withoutServer = (role: 'entry' | 'api', name: string) => (facts: Facts) =>
   return ofCluster(isDown && `no ${name} is up`)
 }
 
+/** A gateway that has turned away all its clients still retries requests of its own. */
+const servingGateways = ({ reports }: Facts) =>
+  reports
+    .flatMap(({ transfers }) => transfers)
+    .filter(({ isCutOff, connections }) => !isCutOff || connections > 0)
+
+function impairedSets(facts: Facts): Case[] {
+  return facts.status.sets.flatMap(({ id }) => {
+    const gateways = servingGateways(facts).filter(({ set }) => set === id)
+    const all = gateways.reduce((sum, { recentRequests = 0 }) => sum + recentRequests, 0)
+    const unserved = gateways.reduce((sum, { recentUnserved = 0 }) => sum + recentUnserved, 0)
+    const text = `set ${id}: ${unserved} of ${all} requests in the last 15 s failed or took over 2 s`
+    const isImpaired = unserved >= Math.max(unservedMin.count, all * unservedMin.share)
+    return isImpaired ? { subject: id, text, sets: [id] } : []
+  })
+}
+
+/** Gateways whose requests to another set fail, although neither set has a finding of its own. */
+function stalledPaths(facts: Facts, impaired: readonly Case[]): Case[] {
+  const works = (id: string): boolean =>
+    activeRaftGroups(facts).some(({ set, view }) => set === id && view.leader !== null) &&
+    !impaired.some(({ subject }) => subject === id)
+  return servingGateways(facts).flatMap(({ id, set, stalledSets }) =>
+    (works(set) ? stalledSets.filter(works) : []).map(other => ({
+      subject: `${id} to ${other}`,
+      text: `gateway ${id} of set ${set}: all requests to set ${other} have failed for over 10 s`,
+      remedy: `check the network between the nodes of sets ${set} and ${other}`,
+      sets: [set]
+    }))
+  )
+}
+
 const service = topic('service', {
   NoRoutingTable: {
     severity: 'critical',
@@ -250,18 +282,10 @@ const service = topic('service', {
     impact: 'delays',
     alertMinutes: 1,
     remedy: checkResources,
-    find: ({ status, reports }) =>
-      status.sets.flatMap(({ id }) => {
-        // A gateway that has turned away all its clients still retries requests of its own.
-        const gateways = reports
-          .flatMap(({ transfers }) => transfers)
-          .filter(({ set, isCutOff, connections }) => set === id && (!isCutOff || connections > 0))
-        const all = gateways.reduce((sum, { recentRequests = 0 }) => sum + recentRequests, 0)
-        const unserved = gateways.reduce((sum, { recentUnserved = 0 }) => sum + recentUnserved, 0)
-        const text = `set ${id}: ${unserved} of ${all} requests in the last 15 s failed or took over 2 s`
-        const isImpaired = unserved >= Math.max(unservedMin.count, all * unservedMin.share)
-        return isImpaired ? { subject: id, text, sets: [id] } : []
-      })
+    find: facts => {
+      const impaired = impairedSets(facts)
+      return [...impaired, ...stalledPaths(facts, impaired)]
+    }
   },
   DeliveryDelayed: {
     severity: 'critical',

@@ -173,6 +173,7 @@ export class NodeReport {
         ),
         recentRequests: counts.value('transfer_recent_requests'),
         recentUnserved: counts.value('transfer_recent_unserved_requests'),
+        stalledSets: role.stalledSets,
         moved: role.departure.moved ?? 0,
         ...handlerStatus(role.handlers, this.#parts.clock.nowMs()),
         relays: this.#parts.config.cluster.relays.map(relay => ({

@@ -55,6 +55,25 @@ describe('the verdict', () => {
     expect(verdictFor(sampleOf(count, down)).level).toBe(level)
   })
 
+  it('names a gateway that has no path to a set, unless that set has a finding', () => {
+    const sample = sampleOf(3)
+    const table = sample.table as unknown as { sets: object[] }
+    table.sets.push({ ...table.sets[0], id: 's2' })
+    for (const { status } of sample.nodes) {
+      status!.routers.push({ ...status!.routers[0]!, set: 's2' })
+      status!.transfers.push({ ...status!.transfers[0]!, set: 's2' })
+      status!.logics.push({ ...status!.logics[0]!, set: 's2' })
+    }
+    const [own, other] = sample.nodes[0]!.status!.transfers
+    Object.assign(own!, { id: 't1', stalledSets: ['s2'] })
+    expect(verdictFor(sample)).toMatchObject({
+      service: 'Users have delays or errors',
+      problems: ['gateway t1 of set s1: all requests to set s2 have failed for over 10 s']
+    })
+    Object.assign(other!, { recentRequests: 10, recentUnserved: 10 })
+    expect(verdictFor(sample).problems).toEqual([expect.stringContaining('set s2: 10 of 10')])
+  })
+
   it('says whether users are served', () => {
     const sample = sampleOf(3)
     const { transfers, routers } = sample.nodes[0]!.status!

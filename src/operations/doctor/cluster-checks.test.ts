@@ -221,7 +221,8 @@ describe('the checks of a cluster', () => {
         handlers: [],
         handlerFigures: [],
         handlerServices: [],
-        handlerPauses: []
+        handlerPauses: [],
+        stalledSets: []
       },
       {
         id: 't2',
@@ -233,7 +234,8 @@ describe('the checks of a cluster', () => {
         handlers: [],
         handlerFigures: [],
         handlerServices: [],
-        handlerPauses: []
+        handlerPauses: [],
+        stalledSets: []
       }
     ] as unknown as NodeStatus['transfers']
     expect(wrong({ say: onNode(2, { transfers }) })).toMatchObject([

@@ -44,7 +44,7 @@ import {
   SetQuotas
 } from '@ringset/route-client'
 import { LogicPicker } from './logic-picker.ts'
-import { ServiceMeter, servedWithinMs } from './service-meter.ts'
+import { ServiceMeter, Stall, servedWithinMs } from './service-meter.ts'
 
 /** Requests that concern one user; logic checks them and forwards them to a router. */
 export type LogicRequest = RequestWith<'gateways'>
@@ -96,6 +96,7 @@ interface SetCalls {
   isHanging: boolean
   readonly quota: SetQuota
   readonly load: SetLoad
+  readonly stall: Stall
   /** Reads and other requests that are deferred until the queue shrinks, oldest first. */
   readonly deferred: Set<Call>
 }
@@ -132,6 +133,8 @@ class Call implements PendingEntry {
    * requests that may need another set.
    */
   lateAtMs: number | undefined = undefined
+  /** The `Stall` of the request's set, if that is another set, and the only one that it needs. */
+  stall: Stall | undefined = undefined
   code: ErrorCode = 'UNREACHABLE'
   isCrowded: IsCrowded | undefined = undefined
 
@@ -187,6 +190,12 @@ export class LogicCaller {
     return this.#calls.size
   }
 
+  /** The other sets to which all recent requests have failed. */
+  stalledSets(): string[] {
+    const nowMs = this.#env.nowMs()
+    return [...this.#sets].flatMap(([id, { stall }]) => (stall.isOn(nowMs) ? id : []))
+  }
+
   /** Returns 0 if the session's set can admit a message, or else the sender's retry delay. */
   retryAfterMs(sender: Sender, session: string): number {
     const nowMs = this.#env.nowMs()
@@ -219,9 +228,11 @@ export class LogicCaller {
       nowMs + deadlineMs,
       onDone as Done<LogicRequest>
     )
-    // Meter only the local set, so that another set's failure does not count against it.
-    const isLocal = set === this.#sets.get(this.#options.setId)
-    if (isLocal && !this.#mayNeedOtherSet(kind, payload)) call.lateAtMs = nowMs + servedWithinMs
+    // Each set is judged separately, so that a finding names the set that fails.
+    if (!this.#mayNeedOtherSet(kind, payload)) {
+      if (set === this.#sets.get(this.#options.setId)) call.lateAtMs = nowMs + servedWithinMs
+      else call.stall = set.stall
+    }
     call.isCrowded = isCrowded
     this.#calls.add(call)
     quota.pending++
@@ -279,7 +290,7 @@ export class LogicCaller {
     if (known !== undefined) return known
     const quota = this.#quotas.of(setId, nowMs)
     const load = new SetLoad(nowMs, this.#loads)
-    const set = { quota, load, deferred: new Set<Call>(), isHanging: false }
+    const set = { quota, load, stall: new Stall(), deferred: new Set<Call>(), isHanging: false }
     this.#sets.set(setId, set)
     this.#loads.push(set.load)
     return set
@@ -404,6 +415,7 @@ export class LogicCaller {
   readonly #due = (call: Call): void => {
     const now = this.#env.nowMs()
     this.#countIfLate(call)
+    call.stall?.failed(now)
     if (call.set.deferred.has(call)) {
       this.#env.metrics.count('transfer_shed_requests_total')
       const retryAfterMs = Math.round(deferMaxMs * (0.5 + this.#env.random.float() / 2))
@@ -498,6 +510,8 @@ export class LogicCaller {
     const fault = result instanceof RingsetError ? errorCodes[result.code].fault : undefined
     // The cluster's own faults are metered per set, so that a finding can name the set.
     if (call.lateAtMs !== undefined) this.#meter.count(fault !== 'cluster')
+    if (fault === 'cluster') call.stall?.failed(this.#env.nowMs())
+    else call.stall?.served()
     const uid = fault && 'uid' in call.payload ? call.payload.uid : undefined
     if (fault !== 'cluster') this.#env.metrics.finished?.(call.kind, fault, uid)
     this.#leaveQueue(call)
@@ -521,7 +535,7 @@ export class LogicCaller {
     return this.#setOfKey(routingKeyFor(kind, payload))
   }
 
-  /** Whether a request for the local set may also have to wait for another set. */
+  /** Whether a request may have to wait for a second set, besides the one that `#homeSet` names. */
   #mayNeedOtherSet(kind: LogicRequest, payload: PayloadOf<LogicRequest>): boolean {
     const { routing, spansSets = false } = rulesOfRequest(kind)
     if (routing !== 'memberOrVisitor' && routing !== 'homeOrCopy') return spansSets

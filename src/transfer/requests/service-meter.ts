@@ -39,3 +39,33 @@ export class ServiceMeter {
     this.#metrics.gauge('transfer_recent_unserved_requests', unserved)
   }
 }
+
+/** Elections and detours take less time. */
+const stallMinMs = 10_000
+
+/**
+ * Notices that no request to another set is served. It measures time, because a gateway may have
+ * too few of these requests for a share to mean anything.
+ */
+export class Stall {
+  #firstAtMs = 0
+  #lastAtMs = Number.NEGATIVE_INFINITY
+
+  /** Records an attempt that has timed out, or has failed through a fault of the cluster. */
+  failed(nowMs: number): void {
+    if (!this.#isRecent(nowMs)) this.#firstAtMs = nowMs
+    this.#lastAtMs = nowMs
+  }
+
+  served(): void {
+    this.#lastAtMs = Number.NEGATIVE_INFINITY
+  }
+
+  isOn(nowMs: number): boolean {
+    return this.#isRecent(nowMs) && this.#lastAtMs - this.#firstAtMs >= stallMinMs
+  }
+
+  #isRecent(nowMs: number): boolean {
+    return nowMs - this.#lastAtMs <= periodCount * periodMs
+  }
+}

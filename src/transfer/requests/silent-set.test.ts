@@ -51,6 +51,28 @@ describe('a gateway, while another set hangs,', () => {
     })
   })
 
+  it('reports that set after 10 s of failures, until it serves a request', () => {
+    const { harness, connId, dead } = start()
+    harness.send(connId, 1, Buffer.from('hi'), dead)
+    harness.pass(9_000)
+    expect(harness.transfer.stalledSets).toEqual([])
+    harness.pass(7_000)
+    expect(harness.transfer.stalledSets).toEqual(['s2'])
+    const stored = { msgid: 1, duplicate: false, atMs: 1, sameDevice: true }
+    harness.reply(harness.take('APPEND').at(-1)!, 'APPEND_OK', stored)
+    expect(harness.transfer.stalledSets).toEqual([])
+  })
+
+  it('stops reporting that set once no request has failed for 15 s', () => {
+    const { harness, connId, errors, dead } = start()
+    harness.send(connId, 1, Buffer.from('hi'), dead)
+    harness.pass(21_000)
+    expect(errors()).toEqual(['TIMEOUT'])
+    expect(harness.transfer.stalledSets).toEqual(['s2'])
+    harness.pass(15_000)
+    expect(harness.transfer.stalledSets).toEqual([])
+  })
+
   it("frees a user's read slots, and fails no request for another set", () => {
     const { harness, errors, read, own, dead } = start()
     for (let i = 1; i <= 20; i++) read(dead, i)

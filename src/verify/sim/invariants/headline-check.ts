@@ -43,13 +43,15 @@ function sampleOf(world: World) {
     })
     const transfers = plans.flatMap(plan => {
       if (plan.role !== 'transfer') return []
-      const { departure, connections } = roles.get(transferEndpoint(plan.id)) as Transfer
+      const gateway = roles.get(transferEndpoint(plan.id)) as Transfer
+      const { departure, connections, stalledSets } = gateway
       return {
         ...plan,
         relays: [],
         handlers: [],
         handlerFigures: [],
         connections,
+        stalledSets,
         state: departure.state,
         isCutOff: departure.cutOff,
         recentRequests: gauges.get(plan.id)?.transfer_recent_requests ?? 0,
