@@ -10,8 +10,7 @@ import { createLevel, type Level } from '../../src/raft/storage/level.ts'
 import { PointReads } from '../../src/raft/storage/reads/point-reads.ts'
 import { hashOf } from '../../src/raft/storage/reads/table-search.ts'
 import { ManifestReader, readManifest } from '../../src/raft/storage/recovery/level-manifest.ts'
-import { isLongRun, repetitions } from '../support/sample.ts'
-import { testSeed } from '../support/seed.ts'
+import { isExploring, repetitions, testSeed } from '../support/seed.ts'
 import { openAt, TestFolder } from './level-harness.ts'
 import { runAsync } from './store-workload.ts'
 
@@ -99,7 +98,7 @@ const rowsOf = (count: number, text: string) =>
 
 describe('reads of single keys', () => {
   const seeds = Array.from(
-    { length: repetitions({ usual: 2, gate: 6, explore: 40 }) },
+    { length: repetitions({ usual: 2, explore: 40 }) },
     (_, i) => testSeed() + i
   )
 
@@ -112,7 +111,7 @@ describe('reads of single keys', () => {
       const sizeBytes = [0, 20, 200, 200, 2_000][random.below(5)]! * (random.below(99) ? 1 : 40)
       return random.below(5) === 0 ? undefined : Buffer.alloc(sizeBytes, `${++written} `)
     }
-    for (let step = 0; step < (isLongRun ? 400 : 80); step++) {
+    for (let step = 0; step < (isExploring ? 400 : 80); step++) {
       await rig.write(Array.from({ length: random.below(60) }, () => [keyOf(random), nextValue()]))
       const choice = random.below(40)
       if (choice < 12) await rig.reads.update()

@@ -8,8 +8,7 @@ import type { FollowedThread } from '../../src/sdk/client/api.ts'
 import { loadLanguage } from '../../src/web/chat/language/language.ts'
 import { Chat } from '../../src/web/chat/model/chat.ts'
 import { draftsInMemory } from '../../src/web/chat/model/draft.ts'
-import { repetitions } from '../support/sample.ts'
-import { testSeed } from '../support/seed.ts'
+import { repetitions, testSeed } from '../support/seed.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
 /* The page's model on two devices, the cluster, and a model that counts single messages. */
@@ -233,7 +232,7 @@ async function settle(step: number): Promise<void> {
 }
 
 it('two devices show the counts of the cluster, and each message counts once', async () => {
-  for (let step = 0; step < repetitions({ usual: 60, gate: 200, explore: 1_000 }); step++) {
+  for (let step = 0; step < repetitions({ usual: 60, explore: 1_000 }); step++) {
     const absent = below(8) === 0 ? devices[1] : undefined
     await absent?.stop()
     for (let count = below(absent ? 8 : 4); count > 0; count--) await actAsOther()

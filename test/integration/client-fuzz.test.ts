@@ -7,14 +7,11 @@ import { Faults, type Mode } from '../fuzz/clients/faults.ts'
 import { type Scheme, startHostileServer } from '../fuzz/clients/hostile-server.ts'
 import type { ClientCase, Report } from '../fuzz/clients/scenario.ts'
 import { Timeline } from '../fuzz/clients/timeline.ts'
-import { repetitions } from '../support/sample.ts'
-import { testSeed } from '../support/seed.ts'
+import { repetitions, testSeed } from '../support/seed.ts'
 
 /* RINGSET_SEED sets the first seed, and RINGSET_FUZZ_ROUNDS the number of rounds. */
 const firstSeed = testSeed()
-const rounds = Number(
-  process.env.RINGSET_FUZZ_ROUNDS ?? repetitions({ usual: 3, gate: 8, explore: 50 })
-)
+const rounds = Number(process.env.RINGSET_FUZZ_ROUNDS ?? repetitions({ usual: 3, explore: 50 }))
 
 /**
  * A client is considered hung if none of its calls succeeds for this time. A case takes a few

@@ -5,8 +5,7 @@ import { corpus, forwardingPort, randomCase } from '../fuzz/corpus.ts'
 import { FuzzTarget } from '../fuzz/fuzz-target.ts'
 import { Fuzzer } from '../fuzz/fuzzer.ts'
 import { causeOfCrash, keep, readKept, regressions, repeated } from '../fuzz/kept-cases.ts'
-import { isLongRun } from '../support/sample.ts'
-import { testSeed } from '../support/seed.ts'
+import { isExploring, testSeed } from '../support/seed.ts'
 import { builtProgram } from '../support/test-cluster.ts'
 import { readText } from '../tidy/files.ts'
 
@@ -20,7 +19,7 @@ const seed = testSeed()
 const program = build === undefined ? builtProgram : resolve(build, 'dist/bin/ringset.js')
 
 const casesPerRound = 500
-const shortRounds = replayFile !== undefined ? 0 : isLongRun ? 4 : 1
+const shortRounds = replayFile !== undefined ? 0 : isExploring ? 4 : 1
 
 it('each port of the configuration has a corpus, with an exchange for the bystander', () => {
   const field = /(?<=^\| `)(nodes|cluster\.relays)\[\]\S*Port(?=`)/gm

@@ -3,8 +3,8 @@ import { slotSteps } from '../../src/router/state/ownership.ts'
 import { SlotMoveReplay } from '../models/slot-move-replay.ts'
 import { randomPath, search } from '../models/spin.ts'
 import { replayVouching } from '../models/vouching-replay.ts'
-import { isLongRun, repetitions, sample } from '../support/sample.ts'
-import { isExploring } from '../support/seed.ts'
+import { isLongRun, sample } from '../support/sample.ts'
+import { isExploring, repetitions } from '../support/seed.ts'
 
 /** A model that stops early has few states, and would pass. */
 const leastStates = 100_000
@@ -69,7 +69,7 @@ describe('the model of slot moves', { timeout }, () => {
 describe('the model of vouching', { timeout }, () => {
   const bounds = ['FAULTS=2', 'FAULTS=1 COPIED=1']
   const wider = ['FAULTS=1 COPIED=0', 'FAULTS=3']
-  it.each(isLongRun ? [...bounds, ...wider] : bounds)('holds with %s', async macros => {
+  it.each(isExploring ? [...bounds, ...wider] : bounds)('holds with %s', async macros => {
     const { isViolated, states } = await search('vouching', macros)
     expect(isViolated).toBe(false)
     expect(states).toBeGreaterThan(leastStates)
@@ -88,7 +88,7 @@ describe('the model of vouching', { timeout }, () => {
 
   it('has the verdicts and standings of the code on random paths', async () => {
     const seen = new Set<string>()
-    const paths = repetitions({ usual: 60, gate: 200, explore: 1_000 })
+    const paths = repetitions({ usual: 60, explore: 1_000 })
     for (let seed = 1; seed <= paths; seed++) {
       const macros = `REPLAY PEERS_KNOW_NOTHING COPIED=${seed % 3} ENTRIES=9 FAULTS=4 RESTARTS=9`
       replayVouching(await randomPath('vouching', macros, seed), seen)

@@ -8,7 +8,6 @@ import { listedLibraries } from '../../cmd/packaging/contents/contents.ts'
 import { installedLibraries } from '../../cmd/packaging/contents/libraries.ts'
 import { checkedContents, librariesNamedIn } from '../support/contents.ts'
 import { hangTimeoutMs } from '../support/hang-timeout.ts'
-import { isLongRun } from '../support/sample.ts'
 import { type Installation, runListings, takeTour } from '../support/tour.ts'
 import { readText, root } from '../tidy/files.ts'
 
@@ -73,13 +72,11 @@ async function installedArchive(): Promise<Installation> {
 // Other builds of Node.js cannot be packed.
 const canPack =
   `${(process.config.variables as Record<string, unknown>).node_shared_openssl}` === 'false'
+/** Both have the same bundle, so they take turns running the commands of a test. */
 let installations: Installation[]
 beforeAll(async () => {
   installations = await Promise.all([...(canPack ? [installedArchive()] : []), installedPackage()])
 })
-
-/** Both have the same bundle, so they share the commands of a test unless the run is long. */
-const teams = () => (isLongRun ? installations.map(each => [each]) : [installations])
 
 it.runIf(canPack)('the archive runs without Node.js, and has the libraries', async () => {
   const { home } = installations[0]!
@@ -148,13 +145,13 @@ it.runIf(canPack)(
 )
 
 it('the archive and the npm package print all listings, with names in several scripts', async () => {
-  for (const team of teams()) await runListings(team)
+  await runListings(installations)
 })
 
 it(
   'they run the tour of the README, and serve the page and the API at each step',
   async () => {
-    for (const team of teams()) await takeTour(team)
+    await takeTour(installations)
   },
   hangTimeoutMs(360_000)
 )

@@ -14,7 +14,7 @@ describe('acknowledged messages', () => {
   let cluster: TestCluster
 
   beforeAll(async () => {
-    cluster = await TestCluster.start()
+    cluster = await TestCluster.startWithOneArbiter()
   })
   afterAll(() => cluster?.close())
 

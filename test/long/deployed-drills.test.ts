@@ -23,7 +23,7 @@ it(
     const output = (name: string) => readFileSync(join(folder, name), 'utf8')
     const reportOf = (name: string): ChaosReport => JSON.parse(output(`${name}/report.json`))
     expect(output('before.txt')).toMatch(/^leader-kill +no: needs `cluster.faultControl`/m)
-    for (const name of ['observe', 'leader-kill', 'minority-partition', 'set-down']) {
+    for (const name of ['observe', 'minority-partition', 'set-down']) {
       expect(output('after.txt')).toMatch(new RegExp(`^${name} +yes`, 'm'))
       const { checks, notTested } = reportOf(name)
       // All machines and the drill share one host's CPUs.

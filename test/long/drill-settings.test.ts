@@ -71,7 +71,7 @@ describe('a drill on a running cluster', () => {
 
   async function drill(settings: Partial<ClusterConfigInput>, text = scenario) {
     vi.stubEnv('NODE_EXTRA_CA_CERTS', tls.certificate)
-    cluster = await TestCluster.start(settings)
+    cluster = await TestCluster.startWithOneArbiter(settings)
     ringset = new CommandLine(cluster.directory, cluster.directory, 180_000)
     const file = join(cluster.directory, 'drill.yaml')
     writeFileSync(file, text)

@@ -13,10 +13,12 @@ workload: { users: 8, messagesPerSecond: 10 }
 `
 const scenarios = {
   'slots move after the end of the load': `seconds: 2
+arbiters: 1
 faults: [{ do: moveSlots, slots: 400, at: 0.5 }]`,
   'a set was added': `seconds: 120
 untilDone: true
 sets: 1
+arbiters: 1
 faults: [{ do: addSet, at: 1 }]`
 }
 

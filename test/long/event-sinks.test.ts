@@ -6,7 +6,7 @@ import { CommandLine } from '../support/command-line.ts'
 import { eventually } from '../support/eventually.ts'
 import { hangTimeoutMs } from '../support/hang-timeout.ts'
 import { startReceivers, withoutDuplicates } from '../support/receivers.ts'
-import { TestCluster, withEntryPoint, withOneArbiter } from '../support/test-cluster.ts'
+import { TestCluster } from '../support/test-cluster.ts'
 
 const withinMs = 90_000
 const senders = 12
@@ -17,10 +17,9 @@ const messagesPerStep = 200
 it('all receivers get every message in order, whatever is killed', async () => {
   const { webhook, nats, postgres, sinks, close } = await startReceivers()
   onTestFinished(async () => void (await close()))
-  const cluster = await TestCluster.start({
+  const cluster = await TestCluster.startWithOneArbiter({
     cluster: { name: 'sinks', slotCount: 32 },
-    events: { sinks },
-    nodes: withOneArbiter((await withEntryPoint(['s1', 's2'])).nodes)
+    events: { sinks }
   })
   const ringset = new CommandLine(cluster.directory, cluster.directory, 2 * withinMs)
   onTestFinished(() => cluster.close().then(() => ringset.close()))

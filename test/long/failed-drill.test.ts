@@ -6,6 +6,8 @@ import { Drill } from '../support/drill.ts'
 /** The test damages one of this scenario's nodes during the drill. */
 const spoiled = `name: spoiled
 seconds: 4
+sets: 1
+arbiters: 1
 workload: { users: 8, messagesPerSecond: 20 }
 faults: [{ do: kill, target: node s1-b, at: 2, seconds: 0.5 }]
 `

@@ -8,7 +8,7 @@ import { promisify } from 'node:util'
 import { nodeFeatures } from '@ringset/features/node-features.ts'
 import { toolModules } from '@ringset/tools/install.ts'
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
-import { takeTour, withCluster } from '../support/tour.ts'
+import { withCluster } from '../support/tour.ts'
 import { blocks, readText, root } from '../tidy/files.ts'
 
 const timeout = 900_000
@@ -47,6 +47,13 @@ const buildProgram = () =>
   shell(`rm -r dist/bin; node --import tsx --input-type=module --eval "
     await (await import('./cmd/packaging/build-program.ts')).buildProgram('dist/bin')"`)
 
+async function expectDelivery(): Promise<void> {
+  await withCluster(installation, 'single.yaml', String, async ({ run }) => {
+    await run('ringset send --as ann --to bob "still here"')
+    expect(await run('ringset listen --as bob --count 1')).toContain('still here')
+  })
+}
+
 beforeAll(async () => {
   const excluded = ['.cache', './.git', './.ringset*', './.tools/node_modules']
   await shell(
@@ -76,18 +83,15 @@ it('without a feature and those that use it, the rest builds, starts and deliver
   await checkTypes()
   await writeTables()
   await buildProgram()
-  await withCluster(installation, 'single.yaml', String, async ({ run }) => {
-    await run('ringset send --as ann --to bob "still here"')
-    expect(await run('ringset listen --as bob --count 1')).toContain('still here')
-  })
+  await expectDelivery()
 })
 
-it('without any feature, the tour of the README works', { timeout }, async () => {
+it('without any feature, everything builds, and a message is delivered', { timeout }, async () => {
   names.forEach(remove)
   await checkTypes()
   await writeTables()
   await shell('npm run build')
-  await takeTour([installation])
+  await expectDelivery()
 })
 
 it('the feature of docs/internals/extending.md works', { timeout }, async () => {

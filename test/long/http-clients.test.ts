@@ -6,12 +6,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { packagePath } from '@ringset/control/config/package-path.ts'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
-import type { ReportCheck } from '../../src/verify/chaos/report/report-checks.ts'
 import { type ApiCluster, startApiCluster } from '../support/api-cluster.ts'
+import { scenarios, usersCheck } from '../support/client-drill.ts'
 import { compileDart } from '../support/dart.ts'
-import { Drill } from '../support/drill.ts'
 import { programPath } from '../support/programs.ts'
-import { readText } from '../tidy/files.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'ringset-http-clients-'))
 const file = (name: string): string => join(folder, name)
@@ -94,25 +92,6 @@ describe('a person', () => {
   })
 })
 
-/**
- * Cluster deadlines do not affect the verdict: a JVM that the drill kills and starts again competes
- * with the nodes for the CPUs. The program's deadlines count towards the safety verdict.
- */
-async function usersCheck(scenario: string, command: readonly string[]) {
-  const drill = new Drill(scenario, '--safety-only', '--client', command.join(' '))
-  onTestFinished(() => rmSync(drill.folder, { recursive: true, force: true }))
-  const exit = await drill.ended
-  const { checks } = JSON.parse(drill.output) as { checks: ReportCheck[] }
-  const failed = checks.filter(({ ok }) => ok === false)
-  return { exit, failed, ...checks.find(check => check.name === 'program-users') }
-}
-
-/** A program sees the same faults with one set as with two, which need three more processes. */
-const scenarios = {
-  'leader-kill': `${readText('cluster-configs/chaos/leader-kill.yaml')}sets: 1\n`,
-  'set-down': 'set-down'
-}
-
 describe.skipIf(process.platform !== 'linux')('in a drill', () => {
   it('the SDK for Dart passes leader-kill', async () => {
     const program = await compileDart('exe', 'example/drill.dart')
@@ -130,17 +109,5 @@ describe.skipIf(process.platform !== 'linux')('in a drill', () => {
     const result = await usersCheck(scenarios[name], examples[language]().drill)
     expect(result, JSON.stringify(result)).toMatchObject({ exit: 0, ok: true })
     expect(result.detail).toMatch(/received once in order; the program had [1-9]\d* kills?,/)
-  })
-
-  it.for([
-    ['new-key', 'used a new idempotency key'],
-    ['confirms-first', 'Confirm a position only after processing its events'],
-    ['never-confirms', 'Continue from the position of the last response'],
-    ['does-not-wait', 'Wait for the answer to a message before sending the next one']
-  ] as const)('the variant %s fails, and the report says why', async ([name, sentence]) => {
-    const command = ['python3', file('python/mistakes.py'), name]
-    const result = await usersCheck(scenarios['leader-kill'], command)
-    expect(result).toMatchObject({ exit: 1, timeLimit: false })
-    expect(result.examples![0]).toContain(sentence)
   })
 })

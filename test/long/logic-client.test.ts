@@ -9,7 +9,8 @@ import { TestCluster } from '../support/test-cluster.ts'
 
 const deadlineMs = hangTimeoutMs(30_000)
 
-// A stalled leader causes hops. The tests of `RouteClient` count those in virtual time.
+// Stalled leaders and outdated tables cause hops too. The tests of `RouteClient` and the scenario
+// `routing-cases` count those in virtual time.
 describe('a logic client', () => {
   let cluster: TestCluster
   /** A conversation with its home in each set. */
@@ -17,8 +18,8 @@ describe('a logic client', () => {
   let clientMsgId = 0
 
   beforeAll(async () => {
-    // Only a crash may change a leader, and that is detected without a timeout.
-    cluster = await TestCluster.start({
+    // No leader may change, even on a busy machine.
+    cluster = await TestCluster.startWithOneArbiter({
       raft: { electionMinMs: 5_000, balanceAfterMs: 0 },
       presence: { transferLeaseMs: 20_000 }
     })
@@ -71,32 +72,5 @@ describe('a logic client', () => {
     const msgids = (await Promise.all(calls)).map(({ msgid }) => msgid)
     expect(new Set(msgids).size).toBeGreaterThanOrEqual(2_500)
     benchmark('extra hops of 5,000 calls', client.counters.extraHops, 100)
-  })
-
-  it('with a table from before a change of epoch needs at most one hop more', async () => {
-    const client = cluster.logicClient({ deadlineMs })
-    for (const set of ['s1', 's2']) await extraHops(client, set)
-    // Idle links carry a new table within half a second, so the client often has it before its
-    // request. The rounds continue until two fast requests have started with an outdated one.
-    for (let round = 0, outdated = 0; outdated < 2; round++) {
-      const [set, other] = round % 2 === 0 ? ['s1', 's2'] : ['s2', 's1']
-      const { epoch } = await cluster.status()
-      const old = await cluster.killLeader(set)
-      const leader = await cluster.leader(set, old)
-      await eventually('the dead node shows in the table', 15_000, async () => {
-        return (await cluster.cluster.node(leader).status()).epoch > epoch
-      })
-      const known = client.tableEpoch
-      const hops = [await extraHops(client, set), await extraHops(client, other)]
-      if (!hops.includes(undefined)) {
-        if (known <= epoch) outdated++
-        expect(hops[0], `epoch ${known} after ${epoch}`).toBeLessThanOrEqual(1)
-        expect(hops[1]).toBe(0)
-      }
-      await cluster.startAll()
-      const { epoch: now } = await cluster.status()
-      await extraHops(client, set)
-      await eventually('it has the newest table', 15_000, () => client.tableEpoch >= now)
-    }
   })
 })

@@ -20,7 +20,7 @@ describe('a set that permanently loses two of its three routers', () => {
   let cleo: string
 
   beforeAll(async () => {
-    cluster = await TestCluster.start({ cluster: { name: 'lost', slotCount: 64 } })
+    cluster = await TestCluster.startWithOneArbiter({ cluster: { name: 'lost', slotCount: 64 } })
     ringset = new CommandLine(cluster.directory, cluster.directory)
     const inS1 = await cluster.usersOf('s1', 2)
     ann = inS1[0]!

@@ -12,7 +12,7 @@ import { benchmark } from '../support/benchmark.ts'
 import { ChatWorkload, conversations } from '../support/chat-workload.ts'
 import { CommandLine } from '../support/command-line.ts'
 import { eventually } from '../support/eventually.ts'
-import { TestCluster, withEntryPoint, withOneArbiter } from '../support/test-cluster.ts'
+import { TestCluster } from '../support/test-cluster.ts'
 
 const lanes = 4
 const messagesPerSecond = 200
@@ -40,8 +40,7 @@ describe('a cluster with traffic', () => {
   let ringset: CommandLine
 
   beforeAll(async () => {
-    const { nodes } = await withEntryPoint(['s1', 's2'])
-    cluster = await TestCluster.start({ nodes: withOneArbiter(nodes) })
+    cluster = await TestCluster.startWithOneArbiter()
     ringset = new CommandLine(cluster.directory, cluster.directory, rollMs)
   })
   afterAll(async () => {

@@ -4,9 +4,9 @@ import { expect, it } from 'vitest'
 import { checkLiveness } from '../../src/verify/sim/invariants/liveness-check.ts'
 import { Trace } from '../../src/verify/sim/trace.ts'
 import { World } from '../../src/verify/sim/world.ts'
-import { isLongRun, repetitions } from '../support/sample.ts'
+import { isLongRun } from '../support/sample.ts'
 import { calm, leaderOf } from '../support/scripted-world.ts'
-import { isExploring, testSeed } from '../support/seed.ts'
+import { isExploring, repetitions, testSeed } from '../support/seed.ts'
 
 type Cut = readonly [from: string, to: string]
 
@@ -36,8 +36,20 @@ const cases = [1, 2, 3].flatMap(s1 =>
   [1, 2, 3].flatMap(s2 => Array.from({ length: 64 }, (_, mask) => ({ s1, s2, mask })))
 )
 
-/** The leaders share a machine or not. The other cases differ from these in the machines' names. */
-const distinct = cases.filter(({ s1, s2 }) => s1 === 1 && s2 <= 2)
+/** The mask of the same cuts, after two machines have exchanged their names. */
+function mirrored(mask: number, a: string, b: string): number {
+  const links = directedLinks(3)
+  const swap = (id: string): string => (id === a ? b : id === b ? a : id)
+  return links.reduce((sum, [from, to], bit) => {
+    const twin = links.findIndex(link => link[0] === swap(from) && link[1] === swap(to))
+    return sum + (((mask >> bit) & 1) << twin)
+  }, 0)
+}
+
+/** The leaders share a machine or not. The other cases only rename machines and sets. */
+const distinct = cases.filter(
+  ({ s1, s2, mask }) => s1 === 1 && s2 <= 2 && mask <= mirrored(mask, s2 === 1 ? 'm3' : 'm1', 'm2')
+)
 
 it.each(isExploring ? cases : isLongRun ? distinct : cases.filter((_, i) => i % 98 === 66))(
   'three machines serve their users: leaders m$s1 and m$s2, cuts $mask',
@@ -47,14 +59,15 @@ it.each(isExploring ? cases : isLongRun ? distinct : cases.filter((_, i) => i % 
   }
 )
 
-it.each(
-  Array.from({ length: repetitions({ usual: 1, gate: 8, explore: 40 }) }, (_, i) => testSeed() + i)
-)('five machines serve their users: seed %d', seed => {
-  const random = new Prng(seed, 'cuts')
-  const cuts = directedLinks(5).filter(() => random.below(4) === 0)
-  const world = ledBy([1 + random.below(5), 1 + random.below(5)], seed, { routers: 5 })
-  expect(checkLiveness(world, { cuts }).unmasked).toEqual([])
-})
+it.each(Array.from({ length: repetitions({ usual: 1, explore: 40 }) }, (_, i) => testSeed() + i))(
+  'five machines serve their users: seed %d',
+  seed => {
+    const random = new Prng(seed, 'cuts')
+    const cuts = directedLinks(5).filter(() => random.below(4) === 0)
+    const world = ledBy([1 + random.below(5), 1 + random.below(5)], seed, { routers: 5 })
+    expect(checkLiveness(world, { cuts }).unmasked).toEqual([])
+  }
+)
 
 it('the gateways of a minority shed their clients, even if it has the arbiters', () => {
   const isMinor = (id: string): boolean => id <= 'm2'

@@ -9,9 +9,9 @@ import { atArbiter } from '../../src/verify/sim/faults/slot-operations.ts'
 import { pick } from '../../src/verify/sim/swarm.ts'
 import { arbiterGroup } from '../../src/verify/sim/topology.ts'
 import type { World } from '../../src/verify/sim/world.ts'
-import { isLongRun, repetitions, sample } from '../support/sample.ts'
+import { isLongRun } from '../support/sample.ts'
 import { leaderOf, play, repeatedly } from '../support/scripted-world.ts'
-import { testSeed } from '../support/seed.ts'
+import { repetitions, someSeeds, testSeed } from '../support/seed.ts'
 
 const atMs = 3_000
 
@@ -89,7 +89,7 @@ function loseNewestEntries(seed: number) {
 
 describe('groups after the loss of a set and its newest entries', () => {
   const seeds = Array.from(
-    { length: repetitions({ usual: 1, gate: 5, explore: 20 }) },
+    { length: repetitions({ usual: 1, explore: 20 }) },
     (_, i) => testSeed() + i
   )
   it.each(seeds)('agree again, seed %s', seed => {
@@ -117,7 +117,7 @@ describe('a set that has lost its majority for good', () => {
     expect(broken).toBeGreaterThan(0)
   }
 
-  it.each(sample([1, 2, 3], 1))('is recovered from its last replica, seed %s', seed =>
+  it.each(someSeeds([1, 2, 3]))('is recovered from its last replica, seed %s', seed =>
     mustBeRecovered(seed)
   )
 

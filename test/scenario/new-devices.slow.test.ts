@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { simulate } from '../../src/verify/sim/simulate.ts'
 import { mutantNamed } from '../mutants/registry.ts'
-import { sample } from '../support/sample.ts'
+import { someSeeds } from '../support/seed.ts'
 
 const { world } = mutantNamed('former-changes-withheld')
 const faults = [
@@ -11,7 +11,7 @@ const faults = [
 ] as const
 
 describe('new devices, and devices whose slot moves', () => {
-  it.each(sample([1, 2, 3, 4, 5, 6], 1))('miss no message in world %i', seed => {
+  it.each(someSeeds([1, 2, 3, 4, 5, 6]))('miss no message in world %i', seed => {
     const variant = { world: { ...world, sendEveryMs: 300, faults }, tamper: () => ({}) }
     const { ok, check, text, counts } = simulate({ seed, faultMs: 6_000, variant })
     expect(ok, `${check}: ${text}`).toBe(true)

@@ -15,6 +15,7 @@ import { World } from '../../src/verify/sim/world.ts'
 import { mutantNamed } from '../mutants/registry.ts'
 import { isLongRun, sample } from '../support/sample.ts'
 import { calm, leaderOf, play, repeatedly } from '../support/scripted-world.ts'
+import { someSeeds } from '../support/seed.ts'
 
 const mustPass = ({ ok, check, text }: SimVerdict): void =>
   expect(ok, `${check}: ${text}`).toBe(true)
@@ -30,13 +31,13 @@ const nodesOf = (world: World, group: string) =>
   world.topology.replicasOf(group).map(({ nodeId }) => world.node(nodeId))
 
 describe('a set whose replicas all start from older disks', () => {
-  it.each(sample([1, 2, 3], 1))('is fenced before its first write, seed %s', seed => {
+  it.each(someSeeds([1, 2, 3]))('is fenced before its first write, seed %s', seed => {
     const verdict = rolledBack(seed, 'connected')
     mustPass(verdict)
     expect(verdict.marks['outdated set fenced']).toBe(1)
   })
 
-  it.each(sample([2, 3, 4], 1))('keeps what it has accepted in isolation, seed %s', seed => {
+  it.each(someSeeds([2, 3, 4]))('keeps what it has accepted in isolation, seed %s', seed => {
     const verdict = rolledBack(seed, 'isolated')
     mustPass(verdict)
     expect(verdict.marks['conflicting copy dropped']).toBeGreaterThan(0)
@@ -48,22 +49,25 @@ describe('a set whose replicas all start from older disks', () => {
     expect(mutantNamed(mutant).noticedBy).toContain(check)
   })
 
-  it.each(sample([2, 3, 4], 0))('is recovered while other leaders crash, seed %s', seed => {
-    let crashes = 0
-    const verdict = rolledBack(seed, 'connected', world =>
-      repeatedly(world, { fromMs: 3_000, untilMs: 60_000, everyMs: 70 }, () => {
-        const { sets = [], moves = [] } = leaderOf(world, arbiterGroup)?.keeper.view().table ?? {}
-        const isRecovering = sets.some(({ state }) => state === 'lost')
-        const leader = isRecovering && moves[0] ? leaderOf(world, moves[0].to) : undefined
-        if (leader === undefined || crashes === 8) return
-        crashes++
-        leader.crash('killed', 0)
-        world.kernel.schedule(50, () => leader.start())
-      })
-    )
-    mustPass(verdict)
-    expect(crashes).toBeGreaterThan(0)
-  })
+  it.each(sample(someSeeds([2, 3, 4]), 0))(
+    'is recovered while other leaders crash, seed %s',
+    seed => {
+      let crashes = 0
+      const verdict = rolledBack(seed, 'connected', world =>
+        repeatedly(world, { fromMs: 3_000, untilMs: 60_000, everyMs: 70 }, () => {
+          const { sets = [], moves = [] } = leaderOf(world, arbiterGroup)?.keeper.view().table ?? {}
+          const isRecovering = sets.some(({ state }) => state === 'lost')
+          const leader = isRecovering && moves[0] ? leaderOf(world, moves[0].to) : undefined
+          if (leader === undefined || crashes === 8) return
+          crashes++
+          leader.crash('killed', 0)
+          world.kernel.schedule(50, () => leader.start())
+        })
+      )
+      mustPass(verdict)
+      expect(crashes).toBeGreaterThan(0)
+    }
+  )
 
   if (isLongRun)
     it('is rolled back only once slow links have delivered their packets', () => {

@@ -4,12 +4,12 @@ import type { SimProcess } from '../../src/verify/sim/cluster/sim-process.ts'
 import { narrow } from '../../src/verify/sim/faults/network-faults.ts'
 import { slotsOnTheirWay } from '../../src/verify/sim/faults/slot-operations.ts'
 import type { World } from '../../src/verify/sim/world.ts'
-import { isLongRun, repetitions, sample } from '../support/sample.ts'
+import { isLongRun, sample } from '../support/sample.ts'
 import { leaderOf, moveSlot, play, repeatedly, slotOfSession } from '../support/scripted-world.ts'
-import { testSeed } from '../support/seed.ts'
+import { repetitions, testSeed } from '../support/seed.ts'
 
 const seeds = Array.from(
-  { length: repetitions({ usual: 1, gate: 2, explore: 5 }) },
+  { length: repetitions({ usual: 1, explore: 5 }) },
   (_, i) => testSeed() + i
 )
 const bytesPerSecond = 20_000

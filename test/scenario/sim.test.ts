@@ -7,15 +7,9 @@ import { isLongRun, sample } from '../support/sample.ts'
 
 const faultMs = 4_000
 
-/** A few quickly detected mutants from each family. `npm run test:mutants` runs them all. */
-const broken = ['early-ack', 'double-vote', 'dedup-forgotten', 'any-unregister']
-
 describe('the simulation', () => {
   it('gives equal runs for equal seeds, whatever ran before', () => {
-    const options = {
-      faultMs: isLongRun ? 3_000 : 1_500,
-      swarm: isLongRun ? {} : { sets: 2, routers: 3, users: 4 }
-    }
+    const options = { faultMs: 1_500, swarm: { sets: 2, routers: 3, users: 4 } }
     const first = [7, 8].map(seed => simulate({ seed, ...options }))
     expect(first[1]!.hash).not.toBe(first[0]!.hash)
     const told: string[] = []
@@ -44,16 +38,13 @@ describe('the simulation', () => {
     expect(marks.missing.length, `not reached: ${marks.missing.join(', ')}`).toBeLessThan(18)
   })
 
-  it.each(sample(broken, 1))(
-    'notices the broken rule %s within a few seeds, and nothing without it',
-    name => {
-      const faultMs = isLongRun ? 10_000 : 2_000
-      const { outcome, failures } = judge(mutantNamed(name), 8, (seed, variant) =>
-        simulate({ seed, faultMs, variant })
-      )
-      expect(outcome, failures.join('\n')).toBe('detected')
-    }
-  )
+  // `npm run test:mutants` runs all mutants.
+  it('notices a broken rule within a few seeds, and nothing without it', () => {
+    const { outcome, failures } = judge(mutantNamed('early-ack'), 8, (seed, variant) =>
+      simulate({ seed, faultMs: 2_000, variant })
+    )
+    expect(outcome, failures.join('\n')).toBe('detected')
+  })
 
   it('has many rules to break, each by a name of its own', () => {
     const names = new Set(mutants.map(({ name }) => name))

@@ -7,6 +7,7 @@ import { pick } from '../../src/verify/sim/swarm.ts'
 import type { World } from '../../src/verify/sim/world.ts'
 import { isLongRun, sample } from '../support/sample.ts'
 import { play, repeatedly } from '../support/scripted-world.ts'
+import { someSeeds } from '../support/seed.ts'
 
 const namesOf = (world: World): string[] => [
   ...world.devices.map(({ uid }) => uid),
@@ -60,7 +61,7 @@ describe('tenants that are added while slots move', () => {
   })
 
   // The survivor of s1 is cut off before the split, so its log lacks it.
-  it.each(sample([1, 2, 3], 0))(
+  it.each(sample(someSeeds([1, 2, 3]), 0))(
     'are recovered from a lost set that lacks the split, seed %s',
     seed => {
       const unjudged = judgeNames.filter(name => name !== 'groups')

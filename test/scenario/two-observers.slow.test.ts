@@ -3,7 +3,8 @@ import { describe, expect, it } from 'vitest'
 import type { SimProcess } from '../../src/verify/sim/cluster/sim-process.ts'
 import { Trace } from '../../src/verify/sim/trace.ts'
 import { World } from '../../src/verify/sim/world.ts'
-import { isLongRun, sample } from '../support/sample.ts'
+import { isLongRun } from '../support/sample.ts'
+import { someSeeds } from '../support/seed.ts'
 
 const downAfterMs = 3_000
 
@@ -69,7 +70,7 @@ const up = ['up']
 const allDown = ['down', 'down', 'down']
 
 describe('a node that the leading arbiter does not hear', () => {
-  it.each(sample([1, 2, 3], 1))(
+  it.each(someSeeds([1, 2, 3]))(
     'stays up while only their link is cut, and is down when it dies, %i',
     seed => {
       const calm = new Calm(seed)
@@ -99,14 +100,14 @@ describe('a node that the leading arbiter does not hear', () => {
     })
   }
 
-  it.each(sample([1, 2, 3], 1))('is down at once when it dies in front of everybody, %i', seed => {
+  it.each(someSeeds([1, 2, 3]))('is down at once when it dies in front of everybody, %i', seed => {
     const calm = new Calm(seed)
     calm.world.node('s1-a').crash('killed', 0)
     calm.pass(700)
     expect(calm.statesOf('s1-a')).toEqual(allDown)
   })
 
-  it.each(sample([1, 2, 3], 1))(
+  it.each(someSeeds([1, 2, 3]))(
     'is down after downAfterMs when its machine falls silent, %i',
     seed => {
       const calm = new Calm(seed)
@@ -118,7 +119,7 @@ describe('a node that the leading arbiter does not hear', () => {
     }
   )
 
-  it.each(sample([1, 2], 1))(
+  it.each(someSeeds([1, 2]))(
     'is down when it is cut off from everybody, and up again after, %i',
     seed => {
       const calm = new Calm(seed)

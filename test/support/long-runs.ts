@@ -70,7 +70,9 @@ const measurements = ['large-slot', 'level-snapshot-stall', 'work-counts'].map(
 const variations = ['test/long/interruptions.test.ts']
 
 /** They test the checkers, not the product. Like the mutants, they have a job of their own. */
-const checkerTests = ['confidentiality-mutants', 'soak'].map(name => `test/long/${name}.test.ts`)
+const checkerTests = ['client-mutants', 'confidentiality-mutants', 'soak'].map(
+  name => `test/long/${name}.test.ts`
+)
 
 /** The modules that a file imports, directly or through the helpers in test/. */
 export function importsOf(file: string, found = new Set<string>()): Set<string> {

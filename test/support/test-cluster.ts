@@ -139,6 +139,14 @@ export class TestCluster {
     })
   }
 
+  /** Like `start`, with `withOneArbiter`. */
+  static async startWithOneArbiter(
+    settings: Partial<ClusterConfigInput> = {}
+  ): Promise<TestCluster> {
+    const nodes = withOneArbiter((await withEntryPoint(['s1', 's2'])).nodes)
+    return await TestCluster.start({ nodes, ...settings })
+  }
+
   /** Starts a cluster from a folder that has data. `close` removes the folder. */
   static async startIn(
     directory: string,

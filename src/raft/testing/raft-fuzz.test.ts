@@ -1,6 +1,5 @@
 import { Prng } from '@ringset/base/prng.ts'
-import { isLongRun } from '@ringset/test/support/sample.ts'
-import { testSeed } from '@ringset/test/support/seed.ts'
+import { isExploring, testSeed } from '@ringset/test/support/seed.ts'
 import { describe, expect, it } from 'vitest'
 import { Cluster } from './raft-cluster.ts'
 import type { Node } from './raft-node.ts'
@@ -195,7 +194,7 @@ class Walk {
   }
 }
 
-const seeds = Number(process.env.RAFT_SEEDS ?? (isLongRun ? 60 : 20))
+const seeds = Number(process.env.RAFT_SEEDS ?? (isExploring ? 60 : 20))
 const firstSeed = testSeed()
 
 describe('a random walk keeps every invariant and recovers', () => {

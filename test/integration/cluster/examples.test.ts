@@ -33,7 +33,7 @@ describe('the examples', () => {
   let cluster: TestCluster
 
   beforeAll(async () => {
-    cluster = await TestCluster.start()
+    cluster = await TestCluster.startWithOneArbiter()
   })
   afterAll(() => cluster?.close())
 

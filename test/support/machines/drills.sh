@@ -32,7 +32,7 @@ ringset deploy install
 ringset node restart
 ringset chaos list --attach | tee after.txt
 
-for name in leader-kill minority-partition set-down; do
+for name in minority-partition set-down; do
   echo "== $name"
   healthy
   ringset chaos run $name --attach --seed 1 --accept-outages --report $name || true

@@ -2,7 +2,7 @@ import { effect } from '@preact/signals'
 import { p2pSession } from '@ringset/protocol/session.ts'
 import type { OwnProfile } from '@ringset/sdk/client'
 import { ModelCluster, stateOf } from '@ringset/test/support/model-cluster.ts'
-import { isLongRun, repetitions } from '@ringset/test/support/sample.ts'
+import { isExploring, repetitions } from '@ringset/test/support/seed.ts'
 import * as fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { Chat } from './chat.ts'
@@ -120,11 +120,11 @@ describe('what the page shows', () => {
         }
       })
       await fc.assert(property, {
-        numRuns: repetitions({ usual: 12, gate: 40, explore: 300 }),
+        numRuns: repetitions({ usual: 12, explore: 300 }),
         endOnFailure: true
       })
     },
-    isLongRun ? 600_000 : undefined
+    isExploring ? 600_000 : undefined
   )
 
   it('counts the unread messages of conversations that are not shown', async () => {
