@@ -46,6 +46,8 @@ it.each([
   ['inconclusive', 12, { holder: 'Gateway.#closed' }],
   ['fail', 60, { holder: 'Gateway.#closed' }],
   ['fail', 12, { timers: 20 }],
+  ['inconclusive', 60, { timers: 20, wasSaturated: true }],
+  ['fail', 60, { holder: 'Gateway.#closed', wasSaturated: true }],
   ['fail', 12, { failed: 5 }],
   ['inconclusive', 60, { failed: 5, wasSaturated: true }]
 ])('is %s after %i minutes with %j', (verdict, minutes, change) => {

@@ -163,7 +163,7 @@ async function runRounds(
   const halfRoundMs = durationMs / rounds / 2
   const sizes: NodeSize[][] = []
   const quietLogBytes: number[] = []
-  const cpu = new CpuMeter({ nodes: () => cluster.processes().map(({ pid }) => pid) })
+  let wasSaturated = false
   const measure = async (beforeBytes: number): Promise<void> => {
     quietLogBytes.push(logBytes(cluster) - beforeBytes)
     sizes.push(await measureNodes(cluster, probeFolder, signal))
@@ -176,12 +176,13 @@ async function runRounds(
     const fault = soakScenario.faults[round % soakScenario.faults.length]!
     const warmUp = round < warmUpRounds ? ' (warm-up)' : ''
     onProgress(`round ${round + 1} of ${rounds}${warmUp}: ${fault.do} ${fault.target}`)
+    const cpu = new CpuMeter({ nodes: () => cluster.processes().map(({ pid }) => pid) })
     await Promise.all([inject(arena, fault, signal), pause(halfRoundMs, signal)])
     const beforeBytes = logBytes(cluster)
     await pause(halfRoundMs, signal)
     signal.throwIfAborted()
     await driver.pauseFor(async () => {
-      cpu.look()
+      wasSaturated ||= isSaturated(cpu.use())
       if (round >= warmUpRounds) await measure(beforeBytes)
       await cluster.waitReady({ signal })
     })
@@ -190,7 +191,7 @@ async function runRounds(
     measuredNodes.map((id, i) => [id, seriesOf(sizes.map(all => all[i]!))])
   )
   const facts = { operations: countsOf(ledger), nodes, quietLogBytes }
-  return judgeSoak(facts, { durationMs, wasSaturated: isSaturated(cpu.use()) })
+  return judgeSoak(facts, { durationMs, wasSaturated })
 }
 
 function countsOf(ledger: Ledger): Record<string, OperationCounts> {
@@ -208,6 +209,7 @@ type SoakFacts = Pick<SoakReport, 'operations' | 'nodes' | 'quietLogBytes'>
 
 interface Conditions {
   readonly durationMs: number
+  /** In any round. An average would hide a busy period, which looks like growth if it is late. */
   readonly wasSaturated: boolean
 }
 
@@ -215,19 +217,22 @@ interface Conditions {
 export function judgeSoak(facts: SoakFacts, { durationMs, wasSaturated }: Conditions): SoakReport {
   const problems: string[] = []
   const undecided: string[] = []
+  const addUnlessSaturated = (problem: string): void => {
+    if (wasSaturated) undecided.push(`${problem}; the machine was saturated`)
+    else problems.push(problem)
+  }
   for (const [node, series] of Object.entries(facts.nodes)) {
     for (const one of series) {
       const problem = problemOf(one)
       if (problem === undefined) continue
       const mayBeBuffer = one.unit === 'bytes' && one.ceilingBytes === undefined
-      if (!mayBeBuffer || durationMs >= conclusiveMs) problems.push(`${node}: ${problem}`)
+      // Slow requests overlap, and each has its connection, timers and listeners.
+      if (one.unit === 'count') addUnlessSaturated(`${node}: ${problem}`)
+      else if (!mayBeBuffer || durationMs >= conclusiveMs) problems.push(`${node}: ${problem}`)
       else undecided.push(`${node}: ${problem}; a soak of an hour shows whether it is a leak`)
     }
   }
-  for (const problem of problemsOfLoad(facts)) {
-    if (wasSaturated) undecided.push(`${problem}; the machine was saturated`)
-    else problems.push(problem)
-  }
+  for (const problem of problemsOfLoad(facts)) addUnlessSaturated(problem)
   const verdict = problems.length > 0 ? 'fail' : undecided.length > 0 ? 'inconclusive' : 'pass'
   return { ok: verdict === 'pass', verdict, problems, undecided, ...facts }
 }
