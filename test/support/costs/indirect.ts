@@ -137,7 +137,9 @@ async function runLaterReads(node: OneNode, measure: Measure) {
       }
       // The author has been charged for the first read of its texts.
       await read()
-      findings[name] = await measure(read)
+      // The node's periodic work can fall into any one read, and only adds to it.
+      const usages = [await measure(read), await measure(read), await measure(read)]
+      findings[name] = usages.reduce((a, b) => (b.allocatedBytes < a.allocatedBytes ? b : a))
     }
   }
   return findings
