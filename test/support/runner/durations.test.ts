@@ -1,9 +1,16 @@
 import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { longestFirst, shards, sum } from './durations.ts'
+import { longestFirst, shards, spreadOut, sum } from './durations.ts'
 
 it('takes the longest file first, and an unknown file for an average one', () => {
   expect(longestFirst(['a', 'b', 'c', 'new'], { a: 1, b: 9, c: 2 })).toEqual(['b', 'new', 'c', 'a'])
+})
+
+it('starts a large file when the previous one ends, or when no other file is left', () => {
+  const durations = { A: 10, B: 9, C: 8, a: 6, b: 5, c: 4, d: 3 }
+  const files = Object.keys(durations)
+  expect(spreadOut(files, durations, 2, new Set('ABC')).join('')).toBe('AabBcdC')
+  expect(spreadOut(files, durations, 2, new Set())).toEqual(longestFirst(files, durations))
 })
 
 it('shards are a partition, whose parts differ by at most the longest file', async () => {

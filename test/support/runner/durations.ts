@@ -48,6 +48,32 @@ export function longestFirst(files: readonly string[], durations: Durations): st
 }
 
 /**
+ * Like `longestFirst`, but `workers` that take the files in this order run only one of the `large`
+ * files at a time, as long as other files are left.
+ */
+export function spreadOut(
+  files: readonly string[],
+  durations: Durations,
+  workers: number,
+  large: ReadonlySet<string>
+): string[] {
+  const secondsOf = estimator(durations)
+  const waiting = longestFirst(files, durations)
+  const freeAt = Array<number>(workers).fill(0)
+  let largeEndsAt = 0
+  return files.map(() => {
+    const now = Math.min(...freeAt)
+    const wantsLarge = largeEndsAt <= now
+    const index = waiting.findIndex(file => large.has(file) === wantsLarge)
+    const [file] = waiting.splice(Math.max(index, 0), 1) as [string]
+    const endsAt = now + secondsOf(file)
+    freeAt[freeAt.indexOf(now)] = endsAt
+    if (large.has(file)) largeEndsAt = endsAt
+    return file
+  })
+}
+
+/**
  * Divides the files into `count` shards. No two shards differ by more than the longest file
  * (Graham's "longest processing time first").
  */
