@@ -132,18 +132,22 @@ describe('slots with active users', () => {
     expect(none).toEqual({ aborted: [], moved: [] })
     expect((await cluster.newestTable()).moves).toEqual([])
 
-    const begun = await ringset.json<MoveReport>('set', 'slot', 'move', list, 's2', '--no-wait')
-    expect(begun).toMatchObject({ moved: 0, total: slots, aborted: [] })
     const operator = new SlotOperator(cluster.cluster.control)
-    const elsewhere = operator.plan(movers, 's1').catch((error: RingsetError) => error.code)
-    expect(await elsewhere).toBe('SLOT_MOVING')
-    const { aborted, moved } = await operator.abort()
-    const table = await cluster.newestTable()
-    expect(table.moves).toEqual([])
-    expect(aborted.length).toBeGreaterThan(0)
-    const owners = ownersOf(table.runs)
-    expect(movers.filter(slot => owners[slot] === 's1')).toEqual(aborted)
-    for (const slot of moved) expect(owners[slot]).toBe('s2')
+    // Small slots may arrive before the abort does.
+    for (let wasInTime = false; !wasInTime;) {
+      const begun = await operator.carry(await operator.plan(movers, 's2'), { wait: false })
+      expect(begun).toMatchObject({ moved: 0, total: slots, aborted: [] })
+      const elsewhere = await operator.plan(movers, 's1').catch((error: RingsetError) => error.code)
+      const { aborted, moved } = await operator.abort()
+      const table = await cluster.newestTable()
+      expect(table.moves).toEqual([])
+      const owners = ownersOf(table.runs)
+      expect(movers.filter(slot => owners[slot] === 's1')).toEqual(aborted)
+      for (const slot of moved) expect(owners[slot]).toBe('s2')
+      wasInTime = aborted.length > 0
+      if (wasInTime) expect(elsewhere).toBe('SLOT_MOVING')
+      await operator.carry(await operator.plan(movers, 's1'))
+    }
   })
 
   it('continue to move after the command has ended', async () => {
