@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
-import { setInterval } from 'node:timers/promises'
+import { setTimeout as pause } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { version } from '@ringset/base/version.ts'
 import type { ClusterStatus } from '@ringset/control/interface/cluster-status.ts'
@@ -120,10 +120,10 @@ describe('an upgrade with accounts, files and an archive', { timeout }, () => {
     const errors: unknown[] = []
     let isOver = false
     const traffic = clients.map(async (_, i) => {
-      let turn = 0
-      for await (const _ of setInterval(250)) {
-        if (isOver) break
-        await act(i, turn++).catch(error => errors.push(error))
+      for (let turn = 0; !isOver; turn++) {
+        await act(i, turn).catch(error => errors.push(error))
+        // A fixed rate would take all the CPU time that a busy machine has left for the nodes.
+        await pause(500)
       }
     })
     const status = () => cli.status<ClusterStatus>()
