@@ -41,29 +41,6 @@ describe('the model of slot moves', { timeout }, () => {
       expect(await search('slot-move', macros, take)).toMatchObject({ isViolated: false })
     })
   }
-
-  const errors = [
-    'OLD_TABLE_ENDS_MOVE',
-    'OLD_REPORT_ENDS_MOVE',
-    'MOVE_INTO_LOST_SET',
-    'COPY_WITHOUT_SEAL',
-    'TAKE_AFTER_ABORT',
-    'SPLIT SPLIT_DURING_MOVE',
-    'SPLIT PARENT_SERVES_OLD_TABLE'
-  ]
-  it.each(sample(errors, 2))('fails with the error %s', async error => {
-    expect(await search('slot-move', `EPOCHS=6 ${error}`)).toMatchObject({ isViolated: true })
-  })
-
-  const batchErrors = [
-    'ONE_SEAL_FREEZES_BATCH',
-    'ONE_REPORT_ENDS_BATCH',
-    'FIRST_SLOT_DECIDES_BATCH'
-  ]
-  it.each(sample(batchErrors, 1))('fails with the error %s', async error => {
-    const macros = `EPOCHS=3 SLOTS=2 ${error}`
-    expect(await search('slot-move', macros)).toMatchObject({ isViolated: true })
-  })
 })
 
 describe('the model of vouching', { timeout }, () => {
@@ -73,17 +50,6 @@ describe('the model of vouching', { timeout }, () => {
     const { isViolated, states } = await search('vouching', macros)
     expect(isViolated).toBe(false)
     expect(states).toBeGreaterThan(leastStates)
-  })
-
-  const errors = [
-    'FAULTS=2 ANY_INCARNATION',
-    'FAULTS=2 FOUNDING_BY_MAJORITY',
-    'FAULTS=2 FOUNDING_IN_ONE_ROUND',
-    'FAULTS=1 COPIED=1 ANY_POSITION',
-    'FAULTS=1 COPIED=1 PEERS_KNOW_NOTHING'
-  ]
-  it.each(sample(errors, 2))('fails with %s', async macros => {
-    expect(await search('vouching', macros)).toMatchObject({ isViolated: true })
   })
 
   it('has the verdicts and standings of the code on random paths', async () => {
@@ -125,27 +91,4 @@ describe('the model of the lineage', { timeout }, () => {
       expect(states).toBeGreaterThan(leastStates / 10)
     }
   )
-
-  const errors = [
-    'ENTRIES=3 TERMS_ONLY',
-    `${witnesses} MARK_BEFORE_ANSWER`,
-    `${witnesses} ROLLBACKS=3 PERMANENT_FENCE`,
-    'ENTRIES=3 IDLE_BRANCH_HALTS',
-    'ENTRIES=3 CHANGES_YIELD',
-    `${witnesses} IDLE_MARK_FENCES`,
-    'ENTRIES=3 ANY_DIFFERENCE_HALTS',
-    'ENTRIES=3 HALT_IN_MEMORY',
-    'ENTRIES=3 PERMANENT_HALT',
-    'ENTRIES=3 ABANDONED_REPLICA_HALTS',
-    `${witnesses} NO_FENCE`,
-    `${witnesses} COPIES MERGE`,
-    `${witnesses} COPIES CONFLICT_KEPT`,
-    `${witnesses} MARK_WHILE_IDLE`,
-    `${witnesses} LIFT_ANY_FENCE`,
-    `${witnesses} ABANDONED_MARK_FENCES`,
-    `${witnesses} MARK_OF_ORIGINAL_FENCES`
-  ]
-  it.each(sample(errors, 2))('fails with %s', async macros => {
-    expect(await search('lineage', macros)).toMatchObject({ isViolated: true })
-  })
 })

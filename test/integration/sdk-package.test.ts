@@ -12,6 +12,7 @@ import { ClientPages } from '../support/client-page.ts'
 import { checkedContents, librariesNamedIn } from '../support/contents.ts'
 import { hangTimeoutMs } from '../support/hang-timeout.ts'
 import { isLongRun } from '../support/sample.ts'
+import { repetitions } from '../support/seed.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 import { blocks, readText } from '../tidy/files.ts'
 
@@ -290,7 +291,7 @@ describe('the examples of docs/build/logic-client.md', () => {
   it('stream and replay messages in a small heap', { timeout: 1_800_000 }, async () => {
     const consume = (count: number) => node('--max-old-space-size=64', 'consumer.mjs', `${count}`)
     // Each of the 20 sessions gets more than 255 keys.
-    const count = isLongRun ? 250_000 : 5_200
+    const count = isLongRun ? repetitions({ usual: 100_000, explore: 250_000 }) : 5_200
     expect(await consume(count)).toBe(`${count} new messages\n`)
     expect(await consume(count + 7)).toBe('7 new messages\n')
   })

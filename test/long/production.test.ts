@@ -48,18 +48,16 @@ it('machines with several processes are added and removed, without loss', { time
   expect(output('deploy/cluster.yaml')).toContain('id: m4-r5')
 })
 
-it('files in SeaweedFS are read and written without the first machine', { timeout }, async () => {
-  expect((await run('store', []))('files.txt')).toContain('without-a')
+it('SeaweedFS serves without the first machine, and repairs a filer', { timeout }, async () => {
+  const output = await run('store', [])
+  expect(output('files.txt')).toContain('without-a')
+  expect(output('restarts.txt')).toContain('a.example.com:7063')
 })
 
 it('SeaweedFS tolerates another loss after its first member is replaced', { timeout }, async () => {
   const output = await run('store-member', ['d'])
   expect(output('files.txt')).toContain('without-b')
   benchmark('seconds of the slowest upload', Number(output('slowest.txt')), 90)
-})
-
-it('a filer that has missed the start of another one gets its files', { timeout }, async () => {
-  expect((await run('filers', []))('restarts.txt')).toContain('a.example.com:7063')
 })
 
 it('a restore replaces the keys and lost machines, in spite of an interruption', {

@@ -70,7 +70,7 @@ const measurements = ['large-slot', 'level-snapshot-stall', 'work-counts'].map(
 const variations = ['test/long/interruptions.test.ts']
 
 /** They test the checkers, not the product. Like the mutants, they have a job of their own. */
-const checkerTests = ['client-mutants', 'confidentiality-mutants', 'soak'].map(
+const checkerTests = ['client-mutants', 'confidentiality-mutants', 'model-mutants', 'soak'].map(
   name => `test/long/${name}.test.ts`
 )
 

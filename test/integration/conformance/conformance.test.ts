@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
-import { isLongRun } from '../../support/sample.ts'
+import { isGateRun, isLongRun } from '../../support/sample.ts'
 import { readText } from '../../tidy/files.ts'
 import { dartAdapter, dartStore } from './dart-adapter.ts'
 import { handlerTests, handlerZoneTest } from './handlers.ts'
@@ -60,7 +60,7 @@ it('the table has a row for each scenario, and a column for each client', () => 
   expect(rows.map(([name]) => name)).toEqual(scenarios.map(({ name }) => name))
 })
 
-const running = scenarios.filter(({ isForLongRuns }) => isLongRun || !isForLongRuns)
+const running = scenarios.filter(({ isForLongRuns }) => (isForLongRuns ? isLongRun : !isGateRun))
 
 describe.for([...new Set(running.map(({ layout }) => layout))])('on %s', layout => {
   let stage: Stage

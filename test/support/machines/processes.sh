@@ -25,7 +25,6 @@ ssh a.example.com cat /etc/ringset/proxy/certificate.pem | diff -B - fullchain.p
 echo '== Grow, add and remove'
 ringset api update-profile uid=ann name=Ann
 start_traffic
-ringset node restart
 mkdir -m 777 /mnt/files
 ringset deploy machine add b.example.com,c.example.com --files-folder /mnt/files --yes
 guide machines 'deploy machine remove'

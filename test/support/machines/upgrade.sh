@@ -55,23 +55,18 @@ ringset upgrade --hosts b.example.com --rate 5
 healthy | grep "cluster version $version"
 refused 'first upgrade and start m1, m3' ringset upgrade --finalize
 
-echo '== A rollback also repairs a node that is down'
-ssh b.example.com systemctl stop ringset
-ringset upgrade --rollback archives/previous --rate 5
-healthy
-[[ $(upgraded) == 0 ]]
-
 echo '== The other machines follow the first, which is not restarted again'
-ringset upgrade --hosts b.example.com --rate 5
 ringset upgrade --rate 5 | tee report.txt
 grep '^2 nodes restarted' report.txt
 [[ $(upgraded) == 3 && $(fact status.clusterVersion) == "$version" ]]
 ringset upgrade 2>&1 | grep 'no node needs a restart'
 
-echo '== All machines return'
+echo '== All machines return, also one whose node is down'
 ringset upgrade --rollback archives/previous --dry-run
 [[ $(ssh a.example.com readlink /usr/local/bin/ringset) != "$program" ]]
+ssh b.example.com systemctl stop ringset
 ringset upgrade --rollback archives/previous --rate 5
+healthy
 [[ $(upgraded) == 0 && $(proxy) == "$previous_proxy" ]]
 
 echo '== An interrupted rollback prevents the finalization'
