@@ -389,11 +389,10 @@ it('a key gets only the data of its scopes', { timeout }, async () => {
 it('no delayed effect shows data that the rules do not allow', { timeout }, async () => {
   const { clock, markers, owner, people, pair, guestPlaces } = world
   const scheduled = filler.releaseScheduled()
-  // The users still listen at all ports. A short run reads only by packets, which are the fastest.
-  const reads = operations
-    .filter(onlyReads)
-    .filter(({ family, name }) => isLongRun || family === 'packet' || /scheduled/i.test(name))
-  const readAll = async (): Promise<void> => {
+  // The users still listen at all ports. Reads by packets are the fastest.
+  const allReads = operations.filter(onlyReads)
+  const fast = allReads.filter(({ family, name }) => family === 'packet' || /scheduled/i.test(name))
+  const readAll = async (reads: readonly Operation[]): Promise<void> => {
     const places = isLongRun ? world.places : [pair, ...guestPlaces]
     const callers = [owner, ...Object.values(people)]
     await Promise.all(callers.map(caller => attack(caller, reads, { places })))
@@ -401,9 +400,9 @@ it('no delayed effect shows data that the rules do not allow', { timeout }, asyn
   }
   // One jump to the end would make the scheduled messages too late to be sent.
   await clock.advanceTo(clock.wallMs() + timeUnits.d + timeUnits.h)
-  if (isLongRun) await readAll()
+  if (isLongRun) await readAll(isExploring ? allReads : fast)
   await clock.advanceToLastTask()
-  await readAll()
+  await readAll(isLongRun ? allReads : fast)
   const unseenBy = (caller: Caller) =>
     scheduled.filter(item => !markers.seenBy(caller).has(item)).map(({ place }) => place!.name)
   expect(unseenBy(owner)).toEqual([])

@@ -95,7 +95,7 @@ start_traffic() {
       else
         echo "$SECONDS s: $(grep -A 1 error upload.txt | tr '\n' ' ')" >>refused-files.txt
       fi
-      sleep 4
+      sleep 12
     done
   ) &
   uploads=$!
