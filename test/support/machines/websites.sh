@@ -42,16 +42,14 @@ for turn in 'a 1 nginx /etc/nginx/conf.d/chat.conf' 'b 2 caddy /etc/caddy/Caddyf
   grep -m 1 'by HTTP' <(api bob 'events?device=d' --max-time 20)
   curl --fail --silent "http://$host" | cmp - website.html
 
-  if [[ $server == nginx ]]; then
-    ssh "$host" systemctl start ringset-backup
-    ringset send --as ann --to ann 'after the backup'
-    ringset user ban bob
-    ringset restore latest --yes
-    # Only the replaced data directory has a record of the ban.
-    ringset user show bob --json | grep '"banned": *true'
-    ringset chat history --as ann --with ann | tee history.txt
-    grep 'after the backup' history.txt && exit 1
-  fi
+  ssh "$host" systemctl start ringset-backup
+  ringset send --as ann --to ann 'after the backup'
+  ringset user ban bob
+  ringset restore latest --yes
+  # Only the replaced data directory has a record of the ban.
+  ringset user show bob --json | grep '"banned": *true'
+  ringset chat history --as ann --with ann | tee history.txt
+  grep 'after the backup' history.txt && exit 1
   ringset chat download 1 --as ann --with ann -o "saved-$name"
   cmp large "saved-$name/large"
 
