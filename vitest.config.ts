@@ -102,11 +102,13 @@ function nodeOnlyProject(): TestProjectInlineConfiguration {
 }
 
 function longProjects(): TestProjectInlineConfiguration[] {
-  // Browsers encode sound and video in real time, which a longer timeout cannot slow down.
-  const media = 'test/long/media.test.ts'
+  // A longer timeout does not help these on a busy machine. Browsers encode media in real time, and
+  // the others require nine processes to answer every request within the product's deadlines.
+  const alone = ['media', 'slot-move', 'upgrade'].map(name => `test/long/${name}.test.ts`)
+  const sequence = { groupOrder: 3 }
   return [
-    project('long', { ...withTools, exclude: [...exclude, media] }),
-    project('long-alone', { ...withTools, include: [media], sequence: { groupOrder: 3 } })
+    project('long', { ...withTools, exclude: [...exclude, ...alone] }),
+    project('long-alone', { ...withTools, include: alone, maxWorkers: 1, sequence })
   ]
 }
 
