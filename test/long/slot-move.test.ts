@@ -132,13 +132,16 @@ describe('slots with active users', () => {
     expect(none).toEqual({ aborted: [], moved: [] })
     expect((await cluster.newestTable()).moves).toEqual([])
 
-    const operator = new SlotOperator(cluster.cluster.control)
+    // Each command has an operator of its own, which begins with the newest table of all nodes.
+    const operator = () => new SlotOperator(cluster.cluster.control)
     // Small slots may arrive before the abort does.
     for (let wasInTime = false; !wasInTime;) {
-      const begun = await operator.carry(await operator.plan(movers, 's2'), { wait: false })
+      const begun = await operator().carry(await operator().plan(movers, 's2'), { wait: false })
       expect(begun).toMatchObject({ moved: 0, total: slots, aborted: [] })
-      const elsewhere = await operator.plan(movers, 's1').catch((error: RingsetError) => error.code)
-      const { aborted, moved } = await operator.abort()
+      const elsewhere = await operator()
+        .plan(movers, 's1')
+        .catch((e: RingsetError) => e.code)
+      const { aborted, moved } = await operator().abort()
       const table = await cluster.newestTable()
       expect(table.moves).toEqual([])
       const owners = ownersOf(table.runs)
@@ -146,7 +149,7 @@ describe('slots with active users', () => {
       for (const slot of moved) expect(owners[slot]).toBe('s2')
       wasInTime = aborted.length > 0
       if (wasInTime) expect(elsewhere).toBe('SLOT_MOVING')
-      await operator.carry(await operator.plan(movers, 's1'))
+      await operator().carry(await operator().plan(movers, 's1'))
     }
   })
 
