@@ -24,9 +24,13 @@ export const toolModules = join(toolsFolder, 'node_modules')
  * Installs the packages in the lock file of `folder`, unless they are current. Concurrent calls
  * share one installation, and an interrupted one is repeated by the next call. It prints only to
  * stderr, because stdout may be an editor's connection to the formatter.
+ * @param variables the environment of npm.
  * @throws if npm fails.
  */
-export async function installTools(folder = toolsFolder): Promise<void> {
+export async function installTools({
+  folder = toolsFolder,
+  variables = process.env
+} = {}): Promise<void> {
   // Some packages contain programs for one platform.
   const wanted = createHash('sha256')
     .update(readFileSync(join(folder, 'package.json')))
@@ -50,7 +54,7 @@ export async function installTools(folder = toolsFolder): Promise<void> {
     for (const name of ['package.json', 'package-lock.json', '.npmrc']) {
       cpSync(join(folder, name), join(staging, name))
     }
-    runNpmCi(staging)
+    runNpmCi(staging, variables)
     writeFileSync(join(staging, stampName), wanted)
     const installed = join(folder, 'node_modules')
     if (existsSync(installed)) renameSync(installed, join(staging, 'previous'))
@@ -60,10 +64,10 @@ export async function installTools(folder = toolsFolder): Promise<void> {
   }
 }
 
-function runNpmCi(folder: string): void {
+function runNpmCi(folder: string, variables: NodeJS.ProcessEnv): void {
   // These options override what an enclosing `npm run` passes down, such as its workspace.
   const options = ['--prefix', folder, '--workspaces=false', '--ignore-scripts', '--no-progress']
-  const { npm_config_workspace: _, ...env } = process.env
+  const { npm_config_workspace: _, ...env } = variables
   const { status, error } = spawnSync('npm', ['ci', ...options], { env, stdio: ['ignore', 2, 2] })
   if (status === 0) return
   const remedy = 'It needs access to the npm registry. Run the command again to retry.'

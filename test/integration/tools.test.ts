@@ -36,17 +36,17 @@ it('tools are installed once for each lock file, and a failure is repaired', asy
 
   writeFileSync(join(folder, '.npmrc'), 'audit=false')
   dependOn('first')
-  await Promise.all([installTools(folder), installTools(folder)])
-  await installTools(folder)
+  await Promise.all([installTools({ folder }), installTools({ folder })])
+  await installTools({ folder })
   expect(notices.mock.calls.join().match(/Installing/g)).toHaveLength(1)
   expect(installed()).toContain('first')
 
   writeFileSync(join(folder, 'package-lock.json'), 'damaged')
-  await expect(installTools(folder)).rejects.toThrow('could not be installed')
+  await expect(installTools({ folder })).rejects.toThrow('could not be installed')
   // A failed npm must not have touched the installation.
   expect(installed()).toContain('first')
   dependOn('second')
-  await installTools(folder)
+  await installTools({ folder })
   expect(installed()).toContain('second')
   expect(readdirSync(folder).filter(name => name.includes('staging'))).toEqual([])
 })

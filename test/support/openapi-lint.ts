@@ -1,7 +1,8 @@
 import { installTools } from '@ringset/tools/install.ts'
+import { registryVariables } from './extra-certificates.ts'
 
 // Only the integration tests and the long tests install the tools before they start.
-await installTools()
+await installTools({ variables: registryVariables() })
 const { createConfig, lintFromString } = await import('@ringset/tools/redocly.ts')
 
 /** The errors and warnings of Redocly's recommended rules. */
