@@ -228,7 +228,8 @@ it('a graceful shutdown of a node lets the requests at an endpoint finish', asyn
 it('the drill `handlers` has a dead endpoint and a crash loop', async () => {
   await cluster.stop()
   const options = ['--seed=1', '--safety-only', '--json']
-  const { stdout, code } = await cli.run('chaos', 'run', 'handlers', ...options)
+  const { stdout, stderr, code } = await cli.run('chaos', 'run', 'handlers', ...options)
+  expect(stdout, stderr).not.toBe('')
   expect(drillProblems(JSON.parse(stdout).checks)).toEqual([])
   expect(stdout).toContain('ringset-drill-http: 1 of 2 instances healthy')
   expect(stdout).toMatch(/drill-1 has restarted \d times/)
