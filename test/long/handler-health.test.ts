@@ -13,6 +13,7 @@ import { drillProblems } from '../support/drill-deadlines.ts'
 import { programPath } from '../support/programs.ts'
 import { startPrometheus } from '../support/prometheus.ts'
 import { TestCluster } from '../support/test-cluster.ts'
+import { readText } from '../tidy/files.ts'
 
 const soon = { timeout: 40_000, interval: 500 }
 let cluster: TestCluster
@@ -227,8 +228,10 @@ it('a graceful shutdown of a node lets the requests at an endpoint finish', asyn
 
 it('the drill `handlers` has a dead endpoint and a crash loop', async () => {
   await cluster.stop()
+  const scenario = join(cluster.directory, 'handlers.yaml')
+  writeFileSync(scenario, `${readText('cluster-configs/chaos/handlers.yaml')}sets: 1\n`)
   const options = ['--seed=1', '--safety-only', '--json']
-  const { stdout, stderr, code } = await cli.run('chaos', 'run', 'handlers', ...options)
+  const { stdout, stderr, code } = await cli.run('chaos', 'run', scenario, ...options)
   expect(stdout, stderr).not.toBe('')
   expect(drillProblems(JSON.parse(stdout).checks)).toEqual([])
   expect(stdout).toContain('ringset-drill-http: 1 of 2 instances healthy')

@@ -10,6 +10,7 @@ import { type ApiCluster, startApiCluster } from '../support/api-cluster.ts'
 import { scenarios, usersCheck } from '../support/client-drill.ts'
 import { compileDart } from '../support/dart.ts'
 import { programPath } from '../support/programs.ts'
+import { isExploring } from '../support/seed.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'ringset-http-clients-'))
 const file = (name: string): string => join(folder, name)
@@ -101,13 +102,18 @@ describe.skipIf(process.platform !== 'linux')('in a drill', () => {
     })
   })
 
-  it.for([
+  // The SDK for Dart has the same drill as the last two, which also meet broken responses above.
+  const drills = [
     ['Python', 'set-down'],
     ['Go', 'leader-kill'],
     ['Java', 'leader-kill']
-  ] as const)('the example in %s passes %s', async ([language, name]) => {
-    const result = await usersCheck(scenarios[name], examples[language]().drill)
-    expect(result, JSON.stringify(result)).toMatchObject({ exit: 0, ok: true })
-    expect(result.detail).toMatch(/received once in order; the program had [1-9]\d* kills?,/)
-  })
+  ] as const
+  it.for(drills.slice(0, isExploring ? undefined : 1))(
+    'the example in %s passes %s',
+    async ([language, name]) => {
+      const result = await usersCheck(scenarios[name], examples[language]().drill)
+      expect(result, JSON.stringify(result)).toMatchObject({ exit: 0, ok: true })
+      expect(result.detail).toMatch(/received once in order; the program had [1-9]\d* kills?,/)
+    }
+  )
 })

@@ -62,7 +62,7 @@ export const slowIntegration = [
 /**
  * These files only measure. The work counts depend on batch sizes, and so on the machine's load.
  */
-const measurements = ['large-slot', 'level-snapshot-stall', 'work-counts'].map(
+const measurements = ['compare', 'large-slot', 'level-snapshot-stall', 'work-counts'].map(
   name => `test/long/${name}.test.ts`
 )
 
@@ -70,9 +70,13 @@ const measurements = ['large-slot', 'level-snapshot-stall', 'work-counts'].map(
 const variations = ['test/long/interruptions.test.ts']
 
 /** They test the checkers, not the product. Like the mutants, they have a job of their own. */
-const checkerTests = ['client-mutants', 'confidentiality-mutants', 'model-mutants', 'soak'].map(
-  name => `test/long/${name}.test.ts`
-)
+const checkerTests = [
+  'client-mutants',
+  'confidentiality-mutants',
+  'drill-topology',
+  'model-mutants',
+  'soak'
+].map(name => `test/long/${name}.test.ts`)
 
 /** The modules that a file imports, directly or through the helpers in test/. */
 export function importsOf(file: string, found = new Set<string>()): Set<string> {

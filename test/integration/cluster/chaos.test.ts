@@ -9,7 +9,7 @@ import type { ReportCheck } from '../../../src/verify/chaos/report/report-checks
 import type { Receive } from '../../../src/verify/check/values.ts'
 import { Drill, taken } from '../../support/drill.ts'
 import { drillProblems } from '../../support/drill-deadlines.ts'
-import { sample } from '../../support/sample.ts'
+import { isExploring } from '../../support/seed.ts'
 import { builtProgram } from '../../support/test-cluster.ts'
 
 const scenario = `name: short
@@ -36,8 +36,11 @@ faults:
 /** The phases in which a drill is interrupted, and the output with which they begin. */
 const phases = [
   ['while the cluster starts', '  starting\n'],
+  ['while a node is dead and another cut off', 'cut ']
+] as const
+/** These have less to clean up. */
+const quietPhases = [
   ['in the quiet before the faults', '  load\n'],
-  ['while a node is dead and another cut off', 'cut '],
   ['while everything is mended', '  healing\n'],
   ['at the judgement', '  judging\n']
 ] as const
@@ -124,7 +127,7 @@ describe.skipIf(process.platform !== 'linux')('a chaos drill', () => {
     expect(drill.processes()).toEqual(new Map())
   })
 
-  it.each(sample(phases, 1))(
+  it.each([...phases, ...(isExploring ? quietPhases : [])])(
     'leaves nothing behind when it is interrupted %s',
     async (_when, text) => {
       drill = new Drill(brief)

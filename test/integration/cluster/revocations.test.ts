@@ -7,8 +7,7 @@ import { hangTimeoutMs } from '../../support/hang-timeout.ts'
 import { erase } from '../../support/revocations/grants.ts'
 import { AccessModel } from '../../support/revocations/model.ts'
 import { Site } from '../../support/revocations/site.ts'
-import { isLongRun } from '../../support/sample.ts'
-import { testSeed } from '../../support/seed.ts'
+import { repetitions, testSeed } from '../../support/seed.ts'
 
 /** Lets users and operators act, rolls the data back, and checks the result. */
 type Way = (site: Site, model: AccessModel) => Promise<Site>
@@ -121,21 +120,26 @@ const ways: Record<string, Way> = {
   }
 }
 
-it.each([testSeed()])(
-  'revocations hold, and nothing else is lost: seed %i',
-  async seed => {
-    const random = new Prng(seed, 'ways')
-    const shuffled = Object.entries(ways)
-      .slice(0, isLongRun ? undefined : 4)
-      .map(way => ({ way, rank: random.float() }))
-      .sort((a, b) => a.rank - b.rank)
+const seed = testSeed()
+const random = new Prng(seed, 'ways')
+const shuffled = Object.keys(ways)
+  .map(name => ({ name, rank: random.float() }))
+  .sort((a, b) => a.rank - b.rank)
+  .map(({ name }) => name)
+/** A way checks the grants of all earlier ones in its history, so a long history is slow. */
+const waysPerHistory = repetitions({ usual: 3, explore: shuffled.length })
+const histories = Map.groupBy(shuffled, (_, i) => Math.floor(i / waysPerHistory))
+
+it.each([...histories])(
+  `revocations hold, and nothing else is lost: seed ${seed}, history %i`,
+  async (_, names) => {
     const model = new AccessModel(seed)
     let site = await Site.start()
-    for (const {
-      way: [name, way]
-    } of shuffled) {
+    for (const name of names) {
       await model.live(site, { grants: 1 })
-      site = await way(site, model).catch(cause => Promise.reject(new Error(name, { cause })))
+      site = await ways[name]!(site, model).catch(cause =>
+        Promise.reject(new Error(name, { cause }))
+      )
     }
 
     const token = site.test.token('ann')
