@@ -59,6 +59,8 @@ const destructive = [
 /** A probe is repeated until it has taken this time, up to a maximum count. */
 const repeatMs = 40
 const repeatsMax = 24
+/** The node's periodic work may also fall into a confirmation, but a real cost is in each one. */
+const confirmationsMax = 3
 
 export const inspect = (test: TestCluster): Promise<Inspected> =>
   inspectNode(dataFolder(test.directory).nodeLogFile('n1'))
@@ -150,7 +152,7 @@ export interface SearchOptions {
   readonly isCounting: boolean
   readonly only?: RegExp
   /**
-   * Such a finding is measured again when the node is idle, with all its requests, and the second
+   * Such a finding is measured again when the node is idle, with all its requests, and the last
    * result counts. The first one may include work that an earlier probe has left, and on a busy
    * machine it attributes the node's periodic work to a single request.
    */
@@ -219,10 +221,12 @@ export async function searchCosts({
     const probes = (await attack.probes()).filter(({ name }) => only?.test(name) !== false)
     const findings: Finding[] = []
     for (const probe of probes.sort((a, b) => rankOf(a) - rankOf(b))) {
-      const finding = await measure(probe, repeatMs)
-      const isDoubtful = needsConfirmation?.(finding) === true
-      if (isDoubtful) await untilIdle(test, node, probe)
-      findings.push(isDoubtful ? await measure(probe, Infinity) : finding)
+      let finding = await measure(probe, repeatMs)
+      for (let i = 0; i < confirmationsMax && needsConfirmation?.(finding); i++) {
+        await untilIdle(test, node, probe)
+        finding = await measure(probe, Infinity)
+      }
+      findings.push(finding)
     }
     return findings
   } finally {
