@@ -43,10 +43,12 @@ export function withArchive(
     Math.max(readableFrom, reader.clearedTo + 1, readable[0]!.from),
     stored.first
   )
+  // The page was read in steps, so some of its messages may since have moved to the archive.
+  const archivedTo = Math.min(row.first, stored.first) - 1
   const ranges: MsgidRange[] = readable
     .map(range => ({
       from: Math.max(range.from, first, from),
-      to: Math.min(range.to, row.first - 1)
+      to: Math.min(range.to, archivedTo)
     }))
     .filter(range => range.from <= range.to && range.to >= readableFrom)
   const extended = {
