@@ -16,6 +16,7 @@ import {
 } from '../../src/protocol/witnesses/set-marks.ts'
 import type { NotificationOptions } from '../../src/router/leader/admission.ts'
 import type { RouterLimits } from '../../src/router/limits.ts'
+import type { Archive } from '../../src/router/messaging/retention/leader/archive.ts'
 import type { SlotState } from '../../src/router/state/ownership.ts'
 import { slotStates } from '../../src/router/state/ownership.ts'
 import { FakeDisk, FakeRaftGroup, type FakeReplica } from './fake-replica.ts'
@@ -43,6 +44,7 @@ export interface WorldOptions {
   /** Initial rows of every replica. */
   readonly rows?: ReadonlyMap<string, Buffer>
   readonly searchFiles?: SearchFiles
+  readonly archive?: Archive
   readonly diskLow?: (setId: string, replicaId: number) => boolean
 }
 
@@ -100,6 +102,7 @@ export class RouterWorld {
       events: this.#options.events,
       notifications: this.#options.notifications,
       searchFiles: this.#options.searchFiles,
+      archive: this.#options.archive,
       diskLow: () => this.#options.diskLow?.(setId, replicaId) ?? false,
       replica: (machine, _send, onLeadership) => {
         replica = this.groups.get(setId)!.join(replicaId, machine, onLeadership, disk)
