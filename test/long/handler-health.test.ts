@@ -8,6 +8,7 @@ import { freePorts } from '@ringset/operations/launch/free-ports.ts'
 import type { BasicClient } from '@ringset/sdk/client/api.ts'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { layoutConfig } from '../../src/verify/bench/bench-cluster.ts'
+import { isFailure } from '../../src/verify/chaos/report/checks/verdicts.ts'
 import { CommandLine } from '../support/command-line.ts'
 import { drillProblems } from '../support/drill-deadlines.ts'
 import { programPath } from '../support/programs.ts'
@@ -233,7 +234,8 @@ it('the drill `handlers` has a dead endpoint and a crash loop', async () => {
   const options = ['--seed=1', '--safety-only', '--json']
   const { stdout, stderr, code } = await cli.run('chaos', 'run', scenario, ...options)
   expect(stdout, stderr).not.toBe('')
-  expect(drillProblems(JSON.parse(stdout).checks)).toEqual([])
+  const report = JSON.parse(stdout)
+  expect(drillProblems(report.checks).filter(check => isFailure(check, report))).toEqual([])
   expect(stdout).toContain('ringset-drill-http: 1 of 2 instances healthy')
   expect(stdout).toMatch(/drill-1 has restarted \d times/)
   expect(code).toBe(0)

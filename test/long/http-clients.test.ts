@@ -96,10 +96,8 @@ describe('a person', () => {
 describe.skipIf(process.platform !== 'linux')('in a drill', () => {
   it('the SDK for Dart passes leader-kill', async () => {
     const program = await compileDart('exe', 'example/drill.dart')
-    expect(await usersCheck(scenarios['leader-kill'], [program])).toMatchObject({
-      exit: 0,
-      ok: true
-    })
+    const result = await usersCheck(scenarios['leader-kill'], [program])
+    expect(result, JSON.stringify(result)).toMatchObject({ exit: 0, ok: true })
   })
 
   // The SDK for Dart has the same drill as the last two, which also meet broken responses above.
