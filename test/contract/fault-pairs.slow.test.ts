@@ -108,6 +108,7 @@ async function runSchedule(faults: ScenarioFault[], refuses: (request: Request) 
   const nodes = new Map(config.nodes.map(({ id }) => [id, new FakeNode()]))
   const errors: unknown[] = []
   const events: string[] = []
+  const announcedMs: number[] = []
   const reached = (id: string): FakeNode => {
     const node = nodes.get(id)
     if (node === undefined || node.isPaused) throw new RingsetError('TIMEOUT', `${id} is silent`)
@@ -159,7 +160,8 @@ async function runSchedule(faults: ScenarioFault[], refuses: (request: Request) 
     leaders: new Map(),
     roll: async () => {},
     signal: new AbortController().signal,
-    onEvent: event => events.push(event)
+    onEvent: event => events.push(event),
+    beforeFault: () => void announcedMs.push(performance.now())
   })
   schedule.start(0)
   let isOver = false
@@ -173,7 +175,7 @@ async function runSchedule(faults: ScenarioFault[], refuses: (request: Request) 
   while (!isOver) await vi.advanceTimersByTimeAsync(100)
   await ended
   const unsound = config.nodes.flatMap(({ id }) => (nodes.get(id)?.isSound ? [] : id))
-  return { schedule, events, errors, unsound, timers: vi.getTimerCount() }
+  return { schedule, events, announcedMs, errors, unsound, timers: vi.getTimerCount() }
 }
 
 function fault(action: FaultAction, at: number, seconds: number): ScenarioFault {
@@ -190,7 +192,7 @@ describe('overlapping faults of one node', () => {
   it.each(sample(actions, 3))('leave nothing behind: %s with each other fault', async first => {
     for (const second of actions) {
       for (const [at, seconds] of overlaps) {
-        const { schedule, events, ...left } = await run([
+        const { schedule, events, announcedMs: _, ...left } = await run([
           fault(first, 0, 2),
           fault(second, at, seconds)
         ])
@@ -202,6 +204,13 @@ describe('overlapping faults of one node', () => {
       }
     }
   })
+})
+
+it('a fault that has waited for another one is announced when it begins', async () => {
+  const queued = [0, 1].map(at => ({ ...fault('pause', at, 5), alone: true }))
+  const { schedule, announcedMs } = await run(queued)
+  expect(schedule.faults).toHaveLength(2)
+  expect(schedule.faults[1]!.atMs - announcedMs.at(-1)!).toBeLessThan(500)
 })
 
 describe('a fault that its node does not confirm', () => {

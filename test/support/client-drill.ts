@@ -13,7 +13,7 @@ export async function usersCheck(scenario: string, command: readonly string[]) {
   onTestFinished(() => rmSync(drill.folder, { recursive: true, force: true }))
   const exit = await drill.ended
   const { checks } = JSON.parse(drill.output) as { checks: ReportCheck[] }
-  const failed = checks.filter(({ ok }) => ok === false)
+  const failed = checks.filter(({ ok }) => ok !== true)
   return { exit, failed, ...checks.find(check => check.name === 'program-users') }
 }
 

@@ -259,6 +259,8 @@ export class FaultSchedule {
    */
   #injectAlone(fault: ScenarioFault, selection: Selection): Promise<void> {
     const mine = this.#alone.then(async () => {
+      // The call at the fault's due time is outdated if the fault has had to wait.
+      await this.#options.beforeFault?.(this.#ended.signal)
       if (this.#ended.signal.aborted) return
       await this.#inject(fault, selection)
       // Ignore a failure, because a fault from another scenario entry may still be active. The
