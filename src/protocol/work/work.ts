@@ -32,7 +32,7 @@ export const prices = {
   /** A value in a message's content, which the readers' ports convert later. */
   contentValue: 128,
   /** A user named in a group change. The sets of all members process the change later. */
-  namedMember: 4 * 1024,
+  namedMember: 5 * 1024,
   /** A character in a group's title or description, which searches split into words. */
   searchedCharacter: 64,
   /** The copy of a message for an additional device of its sender. */
