@@ -192,10 +192,12 @@ describe('overlapping faults of one node', () => {
   it.each(sample(actions, 3))('leave nothing behind: %s with each other fault', async first => {
     for (const second of actions) {
       for (const [at, seconds] of overlaps) {
-        const { schedule, events, announcedMs: _, ...left } = await run([
-          fault(first, 0, 2),
-          fault(second, at, seconds)
-        ])
+        const {
+          schedule,
+          events,
+          announcedMs: _,
+          ...left
+        } = await run([fault(first, 0, 2), fault(second, at, seconds)])
         const done = schedule.faults.filter(it => it.inForceMs > 0 && it.repairedMs > 0).length
         expect(
           { ...left, failures: schedule.failures, done },
