@@ -2,7 +2,7 @@ name: ringset
 description: >-
   An offline-first client for ringset, the self-hosted instant-messaging cluster: conversations,
   groups, threads, files and an outbox, stored in SQLite.
-version: 4.1.0
+version: 5.0.0
 topics: [chat, messaging, offline]
 platforms:
   android:
