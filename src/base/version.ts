@@ -1,5 +1,5 @@
 /** Version of the program, as in package.json (checked by a test). */
-export const version = '5.0.0'
+export const version = '6.0.0-dev'
 
 /** Compares versions numerically, ignoring suffixes such as `-beta`. Negative if `a` is older. */
 export function compareVersions(a: string, b: string): number {
