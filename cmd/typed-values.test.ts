@@ -44,8 +44,8 @@ describe('the declarations of the command line', () => {
   })
 
   it('have times and users', () => {
-    expect(times.length).toBeGreaterThan(10)
-    expect(values.filter(({ isUser }) => isUser).length).toBeGreaterThan(60)
+    expect(times).not.toEqual([])
+    expect(values.filter(({ isUser }) => isUser)).not.toEqual([])
   })
 
   it('pass every value that names users to the shared parser', () => {

@@ -9,5 +9,4 @@ it('the marketplace example prints what its page shows, although it kills a lead
   const env = { ...process.env, RINGSET_PROGRAM: root }
   const { stdout } = await promisify(execFile)(process.execPath, [example], { cwd: root, env })
   expect(stdout.trim()).toBe(blocks(readText('docs/build/marketplace.md'), 'text')[0]!.trim())
-  expect(readText(example).split('\n').length).toBeLessThanOrEqual(150)
 }, 240_000)

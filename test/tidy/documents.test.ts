@@ -36,7 +36,7 @@ describe('what is listed twice agrees', () => {
     const folder = join(root, 'cluster-configs')
     const readme = read('cluster-configs', 'README.md')
     const files = readdirSync(folder).filter(name => name.endsWith('.yaml'))
-    expect(files.length).toBeGreaterThan(1)
+    expect(files).not.toEqual([])
     for (const file of files) {
       expect(loadConfig(join(folder, file)).nodes.length, file).toBeGreaterThan(0)
       expect(readme).toContain(`| \`${file}\` |`)

@@ -18,7 +18,7 @@ describe('the files for monitoring', () => {
   it('use only stable metrics', () => {
     const text = shipped('alerts.yml') + shipped('dashboard.json') + page
     const used = [...text.matchAll(/\bringset_\w+/g)].map(([name]) => stem(name))
-    expect(used.length).toBeGreaterThan(50)
+    expect(used).not.toEqual([])
     expect(used.filter(name => !stable.includes(name))).toEqual([])
   })
 

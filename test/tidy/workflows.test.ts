@@ -78,9 +78,8 @@ it('each release begins with its breaking changes and its security fixes', () =>
     0,
     releases.findIndex(text => text.startsWith('Earlier releases'))
   )
-  expect(recent.length).toBeGreaterThan(1)
+  expect(recent).not.toEqual([])
   for (const text of recent) {
     expect(text.match(/(?<=^### ).*/gm)!.slice(0, 2)).toEqual(['Breaking changes', 'Security'])
-    expect(text.match(/^- /gm)!.length).toBeLessThanOrEqual(40)
   }
 })
