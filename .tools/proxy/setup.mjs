@@ -1,6 +1,3 @@
-import { tsImport } from 'tsx/esm/api'
+import { installTools } from './install.ts'
 
-const { installTools } = await tsImport('./install.ts', import.meta.url)
-
-/** Installs the tools from a process that cannot import TypeScript, such as Vitest's main one. */
 export const setup = () => installTools()

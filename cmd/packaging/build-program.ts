@@ -20,8 +20,7 @@ const external = [
   ...unused
 ]
 const searching = [
-  // These modules load a file from the build, or the sources if there is no build.
-  'src/operations/launch/entry.ts',
+  // This module loads a file from the build, or the sources if there is no build.
   'src/services/foundation/parsing/parser-thread.ts',
   // This module reads the version of the installed LevelDB binding.
   'src/raft/storage/level.ts',

@@ -45,7 +45,7 @@ function withRelativeImports(path: string, code: string): string {
  * @param project the path of the tsconfig file, relative to the repository root.
  */
 export async function compileModules(project: string, outDir: string): Promise<void> {
-  const compiler = join(root, 'node_modules/typescript-7/bin/tsc')
+  const compiler = join(root, 'node_modules/typescript/bin/tsc')
   const words = [compiler, '-p', join(root, project), '--outDir', outDir]
   await promisify(execFile)(process.execPath, words).catch((error: { stdout?: string }) => {
     throw error.stdout ? new Error(error.stdout) : error

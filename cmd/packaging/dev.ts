@@ -54,7 +54,7 @@ const secret = consoleSecret(readSecrets(data).secret)
 console.log(`chat page: http://127.0.0.1:${port}/`)
 console.log(`console:   http://127.0.0.1:${port}/console/#secret=${secret}`)
 
-const watch = ['node_modules/tsx/dist/cli.mjs', 'watch', '--clear-screen=false']
+const watch = ['--watch', '--watch-preserve-output']
 const command = ['cmd/ringset.ts', 'node', 'run', 'n1', '-c', configFile]
 const node = spawn(process.execPath, [...watch, ...command, '--data', data], {
   cwd: root,

@@ -98,7 +98,7 @@ describe('a build', () => {
       import { updateDist } from '${new URL('update-dist.ts', import.meta.url)}'
       const build = () => new Promise(() => { console.log('building'); process.stdin.resume() })
       await updateDist({ root: ${JSON.stringify(root)}, inputs: ['src'], build })`
-    const child = spawn(process.execPath, ['--import', 'tsx', '--input-type=module', '-e', program])
+    const child = spawn(process.execPath, ['--input-type=module', '-e', program])
     onTestFinished(() => void child.kill('SIGKILL'))
     await once(child.stdout, 'data')
     const next = update()

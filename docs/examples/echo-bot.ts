@@ -3,7 +3,7 @@
 // restart. Their answers have the same idempotency key as before, so no answer is sent twice.
 //
 //   export ECHO_TOKEN=$(ringset user token echo)
-//   npx tsx docs/examples/echo-bot.ts echo tcp://127.0.0.1:7121 [messages]
+//   node docs/examples/echo-bot.ts echo tcp://127.0.0.1:7121 [messages]
 //
 // Ends after the given number of messages, or on Ctrl-C.
 import { tmpdir } from 'node:os'

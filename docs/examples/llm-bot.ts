@@ -3,7 +3,7 @@
 //
 //   export $(ringset app bot create helper --webhook http://127.0.0.1:3000)
 //   export RINGSET_API=http://127.0.0.1:7090 OPENAI_BASE_URL=http://127.0.0.1:11434/v1
-//   OPENAI_MODEL=llama3 npx tsx docs/examples/llm-bot.ts
+//   OPENAI_MODEL=llama3 node docs/examples/llm-bot.ts
 import { createServer } from 'node:http'
 import { createInterface } from 'node:readline'
 import { Readable } from 'node:stream'

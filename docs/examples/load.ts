@@ -3,7 +3,7 @@
 // number of extra hops should change.
 //
 //   export RINGSET_CREDENTIAL=.ringset/credential
-//   npx tsx docs/examples/load.ts 127.0.0.1:7001 [appends per second] [seconds]
+//   node docs/examples/load.ts 127.0.0.1:7001 [appends per second] [seconds]
 import { LogicClient, RingsetError } from '../../src/sdk/backend/backend.ts'
 
 const [addresses = '127.0.0.1:7001', perSecond = '200', seconds = '10'] = process.argv.slice(2)

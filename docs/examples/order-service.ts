@@ -2,7 +2,7 @@
 // and looks up whether the customer is online.
 //
 //   export RINGSET_CREDENTIAL=.ringset/credential
-//   npx tsx docs/examples/order-service.ts 127.0.0.1:7001 ann [orders]
+//   node docs/examples/order-service.ts 127.0.0.1:7001 ann [orders]
 import { allAnswered, LogicClient, p2pSession } from '../../src/sdk/backend/backend.ts'
 
 const [addresses = '127.0.0.1:7001', customer = 'ann', orders = '3'] = process.argv.slice(2)

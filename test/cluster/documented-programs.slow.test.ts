@@ -103,7 +103,7 @@ it('all programs of docs/build/client.md are listed here', () => {
 })
 
 it('they have correct types', async () => {
-  const compiler = join(root, 'node_modules/typescript-7/bin/tsc')
+  const compiler = join(root, 'node_modules/typescript/bin/tsc')
   const options =
     '--noEmit --ignoreConfig --strict --skipLibCheck --target esnext --module nodenext --types node'
   const words = [compiler, ...options.split(' '), '--lib', 'esnext,dom', ...files]
@@ -141,7 +141,7 @@ it('they run to their end', async () => {
   const runner = join(folder, 'all.ts')
   writeFileSync(runner, inNode.map(file => `await import('${file}')\n`).join(''))
   const env = { ...process.env, CREDENTIAL: join(test.directory, 'credential') }
-  const words = ['--import', 'tsx', runner]
+  const words = [runner]
   const { stdout, stderr } = await run(process.execPath, words, { cwd: root, env, timeout: 30_000 })
   expect(stderr).toBe('')
   expect(stdout).toMatch(/^message 1 of 1$/m)

@@ -10,7 +10,7 @@ it('HAProxy, nginx and keepalived work with the shipped files', async () => {
   const [command, ...words] = [
     ...(process.getuid?.() === 0 ? [] : ['sudo', '--non-interactive']),
     ...['unshare', '--net', '--mount', '--pid', '--fork', '--kill-child', '--mount-proc'],
-    ...[process.execPath, '--import', 'tsx', 'test/support/machines/load-balancers.ts'],
+    ...[process.execPath, 'test/support/machines/load-balancers.ts'],
     ...(['HAProxy', 'nginx', 'keepalived'] as const).map(name => programPath(name))
   ]
   const { stdout } = await promisify(execFile)(command!, words, { cwd: root })

@@ -15,7 +15,7 @@ it('the lost-server runbook works as written, with a changed address', {
 }, async () => {
   const folder = mkdtempSync(join(tmpdir(), 'ringset-lost-'))
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
-  const pack = ['--import', 'tsx', 'cmd/packaging/pack-archive.ts', join(folder, 'archives')]
+  const pack = ['cmd/packaging/pack-archive.ts', join(folder, 'archives')]
   await promisify(execFile)(process.execPath, pack, { cwd: root })
   const page = readText('docs/operate/lost-server.md')
   expect(page.split('\n').length, 'it fits on one screen').toBeLessThan(30)

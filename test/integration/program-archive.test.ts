@@ -62,7 +62,7 @@ async function installedPackage(): Promise<Installation> {
 let archiveFile: string
 
 async function installedArchive(): Promise<Installation> {
-  const pack = ['--import', 'tsx', 'cmd/packaging/pack-archive.ts', folder]
+  const pack = ['cmd/packaging/pack-archive.ts', folder]
   const fast = { cwd: root, env: { ...process.env, GZIP: '-1' } }
   archiveFile = (await run(process.execPath, pack, fast)).stdout.trim()
   const home = await unpacked(archiveFile)

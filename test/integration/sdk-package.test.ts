@@ -98,7 +98,7 @@ let folder: string
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'ringset-consumer-'))
   const script = join(root, 'cmd/packaging/pack-sdk.ts')
-  const words = ['--import', 'tsx', script, folder]
+  const words = [script, folder]
   const packed = execFileSync(process.execPath, words, { cwd: root, encoding: 'utf8' }).trim()
   writeFileSync(join(folder, 'package.json'), '{ "type": "module" }')
   execFileSync('npm', ['install', '--offline', '--silent', packed], { cwd: folder })
@@ -206,7 +206,8 @@ it.each([
     join(folder, 'tsconfig.json'),
     JSON.stringify({ compilerOptions, files: ['program.ts'] })
   )
-  const compiler = join(root, 'node_modules', isLongRun ? 'typescript' : 'typescript-7', 'bin/tsc')
+  // The tools have the previous major version, which many applications still use.
+  const compiler = join(isLongRun ? toolModules : join(root, 'node_modules'), 'typescript/bin/tsc')
   const { stdout } = spawnSync(process.execPath, [compiler, '-p', folder], { encoding: 'utf8' })
   expect(stdout).toBe('')
 })

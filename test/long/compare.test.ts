@@ -10,7 +10,7 @@ function compare(words: string) {
   // The command refuses a memory-backed directory, which /tmp may be.
   const folder = mkdtempSync('/var/tmp/ringset-')
   chmodSync(folder, 0o755)
-  const command = `--import tsx test/compare/compare.ts --any-node --rounds 1 --users 20 ${words}`
+  const command = `test/compare/compare.ts --any-node --rounds 1 --users 20 ${words}`
   const env = { ...process.env, TMPDIR: folder, TSX_DISABLE_CACHE: '1' }
   const running = promisify(execFile)(process.execPath, command.split(' '), { cwd: root, env })
   onTestFinished(async () => {

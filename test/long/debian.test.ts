@@ -29,7 +29,7 @@ let archive: string
 
 beforeAll(async () => {
   const run = promisify(execFile)
-  const pack = ['--import', 'tsx', 'cmd/packaging/pack-archive.ts', work]
+  const pack = ['cmd/packaging/pack-archive.ts', work]
   archive = (await run(process.execPath, pack, { cwd: root })).stdout.trim()
   if (existsSync(debian)) return
   await run(programPath('mmdebstrap'), [

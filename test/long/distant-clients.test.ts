@@ -23,7 +23,7 @@ ssh b.example.com 'set -e
   printf "nameserver %s\\n" 10.99.0.77 127.0.0.1 >/etc/resolv.conf
   cd /mnt/ringset
   NODE_EXTRA_CA_CERTS=/mnt/operator/public-ca.pem \\
-    node --import tsx test/support/machines/distant-clients.ts /mnt/operator/deploy'
+    node test/support/machines/distant-clients.ts /mnt/operator/deploy'
 `
 
 it('clients connect with a dead name server, no IPv6 route and a round trip of 720 ms', {

@@ -40,11 +40,11 @@ function remove(feature: string): void {
   }
 }
 
-const checkTypes = () => shell('node node_modules/typescript-7/bin/tsc -p tsconfig.program.json')
-const writeTables = () => shell('node --import tsx cmd/packaging/features/write-tables.ts')
+const checkTypes = () => shell('node node_modules/typescript/bin/tsc -p tsconfig.program.json')
+const writeTables = () => shell('node cmd/packaging/features/write-tables.ts')
 /** Without the pages and the SDK, which do not depend on the folders of features. */
 const buildProgram = () =>
-  shell(`rm -r dist/bin; node --import tsx --input-type=module --eval "
+  shell(`rm -r dist/bin; node --input-type=module --eval "
     await (await import('./cmd/packaging/build-program.ts')).buildProgram('dist/bin')"`)
 
 async function expectDelivery(): Promise<void> {

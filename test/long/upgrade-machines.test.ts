@@ -14,7 +14,7 @@ const runSeconds = hangTimeoutMs(2_400_000) / 1_000
 /** Packs the archive of a built clone with its own script, and unpacks it into `target`. */
 function unpackArchive(clone: string, target: string): void {
   mkdirSync(target, { recursive: true })
-  const pack = ['--import', 'tsx', 'cmd/packaging/pack-archive.ts', target]
+  const pack = ['cmd/packaging/pack-archive.ts', target]
   const env = { ...process.env, GZIP: '-1' }
   const file = execFileSync(process.execPath, pack, { cwd: clone, env, encoding: 'utf8' }).trim()
   execFileSync('tar', ['-x', '-z', '-f', file, '-C', target, '--strip-components=1'])

@@ -1,5 +1,5 @@
 /**
- * Takes screenshots of the console on a real cluster, after `npm run build`: `node --import tsx
+ * Takes screenshots of the console on a real cluster, after `npm run build`: `node
  * test/page/console-screenshots.ts [FOLDER]`. Without a folder it writes docs/console.webp; with
  * one, all pages in both themes and widths.
  */

@@ -1,6 +1,6 @@
 /**
- * Takes screenshots of each page state, in both themes and two widths, without a cluster: `node
- * --import tsx test/page/screenshots.ts FOLDER [--chinese] [STATE …]`
+ * Takes screenshots of each page state, in both themes and two widths, without a cluster:
+ * `node test/page/screenshots.ts FOLDER [--chinese] [STATE …]`
  */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'

@@ -14,7 +14,7 @@ const externalLibraries: Plugin = {
 }
 
 /**
- * Compiles a script that a test starts many times. With `tsx`, each start takes a second longer.
+ * Compiles a script that a test starts many times. A bundle starts faster than the sources.
  * @param path below the root of the repository.
  */
 export async function bundledScript(path: string): Promise<string> {

@@ -1,6 +1,6 @@
 /**
- * Size of the routing table of large clusters, and the time to adopt one: `node --import tsx
- * test/support/measure-table-size.ts`.
+ * Size of the routing table of large clusters, and the time to adopt one:
+ * `node test/support/measure-table-size.ts`.
  */
 
 import { encodeTable } from '@ringset/routing-table/table-codec.ts'

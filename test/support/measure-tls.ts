@@ -1,5 +1,5 @@
 /**
- * CPU time of TLS on a link: `node --import tsx test/support/measure-tls.ts`. Sends writes of
+ * CPU time of TLS on a link: `node test/support/measure-tls.ts`. Sends writes of
  * frames back and forth on loopback, with and without TLS. Both ends are in this process.
  */
 import { once } from 'node:events'

@@ -3,14 +3,14 @@
  */
 
 import { basename, join } from 'node:path'
-import ts from 'typescript'
+import { ts } from '@ringset/tools/typescript.ts'
 import { readText, root, writtenFiles } from '../tidy/files.ts'
 
 function compile(paths: readonly string[]) {
   const { config } = ts.readConfigFile(join(root, 'tsconfig.json'), ts.sys.readFile)
   const { options } = ts.convertCompilerOptionsFromJson(config.compilerOptions, root)
   const rootNames = paths.map(path => join(root, path))
-  const lib = [...options.lib!, 'lib.dom.d.ts']
+  const lib = ['lib.esnext.d.ts', 'lib.dom.d.ts']
   // By default, unrelated code affects the order of a union's members.
   const program = ts.createProgram(rootNames, { ...options, lib, stableTypeOrdering: true })
   const files = rootNames.map(name => program.getSourceFile(name)!)

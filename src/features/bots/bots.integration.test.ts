@@ -460,7 +460,7 @@ it('the page creates a webhook for Alertmanager, and shows the stream of the exa
     RINGSET_API: site.url,
     OPENAI_BASE_URL: modelUrl
   }
-  const bot = spawn(process.execPath, ['--import', 'tsx', 'docs/examples/llm-bot.ts'], { env })
+  const bot = spawn(process.execPath, ['docs/examples/llm-bot.ts'], { env })
   children.push(bot)
   const problems: string[] = []
   const open = async (uid: string, isPhone: boolean) => {

@@ -21,7 +21,7 @@ async function start(setup = 'outliveTerminal()') {
     superviseProcessGroup(spawn('sleep 600 & wait', { shell: true, detached: true, stdio }), 600_000)
     ${setup}
     setInterval(() => process.stdout.write('.'), 10)`
-  const child = spawn(process.execPath, ['--import=tsx', '--input-type=module', '-e', script])
+  const child = spawn(process.execPath, ['--input-type=module', '-e', script])
   // The descendants share stderr, so `close` also proves that they have exited.
   const closed = once(child, 'close')
   await once(child.stdout, 'data')

@@ -215,10 +215,8 @@ describe('the launch lock', () => {
 })
 
 describe('node processes', () => {
-  it('use tsx to run sources', () => {
-    const words = programArguments()
-    expect(words).toHaveLength(3)
-    expect([words[0], words[2]]).toEqual(['--import', expect.stringMatching(/cmd\/ringset\.ts$/)])
+  it('run the sources with plain node', () => {
+    expect(programArguments()).toEqual([expect.stringMatching(/cmd\/ringset\.ts$/)])
   })
 
   it('return at most the requested size of their log', () => {

@@ -15,7 +15,7 @@ const parent = `
   other.once('exit', () => setImmediate(() => console.log(child.pid))).kill()`
 
 it('kills a paused child when its parent is killed', async ({ onTestFailed }) => {
-  const words = ['--import', 'tsx', '--input-type=module', '--eval', parent]
+  const words = ['--input-type=module', '--eval', parent]
   const started = spawn(process.execPath, words, { stdio: ['ignore', 'pipe', 'inherit'] })
   const [pid] = await once(started.stdout, 'data')
   onTestFailed(() => void process.kill(Number(`${pid}`), 'SIGKILL'))

@@ -1,8 +1,7 @@
 import { execFile, spawn } from 'node:child_process'
 import { readdirSync } from 'node:fs'
-import { createRequire } from 'node:module'
 import { join } from 'node:path'
-import { fileURLToPath, pathToFileURL } from 'node:url'
+import { fileURLToPath } from 'node:url'
 import { Prng } from '@ringset/base/prng.ts'
 import { dataFolder } from '@ringset/control/config/data-folder.ts'
 import { p2pSession } from '@ringset/protocol/session.ts'
@@ -12,14 +11,13 @@ import { TestCluster } from '../../support/test-cluster.ts'
 import { until } from '../../support/until.ts'
 
 const folder = fileURLToPath(new URL('../../../docs/examples/', import.meta.url))
-const loader = pathToFileURL(createRequire(import.meta.url).resolve('tsx')).href
 
 /** Runs one example to completion. Rejects with its output unless the exit code is 0. */
 function run(file: string, words: readonly string[], env: Record<string, string>): Promise<string> {
   return new Promise((resolve, reject) => {
     execFile(
       process.execPath,
-      ['--import', loader, join(folder, file), ...words],
+      [join(folder, file), ...words],
       { env: { ...process.env, ...env }, timeout: 60_000 },
       (error, stdout, stderr) => {
         if (error === null) resolve(stdout)
@@ -111,7 +109,7 @@ describe('the examples', () => {
     )
     for (let life = 0; life <= kills; life++) {
       const before = users.reduce((sum, { answers }) => sum + answers.length, 0)
-      const child = spawn(process.execPath, ['--import', loader, ...words], { env })
+      const child = spawn(process.execPath, words, { env })
       const ended = new Promise(resolve => child.once('exit', resolve))
       try {
         const total = users.length * questions

@@ -34,7 +34,7 @@ for turn in 's1 1 2 3' 's2 2 3 1'; do
   read -r set numbers <<<"$turn"
   printf '10.99.0.%s chat.example.com\n' $numbers >"hosts-$set"
   unshare --mount sh -c "mount --bind hosts-$set /etc/hosts && cd /mnt/ringset &&
-    exec node --import tsx test/support/machines/site-users.ts /mnt/operator/deploy links $set listen" \
+    exec node test/support/machines/site-users.ts /mnt/operator/deploy links $set listen" \
     >"$set.jsonl" &
   users+=($!)
 done

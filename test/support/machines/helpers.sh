@@ -77,7 +77,7 @@ renew() {
 
 # start_traffic [ENTRY]
 start_traffic() {
-  (cd /mnt/ringset && exec node --import tsx test/support/machines/traffic.ts \
+  (cd /mnt/ringset && exec node test/support/machines/traffic.ts \
     /mnt/operator/{deploy,history.jsonl} "$@") >traffic.txt &
   traffic=$!
   until grep -qs running traffic.txt; do kill -0 $traffic; sleep 1; done

@@ -61,7 +61,7 @@ for round_trip in "${round_trips[@]}"; do
     read -r set numbers <<<"$turn"
     printf '10.99.0.%s chat.example.com\n' $numbers >"hosts-$set"
     unshare --mount sh -c "mount --bind hosts-$set /etc/hosts && cd /mnt/ringset &&
-      exec node --import tsx test/support/machines/site-users.ts /mnt/operator/deploy $round_trip $set" \
+      exec node test/support/machines/site-users.ts /mnt/operator/deploy $round_trip $set" \
       >"$set-$round_trip.jsonl" &
     users+=($!)
   done

@@ -1,7 +1,7 @@
 /*
  * With `node --import` and this file, Node imports the TypeScript sources as native modules. They
  * then run as fast as the build. In contrast, Vite's module runner calls a getter for each use of
- * an import, and tsx defines the name of each closure that is created.
+ * an import.
  */
 
 import { registerHooks } from 'node:module'

@@ -131,12 +131,7 @@ export class ParserThread<P extends ParserTable> {
       maxOldGenerationSizeMb: this.#limits.heapMiB,
       maxYoungGenerationSizeMb: 8
     }
-    const isSource = this.#file.endsWith('.ts')
-    const worker = new Worker(isSource ? sourceLoader(this.#file) : this.#file, {
-      eval: isSource,
-      execArgv: [],
-      resourceLimits
-    })
+    const worker = new Worker(this.#file, { execArgv: [], resourceLimits })
     this.#worker = worker
     const forget = (): void => {
       if (this.#worker === worker) this.#worker = undefined
@@ -182,14 +177,6 @@ export class ParserThread<P extends ParserTable> {
 export function parserProgram(feature: string): string {
   if (typeof PARSER_FILES === 'object') return join(import.meta.dirname, PARSER_FILES[feature]!)
   return packagePath('src', 'features', feature, 'parsers.ts')
-}
-
-/** A thread does not inherit the TypeScript loader from tsx or vitest. */
-function sourceLoader(file: string): string {
-  const path = JSON.stringify(file)
-  return `const load = require('node:module').createRequire(${path})
-    load('tsx/cjs')
-    load(${path})`
 }
 
 /** Rejects if the thread exits first. */
