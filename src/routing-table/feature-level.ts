@@ -5,7 +5,7 @@ import type { RoutingTable } from './table.ts'
 export const oldestLevel = 8
 
 /** The level of the previous release, and the lowest at which this program serves (ADR 407). */
-export const servingLevel = 10
+export const servingLevel = 11
 
 /**
  * The levels at which earlier releases changed the routing table. The log of the arbiters may begin
@@ -51,31 +51,31 @@ export const featureLevels = {
   storedStartTimes: 11,
   /** Sets log a floor for their timestamps, below which a new device starts. */
   timeFloors: 11,
-  /** Every set can tell how far the copies of its sessions must reach. */
-  copyBarriers: 11,
   /** A message can go to more than 255 other sets. */
   wideAppends: 11,
   /** A group records who created it, and has application data. */
   applicationGroups: 11,
   /** All gateways and services enforce the `permissions` section. */
   permissions: 11,
-  /** Routers send the read receipts of small groups. */
-  groupReceipts: 11,
   /** A sink can lag behind on purpose, to report the messages that remain unread. */
   unreadReminders: 11,
   /** Routers log edits as revocations of the earlier text. */
   loggedEdits: 11
 } as const
 
-/** The highest feature level that this program knows. */
-export const highestLevel: number = Math.max(...Object.values(featureLevels))
+/**
+ * The highest feature level that this program knows. It is above `servingLevel` even without a new
+ * format, because the arbiters tell this program from the previous release by its level.
+ */
+export const highestLevel: number = Math.max(servingLevel + 1, ...Object.values(featureLevels))
 
 /** The release that introduced each level. */
 const clusterVersions: Readonly<Record<number, string>> = {
   8: '3.0',
   9: '4.0',
   10: '4.1',
-  11: '5.0'
+  11: '5.0',
+  12: '6.0'
 }
 
 /**
@@ -118,9 +118,9 @@ export function levelFault(level: number, knownLevel: number): RingsetError | un
 /** Throws FEATURE_DISABLED if a running cluster is too old for this program to operate it. */
 export function mustBeCurrent({ level }: Pick<RoutingTable, 'level'>): void {
   if (level >= servingLevel) return
-  const text = `the cluster version is ${clusterVersionOf(level)}, and this command needs ${clusterVersionOf(servingLevel)}`
+  const needed = clusterVersionOf(servingLevel)
+  const text = `the cluster version is ${clusterVersionOf(level)}, and this command needs ${needed}`
   throw new RingsetError('FEATURE_DISABLED', text, {
-    remedy:
-      'Upgrade with a stop: run `ringset upgrade --offline`. For anything else, use the version that the nodes run.'
+    remedy: `If the nodes run ${needed}, run \`ringset upgrade --finalize\` with that version. Otherwise upgrade with a stop: run \`ringset upgrade --offline\`. For anything else, use the version that the nodes run.`
   })
 }

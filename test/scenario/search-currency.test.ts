@@ -3,8 +3,6 @@
 import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
 import { answer } from '@ringset/protocol/packets/packet.ts'
 import { p2pSession } from '@ringset/protocol/session.ts'
-import { compileTable } from '@ringset/routing-table/compile-table.ts'
-import { servingLevel } from '@ringset/routing-table/feature-level.ts'
 import { afterEach, expect, test, vi } from 'vitest'
 import { SlotSettler } from '../../src/router/moves/slot-settler.ts'
 import type { SentPacket } from '../support/fake-role-env.ts'
@@ -82,10 +80,8 @@ test.each(['', 'one conversation'])('finds what only the former set has got: %s'
   expect(foundWith(world, peer, scope && local)).toEqual(complete('word sealed', 'word first'))
 })
 
-test('is complete before an upgrade is finalized, and partial while a set cannot be asked', () => {
+test('is partial while a set refuses to tell the end of its outbox', () => {
   const world = new SearchWorld()
-  const { table } = world.view
-  world.adopt(compileTable({ ...table!, epoch: table!.epoch + 1, level: servingLevel }))
   const { session, writer, reader, home } = acrossSets(world)
   const release = hold(world, home, isItem)
   world.write(session, writer, 'word')

@@ -19,7 +19,7 @@ export function routerTable(
     moves: [],
     grey: [],
     tenants: [],
-    level: 11,
+    level: 12,
     pins: [],
     sets: setIds.map(id => ({
       id,

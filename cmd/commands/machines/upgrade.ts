@@ -75,7 +75,7 @@ export function configureUpgrade(command: Command): void {
   command.addOption(
     new Option(
       '--offline',
-      'for a cluster version below 4.1: restart all nodes at once; no rollback is possible afterwards'
+      `for a cluster version below ${clusterVersionOf(servingLevel)}: restart all nodes at once; no rollback is possible afterwards`
     ).conflicts(['set', 'hosts', 'rollback', 'finalize'])
   )
   withCluster(
@@ -83,7 +83,7 @@ export function configureUpgrade(command: Command): void {
     'ringset upgrade --dry-run',
     'ringset upgrade --hosts a.example.com',
     'ringset upgrade',
-    'ringset upgrade --rollback ringset-4.1.0-linux-x64',
+    'ringset upgrade --rollback ringset-5.0.0-linux-x64',
     'ringset upgrade --finalize'
   )
   command.action((options: UpgradeOptions) =>

@@ -37,7 +37,7 @@ describe('background work', () => {
   })
 
   /** The share of a second for which a worker with slices of 2 ms works. */
-  function workedShare(ownRate: number, sourceRate: number | undefined): number {
+  function workedShare(ownRate: number, sourceRate: number): number {
     const background = new BackgroundWork(() => ownRate)
     let workedMs = 0
     for (let nowMs = 0; nowMs < 1_000; nowMs += 2) {
@@ -55,9 +55,5 @@ describe('background work', () => {
     expect(workedShare(100, 0)).toBeCloseTo(0.4, 1)
     expect(workedShare(1_000, 0)).toBe(0.25)
     expect(workedShare(0, 1_000)).toBe(0.25)
-  })
-
-  it('takes a source that reports no load for a busy one', () => {
-    expect(workedShare(0, undefined)).toBe(0.25)
   })
 })

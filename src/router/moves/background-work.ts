@@ -32,8 +32,8 @@ export class BackgroundWork {
     this.#ownRate = ownRate
   }
 
-  /** Records the request rate of a set that is being read from. An older version reports none. */
-  noteSource(nowMs: number, rate = busyRate): void {
+  /** Records the request rate of a set that is being read from. */
+  noteSource(nowMs: number, rate: number): void {
     const source = this.#source
     if (rate >= source.rate || nowMs >= source.untilMs)
       this.#source = { rate, untilMs: nowMs + sliceMaxMs }

@@ -113,7 +113,7 @@ export class CopyBarrier {
    * Waits for the items that other sets have queued for this one.
    * @param session limits the wait to the home of this session, unless it is empty.
    * @param uid also waits for the items that were queued for this user's former sets.
-   * @returns false if a set is down, is too far behind, or runs a version that cannot tell.
+   * @returns false if a set is down or too far behind.
    */
   *channels(session: string, uid?: string): Generator<Wait, boolean> {
     const { parts, routes } = this.#ports

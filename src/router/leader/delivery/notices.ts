@@ -18,7 +18,6 @@ import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import type { GroupReceipt, ReadState, Signal } from '@ringset/protocol/packets/layouts.ts'
 import { packet, priorities } from '@ringset/protocol/packets/packet.ts'
 import { isGroup, memberIndexOf, parseSession, peerOf } from '@ringset/protocol/session.ts'
-import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
 import {
   blocks,
   isBlocked,
@@ -170,7 +169,6 @@ export class Notices {
   groupRead(receipt: GroupReceipt): void {
     const { env, hints, setId } = this.#parts
     const table = env.table()
-    if (!hasLevel(table.table, featureLevels.groupReceipts)) return
     const members = this.#membersOf(receipt.session)
     if (!members.includes(receipt.uid)) return
     const bySet = new Map<string, string[]>()

@@ -18,7 +18,6 @@
 import { restMs } from '@ringset/base/collections/tick-list.ts'
 import { decodeMessage, storedAtMs } from '@ringset/protocol/content/stored-message.ts'
 import { isGroup, memberIndexOf } from '@ringset/protocol/session.ts'
-import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
 import type { DeletionClock } from '../../messaging/retention/leader/deletion-clock.ts'
 import type { Participant } from '../../state/participants/participant.ts'
 import type { RowReader } from '../../state/rows/row-table.ts'
@@ -141,7 +140,6 @@ export class StartTimes {
     const { env, machine, rows } = this.#parts
     const start = this.#find(uid, startMs)
     if (start === undefined || env.nowMs() < start.settlesAtMs) return undefined
-    if (!hasLevel(env.table().table, featureLevels.copyBarriers)) return undefined
     // Another set may still hold a later message with an early timestamp.
     if (!(yield* barrier.channels('')) || machine.gaps.all(rows).size > 0) return undefined
     const oldToMs = this.oldToMs(uid, startMs)

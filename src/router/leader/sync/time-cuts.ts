@@ -13,7 +13,6 @@ import { restMs } from '@ringset/base/collections/tick-list.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { type EndpointId, isFrom } from '@ringset/protocol/endpoint.ts'
 import type { Packet } from '@ringset/protocol/packets/packet.ts'
-import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
 import { isCommandError } from '../../state/commands/command.ts'
 import { writeCommand } from '../../state/commands.ts'
 import type { RouterParts } from '../admission.ts'
@@ -74,7 +73,6 @@ export class TimeCuts {
    */
   *cut(roundUp: (ms: number) => number): Generator<Wait, number | undefined> {
     const { parts, limits } = this.#ports
-    if (!hasLevel(parts.env.table().table, featureLevels.timeFloors)) return undefined
     const timesMs = yield* this.#round(0)
     if (timesMs === undefined) return undefined
     const limitMs = parts.env.wallMs() + limits.clockMarginMs

@@ -426,7 +426,7 @@ export abstract class Arrival {
       if (!this.#tasks.includes(task)) return
       if (typeof result === 'string') this.#pause()
       else if (result.sealed || !this.isSealed) {
-        this.ports.background.noteSource(env.nowMs(), result.requestRate)
+        this.ports.background.noteSource(env.nowMs(), result.requestRate ?? 0)
         this.onPage(bytesOf(result), request.part, result)
         onAnswer(result)
       } else {

@@ -3,7 +3,6 @@ import { transferEndpoint } from '@ringset/protocol/endpoint.ts'
 import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
 import { checkUid, p2pSession, parseSession, peerOf } from '@ringset/protocol/session.ts'
-import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
 import type { RouterParts } from '#leader/admission.ts'
 import type { Command } from '#leader/requests/handler.ts'
 import { writeCommand } from '#state/commands.ts'
@@ -65,8 +64,6 @@ export function announceBlock(
 ): void {
   const { env, machine, rows } = parts
   const peer = userOf(parts, peerOf(parseSession(session), uid)!)
-  // Older gateways would take the end of a block for a block.
-  if (!blocked && !hasLevel(env.table().table, featureLevels.applicationGroups)) return
   // A later request may have overtaken this one.
   if (machine.settings.isBlocked(rows, peer, session, uid) !== blocked) return
   for (const route of machine.presence.routes(rows, peer.slot, peer.uid)) {

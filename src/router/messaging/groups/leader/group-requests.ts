@@ -6,7 +6,6 @@ import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import type { Packet } from '@ringset/protocol/packets/packet.ts'
 import { checkUid, isGroup, parseSession } from '@ringset/protocol/session.ts'
 import { isClosedTo } from '@ringset/routing-table/access/access-rules.ts'
-import { featureLevels, hasLevel, requireLevel } from '@ringset/routing-table/feature-level.ts'
 import type { RouterParts } from '#leader/admission.ts'
 import type { Proposals } from '#leader/proposals.ts'
 import type { SessionRoutes } from '#leader/session-routes.ts'
@@ -156,9 +155,7 @@ export class GroupRequests {
     const routing = { slot, slotEpoch, targetSets, ...this.#placement(slots) }
     const sizes = { membersMax: groupLimits.members, largeAbove: this.#limits.largeGroupAbove }
     const fields = { ...routing, ...payload, ...sizes, keysMax: this.#limits.idempotencyKeys }
-    if (hasLevel(env.table().table, featureLevels.applicationGroups)) {
-      writeCommand(writer, 'attributedGroupChange', { ...fields, caller })
-    } else writeCommand(writer, 'keyedGroupChange', fields)
+    writeCommand(writer, 'attributedGroupChange', { ...fields, caller })
     this.#proposals.own(result => {
       this.#end(session, unapplied)
       const changed = !isCommandError(result) && (result as { changed: boolean }).changed
@@ -256,14 +253,9 @@ export function checkChange({ uid, change }: PayloadOf<'GROUP_CHANGE'>): void {
  * Throws FEATURE_DISABLED for a setting that only a later version knows, and FORBIDDEN if a user
  * sets `data`.
  */
-export function checkSettings(
-  { env }: RouterParts,
-  { data, ...settings }: SettingsPatch,
-  isUser: boolean
-): void {
-  if (data !== undefined) {
-    if (isUser) throw new RingsetError('FORBIDDEN', "only a back end can set a group's data")
-    requireLevel(env.table().table, featureLevels.applicationGroups, "a group's data")
+export function checkSettings({ data, ...settings }: SettingsPatch, isUser: boolean): void {
+  if (data !== undefined && isUser) {
+    throw new RingsetError('FORBIDDEN', "only a back end can set a group's data")
   }
   for (const [name, value] of Object.entries(settings)) {
     if (value !== undefined && !isKnownSetting(name, value)) {

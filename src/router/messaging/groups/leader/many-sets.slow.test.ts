@@ -1,9 +1,7 @@
 import { blankChange, groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
 import { groupSession } from '@ringset/protocol/session.ts'
 import { compileTable } from '@ringset/routing-table/compile-table.ts'
-import { featureLevels } from '@ringset/routing-table/feature-level.ts'
 import { tableLimits } from '@ringset/routing-table/table-rules.ts'
-import { codeOf } from '@ringset/test/support/codes.ts'
 import { routerTable } from '@ringset/test/support/router-table.ts'
 import { RouterWorld } from '@ringset/test/support/router-world.ts'
 import { describe, expect, it } from 'vitest'
@@ -11,13 +9,13 @@ import { describe, expect, it } from 'vitest'
 const slotCount = 1_024
 
 /** A group with a member in each set. Only its home set and the last set are running. */
-function groupIn(sets: number, level: number) {
+function groupIn(sets: number) {
   const setIds = Array.from({ length: sets }, (_, i) => `s${1_000 + i}`)
   const runs = setIds.map((setId, first) => {
     return { first, count: first === sets - 1 ? slotCount - first : 1, setId, slotEpoch: 1 }
   })
   const template = routerTable(1, [{ first: 0, count: 64, setId: 's1000', slotEpoch: 1 }], setIds)
-  const view = compileTable({ ...template.table!, slotCount, runs, level })
+  const view = compileTable({ ...template.table!, slotCount, runs })
   const members = new Map<string, string>()
   for (let i = 0; members.size < sets; i++) {
     members.set(view.owner(view.slotOf(`u${i}`))!.setId, `u${i}`)
@@ -60,13 +58,8 @@ function groupIn(sets: number, level: number) {
 
 describe('a group with members in many sets', () => {
   it.each([256, 257, tableLimits.sets])('gets its messages in all %i', sets => {
-    const { send, lastCopy } = groupIn(sets, featureLevels.wideAppends)
+    const { send, lastCopy } = groupIn(sets)
     expect(send(1).kind).toBe('APPEND_OK')
     expect(lastCopy().at(-1)).toBe('hi')
-  })
-
-  it('is limited to 256 sets while older replicas may run', () => {
-    expect(groupIn(256, featureLevels.wideAppends - 1).send(1).kind).toBe('APPEND_OK')
-    expect(codeOf(groupIn(257, featureLevels.wideAppends - 1).send(1))).toBe('FEATURE_DISABLED')
   })
 })

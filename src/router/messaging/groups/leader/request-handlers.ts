@@ -99,7 +99,7 @@ function changeGroup(
 ): void {
   const { payload } = request
   const isUser = !isBackEnd(from)
-  checkSettings(parts, payload.change.settings, isUser)
+  checkSettings(payload.change.settings, isUser)
   const refusal = admission.isBanned(from, payload.uid) ? 'BANNED' : admission.room()
   checkDeactivated(parts, payload.change, isUser)
   const charge =

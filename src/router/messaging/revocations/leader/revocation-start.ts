@@ -1,10 +1,9 @@
 import { restMs } from '@ringset/base/collections/tick-list.ts'
 import { secretFields } from '@ringset/protocol/revocations/record-permissions.ts'
-import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
 import type { SharedPorts } from '#leader/shared-ports.ts'
 import { writeCommand } from '#state/commands.ts'
 
-/** Starts and extends the revocation log when an upgrade is finalized, and adds new secrets. */
+/** Starts a set's revocation log, or adds the secrets and the edits that it does not cover yet. */
 export class RevocationStart {
   readonly #ports: SharedPorts
   #isDue = false
@@ -21,7 +20,7 @@ export class RevocationStart {
   }
 
   onTable(): void {
-    // The table may have a higher level.
+    // The leader may have been waiting for its first table.
     this.#isDue = this.#ports.parts.replica.leading()
     this.tick()
   }
@@ -35,14 +34,11 @@ export class RevocationStart {
     const added = secretFields.filter(
       field => !logged.some(one => one.collection === field.collection && one.path === field.path)
     )
-    const needsBound = !machine.revocations.isBounded(rows)
-    const needsEdits =
-      hasLevel(env.table().table, featureLevels.loggedEdits) && !machine.revocations.logsEdits(rows)
-    this.#isDue = added.length > 0 || needsBound || needsEdits
+    this.#isDue = added.length > 0 || !machine.revocations.logsEdits(rows)
     const writer = this.#isDue ? proposals.open() : undefined
     if (writer === undefined) return 0
     this.#isProposed = true
-    if (added.length === 0) writeCommand(writer, needsEdits ? 'logEdits' : 'boundRevocationLog', {})
+    if (added.length === 0) writeCommand(writer, 'logEdits', {})
     else writeCommand(writer, 'startRevocationLog', { secrets: [...logged, ...added] })
     proposals.own(() => {
       this.#isProposed = false
