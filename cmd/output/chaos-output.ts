@@ -26,7 +26,7 @@ import {
 } from '@ringset/verify/chaos/report/report-words.ts'
 import { pathCells, pathColumns } from '@ringset/verify/chaos/report/sites.ts'
 import type { SuiteReport } from '@ringset/verify/chaos/suite.ts'
-import { ledgerCells, ledgerColumns } from '@ringset/verify/traffic/ledger/ledger.ts'
+import { ledgerCells, ledgerColumns } from '@ringset/verify/traffic/ledger.ts'
 
 /** The documented fields of the JSON output: the report without its time series. */
 export function contractOf(report: ChaosReport): object {

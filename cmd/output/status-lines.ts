@@ -26,7 +26,7 @@ import {
 } from '@ringset/operations/cli/terminal.ts'
 import { columnsOf, wrapLines } from '@ringset/operations/cli/wrap.ts'
 import { slotsText } from '@ringset/operations/operators/slot-list.ts'
-import { busiestStatsLines, runningText } from './handlers/handler-lines.ts'
+import { busiestStatsLines, runningText } from './handler-lines.ts'
 import type { Picture, SetRates } from './rates.ts'
 
 /** Below this width, the view with rates omits the columns that change rarely. */

@@ -13,19 +13,19 @@ import {
   type ValueOf,
   variant
 } from '@ringset/base/fields.ts'
-import { setMark } from '@ringset/protocol/witnesses/set-marks.ts'
+import { setMark } from '@ringset/protocol/set-marks.ts'
 import { leakedKeyField } from '@ringset/routing-table/access/leaked-keys.ts'
 import { apiKeyField, apiKeyLimits } from '@ringset/routing-table/api-keys.ts'
 import { featureLevels } from '@ringset/routing-table/feature-level.ts'
 import { stableChanges } from '@ringset/routing-table/handlers/stable-changes.ts'
 import { tableLimits } from '@ringset/routing-table/table-rules.ts'
-import { accessCommand, suspension } from './access/access-commands.ts'
-import { loggedRevocations } from './access/table-revocations.ts'
-import { leaseChange } from './maintenance/maintenance-lease.ts'
+import { accessCommand, suspension } from './access-commands.ts'
+import { leaseChange } from './maintenance-lease.ts'
+import { resumeCommand } from './resumptions.ts'
 import { routingCommandField } from './routing-commands.ts'
 import { settingsRevision } from './settings.ts'
-import { resumeCommand } from './witness/resumptions.ts'
-import { zoneChange } from './zones/zone-drains.ts'
+import { loggedRevocations } from './table-revocations.ts'
+import { zoneChange } from './zone-drains.ts'
 
 const { idBytes, nodeIdBytes, addressBytes, versionBytes, clientAddresses } = tableLimits
 const endpointBytes = 2 * idBytes

@@ -35,8 +35,7 @@ import {
 } from '@ringset/routing-table/lineage.ts'
 import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import { decodeTable, encodeTable, hasSameContent } from '@ringset/routing-table/table-codec.ts'
-import { closedForTakeover, withAccessCommand, withSuspension } from './access/access-commands.ts'
-import { appendRevocations } from './access/table-revocations.ts'
+import { closedForTakeover, withAccessCommand, withSuspension } from './access-commands.ts'
 import { type KeyRefusal, withKey, withLeak, withoutKey, withScopes } from './api-keys.ts'
 import {
   type AnnouncedProcess,
@@ -44,17 +43,18 @@ import {
   decodeCommands,
   type PlacedReplica
 } from './arbiter-commands.ts'
-import { applyLease } from './maintenance/maintenance-lease.ts'
+import { applyLease } from './maintenance-lease.ts'
 import { type MoveRefusal, withMove, withMoves, withMovesFinished } from './moves.ts'
 import { type AnnounceRefusal, bootIdOf, endpointOf, withAnnounced, withDown } from './processes.ts'
 import { recoveredTable } from './recovery.ts'
 import { arbiterGroupId, highestReplica, type PlaceRefusal, withPlaced } from './replicas.ts'
+import { withResumed } from './resumptions.ts'
 import { type RoutingRefusal, withRoutingCommand } from './routing-commands.ts'
 import { applySet, restoreNotes, type SetRefusal } from './sets.ts'
 import { applySettings, type SettingsRefusal } from './settings.ts'
-import { withResumed } from './witness/resumptions.ts'
-import { applyMark } from './witness/witnessed-sets.ts'
-import { withZoneChange } from './zones/zone-drains.ts'
+import { appendRevocations } from './table-revocations.ts'
+import { applyMark } from './witnessed-sets.ts'
+import { withZoneChange } from './zone-drains.ts'
 
 /**
  * The result of a command. `done` means that the table is now in the requested state, even if

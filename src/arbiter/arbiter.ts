@@ -34,7 +34,7 @@ import {
   priorities
 } from '@ringset/protocol/packets/packet.ts'
 import type { Role, RoleEnv } from '@ringset/protocol/role.ts'
-import { covers } from '@ringset/protocol/witnesses/set-marks.ts'
+import { covers } from '@ringset/protocol/set-marks.ts'
 import type { ProposeOutcome, RaftMessage, ReplicaApi, StateMachine } from '@ringset/raft'
 import { decodeRaftMessage, encodeRaftMessage, mayOvertake, refoundingIndex } from '@ringset/raft'
 import {
@@ -48,7 +48,6 @@ import { resumptionOf } from '@ringset/routing-table/lineage.ts'
 import type { ReplicaEntry, RoutingTable } from '@ringset/routing-table/table.ts'
 import { encodeTable } from '@ringset/routing-table/table-codec.ts'
 import type { TableKeeper } from '@ringset/routing-table/table-keeper.ts'
-import { stamped } from './access/table-revocations.ts'
 import {
   type AnnouncedProcess,
   commandLevels,
@@ -70,16 +69,17 @@ import {
   refused
 } from './callers.ts'
 import { type BootstrapPlan, firstTable } from './first-table.ts'
-import { StablePoll } from './handlers/stable-poll.ts'
 import { IndirectProbes } from './indirect-probes.ts'
 import { LevelPoll } from './level-poll.ts'
+import { Listing } from './listing.ts'
 import { Liveness } from './liveness.ts'
 import { LostState } from './lost-state.ts'
-import { Listing } from './membership/listing.ts'
 import { OperatorChanges } from './operator-changes.ts'
 import { endpointOf, knownProcesses } from './processes.ts'
 import { chosenTable, decisionsHash, hasLeader, judgeRecovery, type Recovery } from './recovery.ts'
-import { marksOfSet } from './witness/witnessed-sets.ts'
+import { StablePoll } from './stable-poll.ts'
+import { stamped } from './table-revocations.ts'
+import { marksOfSet } from './witnessed-sets.ts'
 
 /**
  * Creates this arbiter's replica with its state machine. `onLeadership` must be called when

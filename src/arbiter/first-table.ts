@@ -1,6 +1,6 @@
 import { RingsetError } from '@ringset/base/errors.ts'
 import { highestLevel } from '@ringset/routing-table/feature-level.ts'
-import { targetOwners } from '@ringset/routing-table/ring/ring.ts'
+import { targetOwners } from '@ringset/routing-table/ring.ts'
 import { runsOf } from '@ringset/routing-table/runs.ts'
 import { reserveSlots } from '@ringset/routing-table/slot-of.ts'
 import type { ReplicaEntry, RoutingTable } from '@ringset/routing-table/table.ts'

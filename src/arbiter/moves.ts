@@ -14,11 +14,11 @@
  */
 
 import { pinnedSlots } from '@ringset/routing-table/pins.ts'
+import { placementAgainst } from '@ringset/routing-table/placements.ts'
 import { assignRuns, ownersOf } from '@ringset/routing-table/runs.ts'
 import { slotTotal } from '@ringset/routing-table/slot-of.ts'
 import type { RoutingTable, SlotMove } from '@ringset/routing-table/table.ts'
 import { movesMax } from '@ringset/routing-table/table-rules.ts'
-import { placementAgainst } from '@ringset/routing-table/tenants/placements.ts'
 
 /** Why a slot cannot move. */
 export type MoveRefusal =

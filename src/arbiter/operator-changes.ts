@@ -21,13 +21,7 @@ import {
   type Suspension,
   withAccessCommand,
   withSuspension
-} from './access/access-commands.ts'
-import {
-  keyChanges,
-  leakChanges,
-  signOutChanges,
-  suspensionChange
-} from './access/table-revocations.ts'
+} from './access-commands.ts'
 import { withKey, withLeak, withoutKey, withScopes } from './api-keys.ts'
 import type { PlacedReplica, SetChange } from './arbiter-commands.ts'
 import { type GetRow, judgePlace } from './arbiter-machine.ts'
@@ -45,13 +39,14 @@ import {
   type LeaseHolder,
   leaseBarrier,
   leaseHolder
-} from './maintenance/maintenance-lease.ts'
+} from './maintenance-lease.ts'
 import { listedMoves, withMoves } from './moves.ts'
+import { type ResumeCommand, withResumed } from './resumptions.ts'
 import { type RoutingCommand, subjectOf, withRoutingCommand } from './routing-commands.ts'
 import { judgeSet } from './sets.ts'
 import { type SettingsRevision, settingsHistory, withSettings } from './settings.ts'
-import { type ResumeCommand, withResumed } from './witness/resumptions.ts'
-import { withZoneChange, type ZoneChange } from './zones/zone-drains.ts'
+import { keyChanges, leakChanges, signOutChanges, suspensionChange } from './table-revocations.ts'
+import { withZoneChange, type ZoneChange } from './zone-drains.ts'
 
 interface ChangePorts {
   readonly callers: Callers

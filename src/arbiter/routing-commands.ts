@@ -19,7 +19,7 @@ import {
   withPlacement,
   withSettledSplit,
   withTenant
-} from './tenants/tenants.ts'
+} from './tenants.ts'
 
 /**
  * Operator commands that affect user routing: which tenants exist, which sets serve a user or a

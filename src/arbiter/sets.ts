@@ -18,6 +18,7 @@ import { assert } from '@ringset/base/errors.ts'
 import type { Rows } from '@ringset/raft'
 import { type RowFormat, rowContent, storedRow } from '@ringset/raft'
 import { featureLevels, hasLevel, tableLevels } from '@ringset/routing-table/feature-level.ts'
+import { sharedSets } from '@ringset/routing-table/placements.ts'
 import type {
   ReplicaEntry,
   RouterEntry,
@@ -30,10 +31,9 @@ import {
   tableLimits,
   validReplica
 } from '@ringset/routing-table/table-rules.ts'
-import { sharedSets } from '@ringset/routing-table/tenants/placements.ts'
 import type { SetChange } from './arbiter-commands.ts'
 import { skippedEpochs } from './recovery.ts'
-import { nextRecovery } from './witness/resumptions.ts'
+import { nextRecovery } from './resumptions.ts'
 
 /** Why a set cannot be changed. */
 export type SetRefusal =

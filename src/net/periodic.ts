@@ -1,4 +1,4 @@
-import { everyAligned } from '@ringset/base/timers/aligned.ts'
+import { everyAligned } from '@ringset/base/aligned-timers.ts'
 import { stallMs } from '@ringset/protocol/tick-plan.ts'
 
 /** How often a timer verifies that the host is still calling `tick`. */

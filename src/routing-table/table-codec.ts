@@ -39,8 +39,8 @@ import { apiKeyField, apiKeyLimits } from './api-keys.ts'
 import { featureLevels, highestLevel, tableLevels } from './feature-level.ts'
 import { incarnationsField, lineageField, replacedAtField, resumptionsField } from './lineage.ts'
 import type { RoutingTable, SlotRun } from './table.ts'
+import { type Additions, joinAdditions, separateAdditions } from './table-additions.ts'
 import { tableFault, tableLimits } from './table-rules.ts'
-import { type Additions, joinAdditions, separateAdditions } from './tenants/additions.ts'
 
 /** A reusable part of a decoded table: one set, the runs, or the pins. */
 interface TablePart {

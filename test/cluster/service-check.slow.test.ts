@@ -1,7 +1,7 @@
 import { compileTable } from '@ringset/routing-table/compile-table.ts'
 import type { TableView } from '@ringset/routing-table/table-view.ts'
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest'
-import { Ledger } from '../../src/verify/traffic/ledger/ledger.ts'
+import { Ledger } from '../../src/verify/traffic/ledger.ts'
 import { ServiceCheck } from '../../src/verify/traffic/service-check/service-check.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 

@@ -28,7 +28,7 @@ import {
   type ScenarioFault,
   scenarioSchema
 } from '../../src/verify/chaos/scenario.ts'
-import { Ledger } from '../../src/verify/traffic/ledger/ledger.ts'
+import { Ledger } from '../../src/verify/traffic/ledger.ts'
 import { sample } from '../support/sample.ts'
 
 const plain = scenarioSchema.parse({ name: 'pair', sets: 1, arbiters: 1 })

@@ -4,7 +4,7 @@
  */
 
 import { isDeepStrictEqual } from 'node:util'
-import { timeUnits } from '@ringset/base/units/units.ts'
+import { timeUnits } from '@ringset/base/units.ts'
 import { SettingsOperator } from '@ringset/operations/operators/settings-operator.ts'
 import { TenantOperator } from '@ringset/operations/operators/tenant-operator.ts'
 import { p2pSession } from '@ringset/protocol/session.ts'

@@ -6,7 +6,7 @@
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { timeUnits } from '@ringset/base/units/units.ts'
+import { timeUnits } from '@ringset/base/units.ts'
 import { dataFolder } from '@ringset/control/config/data-folder.ts'
 import type { ClusterConfigInput } from '@ringset/control/config/schema/schema.ts'
 import { healthOf } from '@ringset/control/health/health.ts'

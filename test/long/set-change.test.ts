@@ -1,7 +1,7 @@
 import type { ClusterStatus } from '@ringset/control/interface/cluster-status.ts'
 import type { PlannedMove } from '@ringset/operations/operators/move-sizes.ts'
 import { compileTable } from '@ringset/routing-table/compile-table.ts'
-import { targetOwners } from '@ringset/routing-table/ring/ring.ts'
+import { targetOwners } from '@ringset/routing-table/ring.ts'
 import { ownersOf } from '@ringset/routing-table/runs.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { calibrate } from '../../src/verify/traffic/calibration.ts'

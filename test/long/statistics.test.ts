@@ -1,4 +1,4 @@
-import { timeUnits } from '@ringset/base/units/units.ts'
+import { timeUnits } from '@ringset/base/units.ts'
 import { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
 import { dateOf } from '@ringset/features/statistics/day-records.ts'
 import { consoleSecret, createToken } from '@ringset/net/clients/token.ts'

@@ -5,7 +5,7 @@ import { compileTable } from '@ringset/routing-table/compile-table.ts'
 import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import { publicEvent } from '@ringset/services/foundation/events/event-format.ts'
 import { expect, test } from 'vitest'
-import { withTenant } from '../../src/arbiter/tenants/tenants.ts'
+import { withTenant } from '../../src/arbiter/tenants.ts'
 import { noTenant } from '../../src/limits/tenant-work.ts'
 import { far, GroupWorld, near } from '../support/group-world.ts'
 

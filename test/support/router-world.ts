@@ -9,11 +9,7 @@ import { compileTable } from '@ringset/routing-table/compile-table.ts'
 import { assignRuns } from '@ringset/routing-table/runs.ts'
 import type { TableView } from '@ringset/routing-table/table-view.ts'
 import type { PacketHeader } from '../../src/protocol/packets/packet.ts'
-import {
-  type SetMark,
-  type WitnessedMarks,
-  withMark
-} from '../../src/protocol/witnesses/set-marks.ts'
+import { type SetMark, type WitnessedMarks, withMark } from '../../src/protocol/set-marks.ts'
 import type { NotificationOptions } from '../../src/router/leader/admission.ts'
 import type { RouterLimits } from '../../src/router/limits.ts'
 import type { Archive } from '../../src/router/messaging/retention/leader/archive.ts'

@@ -1,4 +1,4 @@
-import { targetOwners } from '@ringset/routing-table/ring/ring.ts'
+import { targetOwners } from '@ringset/routing-table/ring.ts'
 import { runsOf } from '@ringset/routing-table/runs.ts'
 import type { RoutingTable, SetEntry } from '@ringset/routing-table/table.ts'
 

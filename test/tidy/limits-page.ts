@@ -4,7 +4,7 @@
  */
 
 import { grouped } from '@ringset/base/counted.ts'
-import { exactDuration } from '@ringset/base/units/units.ts'
+import { exactDuration } from '@ringset/base/units.ts'
 import { readText, writtenFiles } from './files.ts'
 
 const head = `# Limits

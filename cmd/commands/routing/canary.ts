@@ -19,7 +19,7 @@ import { serviceOfHandler } from '@ringset/routing-table/handlers/rejected-versi
 import { tableLimits } from '@ringset/routing-table/table-rules.ts'
 import { tenantNamed } from '@ringset/routing-table/tenants.ts'
 import { type Command, InvalidArgumentError } from 'commander'
-import { runningText, statsLines } from '../../output/handlers/handler-lines.ts'
+import { runningText, statsLines } from '../../output/handler-lines.ts'
 
 interface SetOptions extends ClusterOptions {
   readonly percent?: number

@@ -24,9 +24,9 @@ import {
   formerTable,
   watchAdoptions
 } from '@ringset/operations/operators/table-history.ts'
+import { placementText } from '@ringset/routing-table/placements.ts'
 import { slotTotal } from '@ringset/routing-table/slot-of.ts'
 import type { RoutingTable } from '@ringset/routing-table/table.ts'
-import { placementText } from '@ringset/routing-table/tenants/placements.ts'
 import { type Command, Option } from 'commander'
 import { arrivalText, tableChanges } from '../../output/table-changes.ts'
 

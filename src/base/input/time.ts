@@ -1,5 +1,5 @@
 // biome-ignore-all lint/style/noRestrictedGlobals: only the calendar is used, not the clock.
-import { parseQuantity, timeUnits } from '../units/units.ts'
+import { parseQuantity, timeUnits } from '../units.ts'
 import { trimmed, Unreadable } from './unreadable.ts'
 
 /** What a field means by the parts that a time leaves out. */

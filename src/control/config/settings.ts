@@ -1,6 +1,6 @@
 import { RingsetError } from '@ringset/base/errors.ts'
 import { parseJson } from '@ringset/base/parse-json.ts'
-import { sizeUnits, timeUnits, type Units } from '@ringset/base/units/units.ts'
+import { sizeUnits, timeUnits, type Units } from '@ringset/base/units.ts'
 import type { Setting } from '@ringset/routing-table/table.ts'
 import { parse } from 'yaml'
 import { z } from 'zod'

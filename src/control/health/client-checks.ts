@@ -1,5 +1,5 @@
 import { counted } from '@ringset/base/counted.ts'
-import { visibleJson } from '@ringset/base/output/visible-json.ts'
+import { visibleJson } from '@ringset/base/visible-json.ts'
 import type { NodeStatus } from '../interface/control-source.ts'
 import { type Check, perNode, topic } from './check.ts'
 

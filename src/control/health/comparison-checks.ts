@@ -1,4 +1,4 @@
-import { timeUnits } from '@ringset/base/units/units.ts'
+import { timeUnits } from '@ringset/base/units.ts'
 import type { RaftGroupView } from '../interface/cluster-status.ts'
 import {
   type ComparisonView,

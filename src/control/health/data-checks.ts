@@ -1,5 +1,5 @@
 import { counted } from '@ringset/base/counted.ts'
-import { timeUnits } from '@ringset/base/units/units.ts'
+import { timeUnits } from '@ringset/base/units.ts'
 import { modeTexts } from '@ringset/routing-table/lineage.ts'
 import { abandonedCopies } from '../interface/abandoned-histories.ts'
 import { type ClusterStatus, openUpgrade, type RaftGroupView } from '../interface/cluster-status.ts'

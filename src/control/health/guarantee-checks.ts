@@ -1,4 +1,4 @@
-import { timeUnits } from '@ringset/base/units/units.ts'
+import { timeUnits } from '@ringset/base/units.ts'
 import { ageMaxMs } from '#config/guarantees/backups.ts'
 import { guaranteeNames, judge, weakenings } from '#config/guarantees/guarantees.ts'
 import { groupName, startOrReplace } from '#config/guarantees/losses.ts'

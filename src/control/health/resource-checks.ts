@@ -1,5 +1,5 @@
 import { counted } from '@ringset/base/counted.ts'
-import { sizeUnits } from '@ringset/base/units/units.ts'
+import { sizeUnits } from '@ringset/base/units.ts'
 import { advice } from '#config/guarantees/supervisors.ts'
 import { diskShareOf } from '../interface/cluster-status.ts'
 import type { NodeStatus } from '../interface/control-source.ts'

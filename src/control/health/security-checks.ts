@@ -1,5 +1,5 @@
 import { counted } from '@ringset/base/counted.ts'
-import { timeUnits } from '@ringset/base/units/units.ts'
+import { timeUnits } from '@ringset/base/units.ts'
 import type { NodeStatus } from '../interface/control-source.ts'
 import { type Case, type Check, type Facts, perNode, topic } from './check.ts'
 

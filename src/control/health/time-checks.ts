@@ -1,4 +1,4 @@
-import { exactDuration, timeUnits } from '@ringset/base/units/units.ts'
+import { exactDuration, timeUnits } from '@ringset/base/units.ts'
 import { type Case, type Check, type Facts, ofCluster, topic } from './check.ts'
 
 const skewWarnMs = 1_000

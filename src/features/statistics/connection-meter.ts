@@ -1,5 +1,5 @@
 import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import { timeUnits } from '@ringset/base/units/units.ts'
+import { timeUnits } from '@ringset/base/units.ts'
 import { dayOf, type GatewayReport } from '@ringset/protocol/statistics/set-stats.ts'
 
 /**

@@ -1,4 +1,4 @@
-import { timeUnits } from '@ringset/base/units/units.ts'
+import { timeUnits } from '@ringset/base/units.ts'
 
 /**
  * The statistics cover two years, even if one of them is a leap year.

@@ -1,5 +1,5 @@
 import { atOnce, type Background } from '@ringset/base/collections/turn-budget.ts'
-import { timeUnits } from '@ringset/base/units/units.ts'
+import { timeUnits } from '@ringset/base/units.ts'
 import { inSteps } from '@ringset/base/wait.ts'
 import { dayOf, partitionsOf, type SetStats } from '@ringset/protocol/statistics/set-stats.ts'
 import { UserSketch } from '@ringset/protocol/statistics/user-sketch.ts'

@@ -4,6 +4,7 @@ import { RingsetError } from '@ringset/base/errors.ts'
 import type { RequestOf, ResponseOf } from '@ringset/control/interface/control-source.ts'
 import { checkUid } from '@ringset/protocol/session.ts'
 import { pinNames, pinnedSlots, slotsOfPin } from '@ringset/routing-table/pins.ts'
+import { placementAgainst, placementText } from '@ringset/routing-table/placements.ts'
 import type { CanaryRule, RoutingTable } from '@ringset/routing-table/table.ts'
 import {
   tableLimits,
@@ -12,7 +13,6 @@ import {
   validPrefix
 } from '@ringset/routing-table/table-rules.ts'
 import type { TableView } from '@ringset/routing-table/table-view.ts'
-import { placementAgainst, placementText } from '@ringset/routing-table/tenants/placements.ts'
 import { tenantNamed, tenantRules, tenantUnknown } from '@ringset/routing-table/tenants.ts'
 
 /** Executes a command. If it is refused, throws an error with the text from `textOf`, if any. */

@@ -2,7 +2,7 @@ import { appendFile, mkdir, readdir, rm, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { reasonOf } from '@ringset/base/errors.ts'
 import type { Clock, Log } from '@ringset/base/ports.ts'
-import { timeUnits } from '@ringset/base/units/units.ts'
+import { timeUnits } from '@ringset/base/units.ts'
 import { syncFolder } from '@ringset/control/config/whole-file.ts'
 import type { Difference } from '@ringset/raft'
 

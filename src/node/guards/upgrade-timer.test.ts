@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { silentLog } from '@ringset/base/ports.ts'
-import { timeUnits } from '@ringset/base/units/units.ts'
+import { timeUnits } from '@ringset/base/units.ts'
 import { expect, it, onTestFinished } from 'vitest'
 import { UpgradeTimer } from './upgrade-timer.ts'
 

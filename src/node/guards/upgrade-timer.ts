@@ -1,7 +1,7 @@
 import { rename, writeFile } from 'node:fs/promises'
 import { reasonOf } from '@ringset/base/errors.ts'
 import type { Log } from '@ringset/base/ports.ts'
-import { timeUnits } from '@ringset/base/units/units.ts'
+import { timeUnits } from '@ringset/base/units.ts'
 import { textOf } from '@ringset/control/config/text-of.ts'
 
 interface UpgradeTimerOptions {

@@ -8,8 +8,8 @@ import {
 } from '@ringset/control/interface/cluster-status.ts'
 import { type ClusterHistory, historyStepMs } from '@ringset/control/interface/history.ts'
 import { pinnedSlots } from '@ringset/routing-table/pins.ts'
+import { tenantOfSlot } from '@ringset/routing-table/placements.ts'
 import { ownersOf } from '@ringset/routing-table/runs.ts'
-import { tenantOfSlot } from '@ringset/routing-table/tenants/placements.ts'
 import { drainSubject } from '@ringset/routing-table/zones.ts'
 import { type Advice, adviceFor, type Level, type ScaleSettings, type SetLoad } from './advice.ts'
 

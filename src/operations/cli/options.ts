@@ -1,7 +1,7 @@
 import { accessSync, constants } from 'node:fs'
 import { resolve } from 'node:path'
 import { RingsetError } from '@ringset/base/errors.ts'
-import { parseQuantity, timeUnits } from '@ringset/base/units/units.ts'
+import { parseQuantity, timeUnits } from '@ringset/base/units.ts'
 import {
   dataFolder,
   defaultDataDirectory,

@@ -1,7 +1,7 @@
 import type { TLSSocket } from 'node:tls'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { silentLog } from '@ringset/base/ports.ts'
-import { timeUnits } from '@ringset/base/units/units.ts'
+import { timeUnits } from '@ringset/base/units.ts'
 import type { ClusterConfig, RoleConfig } from '@ringset/control/config/schema/schema.ts'
 import type { Finding } from '@ringset/control/health/finding.ts'
 import { shortList } from '@ringset/control/health/guarantee-checks.ts'

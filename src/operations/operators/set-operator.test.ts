@@ -1,6 +1,6 @@
 import { RingsetError } from '@ringset/base/errors.ts'
 import type { RequestOf } from '@ringset/control/interface/control-source.ts'
-import { targetOwners } from '@ringset/routing-table/ring/ring.ts'
+import { targetOwners } from '@ringset/routing-table/ring.ts'
 import { assignRuns, ownersOf, runsOf } from '@ringset/routing-table/runs.ts'
 import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import { statusWith } from '@ringset/test/support/control-messages.ts'

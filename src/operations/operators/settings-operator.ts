@@ -1,6 +1,6 @@
 import { counted } from '@ringset/base/counted.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
-import { exactDuration } from '@ringset/base/units/units.ts'
+import { exactDuration } from '@ringset/base/units.ts'
 import { waitUntil } from '@ringset/base/wait.ts'
 import { ArbiterCalls, operatorTimeoutMs } from '@ringset/control/interface/arbiter-calls.ts'
 import type { ClusterControl, NodeSample } from '@ringset/control/interface/cluster-control.ts'

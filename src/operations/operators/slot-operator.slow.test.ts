@@ -1,6 +1,6 @@
 import { RingsetError } from '@ringset/base/errors.ts'
 import type { ClusterSample } from '@ringset/control/interface/cluster-control.ts'
-import { targetOwners } from '@ringset/routing-table/ring/ring.ts'
+import { targetOwners } from '@ringset/routing-table/ring.ts'
 import { ownersOf, runsOf } from '@ringset/routing-table/runs.ts'
 import { slotOfKey } from '@ringset/routing-table/slot-of.ts'
 import type { Pin, RoutingTable, SlotMove } from '@ringset/routing-table/table.ts'

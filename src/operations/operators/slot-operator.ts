@@ -8,15 +8,11 @@ import {
 import type { ClusterStatus } from '@ringset/control/interface/cluster-status.ts'
 import type { Callable } from '@ringset/control/interface/control-source.ts'
 import { pinNames, pinnedSlots } from '@ringset/routing-table/pins.ts'
-import { targetOwners } from '@ringset/routing-table/ring/ring.ts'
+import { placementAgainst, placementText, sharedSets } from '@ringset/routing-table/placements.ts'
+import { targetOwners } from '@ringset/routing-table/ring.ts'
 import { ownersOf } from '@ringset/routing-table/runs.ts'
 import { slotsOfRange, slotTotal } from '@ringset/routing-table/slot-of.ts'
 import type { RoutingTable } from '@ringset/routing-table/table.ts'
-import {
-  placementAgainst,
-  placementText,
-  sharedSets
-} from '@ringset/routing-table/tenants/placements.ts'
 import { tenantNamed } from '@ringset/routing-table/tenants.ts'
 import { MovePoller } from './move-poller.ts'
 import {

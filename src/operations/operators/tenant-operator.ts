@@ -1,7 +1,7 @@
 import { codeOfRefusal, type TenantCommand, withRoutingCommand } from '@ringset/arbiter'
 import { counted } from '@ringset/base/counted.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
-import { exactDuration } from '@ringset/base/units/units.ts'
+import { exactDuration } from '@ringset/base/units.ts'
 import {
   ArbiterCalls,
   operatorTimeoutMs,
@@ -12,10 +12,10 @@ import type { Callable } from '@ringset/control/interface/control-source.ts'
 import { type Policies, policyFor, stricterPolicy } from '@ringset/protocol/stricter-limits.ts'
 import { isSuspended } from '@ringset/routing-table/access/access-rules.ts'
 import { pinnedSlots } from '@ringset/routing-table/pins.ts'
+import { placementAgainst } from '@ringset/routing-table/placements.ts'
 import { ownersOf } from '@ringset/routing-table/runs.ts'
 import { slotsOfRange } from '@ringset/routing-table/slot-of.ts'
 import type { RoutingTable, SlotRange, TenantSplit } from '@ringset/routing-table/table.ts'
-import { placementAgainst } from '@ringset/routing-table/tenants/placements.ts'
 import {
   noTenant,
   tenantNamed,

@@ -1,5 +1,5 @@
 import type { ReplicaStatus } from '@ringset/control/interface/control-source.ts'
-import { targetOwners } from '@ringset/routing-table/ring/ring.ts'
+import { targetOwners } from '@ringset/routing-table/ring.ts'
 import { runsOf } from '@ringset/routing-table/runs.ts'
 import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { routerTable } from '@ringset/test/support/router-table.ts'

@@ -9,7 +9,7 @@
 import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
 import type { PayloadOf } from '../packets/kinds.ts'
 import type { Packet } from '../packets/packet.ts'
-import { type Use, useOf } from '../permissions/permissions.ts'
+import { type Use, useOf } from '../permissions.ts'
 import { isGroup, isUid, p2pSession } from '../session.ts'
 
 export type GuestScope = PayloadOf<'GUEST_SCOPE_OK'>

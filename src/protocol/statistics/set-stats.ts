@@ -1,6 +1,6 @@
 /** What routers and gateways count for the daily statistics: see ADR 391. */
 
-import { timeUnits } from '@ringset/base/units/units.ts'
+import { timeUnits } from '@ringset/base/units.ts'
 import { type SlotSpace, tenantOf } from '@ringset/routing-table/slot-of.ts'
 import type { UserSketch } from './user-sketch.ts'
 

@@ -1,5 +1,5 @@
-import { visibleJson } from '@ringset/base/output/visible-json.ts'
 import type { Log, LogFacts } from '@ringset/base/ports.ts'
+import { visibleJson } from '@ringset/base/visible-json.ts'
 import { instance, type Rule } from '@ringset/protocol/arguments.ts'
 import { isThenable } from './promises.ts'
 

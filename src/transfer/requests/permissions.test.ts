@@ -3,7 +3,7 @@ import { blankChange, groupActions } from '@ringset/protocol/packets/group-layou
 import { type KindName, requestsWith } from '@ringset/protocol/packets/kinds.ts'
 import { messageKinds, plainHeader } from '@ringset/protocol/packets/message-header.ts'
 import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
-import { authorize, uses } from '@ringset/protocol/permissions/permissions.ts'
+import { authorize, uses } from '@ringset/protocol/permissions.ts'
 import { probePrefix } from '@ringset/protocol/records/directory-records.ts'
 import { p2pSession } from '@ringset/protocol/session.ts'
 import {

@@ -5,7 +5,7 @@
  * that refutes it.
  */
 
-import { type OperationKind, requestKinds } from '../traffic/ledger/ledger.ts'
+import { type OperationKind, requestKinds } from '../traffic/ledger.ts'
 import { type FaultAction, isOperation, movesSlots, type Scenario } from './scenario.ts'
 
 export interface Claim {

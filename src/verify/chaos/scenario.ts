@@ -1,5 +1,5 @@
 import { crc32OfString } from '@ringset/base/crc32.ts'
-import { sizeUnits, timeUnits } from '@ringset/base/units/units.ts'
+import { sizeUnits, timeUnits } from '@ringset/base/units.ts'
 import { withUnits } from '@ringset/control/config/schema/fields.ts'
 import { z } from 'zod'
 

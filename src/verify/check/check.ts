@@ -12,7 +12,7 @@
 import { Authority } from './authority.ts'
 import type { Check } from './findings.ts'
 import { Groups } from './groups/groups.ts'
-import { HandlerRunsModel } from './handlers/handlers.ts'
+import { HandlerRunsModel } from './handlers.ts'
 import { type HistoryLine, invalidLine, nemesis } from './history.ts'
 import { type HistoryRead, HistoryReads } from './history-reads.ts'
 import { Inboxes } from './inboxes.ts'
@@ -24,7 +24,7 @@ import {
   operationNames,
   type Pending
 } from './operations.ts'
-import type { PresenceInput } from './presence/presence.ts'
+import type { PresenceInput } from './presence.ts'
 import { ReadStates, type StateRead } from './read-states.ts'
 import { Recipients } from './recipients.ts'
 import { ReplicatedState } from './replicated-state.ts'

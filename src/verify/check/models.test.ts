@@ -3,7 +3,7 @@ import { type Attempt, explainable } from '@ringset/test/support/brute-force.ts'
 import { compare, never, pick, runs, times } from '@ringset/test/support/random-cases.ts'
 import { describe, expect, it } from 'vitest'
 import { linearize } from './linearizability.ts'
-import { type PresenceInput, preparePresence } from './presence/presence.ts'
+import { type PresenceInput, preparePresence } from './presence.ts'
 import { prepareSequence } from './sequence.ts'
 import type { SequenceResult } from './values.ts'
 

@@ -4,7 +4,7 @@ import type { HistoryPage } from '@ringset/protocol/packets/layouts.ts'
 import { expiryIn } from '@ringset/protocol/packets/retention-kinds.ts'
 import type { HistoryLine, LineType } from '../check/history.ts'
 import { pageValue } from '../check/page-value.ts'
-import { PresenceRecorder } from '../check/presence/presence-recorder.ts'
+import { PresenceRecorder } from '../check/presence-recorder.ts'
 import { SimFailure } from './invariants/invariants.ts'
 
 /**

@@ -10,7 +10,7 @@ import type { BasicClient } from '@ringset/sdk/client/api.ts'
 import type { Arena } from '#chaos/cluster/arena.ts'
 import { routerAddresses } from '#traffic/addresses.ts'
 import { closeAll, type Driver, longLivedToken } from '#traffic/driver.ts'
-import type { Ledger, OperationKind } from '#traffic/ledger/ledger.ts'
+import type { Ledger, OperationKind } from '#traffic/ledger.ts'
 import { visitByMqtt } from './mqtt-visit.ts'
 
 /** The number of users of each kind: visiting, MQTT and HTTP. It is prime. */

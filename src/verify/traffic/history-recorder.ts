@@ -4,8 +4,8 @@ import { RingsetError } from '@ringset/base/errors.ts'
 import { eraMessages } from '@ringset/protocol/eras.ts'
 import { type Judgement, type JudgeName, judge } from '../check/check.ts'
 import { formatLine, type HistoryLine, type LineType, parseHistory } from '../check/history.ts'
-import { PresenceRecorder } from '../check/presence/presence-recorder.ts'
-import { Ledger } from './ledger/ledger.ts'
+import { PresenceRecorder } from '../check/presence-recorder.ts'
+import { Ledger } from './ledger.ts'
 
 /** Checks that have no data in a history of messages alone. */
 export const onlyMessages: readonly JudgeName[] = [

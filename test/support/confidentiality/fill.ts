@@ -1,7 +1,7 @@
 /* Writes each kind of data, with a marker in each item. */
 
 import { ignoring } from '@ringset/base/errors.ts'
-import { timeUnits } from '@ringset/base/units/units.ts'
+import { timeUnits } from '@ringset/base/units.ts'
 import type { CallUpdate } from '@ringset/protocol/calls/call-types.ts'
 import {
   type BasicClient,

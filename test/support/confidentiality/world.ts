@@ -1,4 +1,4 @@
-import { timeUnits } from '@ringset/base/units/units.ts'
+import { timeUnits } from '@ringset/base/units.ts'
 import type { ClusterConfigInput } from '@ringset/control/config/schema/schema.ts'
 import { freePorts } from '@ringset/operations/launch/free-ports.ts'
 import { KeyOperator } from '@ringset/operations/operators/key-operator.ts'

@@ -1,6 +1,6 @@
 import type { EndpointId } from '@ringset/protocol/endpoint.ts'
 import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
-import { covers, type SetMark } from '@ringset/protocol/witnesses/set-marks.ts'
+import { covers, type SetMark } from '@ringset/protocol/set-marks.ts'
 import type { RouterParts } from '../admission.ts'
 
 /** A leader reports its mark to the arbiters at this interval, while its log grows. */

@@ -1,7 +1,7 @@
 import { RingsetError } from '@ringset/base/errors.ts'
 import { type EndpointId, isFrom } from '@ringset/protocol/endpoint.ts'
 import type { Packet } from '@ringset/protocol/packets/packet.ts'
-import { covers, markScope, type SetMark } from '@ringset/protocol/witnesses/set-marks.ts'
+import { covers, markScope, type SetMark } from '@ringset/protocol/set-marks.ts'
 import { writeCommand } from '../../state/commands.ts'
 import type { SharedPorts } from '../shared-ports.ts'
 import { isAbandoned } from './table-check.ts'

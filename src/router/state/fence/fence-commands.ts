@@ -1,6 +1,6 @@
 import { bool, id48, optional, struct, text } from '@ringset/base/fields.ts'
 import { name } from '@ringset/protocol/packets/layouts.ts'
-import { setMark } from '@ringset/protocol/witnesses/set-marks.ts'
+import { setMark } from '@ringset/protocol/set-marks.ts'
 import { command } from '../commands/command.ts'
 
 /** The log commands of rollback detection. leader/fence/fence.ts explains the mechanism. */

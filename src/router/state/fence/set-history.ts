@@ -22,7 +22,7 @@ import {
   type WitnessedMarks,
   withMark,
   witnessedMarks
-} from '@ringset/protocol/witnesses/set-marks.ts'
+} from '@ringset/protocol/set-marks.ts'
 import { branchesKept } from '@ringset/raft'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
 import { type RowReader, SetWideTable } from '../rows/row-table.ts'

@@ -7,7 +7,7 @@ import { scopeQuestion, withinScope } from '@ringset/protocol/guests/guest-rules
 import type { FieldText } from '@ringset/protocol/hook.ts'
 import type { AnswerKind, PayloadOf, RequestWith } from '@ringset/protocol/packets/kinds.ts'
 import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
-import { authorize } from '@ringset/protocol/permissions/permissions.ts'
+import { authorize } from '@ringset/protocol/permissions.ts'
 import { isBotUid } from '@ringset/protocol/session.ts'
 import type { WorkMeter } from '@ringset/protocol/work/work.ts'
 import { carriesMessage, type RequestOptions, type RouteEnv } from '@ringset/route-client'

@@ -10,7 +10,7 @@ import { TransferOperator } from '@ringset/operations/operators/transfer-operato
 import { ZoneOperator } from '@ringset/operations/zones/zone-operator.ts'
 import { pinnedSlots } from '@ringset/routing-table/pins.ts'
 import { ownersOf } from '@ringset/routing-table/runs.ts'
-import type { Ledger } from '../../traffic/ledger/ledger.ts'
+import type { Ledger } from '../../traffic/ledger.ts'
 import type { DrillCluster } from '../cluster/arena.ts'
 import type { ScenarioFault } from '../scenario.ts'
 import { drainedIn, undrain, undrainZones } from './put-back.ts'

@@ -5,7 +5,7 @@ import { enlistSet, placeSet, retireSet, startSet } from '@ringset/operations/la
 import { freeSetId, newSetLayout } from '@ringset/operations/launch/set-layout.ts'
 import { type CarriedSlots, SetOperator } from '@ringset/operations/operators/set-operator.ts'
 import type { MovePace } from '@ringset/operations/operators/slot-operator.ts'
-import type { Ledger } from '../../traffic/ledger/ledger.ts'
+import type { Ledger } from '../../traffic/ledger.ts'
 
 const patienceMs = 60_000
 

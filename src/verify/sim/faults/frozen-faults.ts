@@ -1,5 +1,5 @@
 import { Prng } from '@ringset/base/prng.ts'
-import type { Faults } from '../../check/liveness/reachability.ts'
+import type { Faults } from '../../check/reachability.ts'
 import { pick, shuffled } from '../swarm.ts'
 import type { World } from '../world.ts'
 

@@ -9,8 +9,8 @@ import {
   overdueText,
   type Timeouts,
   type Wait
-} from '../../check/liveness/liveness.ts'
-import { dutyOf, type Faults, type Layout } from '../../check/liveness/reachability.ts'
+} from '../../check/liveness.ts'
+import { dutyOf, type Faults, type Layout } from '../../check/reachability.ts'
 import { freeze } from '../faults/frozen-faults.ts'
 import { isFailure } from '../history.ts'
 import { pick } from '../swarm.ts'

@@ -9,7 +9,7 @@ import {
   routerAddresses
 } from '../addresses.ts'
 import { isConnected } from '../driver.ts'
-import { KeptData, type KeptDataOptions } from '../kept-data/kept-data.ts'
+import { KeptData, type KeptDataOptions } from '../kept-data.ts'
 import { ban, kick, renewTokens, tryInvalidTokens, tryOtherConversation } from './access-steps.ts'
 import { restartApplication } from './application-restart.ts'
 import { CheckUsers, type Pair, promptMs, stalledMs } from './check-users.ts'

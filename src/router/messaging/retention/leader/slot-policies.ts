@@ -6,8 +6,8 @@ import {
   policyFor,
   stricterPolicy
 } from '@ringset/protocol/stricter-limits.ts'
+import { tenantOfSlot } from '@ringset/routing-table/placements.ts'
 import { slotTotal } from '@ringset/routing-table/slot-of.ts'
-import { tenantOfSlot } from '@ringset/routing-table/tenants/placements.ts'
 import type { RouterParts } from '#leader/admission.ts'
 import type { SharedPorts } from '#leader/shared-ports.ts'
 import { isCommandError } from '#state/commands/command.ts'

@@ -1,6 +1,6 @@
 import { facts, kill } from '@ringset/test/support/drill-facts.ts'
 import { expect, it } from 'vitest'
-import type { KeptCount } from '#traffic/kept-data/kept-data.ts'
+import type { KeptCount } from '#traffic/kept-data.ts'
 import { plainFault } from '../../scenario.ts'
 import { buildReport } from '../report.ts'
 import type { RunFacts } from '../report-checks.ts'

@@ -1,5 +1,5 @@
 import { counted } from '@ringset/base/counted.ts'
-import { type LedgerRow, ledgerText } from '#traffic/ledger/ledger.ts'
+import { type LedgerRow, ledgerText } from '#traffic/ledger.ts'
 import { type Claim, claimsOf, livenessClaim } from '../../claims.ts'
 import { isOperation } from '../../scenario.ts'
 import { isInjected } from '../recovery.ts'

@@ -1,5 +1,5 @@
 import { counted, grouped } from '@ringset/base/counted.ts'
-import type { KeptCount } from '#traffic/kept-data/kept-data.ts'
+import type { KeptCount } from '#traffic/kept-data.ts'
 import type { ReportCheck, RunFacts } from '../report-checks.ts'
 
 /** Checks that the data from before the faults was found. A check without data is omitted. */

@@ -9,8 +9,8 @@ import {
   type Timeouts,
   testedKinds,
   type Wait
-} from '#check/liveness/liveness.ts'
-import { clients, type Faults, type Layout } from '#check/liveness/reachability.ts'
+} from '#check/liveness.ts'
+import { clients, type Faults, type Layout } from '#check/reachability.ts'
 import type { ReadSample } from '#traffic/message-sample.ts'
 import { holdersOf } from '../../faults/targets.ts'
 import { causeOf } from '../../observe/cpu-usage.ts'

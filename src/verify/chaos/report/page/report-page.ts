@@ -1,5 +1,5 @@
 import { counted, grouped } from '@ringset/base/counted.ts'
-import { ledgerCells, ledgerColumns } from '#traffic/ledger/ledger.ts'
+import { ledgerCells, ledgerColumns } from '#traffic/ledger.ts'
 import { useText } from '../../observe/cpu-usage.ts'
 import { isFailure } from '../checks/verdicts.ts'
 import { impactCells, impactColumns } from '../impact.ts'

@@ -1,4 +1,4 @@
-import type { Placement, RoutingTable, SetEntry, Tenant } from '../table.ts'
+import type { Placement, RoutingTable, SetEntry, Tenant } from './table.ts'
 
 type Placed = Pick<RoutingTable, 'tenants' | 'placements'>
 

@@ -14,9 +14,6 @@ import { slotTotal } from '@ringset/routing-table/slot-of.ts'
 import type { TableView } from '@ringset/routing-table/table-view.ts'
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import type { BasicClient } from '@ringset/sdk/client/api.ts'
-import type { Ledger } from '../ledger/ledger.ts'
-import type { CheckUsers } from '../service-check/check-users.ts'
-import type { OnName } from '../workload-options.ts'
 import {
   type Finder,
   type Finders,
@@ -25,6 +22,9 @@ import {
   type Place,
   retryKinds
 } from './kept-kinds.ts'
+import type { Ledger } from './ledger.ts'
+import type { CheckUsers } from './service-check/check-users.ts'
+import type { OnName } from './workload-options.ts'
 
 export interface KeptDataOptions {
   readonly config: ClusterConfig

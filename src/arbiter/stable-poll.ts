@@ -5,7 +5,7 @@ import {
   noStableVersion,
   type StableChange
 } from '@ringset/routing-table/handlers/stable-changes.ts'
-import type { OperatorChanges } from '../operator-changes.ts'
+import type { OperatorChanges } from './operator-changes.ts'
 
 /** The poll timeout. Once it expires, the next report replaces the unfinished poll. */
 const pollMs = 3_000

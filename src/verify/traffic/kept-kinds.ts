@@ -6,7 +6,7 @@ import type { AppendOptions } from '@ringset/sdk/backend/append.ts'
 import { allAnswered } from '@ringset/sdk/backend/calls/batches.ts'
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import type { BasicClient, Message } from '@ringset/sdk/client/api.ts'
-import { type CheckUsers, isWritten, stalledMs } from '../service-check/check-users.ts'
+import { type CheckUsers, isWritten, stalledMs } from './service-check/check-users.ts'
 
 /** A slot with test data. Its functions return the same name for the same role. */
 export interface Place {

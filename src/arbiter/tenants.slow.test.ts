@@ -1,15 +1,15 @@
 import { compileTable } from '@ringset/routing-table/compile-table.ts'
 import { parentSlot } from '@ringset/routing-table/slot-of.ts'
 import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import { separateAdditions } from '@ringset/routing-table/table-additions.ts'
 import { decodeTable, encodeTable } from '@ringset/routing-table/table-codec.ts'
 import { tableFault } from '@ringset/routing-table/table-rules.ts'
-import { separateAdditions } from '@ringset/routing-table/tenants/additions.ts'
 import { oneSetTable, routerTable } from '@ringset/test/support/router-table.ts'
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { withMove, withMovesFinished } from '../moves.ts'
-import { type RoutingCommand, withRoutingCommand } from '../routing-commands.ts'
-import { judgeSet } from '../sets.ts'
+import { withMove, withMovesFinished } from './moves.ts'
+import { type RoutingCommand, withRoutingCommand } from './routing-commands.ts'
+import { judgeSet } from './sets.ts'
 
 const runs = [
   { first: 0, count: 30, setId: 's1', slotEpoch: 1 },

@@ -1,5 +1,5 @@
 import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import { Findings, quote } from '../findings.ts'
+import { Findings, quote } from './findings.ts'
 
 /** The `handlers` check: a request runs once, or, if it has a key, once per instance start. */
 export class HandlerRunsModel {

@@ -1,7 +1,7 @@
 import { id48, list, optional, struct, text, uint, type ValueOf } from '@ringset/base/fields.ts'
 import { incarnationOf } from '@ringset/routing-table/lineage.ts'
 import type { RoutingTable } from '@ringset/routing-table/table.ts'
-import { kind } from '../packets/kind.ts'
+import { kind } from './packets/kind.ts'
 
 /** The number of branches per set for which a witness keeps marks. Part of the storage format. */
 const marksKept = 8

@@ -12,7 +12,7 @@
  */
 
 import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import type { LineType } from '../history.ts'
+import type { LineType } from './history.ts'
 
 /** A route in the result of a lookup. */
 export interface SeenRoute {

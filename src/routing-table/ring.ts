@@ -1,7 +1,7 @@
 import { getOrInsert } from '@ringset/base/collections/lookup.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
 import HashRing from 'hashring'
-import type { SetEntry } from '../table.ts'
+import type { SetEntry } from './table.ts'
 
 /** The fields of a set that determine its place in the ring; see `SetEntry`. */
 export type RingSet = Pick<SetEntry, 'id' | 'weight'>

@@ -4,7 +4,7 @@ import {
   type SetMark,
   withMark,
   witnessedMarks
-} from '@ringset/protocol/witnesses/set-marks.ts'
+} from '@ringset/protocol/set-marks.ts'
 import type { Rows } from '@ringset/raft'
 import { decodeRow, encodeRow } from '@ringset/raft'
 import type { RoutingTable } from '@ringset/routing-table/table.ts'

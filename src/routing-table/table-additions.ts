@@ -1,6 +1,6 @@
-import { appendRuns, runsWithin } from '../runs.ts'
-import { declaredTenants } from '../slot-of.ts'
-import type { Pin, RoutingTable } from '../table.ts'
+import { appendRuns, runsWithin } from './runs.ts'
+import { declaredTenants } from './slot-of.ts'
+import type { Pin, RoutingTable } from './table.ts'
 
 /**
  * The splits and placements of a table. They are encoded after the rest, which is a valid table by

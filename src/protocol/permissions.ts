@@ -10,11 +10,11 @@ import { RingsetError } from '@ringset/base/errors.ts'
 import { type Action, actionRefusal, type Policy } from '@ringset/routing-table/access/policy.ts'
 import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import { sameTenant } from '@ringset/routing-table/tenants.ts'
-import type { PayloadOf, RequestWith } from '../packets/kinds.ts'
-import { type MessageHeader, messageKinds } from '../packets/message-header.ts'
-import type { Packet } from '../packets/packet.ts'
-import { probePrefix } from '../records/directory-records.ts'
-import { readSession } from '../session.ts'
+import type { PayloadOf, RequestWith } from './packets/kinds.ts'
+import { type MessageHeader, messageKinds } from './packets/message-header.ts'
+import type { Packet } from './packets/packet.ts'
+import { probePrefix } from './records/directory-records.ts'
+import { readSession } from './session.ts'
 
 /**
  * What a request does: an action, which the policy must allow, or one of these, which it cannot

@@ -1,6 +1,6 @@
 import { EventEmitter, once } from 'node:events'
 import { expect, it, vi } from 'vitest'
-import { everyAligned } from './aligned.ts'
+import { everyAligned } from './aligned-timers.ts'
 
 it('aligned checks share their wake-ups, whenever they were started', () => {
   vi.useFakeTimers()

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { judge } from '../check.ts'
-import type { HistoryLine } from '../history.ts'
+import { judge } from './check.ts'
+import type { HistoryLine } from './history.ts'
 import { PresenceRecorder } from './presence-recorder.ts'
 
 /** Checks a sequence of events, one each second. */

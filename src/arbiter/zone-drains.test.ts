@@ -2,8 +2,8 @@ import { decodeTable, encodeTable } from '@ringset/routing-table/table-codec.ts'
 import { isDrained } from '@ringset/routing-table/zones.ts'
 import { ArbiterLog } from '@ringset/test/support/arbiter-log.ts'
 import { expect, it } from 'vitest'
-import type { ArbiterCommand } from '../arbiter-commands.ts'
-import { firstTable } from '../first-table.ts'
+import type { ArbiterCommand } from './arbiter-commands.ts'
+import { firstTable } from './first-table.ts'
 import type { ZoneChange } from './zone-drains.ts'
 
 const change = (step: ZoneChange['step'], zone: string, ...nodes: string[]): ArbiterCommand => {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { judge } from '../check.ts'
+import { judge } from './check.ts'
 
 it.for([
   [false, ['a#1', 'b#1'], false],

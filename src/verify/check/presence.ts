@@ -1,5 +1,5 @@
-import type { Model, Operation } from '../linearizability.ts'
-import type { LookupResult, RegisterRequest, UnregisterRequest } from '../values.ts'
+import type { Model, Operation } from './linearizability.ts'
+import type { LookupResult, RegisterRequest, UnregisterRequest } from './values.ts'
 
 export type PresenceInput =
   | ({ readonly kind: 'register' } & RegisterRequest)
