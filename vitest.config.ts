@@ -31,8 +31,8 @@ const shared = {
   hookTimeout: hangTimeoutMs(120_000),
   expect
 }
-/** These projects install the development tools before their first test. */
-const withTools = { globalSetup: '.tools/proxy/setup.mjs' }
+/** These projects refuse to start without the development tools. */
+const withTools = { globalSetup: '.tools/proxy/installed.ts' }
 
 /**
  * The number of files that run real clusters at the same time. A benchmark runs alone. The gate's
@@ -49,7 +49,7 @@ const isAsRoot = Boolean(process.env.RINGSET_MEDIA)
 /** A feature keeps its integration tests in its folder. */
 const featureIntegration = 'src/features/**/*.integration.test.ts'
 
-/** `npm test`, `test:unit` and `test:integration` leave out slow files, and print a summary. */
+/** `npm test` and `test:integration` leave out slow files, and print a summary. */
 const isQuick = Boolean(process.env.RINGSET_QUICK)
 const slowFiles = ['**/*.slow.test.ts']
 const exclude = [...defaultExclude, featureIntegration, ...(isQuick ? slowFiles : [])]

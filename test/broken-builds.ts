@@ -11,8 +11,8 @@ import { type BrokenBuild, breaksSafety, brokenBuilds } from './broken-build/bui
 
 /**
  * Runs drills against real processes from builds that each break one rule. An expected check must
- * fail for one of the seeds, and the same drill must pass with healthy nodes. Usage: `npm run
- * test:broken-builds [-- NAME …]`, where NAME is a build or a drill. With `--healthy RUNS`, only
+ * fail for one of the seeds, and the same drill must pass with healthy nodes. Usage: `node
+ * test/broken-builds.ts [NAME …]`, where NAME is a build or a drill. With `--healthy RUNS`, only
  * healthy nodes run, and each run must have the verdict `pass`. With `--jobs N`, N broken builds
  * are tested at a time. `--safety` selects the builds whose detection does not depend on the speed
  * of the machine. RINGSET_BROKEN_SEEDS is the number of seeds to try, RINGSET_BROKEN_SECONDS the

@@ -42,4 +42,4 @@ jobs:
         with:
           persist-credentials: false
       - run: npm ci
-      - run: npm run test:broken-builds
+      - run: node test/broken-builds.ts

@@ -32,7 +32,7 @@ jobs:
           init-shell: none
       - run: .ci/run
       - name: Run the tour and the listings from the archive, and again from the npm package
-        run: npm run test:gate -- test/integration/program-archive.test.ts
+        run: npm run test:long -- gate test/integration/program-archive.test.ts
 
   quick:
     name: npm test

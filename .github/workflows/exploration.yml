@@ -65,7 +65,8 @@ jobs:
         with:
           node-version-file: cmd/packaging/node-version
       - run: npm ci
-      - run: npm run test:explore -- test/integration/fuzz.test.ts
+      - run: npm run tools
+      - run: npm run test:long -- explore test/integration/fuzz.test.ts
         env:
           RINGSET_FUZZ_SECONDS: 1800
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0

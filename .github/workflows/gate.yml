@@ -67,8 +67,9 @@ jobs:
         with:
           node-version-file: cmd/packaging/node-version
       - run: npm ci
+      - run: npm run tools
       - run: npm run test:mutants
-      - run: npm run test:checkers
+      - run: npm run test:long -- checkers
 
   # The defects that show as a wrong result, which a drill finds on a machine of any speed.
   broken-builds:
@@ -84,4 +85,4 @@ jobs:
         with:
           persist-credentials: false
       - run: npm ci
-      - run: npm run test:broken-builds -- --safety
+      - run: node test/broken-builds.ts --safety

@@ -1,1 +1,5 @@
-export { default as axe } from 'axe-core'
+import { requireTools } from './installed.ts'
+
+// Also used outside the integration tests. A static import would fail before this check.
+requireTools()
+export const { default: axe } = await import('axe-core')

@@ -1,1 +1,5 @@
-export { createConfig, lintFromString } from '@redocly/openapi-core'
+import { requireTools } from './installed.ts'
+
+// Also used outside the integration tests. A static import would fail before this check.
+requireTools()
+export const { createConfig, lintFromString } = await import('@redocly/openapi-core')

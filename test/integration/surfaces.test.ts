@@ -50,6 +50,6 @@ it.for(Object.entries(surfaces))(
     const removed = [...recorded].filter(line => !current.has(line))
     const added = [...current].filter(line => !recorded.has(line))
     expect.soft(removed, `removed from ${path}: see docs/reference/stability.md`).toEqual([])
-    expect.soft(added, `missing from ${path}: run \`npm run surfaces\``).toEqual([])
+    expect.soft(added, `missing from ${path}: run this test with UPDATE_SURFACES=1`).toEqual([])
   }
 )

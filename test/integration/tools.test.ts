@@ -1,54 +1,35 @@
 import { execFile } from 'node:child_process'
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempDisposableSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { installTools } from '@ringset/tools/install.ts'
-import { expect, it, onTestFinished, vi } from 'vitest'
+import { requireTools } from '@ringset/tools/installed.ts'
+import { expect, it } from 'vitest'
 import { readText } from '../tidy/files.ts'
 
-it('tools are installed once for each lock file, and a failure is repaired', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'ringset-tools-'))
-  const notices = vi.spyOn(console, 'error').mockImplementation(() => {})
-  // As in `npm test -w`.
-  vi.stubEnv('npm_config_workspace', '@ringset/sdk')
-  vi.stubEnv('npm_config_loglevel', 'silent')
-  onTestFinished(() => {
-    notices.mockRestore()
-    vi.unstubAllEnvs()
-    rmSync(folder, { recursive: true })
-  })
+it('missing, partly installed and outdated tools are refused with the remedy', () => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'ringset-tools-'))
   const write = (name: string, value: object) =>
-    writeFileSync(join(folder, name), JSON.stringify(value))
-  const dependOn = (name: string): void => {
-    const dependencies = { [name]: `file:../${name}` }
-    mkdirSync(join(folder, name))
-    write(`${name}/package.json`, { name })
-    write('package.json', { dependencies })
-    const link = { [`node_modules/${name}`]: { resolved: `../${name}`, link: true } }
-    write('package-lock.json', {
-      lockfileVersion: 3,
-      packages: { '': { dependencies }, [`../${name}`]: {}, ...link }
-    })
+    writeFileSync(join(folder.path, name), JSON.stringify(value))
+  const lock = (versions: Record<string, string>) => ({
+    packages: Object.fromEntries(
+      Object.entries(versions).map(([name, version]) => [`node_modules/${name}`, { version }])
+    )
+  })
+  const check = () => requireTools(folder.path)
+  write('package.json', { dependencies: { linter: '2.0.0' } })
+  write('package-lock.json', lock({ linter: '2.0.0', parser: '1.1.0', 'other-platform': '1.0.0' }))
+  expect(check).toThrow('not installed. Run `npm run tools`')
+  mkdirSync(join(folder.path, 'node_modules'))
+  expect(check).toThrow('not installed')
+
+  const record = 'node_modules/.package-lock.json'
+  for (const stale of [{}, { linter: '1.0.0' }, { linter: '2.0.0', parser: '1.0.0' }]) {
+    write(record, lock(stale))
+    expect(check).toThrow('outdated. Run `npm run tools`')
   }
-
-  const installed = () => readdirSync(join(folder, 'node_modules'))
-
-  writeFileSync(join(folder, '.npmrc'), 'audit=false')
-  dependOn('first')
-  await Promise.all([installTools({ folder }), installTools({ folder })])
-  await installTools({ folder })
-  expect(notices.mock.calls.join().match(/Installing/g)).toHaveLength(1)
-  expect(installed()).toContain('first')
-
-  writeFileSync(join(folder, 'package-lock.json'), 'damaged')
-  await expect(installTools({ folder })).rejects.toThrow('could not be installed')
-  // A failed npm must not have touched the installation.
-  expect(installed()).toContain('first')
-  dependOn('second')
-  await installTools({ folder })
-  expect(installed()).toContain('second')
-  expect(readdirSync(folder).filter(name => name.includes('staging'))).toEqual([])
+  write(record, lock({ linter: '2.0.0', parser: '1.1.0' }))
+  expect(check).not.toThrow()
 })
 
 it("the editor's setting names a formatter that uses our configuration", async () => {

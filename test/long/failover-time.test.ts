@@ -32,7 +32,7 @@ import { root } from '../tidy/files.ts'
 const boundMs = 8_000
 /** The target for the first acknowledgement on an idle machine. */
 const targetMs = 3_000
-/** For a precise measurement: `RINGSET_KILLS=20 npm run test:bench -- failover-time`. */
+/** For a precise measurement: `RINGSET_KILLS=20 npm run test:long -- bench failover-time`. */
 const trials = Number(process.env.RINGSET_KILLS ?? 3)
 const timeout = hangTimeoutMs(trials * 60_000)
 const nodeIds = ['m1', 'm2', 'm3']

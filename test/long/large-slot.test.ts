@@ -1,6 +1,6 @@
 /*
  * Measures how long users wait during work on a large account, which has sent one message to each
- * of its customers: `npm run test:bench -- large-slot`. RINGSET_CUSTOMERS overrides the sizes.
+ * of its customers: `npm run test:long -- bench large-slot`. RINGSET_CUSTOMERS overrides the sizes.
  */
 
 import { mkdtempSync, rmSync } from 'node:fs'

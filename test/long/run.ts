@@ -12,7 +12,7 @@ import { Gate, openGateLog } from '../support/runner/gate.ts'
 type Options = CliOptions & { reporter?: string | string[] }
 
 const [kind = '', ...words] = process.argv.slice(2)
-const usage = `usage: npm run test:${kind} -- [PART OF A PATH...] [OPTION...]
+const usage = `usage: npm run test:long -- gate|checkers|explore|bench [PART OF A PATH...] [OPTION...]
 
   --shard=I/N  run the Ith of N parts of about equal duration
   --status     (gate) show what has passed and what remains, and run nothing
@@ -39,6 +39,7 @@ if (words.includes('--help') || words.includes('-h')) {
   console.log(usage)
   process.exit(0)
 }
+if (!/^(gate|checkers|explore|bench)$/.test(kind)) refuse('name the run to start')
 const gateOptions = kind === 'gate' ? ['--status', '--again'] : []
 const { filter, options } = parseCLI([
   ...['vitest', 'run'],
@@ -61,14 +62,14 @@ if (kind === 'gate' && otherOption !== undefined) refuse(`the gate has no option
 
 const all = filesOfRun(kind)
 const unmatched = filter.find(part => !all.some(file => file.includes(part)))
-if (unmatched !== undefined) refuse(`no file of test:${kind} matches ${unmatched}`)
+if (unmatched !== undefined) refuse(`no file of the ${kind} run matches ${unmatched}`)
 const matching = all.filter(file => filter.length === 0 || filter.some(part => file.includes(part)))
 const chosen = shardOf(matching, shard)
 
 process.env.RINGSET_RUN = kind
 if (kind === 'explore') process.env.RINGSET_SEED ??= `${randomInt(1_000_000_000)}`
 const seed = process.env.RINGSET_SEED
-const command = `${seed === undefined ? '' : `RINGSET_SEED=${seed} `}npm run test:${kind}`
+const command = `${seed === undefined ? '' : `RINGSET_SEED=${seed} `}npm run test:long -- ${kind}`
 
 async function run(files: string[], gate?: Gate): Promise<void> {
   // The gate has already read the sources, so it notices if they change during the build.
@@ -88,7 +89,7 @@ async function run(files: string[], gate?: Gate): Promise<void> {
   const vitest = await startVitest('test', files, settings)
   // The tests of a file may depend on each other, so the command repeats the whole file.
   for (const module of vitest.state.getTestModules()) {
-    if (!module.ok()) console.log(`To reproduce: ${command} -- ${module.relativeModuleId}`)
+    if (!module.ok()) console.log(`To reproduce: ${command} ${module.relativeModuleId}`)
   }
   await vitest.exit()
 }

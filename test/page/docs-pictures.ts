@@ -1,6 +1,6 @@
 /**
- * Generates the screenshots for the README and `docs/use/` from a real cluster: `npm run
- * docs:pictures`. It needs Chromium and a font with emoji.
+ * Generates the screenshots for the README and `docs/use/` from a real cluster:
+ * `node test/page/docs-pictures.ts`. It needs a build, Chromium and a font with emoji.
  */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest'
 import { moveSteps, stepVictims } from '../../src/verify/sim/faults/move-steps.ts'
 import { sample } from '../support/sample.ts'
 
-/** Seeds for each combination. For more: `RINGSET_STEP_SEEDS=100 npm run test:gate`. */
+/** Seeds for each combination. For more: `RINGSET_STEP_SEEDS=100 npm run test:long -- gate`. */
 const seeds = Number(process.env.RINGSET_STEP_SEEDS ?? 1)
 const combinations = moveSteps.flatMap(step => stepVictims.map(victim => ({ step, victim })))
 

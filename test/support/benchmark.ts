@@ -1,6 +1,6 @@
 import { expect } from 'vitest'
 
-/** `npm run test:bench` runs every test that imports this module, one at a time. */
+/** `npm run test:long -- bench` runs every test that imports this module, one at a time. */
 export const isBenchmarkRun = process.env.RINGSET_RUN === 'bench'
 
 /**

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import { toolModules } from '@ringset/tools/install.ts'
+import { toolModules } from '@ringset/tools/installed.ts'
 import { WebSocket } from 'ws'
 import { root } from '../tidy/files.ts'
 

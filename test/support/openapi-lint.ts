@@ -1,9 +1,4 @@
-import { installTools } from '@ringset/tools/install.ts'
-import { registryVariables } from './extra-certificates.ts'
-
-// Only the integration tests and the long tests install the tools before they start.
-await installTools({ variables: registryVariables() })
-const { createConfig, lintFromString } = await import('@ringset/tools/redocly.ts')
+import { createConfig, lintFromString } from '@ringset/tools/redocly.ts'
 
 /** The errors and warnings of Redocly's recommended rules. */
 export async function openApiProblems(source: string): Promise<string[]> {

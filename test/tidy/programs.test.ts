@@ -22,7 +22,7 @@ describe('programs other than Node', () => {
   })
 })
 
-it('`npm test` imports none of the tools that are installed on first use', () => {
+it('`npm test` imports none of the development tools', () => {
   const usesTools = (path: string) => [...importsOf(path)].some(name => name.startsWith('tools/'))
   const quickFiles = writtenFiles()
     .filter(path => /^(?!test.(integration|long|media)).*\.test\.ts$/.test(path))

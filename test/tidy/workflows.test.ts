@@ -61,11 +61,11 @@ it('a release waits for CI and the gate only, and all long runs start each night
       .flatMap(job => job.steps?.map(step => step.run) ?? [])
       .join('\n')
   expect(commandsOf(called)).toMatch(/^\.ci\/run$/m)
-  for (const command of ['.ci/run gate', 'test:mutants', 'builds -- --safety', 'chaos soak']) {
+  for (const command of ['.ci/run gate', 'test:mutants', 'builds.ts --safety', 'chaos soak']) {
     expect(commandsOf(called)).toContain(command)
     expect(commandsOf(nightly)).toContain(command)
   }
-  const others = ['run explore', 'chaos sim', 'fuzz.test.ts', 'run bench', 'broken-builds$']
+  const others = ['run explore', 'chaos sim', 'fuzz.test.ts', 'run bench', 'broken-builds.ts$']
   for (const command of others.map(text => new RegExp(text, 'm'))) {
     expect(commandsOf(called)).not.toMatch(command)
     expect(commandsOf(nightly)).toMatch(command)

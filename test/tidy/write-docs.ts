@@ -2,6 +2,8 @@
 import { featurePages } from './feature-pages.ts'
 import '../support/registered-features.ts'
 import { readFileSync, writeFileSync } from 'node:fs'
+import { configurationPage } from '@ringset/control/config/explain.ts'
+import { errorPage } from '../../cmd/output/error-page.ts'
 import { withComparison, withRanking } from '../compare/pages.ts'
 import { protocolVectors } from '../support/protocol-vectors.ts'
 import { chartSchema, chartSchemaPath } from './chart-schema.ts'
@@ -10,6 +12,8 @@ import { limitsPage } from './limits-page.ts'
 import { pythonErrorCodes, withKinds, withLayers } from './pages.ts'
 
 for (const [name, update] of [
+  ['reference/configuration.md', configurationPage],
+  ['reference/errors.md', errorPage],
   ['reference/protocol.md', withKinds],
   ['reference/limits.md', limitsPage],
   ['reference/health-checks.md', withChecks],

@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process'
-import { toolModules } from '@ringset/tools/install.ts'
+import { toolModules } from '@ringset/tools/installed.ts'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { runInHermes } from '../../support/hermes.ts'
 import { AppState, loadReactNative, MemoryStorage } from '../../support/react-native.ts'

@@ -1,7 +1,8 @@
 /*
  * How long each test file takes. Every run records its own measurements, and
- * `npm run test:durations -- --save` copies them to test/durations.json. Scheduling uses only that
- * committed table, because all shards of a run must compute the same partition.
+ * `node test/support/runner/report-durations.ts --save` copies them to test/durations.json.
+ * Scheduling uses only that committed table, because all shards of a run must compute the same
+ * partition.
  */
 
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'

@@ -1,4 +1,7 @@
-/* `npm run test:durations`: lists the slowest test files, and updates test/durations.json. */
+/*
+ * `node test/support/runner/report-durations.ts`: lists the slowest test files, and updates
+ * test/durations.json.
+ */
 
 import { Command } from 'commander'
 import { writtenFiles } from '../../tidy/files.ts'
@@ -14,7 +17,7 @@ import {
   writeTable
 } from './durations.ts'
 
-const command = new Command('npm run test:durations --')
+const command = new Command('node test/support/runner/report-durations.ts')
   .description('Lists the slowest test files. Times measured in this clone replace committed ones.')
   .argument('[words...]', 'list only the files with one of these words in their path')
   .option('--top <count>', 'the number of files in each list', '15')

@@ -1,3 +1,0 @@
-import { installTools } from './install.ts'
-
-export const setup = () => installTools()
