@@ -14,13 +14,10 @@ export const guessedCommands: Readonly<Record<string, readonly string[]>> = {
 export const beginsWith = (words: readonly string[], command: string): boolean =>
   command.split(' ').every((word, i) => words[i] === word)
 
-/** Returns the words to parse. Throws USAGE, with a hint, for a guessed command. */
-export function commandWords(given: readonly string[]): string[] {
+/** Throws USAGE, with a hint, for a guessed command. */
+export function refuseGuessedCommand(given: readonly string[]): void {
   const guessed = Object.keys(guessedCommands).find(command => beginsWith(given, command))
-  if (guessed !== undefined) {
-    const meant = guessedCommands[guessed]!.map(command => `\`ringset ${command}\``)
-    throw new RingsetError('USAGE', `instead of \`${guessed}\`, use ${meant.join(' or ')}`)
-  }
-  // The relay units of 4.1.0 call this, and `upgrade` does not reach the machines of relays.
-  return beginsWith(given, 'relay run') ? ['deploy', ...given] : [...given]
+  if (guessed === undefined) return
+  const meant = guessedCommands[guessed]!.map(command => `\`ringset ${command}\``)
+  throw new RingsetError('USAGE', `instead of \`${guessed}\`, use ${meant.join(' or ')}`)
 }

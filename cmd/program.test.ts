@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { ServerApi } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import type { Command } from 'commander'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { beginsWith, commandWords, guessedCommands } from './command-words.ts'
+import { beginsWith, guessedCommands, refuseGuessedCommand } from './command-words.ts'
 import { bodyOf } from './commands/users/api.ts'
 import { completions } from './completion.ts'
 import { createProgram, leavesOf } from './program.ts'
@@ -128,7 +128,7 @@ describe('conventions', () => {
 })
 
 it('a guessed command names the commands that exist', () => {
-  expect(() => commandWords(['stop'])).toThrow('`ringset down` or `ringset node stop`')
+  expect(() => refuseGuessedCommand(['stop'])).toThrow('`ringset down` or `ringset node stop`')
   for (const name of Object.values(guessedCommands).flat())
     expect(
       leaves.some(([leaf]) => beginsWith(name.split(' '), leaf)),

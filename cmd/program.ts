@@ -6,7 +6,7 @@ import { print, tableLines } from '@ringset/operations/cli/terminal.ts'
 import { columnsOf } from '@ringset/operations/cli/wrap.ts'
 import { Command, Help } from 'commander'
 import { commandTable } from './command-table.ts'
-import { beginsWith, commandWords } from './command-words.ts'
+import { beginsWith, refuseGuessedCommand } from './command-words.ts'
 import { resolveUsers } from './named-users.ts'
 
 /**
@@ -89,8 +89,8 @@ async function registerFeatureSettings(): Promise<void> {
 }
 
 /** Throws USAGE for an unknown command. */
-async function showHelp(given: readonly string[]): Promise<void> {
-  const names = commandWords(given)
+async function showHelp(names: readonly string[]): Promise<void> {
+  refuseGuessedCommand(names)
   let command = await createProgram(names)
   for (const name of names) {
     const next = command.commands.find(each => each.name() === name)

@@ -1,14 +1,17 @@
 import { reportFailure } from '@ringset/operations/cli/failure.ts'
 import { requireDecoded } from '@ringset/operations/cli/input/decoded-input.ts'
 import { outliveTerminal } from '@ringset/operations/cli/terminal.ts'
-import { commandWords } from './command-words.ts'
+import { refuseGuessedCommand } from './command-words.ts'
 import { createProgram } from './program.ts'
 
 /** A command that runs a server must not resolve until the server stops. */
 async function main(words: readonly string[]): Promise<void> {
   const isCompletion = words[0] === '__complete'
-  if (!isCompletion) words.forEach(requireDecoded)
-  const given = isCompletion ? words.slice(1) : commandWords(words)
+  if (!isCompletion) {
+    words.forEach(requireDecoded)
+    refuseGuessedCommand(words)
+  }
+  const given = isCompletion ? words.slice(1) : words
   const program = await createProgram(given)
   if (isCompletion) {
     const { completions } = await import('./completion.ts')

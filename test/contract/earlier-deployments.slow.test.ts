@@ -2,13 +2,13 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
+import { compareVersions } from '@ringset/base/version.ts'
 import { checkConfigText } from '@ringset/control/config/config.ts'
 import { initDeployment, updateDeployment } from '@ringset/operations/deploy/deploy.ts'
 import { readSources } from '@ringset/operations/deploy/revisions.ts'
 import { earlierConfig, modernized } from '@ringset/operations/machines/earlier-config.ts'
 import { writeDraft } from '@ringset/operations/restore/draft.ts'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { commandWords } from '../../cmd/command-words.ts'
 import { createProgram, leavesOf } from '../../cmd/program.ts'
 import { fileOf, releaseConfig, releases } from '../releases/release-cluster.ts'
 
@@ -52,10 +52,14 @@ describe.each(releases)('a deployment of version %s', version => {
         match => match[1]!
       )
     )
-    expect(lines).toContainEqual(expect.stringMatching(/relay run \/etc\/ringset-relay$/))
+    // The changelog tells operators to reinstall a relay whose unit is from before 5.0.0.
+    const formerRelay = 'relay run /etc/ringset-relay'
+    const isReinstalled = compareVersions(version, '5.0.0') < 0
+    expect(lines).toContain(isReinstalled ? formerRelay : `deploy ${formerRelay}`)
     expect(lines.length).toBeGreaterThan(3)
     for (const line of lines) {
-      const words = commandWords(line.split(' '))
+      if (isReinstalled && line === formerRelay) continue
+      const words = line.split(' ')
       const [, command] =
         leaves.find(([name]) => `${words.join(' ')} `.startsWith(`${name} `)) ?? []
       expect(command?.parseOptions(words).unknown, line).toEqual([])

@@ -247,7 +247,7 @@ export class FuzzTarget implements Access, CorpusContext {
       'hub',
       ...files
     )
-    this.#startRelay([...program, 'relay', 'run', folder])
+    this.#startRelay([...program, 'deploy', 'relay', 'run', folder])
     await this.#issueCertificates()
     const options = ['--scope', Object.keys(apiScopes).join(), '--rate-limit', '100000']
     const { key } = await cli.json<{ key: string }>('app', 'key', 'create', 'fuzzer', ...options)
