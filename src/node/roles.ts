@@ -607,6 +607,7 @@ class RoleBuilder implements NodeRoles {
       damaged: () => this.#database.damage() !== undefined,
       comparison: {
         periodMs: () => config.storage.compareMs,
+        // An arbiter also runs below `servingLevel`, beside replicas that cannot compare.
         isEnabled: () => hasLevel(keeper.view().table, featureLevels.comparedReplicas),
         hash: data => createHash('sha256').update(data).digest(),
         keep: (difference, done) =>

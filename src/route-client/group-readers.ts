@@ -54,8 +54,7 @@ function askSets(
   }
   const read: string[] = []
   const unread: string[] = []
-  // Absent if a router of an earlier version has ignored `withCursors`.
-  let cursors: Readers['cursors'] = request.withCursors ? [] : undefined
+  const cursors: { uid: string; msgid: number }[] | undefined = request.withCursors ? [] : undefined
   let failure: RingsetError | undefined
   let open = bySet.size
   if (open === 0) onDone({ read, unread, cursors })
@@ -66,7 +65,7 @@ function askSets(
       onDone: result => {
         if (result instanceof RingsetError) failure ??= request.withCursors ? undefined : result
         else {
-          cursors = result.payload.cursors && cursors?.concat(result.payload.cursors)
+          cursors?.push(...(result.payload.cursors ?? []))
           read.push(...result.payload.read)
           unread.push(...result.payload.unread)
         }

@@ -47,18 +47,12 @@ export const featureLevels = {
   // Version 5.0.0.
   /** The replicas of a group compare hashes of their rows. */
   comparedReplicas: 11,
-  /** The stored session of an MQTT or HTTP client can have a start time and a log position. */
-  storedStartTimes: 11,
   /** Sets log a floor for their timestamps, below which a new device starts. */
   timeFloors: 11,
   /** A message can go to more than 255 other sets. */
   wideAppends: 11,
   /** A group records who created it, and has application data. */
   applicationGroups: 11,
-  /** All gateways and services enforce the `permissions` section. */
-  permissions: 11,
-  /** A sink can lag behind on purpose, to report the messages that remain unread. */
-  unreadReminders: 11,
   /** Routers log edits as revocations of the earlier text. */
   loggedEdits: 11
 } as const
@@ -91,17 +85,6 @@ export function clusterVersionOf(level: number): string {
 /** Whether all nodes support the features introduced at `level`. */
 export function hasLevel(table: Pick<RoutingTable, 'level'> | undefined, level: number): boolean {
   return level <= (table?.level ?? oldestLevel)
-}
-
-/** Throws FEATURE_DISABLED unless all nodes support `level`. @param what names the feature. */
-export function requireLevel(
-  table: Pick<RoutingTable, 'level'> | undefined,
-  level: number,
-  what: string
-): void {
-  if (hasLevel(table, level)) return
-  const text = `${what} needs cluster version ${clusterVersionOf(level)}: finalize the upgrade`
-  throw new RingsetError('FEATURE_DISABLED', text)
 }
 
 /** Returns a fatal error if a node that supports up to `knownLevel` cannot run at `level`. */

@@ -10,7 +10,6 @@ import {
 import { checkUid } from '@ringset/protocol/session.ts'
 import type { Database } from '@ringset/raft/storage'
 import { explainRoute } from '@ringset/routing-table/explain-route.ts'
-import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
 import type { AuditLog } from '@ringset/services/foundation/audit/audit-log.ts'
 import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
 import { archiveCalls } from '../backup/archive-calls.ts'
@@ -179,12 +178,7 @@ function groupCalls(
 ): Pick<ControlSource, 'transferLeadership' | 'compareReplicas' | 'changeReplica'> {
   return {
     transferLeadership: async ({ set, to }) => operatorOf(parts, roles, set).handOver(to),
-    compareReplicas: async ({ set, pass }) => {
-      if (!hasLevel(parts.keeper.view().table, featureLevels.comparedReplicas)) {
-        throw new RingsetError('FEATURE_DISABLED', 'comparing replicas needs cluster version 5.0')
-      }
-      return operatorOf(parts, roles, set).compare(pass)
-    },
+    compareReplicas: async ({ set, pass }) => operatorOf(parts, roles, set).compare(pass),
     changeReplica: async ({ set, replica, change }) =>
       operatorOf(parts, roles, set).change(changeOf(memberChanges, change), replica)
   }

@@ -177,7 +177,6 @@ export class RouteHandler extends RouteRole {
           table.runs.reduce((newest, run) => Math.max(newest, run.slotEpoch), 0)
         )
       },
-      level: table.level,
       ids: tenant => setsOfPrefix(table, tenant),
       ownerIn: setId => keyInSet(table, setId)!,
       call: async (setId, kind, payload) => {

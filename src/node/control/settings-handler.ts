@@ -20,7 +20,6 @@ import {
   listChanges,
   subjectOfItem
 } from '@ringset/protocol/revocations/revocations.ts'
-import { featureLevels, requireLevel } from '@ringset/routing-table/feature-level.ts'
 import type { Setting, Settings } from '@ringset/routing-table/table.ts'
 import { tableLimits, validSettings } from '@ringset/routing-table/table-rules.ts'
 import type { NodeParts } from '../node-parts.ts'
@@ -86,10 +85,6 @@ export class SettingsHandler {
     const known = values.filter(({ name }) => settableFields().includes(name))
     const next = withOverrides(this.#parts.settings.file, known)
     mustTakeEffect(this.#parts, next)
-    // A node of an earlier version would ignore these settings, and allow everything.
-    if (values.some(({ name }) => name.startsWith('permissions.'))) {
-      requireLevel(this.#parts.keeper.view().table, featureLevels.permissions, '`permissions`')
-    }
     if (!request.confirmed) refuseDeletion(this.#parts.settings.config, next)
     const atMs = Math.max(0, Math.round(this.#parts.clock.wallMs()))
     const listed = accessLists.flatMap(name => {

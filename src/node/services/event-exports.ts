@@ -6,7 +6,6 @@ import {
   type SinkConfig,
   sinksOf
 } from '@ringset/control/config/schema/events-schema.ts'
-import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
 import { isProduction, mustBeProduction } from '@ringset/routing-table/lineage.ts'
 import { type Attempt, Exporter, reasonOf } from '@ringset/services/adapters/events/exporter.ts'
 import { RequestLog } from '@ringset/services/adapters/events/request-log.ts'
@@ -111,9 +110,6 @@ export class EventExports {
       setOf: uid => keeper.view().owner(keeper.view().slotOf(uid))?.setId ?? '',
       check: (uid, request) => this.#node.call(uid, 'UNREAD_CHECK', request)
     })
-    // A leader of an earlier version would ignore the delay, and the events would be skipped.
-    const isTooEarly = (): boolean =>
-      delayMs > 0 && !hasLevel(keeper.view().table, featureLevels.unreadReminders)
     return new Exporter({
       setId,
       bootId,
@@ -122,7 +118,7 @@ export class EventExports {
       log,
       call: this.#node.callSet,
       reminders: delayMs > 0 ? reminders : undefined,
-      isPaused: () => isPaused(this.#parts, id) || isTooEarly(),
+      isPaused: () => isPaused(this.#parts, id),
       check: () => this.#check(sink),
       onAttempt: attempt => addAttempt(record, attempt)
     })

@@ -82,7 +82,7 @@ describe('a gateway with a surplus', () => {
   it.each<[string, (harness: Uneven) => unknown]>([
     ['does not answer', harness => (harness.load = undefined)],
     ['has no lease', ({ load }) => (load!.hasLease = false)],
-    ['has an older version', ({ load }) => (load!.traits = undefined)],
+    ['reports no traits', ({ load }) => (load!.traits = undefined)],
     ['is nearly as loaded', ({ load }) => (load!.connections = 9)],
     ['is draining', harness => harness.neighbour('draining')],
     ['has only another scheme', harness => harness.neighbour('up', ['ws://other:1'])],

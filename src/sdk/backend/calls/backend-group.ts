@@ -4,7 +4,6 @@ import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import { packet } from '@ringset/protocol/packets/packet.ts'
 import { groupSession } from '@ringset/protocol/session.ts'
 import { findReaders } from '@ringset/route-client'
-import { featureLevels, requireLevel } from '@ringset/routing-table/feature-level.ts'
 import { changeIds } from '../../client/groups/change-ids.ts'
 import { type GroupCall, GroupHandle } from '../../client/groups/group.ts'
 import type { Group } from '../../client/groups/group-api.ts'
@@ -66,10 +65,6 @@ export function backendGroup(
   const sendIn =
     (call: Call): GroupCall =>
     (kind, request) => {
-      // A router of an earlier version would ignore the data, instead of refusing it.
-      if ((request as Partial<PayloadOf<'GROUP_CHANGE'>>).change?.settings.data) {
-        requireLevel(link.env.table().table, featureLevels.applicationGroups, "a group's data")
-      }
       const payload = { ...request, uid, ...identify(request) } as never
       if (kind === 'READ_BY') return readersOf(link, call, name, payload) as never
       return call.request(name, kind, payload) as never

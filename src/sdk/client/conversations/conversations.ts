@@ -422,7 +422,7 @@ export class Conversations {
 
   #page(limit: number, after: string, options: CallOptions, inbox?: InboxFilter) {
     const request = { uid: this.#options.uid(), limit, after, inbox }
-    return readListPage(inbox, () => this.#options.call('CONVERSATIONS', request, options))
+    return readListPage(() => this.#options.call('CONVERSATIONS', request, options))
   }
 
   #markOutdated(session: string): void {

@@ -20,19 +20,12 @@ export function inboxFilterOf(
 
 /**
  * Reads a page of the conversation list, and waits while the set counts an inbox.
- * @param ask sends CONVERSATIONS with `inbox`.
- * @throws FEATURE_DISABLED if a node of an earlier version has ignored the filter.
+ * @param ask sends CONVERSATIONS.
  */
-export async function readListPage(
-  inbox: InboxFilter | undefined,
-  ask: () => Promise<Page>
-): Promise<Page> {
+export async function readListPage(ask: () => Promise<Page>): Promise<Page> {
   for (let requests = 0; requests < requestsMax; requests++) {
     const page = await ask()
-    if (inbox === undefined || page.totals !== undefined) return page
-    if (!page.isCounting) {
-      throw new RingsetError('FEATURE_DISABLED', 'filters and totals need version 5.0 on all nodes')
-    }
+    if (!page.isCounting) return page
   }
   throw new RingsetError('OVERLOADED', 'the conversations are still being counted')
 }

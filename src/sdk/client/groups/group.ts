@@ -224,8 +224,7 @@ export class GroupHandle implements Group {
     // All present members, and no others, are recipients of the highest possible msgid.
     const request = { session: this.session, msgid: Number.MAX_SAFE_INTEGER, withCursors: true }
     const { cursors } = await this.#call('READ_BY', request, options)
-    if (cursors !== undefined) return cursors
-    throw new RingsetError('FEATURE_DISABLED', 'receipts need version 5.0 on all nodes')
+    return cursors!
   }
 
   async #changeUsers(change: Change, given: unknown, options?: CallOptions): Promise<GroupResult> {

@@ -39,7 +39,7 @@ async function readList(
   for (let bytes = 0; ;) {
     const size = Math.min(limit - found.size, conversationLimits.listedAtOnce)
     const request = { uid, limit: size, after: next, inbox }
-    const page = await readListPage(inbox, () => actor.request(uid, 'CONVERSATIONS', request))
+    const page = await readListPage(() => actor.request(uid, 'CONVERSATIONS', request))
     for (const listed of page.conversations) {
       found.set(listed.state.session, listed)
       bytes += messageBytes(listed.message)

@@ -11,7 +11,6 @@ import {
   storedSessionRecords
 } from '@ringset/protocol/records/device-records.ts'
 import { prices } from '@ringset/protocol/work/work.ts'
-import { featureLevels } from '@ringset/routing-table/feature-level.ts'
 import type { ConnectedCluster } from '@ringset/sdk/client/core-env.ts'
 import { currentWork } from '../budgets/call-work.ts'
 import type { Collection, Item } from '../records/collection.ts'
@@ -225,14 +224,9 @@ export class StoredSession {
     return this.#value.secret!
   }
 
-  /**
-   * The `startMs` of the device's PINGs. A new session asks for a start time with 0, unless an
-   * older node could resume it, which would deliver the whole history.
-   */
+  /** The `startMs` of the device's PINGs. A new session asks for a start time with 0. */
   get startMs(): number | undefined {
-    if (this.isResumed) return this.#value.startMs
-    const level = this.#store.records.sets?.level ?? 0
-    return this.#value.startMs ?? (level >= featureLevels.storedStartTimes ? 0 : undefined)
+    return this.#value.startMs ?? (this.isResumed ? undefined : 0)
   }
 
   /** Replaces the start time at the next save, because the user's set has settled it. */

@@ -7,8 +7,6 @@ import type { StoredRecord } from '@ringset/protocol/packets/record-kinds.ts'
 export interface Sets {
   /** Changes whenever a slot has moved. */
   readonly layout: number
-  /** The feature level. */
-  readonly level?: number | undefined
   /**
    * @param tenant a tenant's prefix, or an empty string for users without a tenant. If omitted, all
    * sets with slots are returned.

@@ -108,7 +108,7 @@ export type StatusResponse = Message<"ringset.control.v1.StatusResponse"> & {
   tableHash: bigint;
   /** Entry points of this node. */
   entries: EntryStatus[];
-  /** Ids of the API servers of this node. Empty before version 5.0. */
+  /** Ids of the API servers of this node. */
   apiServers: string[];
   /** The address of the cluster for users (`entry.publicUrl`); empty if none is configured. */
   publicUrl: string;
@@ -816,7 +816,7 @@ export type NodeAddress = Message<"ringset.control.v1.NodeAddress"> & {
   zone: string;
   /** Whether the configuration gives it a router or an arbiter. */
   hasReplicas: boolean;
-  /** The kinds of its configured roles, such as `entry`. Empty before version 4.0. */
+  /** The kinds of its configured roles, such as `entry`. */
   roles: string[];
 };
 
@@ -2144,7 +2144,7 @@ export type DrainTransferRequest = Message<"ringset.control.v1.DrainTransferRequ
   overMs?: number | undefined;
   /** True: drain even if no other gateway of its set is up. */
   force: boolean;
-  /** A random id with which the caller can withdraw only its own request. Ignored before 4.1.0. */
+  /** A random id with which the caller can withdraw only its own request. */
   claim?: string | undefined;
 };
 
@@ -2164,7 +2164,7 @@ export const DrainTransferResponseSchema: GenMessage<DrainTransferResponse> = /*
 export type UndrainTransferRequest = Message<"ringset.control.v1.UndrainTransferRequest"> & {
   /** Id of the gateway. */
   transfer: string;
-  /** If set, withdraws only the drain request with this claim. The drain continues if anybody else has asked for it too. Ignored before 4.1.0. */
+  /** If set, withdraws only the drain request with this claim. The drain continues if anybody else has asked for it too. */
   claim?: string | undefined;
 };
 
@@ -2223,7 +2223,7 @@ export type MeasureSlotsResponse = Message<"ringset.control.v1.MeasureSlotsRespo
   slots: number[];
   /** Their approximate sizes, in the same order; 0 for a slot without data of users. They include the users' copies of conversations in other slots. */
   sizesBytes: bigint[];
-  /** The number of conversations that move with each slot. Empty before version 4.1.0. */
+  /** The number of conversations that move with each slot. */
   conversations: bigint[];
   /** What this replica knows about the slots' moves into its set. */
   arrivals: SlotArrival[];
@@ -3434,7 +3434,7 @@ export const NodeControl: GenService<{
     input: typeof RevokeApiKeyRequestSchema;
     output: typeof RevokeApiKeyResponseSchema;
   },
-  /** Revokes a key, and disables what it has created. Needs the leader of the arbiter group, and cluster version 4.1. */
+  /** Revokes a key, and disables what it has created. Needs the leader of the arbiter group. */
   revokeLeakedKey: {
     methodKind: "unary";
     input: typeof RevokeLeakedKeyRequestSchema;
