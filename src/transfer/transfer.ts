@@ -29,7 +29,7 @@ import { isFrom, isRouterOf } from '@ringset/protocol/endpoint.ts'
 import { clientError } from '@ringset/protocol/packets/client-errors.ts'
 import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import type { Device, KickReason, Route } from '@ringset/protocol/packets/layouts.ts'
-import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
+import { answer, type Packet, packet } from '@ringset/protocol/packets/packet.ts'
 import { authorize } from '@ringset/protocol/permissions.ts'
 import type { RoleEnv } from '@ringset/protocol/role.ts'
 import { isGroup } from '@ringset/protocol/session.ts'
@@ -37,12 +37,12 @@ import { RouteClient } from '@ringset/route-client'
 import { credentialRefusal, refusalError } from '@ringset/routing-table/access/credentials.ts'
 import { allows, type Policy } from '@ringset/routing-table/access/policy.ts'
 import { resumptionOf } from '@ringset/routing-table/lineage.ts'
-import { announcementOf, loadOf, welcomeOf } from './announcement.ts'
 import { AccessChecks } from './connections/access-checks.ts'
 import { Connection } from './connections/connection.ts'
 import { ConnectionTable } from './connections/connection-table.ts'
 import { CutOff } from './connections/cut-off.ts'
 import { Departure } from './connections/departure.ts'
+import { reconnectWindowMs } from './connections/drain.ts'
 import { Rebalancer } from './connections/rebalancer.ts'
 import { ReturnPace } from './connections/return-pace.ts'
 import { RouteCloser } from './connections/route-closer.ts'
@@ -191,7 +191,7 @@ export class Transfer implements TransferRole {
     this.#announcer = new Announcer(
       env,
       () => arbitersOf(env.table(), options.arbiters),
-      () => announcementOf(options, env.bootId, this.departure.leaving),
+      () => this.#announcement(),
       times.announceMs
     )
     this.#wheel = new TimerWheel<Connection>(env.nowMs())
@@ -274,7 +274,7 @@ export class Transfer implements TransferRole {
   onPacket(from: EndpointId, received: Packet): void {
     const { kind } = received
     if (kind === 'LOAD') {
-      this.#env.send(from, loadOf(this.#options, received, this.connections, this.#cutOff.hasLease))
+      this.#env.send(from, answer(received, 'LOAD_OK', this.#load()))
     } else if (kind === 'LOAD_OK') {
       this.#cutOff.onReport(from, received.payload.hasLease === true)
       this.#rebalancer.onLoad(from, received.payload)
@@ -493,11 +493,54 @@ export class Transfer implements TransferRole {
     }
     this.departure.opened(connection)
     this.#returnPace.admitted(this.#env.nowMs())
-    const welcome = welcomeOf(this.#options, this.#env, this.#connections.size)
-    this.#links.send(connId, packet('CONNECTED', { ...welcome, position, isRolledBack }))
+    this.#links.send(connId, packet('CONNECTED', { ...this.#welcome(), position, isRolledBack }))
     this.#tellGateways(connection)
     this.#access.confirm(connection, connection.tokenIssuedAtMs)
     this.#watchAccess(connection)
+  }
+
+  /** The first response to an accepted client. */
+  #welcome(): Omit<PayloadOf<'CONNECTED'>, 'position'> {
+    const { times, limits } = this.#options
+    const { clusterId, origin } = this.#env.table().table!
+    return {
+      heartbeatMinMs: times.heartbeatMinMs,
+      heartbeatMaxMs: times.heartbeatMaxMs,
+      serverTimeMs: this.#env.wallMs(),
+      bodyLimitBytes: limits.bodyBytes,
+      editWindowMs: limits.editWindowMs,
+      clusterId: Number.parseInt(clusterId, 16),
+      restoredToMs: origin?.backupAtMs,
+      restoredEra: origin?.era ?? 0,
+      takesDeferred: true,
+      reconnectMs: reconnectWindowMs(this.#connections.size)
+    }
+  }
+
+  /** What the gateway tells the arbiters about itself. */
+  #announcement(): PayloadOf<'ANNOUNCE'> {
+    const { id, setId, nodeId, address, clientAddresses, version } = this.#options
+    return {
+      role: 'transfer',
+      id,
+      setId,
+      nodeId,
+      bootId: this.#env.bootId,
+      address,
+      clientAddresses: [...clientAddresses],
+      version,
+      stopping: this.departure.leaving
+    }
+  }
+
+  #load(): PayloadOf<'LOAD_OK'> {
+    const { limits, balance } = this.#options
+    return {
+      connections: this.connections,
+      capacity: limits.connections,
+      hasLease: this.#cutOff.hasLease,
+      traits: balance.traits
+    }
   }
 
   #tellGateways(connection: Connection): void {

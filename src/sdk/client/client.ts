@@ -19,7 +19,6 @@ import { ClientCore } from './client-core.ts'
 import { aborted, asRingsetError, connectTimeout, notSent } from './client-ended.ts'
 import { dispatch, type EventSources, listen } from './client-events.ts'
 import { AddressBook } from './connection/address-book.ts'
-import { firstConnection, shownStates } from './connection/connection-state.ts'
 import { EntryApi } from './connection/entry-api.ts'
 import { isRevocation, replacedBy } from './connection/final-errors.ts'
 import {
@@ -62,6 +61,16 @@ const expiryIntervalMs = 1_000
 
 /** Time that a failed `connect` waits for its store to close, so that another client can use it. */
 const storeTimeoutMs = 200
+
+/** The state of the core as the application sees it. */
+const shownStates: Readonly<Record<ClientState, api.ConnectionState>> = {
+  connecting: 'connecting',
+  waiting: 'connecting',
+  connected: 'connected',
+  kicked: 'closed',
+  failed: 'closed',
+  closed: 'closed'
+}
 
 /** See `Client`. */
 export class MessengerClient extends ConversationClient implements api.BasicClient {
@@ -558,7 +567,25 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
       },
       adopt: unsent => this.#sender.restore(unsent)
     })
-    await firstConnection(core, this.#events, this.#start)
+    await this.#startCore(core)
+  }
+
+  /**
+   * Resolves when the core is connected and the device has started. The device may have to start
+   * over after connecting, if its stored positions belong to another cluster.
+   */
+  #startCore(core: ClientCore): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const stop = this.#events.on('state', ({ state, error }) => {
+        if (state === 'connecting') return
+        if (state === 'connected') this.#start.done.then(resolve, reject).finally(stop)
+        else {
+          stop()
+          reject(error ?? new RingsetError('CANCELLED'))
+        }
+      })
+      core.start()
+    })
   }
 
   #newCore(): ClientCore {

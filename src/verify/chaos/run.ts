@@ -14,7 +14,6 @@ import type { ChaosOptions } from './chaos-options.ts'
 import type { Arena } from './cluster/arena.ts'
 import { withRunningCluster } from './cluster/attach.ts'
 import { withDedicatedCluster } from './cluster/dedicated-cluster.ts'
-import { followTable } from './cluster/follow-table.ts'
 import { entryUrls } from './cluster/reach.ts'
 import { recordNames, removeTestData } from './cluster/test-data.ts'
 import { failureText } from './failure-text.ts'
@@ -35,9 +34,9 @@ import { readEachReplica } from './observe/read-back.ts'
 import { logsWithMoves, sealedTimes, takings } from './observe/sealed-times.ts'
 import { sinkBacklog } from './observe/sink-backlog.ts'
 import { cutWhileIdle, droppedEarly, usersBack } from './observe/users-back.ts'
-import type { HandlerDrill } from './program/handler-drill.ts'
-import type { Program } from './program/program.ts'
-import { handlersOf, programOf } from './program/user-programs.ts'
+import { HandlerDrill } from './program/handler-drill.ts'
+import { Program } from './program/program.ts'
+import { programFaults } from './program/program-faults.ts'
 import { Progress } from './progress.ts'
 import { logTailsOf, RecoveryWatch, stoppedGroupsOf, tellingLines } from './recovery-watch.ts'
 import { layoutOf } from './report/checks/liveness-check.ts'
@@ -60,6 +59,9 @@ const resumeMs = 20_000
 /** Before any fault, this many messages must be acknowledged within `baselineMs`. */
 const baselineMessages = 3
 const baselineMs = 20_000
+const tablePollMs = 500
+/** Requests per second to the user's handlers, unless the scenario has a rate. */
+const handlerRate = 20
 
 /**
  * Runs a scenario against a cluster and checks the result. In all cases the drill's own cluster is
@@ -422,16 +424,29 @@ class ChaosRun {
     this.#progress.show(`${load}; --rate sets a different rate`)
   }
 
+  /** Starts the user's program and the handler instances, if the drill has them. */
   async #startPrograms(): Promise<void> {
-    const onEvent = (event: string): void => this.#reportEvent(event)
-    const context = { arena: this.#arena, history: this.#history, onEvent }
-    const seconds = Math.ceil(quietSeconds + this.#options.scenario.seconds)
-    this.#program = programOf(this.#options, context, seconds)
-    if (this.#program) this.#progress.enter('starting the program')
-    await this.#program?.start()
+    const { scenario, seed, reportDirectory, signal, program, handlers } = this.#options
+    const shared = {
+      arena: this.#arena,
+      history: this.#history,
+      faults: this.#options.programFaults ?? programFaults,
+      reportDirectory,
+      signal,
+      onEvent: (event: string) => this.#reportEvent(event)
+    }
+    if (program !== undefined) {
+      const seconds = Math.ceil(quietSeconds + scenario.seconds)
+      this.#program = new Program({ ...shared, command: program, seed, seconds })
+      this.#progress.enter('starting the program')
+      await this.#program.start()
+    }
     this.#throwIfStopped()
-    this.#handlers = handlersOf(this.#options, context)
-    await this.#handlers?.start()
+    const { handlerRequestsPerSecond: perSecond = handlers && handlerRate } = scenario.workload
+    if (perSecond) {
+      this.#handlers = new HandlerDrill({ ...shared, command: handlers, perSecond })
+      await this.#handlers.start()
+    }
     this.#throwIfStopped()
   }
 
@@ -456,7 +471,7 @@ class ChaosRun {
     this.#progress.enter('load')
     this.#recovery.start()
     const loaded = new AbortController()
-    void followTable(this.#arena.cluster, workload, this.#watch, loaded.signal)
+    void this.#followTable(workload, loaded.signal)
     try {
       const over = new AbortController()
       if (scenario.untilDone) void this.#schedule.over().then(() => over.abort())
@@ -516,6 +531,23 @@ class ChaosRun {
     await untilAborted(this.#options.signal, work)
     this.#throwIfStopped()
     return await work
+  }
+
+  /**
+   * Keeps the workload on the newest table of any node until the signal aborts, so that messages
+   * are attributed to the right set while slots move.
+   */
+  async #followTable(workload: Workload, signal: AbortSignal): Promise<void> {
+    for (let epoch = 0; !signal.aborted; await pause(tablePollMs, signal)) {
+      if (this.#watch.epoch <= epoch) continue
+      try {
+        const view = compileTable(await this.#arena.cluster.control.any(node => node.table()))
+        epoch = view.epoch
+        workload.adopt(view)
+      } catch {
+        // Ignore the failure, because the next poll retries.
+      }
+    }
   }
 
   /** Waits for the work, or until the cluster is certain not to recover. */
