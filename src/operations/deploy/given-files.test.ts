@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { readYaml } from '@ringset/control/config/checked-yaml.ts'
 import { readCredential, readKeyFile } from '@ringset/control/config/secrets.ts'
 import { certificateFiles } from '@ringset/test/support/certificates.ts'
-import { generateIdentity, identityToRecipient } from 'age-encryption'
+import { generateX25519Identity, identityToRecipient } from 'age-encryption'
 import { afterAll, describe, expect, it } from 'vitest'
 import { checkGivenCertificate } from './certificates/public-certificate.ts'
 import { readSetup } from './deploy-folder.ts'
@@ -64,7 +64,7 @@ describe('a certificate', () => {
 })
 
 describe('a recovery key', async () => {
-  const identity = await generateIdentity()
+  const identity = await generateX25519Identity()
   const recipient = await identityToRecipient(identity)
   const file = `# public key: ${recipient}\n${identity}\n${retirementLines([recipient], 7_000)}`
 

@@ -42,8 +42,8 @@ export const keepKeyText = (file: string): string =>
 
 /** Appends a new private key to a file, and returns its public key. */
 export async function addRecoveryKey(file: string): Promise<string> {
-  const { generateIdentity, identityToRecipient } = await import('age-encryption')
-  const identity = await generateIdentity()
+  const { generateX25519Identity, identityToRecipient } = await import('age-encryption')
+  const identity = await generateX25519Identity()
   const recipient = await identityToRecipient(identity)
   write(file, `${editedTextOf(file) ?? ''}\n# public key: ${recipient}\n${identity}\n`.trimStart())
   return recipient

@@ -1,7 +1,7 @@
 import { createReadStream, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
-import { generateIdentity, identityToRecipient } from 'age-encryption'
+import { generateX25519Identity, identityToRecipient } from 'age-encryption'
 import { afterAll, beforeEach, expect, it } from 'vitest'
 import { BackupWriter } from '#backup/backup-folder.ts'
 import { backupName, Repository } from '#backup/repository/repository.ts'
@@ -58,7 +58,7 @@ async function laterThan(label: string) {
   return { used: backup ? [basename(backup.folder)] : [], code: failure?.code, warnings }
 }
 
-const otherKey = [await identityToRecipient(await generateIdentity())]
+const otherKey = [await identityToRecipient(await generateX25519Identity())]
 
 beforeEach(() => objects.clear())
 afterAll(() => rmSync(root, { recursive: true }))

@@ -12,7 +12,7 @@ import { gunzipSync, gzipSync } from 'node:zlib'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { fileLimits } from '@ringset/protocol/files.ts'
 import { sample } from '@ringset/test/support/sample.ts'
-import { generateIdentity } from 'age-encryption'
+import { generateX25519Identity } from 'age-encryption'
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
 import { readFiles } from '#backup/backup-files.ts'
 import { BackupReader, BackupWriter } from '#backup/backup-folder.ts'
@@ -31,7 +31,7 @@ import {
 } from './backup-source.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'ringset-forged-'))
-const identity = await generateIdentity()
+const identity = await generateX25519Identity()
 const keys = await deriveSigningKeys(identity)
 const { recipient } = keys[0]!
 let objects = new Map<string, Buffer>()
@@ -260,7 +260,7 @@ it('a replayed backup keeps its own time, and a renamed one is refused', async (
   }
 })
 
-const outsiders = await deriveSigningKeys(await generateIdentity())
+const outsiders = await deriveSigningKeys(await generateX25519Identity())
 
 it.for([
   { how: 'no key', signers: [], code: 'BACKUP_UNSIGNED' },
@@ -293,7 +293,7 @@ it.for(['missing', 'stripped'])('a check reports a newest position that is %s', 
 })
 
 it("removing a successor's ancestors does not bring earlier secrets back unnoticed", async () => {
-  const signers = await deriveSigningKeys(await generateIdentity())
+  const signers = await deriveSigningKeys(await generateX25519Identity())
   await backUp(6, { signers, clusterId: 'bb', to: signers[0]!.recipient })
   const path = `backups/${nameOf(6, 'bb')}`
   // This is also what the empty replacement of a lost cluster looks like.
@@ -361,7 +361,7 @@ it('forged backups do not make pruning delete signed ones', async () => {
 })
 
 it('after a break-in, the stolen signing key cannot supply a newer backup', async () => {
-  const next = await generateIdentity()
+  const next = await generateX25519Identity()
   const signers = await deriveSigningKeys(next)
   const identities = `${identity}\n${next}\n${retirementLines([recipient], 5)}`
   await backUp(6, { signers, clusterId: 'bb', to: signers[0]!.recipient })

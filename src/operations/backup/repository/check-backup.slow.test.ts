@@ -1,5 +1,5 @@
 import { Readable } from 'node:stream'
-import { generateIdentity, identityToRecipient } from 'age-encryption'
+import { generateX25519Identity, identityToRecipient } from 'age-encryption'
 import { expect, it } from 'vitest'
 import { checkBackup } from './check-backup.ts'
 import { backupName, Repository } from './repository.ts'
@@ -31,7 +31,7 @@ async function stored(sizeBytes: number, recipients: string[] = []) {
 }
 
 it.each([false, true])('finds a part that was zeroed (encrypted: %s)', async isEncrypted => {
-  const recipients = isEncrypted ? [await identityToRecipient(await generateIdentity())] : []
+  const recipients = isEncrypted ? [await identityToRecipient(await generateX25519Identity())] : []
   const { repository, objects } = await stored(100, recipients)
   await checkBackup(repository, {})
   objects.get(`backups/${name}/0.0`)!.fill(0)
