@@ -10,7 +10,7 @@ const [addresses = '127.0.0.1:7001', perSecond = '200', seconds = '10'] = proces
 const everyMs = 1_000 / Number(perSecond)
 const users = 100
 
-const client = new LogicClient({
+await using client = new LogicClient({
   addresses: addresses.split(','),
   credentialFile: process.env.RINGSET_CREDENTIAL ?? '.ringset/credential',
   name: `load-${process.pid}`
@@ -69,5 +69,4 @@ const { requests, extraHops } = client.counters
 console.log(`${acked} of ${sent} acknowledged, the longest took ${longestMs.toFixed(1)} ms`)
 console.log(`${requests} requests took ${extraHops} extra hops`)
 for (const [code, count] of refusals) console.log(`${count} times ${code}`)
-await client.close()
 process.exitCode = acked === sent ? 0 : 1

@@ -8,7 +8,7 @@ import { allAnswered, LogicClient, p2pSession } from '../../src/sdk/backend/back
 const [addresses = '127.0.0.1:7001', customer = 'ann', orders = '3'] = process.argv.slice(2)
 const shop = 'shop'
 
-const client = new LogicClient({
+await using client = new LogicClient({
   addresses: addresses.split(','),
   credentialFile: process.env.RINGSET_CREDENTIAL ?? '.ringset/credential',
   name: `order-service-${process.pid}`
@@ -36,4 +36,3 @@ console.log(`${customer} is at message #${newest?.msgid}, on ${online?.routes.le
 
 const { requests, extraHops } = client.counters
 console.log(`${requests} requests took ${extraHops} extra hops`)
-await client.close()

@@ -36,7 +36,7 @@ beforeAll(async () => {
 })
 afterAll(async () => {
   await Promise.all([logic?.close(), python?.close()])
-  await cluster?.stop()
+  await cluster?.[Symbol.asyncDispose]()
   rmSync(folder, { recursive: true, force: true })
   expect(existsSync(cluster.backend.credentialFile)).toBe(false)
 })

@@ -50,6 +50,13 @@ describe('a logic client that is closed before its first table', () => {
     await node.close()
   })
 
+  it('is closed by `await using`', async () => {
+    {
+      await using _client = client
+    }
+    await expect(client.sequence('orders')).rejects.toMatchObject({ code: 'CANCELLED' })
+  })
+
   it('ends waiting and later calls', async () => {
     const calls = [client.sequence('orders'), client.lookup(['ann']), client.ready()]
     const ends = Promise.allSettled(calls)

@@ -30,6 +30,16 @@ describe('a room', () => {
     return JSON.parse((await promisify(execFile)(process.execPath, all)).stdout)
   }
 
+  it('are left by `using`', async () => {
+    const room = await roomOf('visitor', 'hall')
+    {
+      using joined = room
+      await joined.join()
+      expect(room.snapshot.state).toBe('joined')
+    }
+    expect(room.snapshot.state).toBe('left')
+  })
+
   it('keeps its last messages, obeys its settings and limits its input', async () => {
     const logic = cluster.logicClient()
     await logic.configureRoom('news', { keep: 2, readOnly: true })

@@ -1,3 +1,4 @@
+/// <reference lib="esnext.disposable" preserve="true" />
 import type { RingsetError } from '@ringset/base/errors.ts'
 import type { Body, Content, MessageType } from '@ringset/protocol/content/content-types.ts'
 import type { NotifyLevel } from '@ringset/protocol/push/notify-level.ts'
@@ -176,7 +177,7 @@ export interface ConversationSnapshot {
  * One conversation as an application shows it. It merges history, new messages, edits, reactions,
  * recalls, group changes and unsent messages into one list.
  */
-export interface LiveConversation {
+export interface LiveConversation extends Disposable {
   readonly session: string
   /** The root's msgid, if this is a thread. */
   readonly root: number | undefined
@@ -198,7 +199,10 @@ export interface LiveConversation {
    * Like the other loading methods, it never rejects: see `snapshot.error`.
    */
   open(): Promise<void>
-  /** Drops the stored items. Unsent and failed messages remain for the next `open`. */
+  /**
+   * Drops the stored items. Unsent and failed messages remain for the next `open`. A `using`
+   * declaration calls this at the end of its block.
+   */
   close(): void
 
   /**

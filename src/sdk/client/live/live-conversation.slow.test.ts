@@ -45,6 +45,16 @@ describe('a live conversation', () => {
     expect([ends(), chat.snapshot.hasOlder]).toEqual([[1, 120], false])
   })
 
+  it('is closed by `using`', async () => {
+    await start(3)
+    {
+      using opened = chat
+      await finish(opened.open())
+      expect(items()).toHaveLength(3)
+    }
+    expect(items()).toEqual([])
+  })
+
   it('begins around the first unread message, and keeps a bounded range', async () => {
     await start(1_200, 100)
     await finish(chat.open())

@@ -185,6 +185,10 @@ class Live implements LiveConversation {
     this.changed()
   }
 
+  [Symbol.dispose](): void {
+    this.close()
+  }
+
   async loadOlder(): Promise<void> {
     await this.opened?.loadOlder()
   }

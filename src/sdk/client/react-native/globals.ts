@@ -24,6 +24,7 @@ const surrogates = /([\ud800-\udbff][\udc00-\udfff])|[\ud800-\udfff]/g
 supply(globalThis, { TextDecoder })
 supply(Symbol, {
   asyncIterator: Symbol.for('Symbol.asyncIterator'),
+  dispose: Symbol.for('Symbol.dispose'),
   asyncDispose: Symbol.for('Symbol.asyncDispose')
 })
 supply(String.prototype, {

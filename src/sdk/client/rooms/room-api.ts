@@ -1,3 +1,4 @@
+/// <reference lib="esnext.disposable" preserve="true" />
 import type { RingsetError } from '@ringset/base/errors.ts'
 
 /** A room message, including the user's own messages. */
@@ -64,7 +65,7 @@ export interface RoomSent {
  * A room: a name under which any signed-in user can listen and send. A listener can miss messages,
  * for example while it reconnects. See docs/build/features.md.
  */
-export interface Room {
+export interface Room extends Disposable {
   readonly name: string
   readonly snapshot: RoomSnapshot
 
@@ -78,7 +79,10 @@ export interface Room {
    */
   join(options?: RoomCallOptions): Promise<void>
 
-  /** Leaves the room. Does nothing if the client is not in it. */
+  /**
+   * Leaves the room. Does nothing if the client is not in it. A `using` declaration calls this at
+   * the end of its block.
+   */
   leave(): void
 
   /**

@@ -167,6 +167,10 @@ class ClientRoom implements Room {
     if (state !== 'left' || error !== undefined) this.#membership.leave()
   }
 
+  [Symbol.dispose](): void {
+    this.leave()
+  }
+
   async send(body: string | Uint8Array, options: RoomSendOptions = {}): Promise<RoomSent> {
     const { signal, timeoutMs, type } = sendOptions(options, 'send.options')
     const { random, call } = this.#env
