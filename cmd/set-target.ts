@@ -25,13 +25,9 @@ export async function withSetTarget<T>(
 ): Promise<T> {
   const folder = dataFolder(options.data)
   if (options.config !== undefined) return await withFile(options, options.config, work)
-  const local = openCluster(options.data)
-  try {
-    const run = () => work({ control: local.control, config: () => local.config, local })
-    return await (onlyReads ? run() : withFolderLock(folder, run))
-  } finally {
-    local.close()
-  }
+  using local = openCluster(options.data)
+  const run = () => work({ control: local.control, config: () => local.config, local })
+  return await (onlyReads ? run() : withFolderLock(folder, run))
 }
 
 /** Runs `work` on a cluster that `up` did not start, with the nodes of its configuration file. */
@@ -46,10 +42,6 @@ export async function withFile<T>(
   const nodes = loadConfig(path).nodes.map(({ id, host, controlPort }) => {
     return { id, controlAddress: hostPort(host, controlPort) }
   })
-  const control = new ClusterControl({ nodes, credential })
-  try {
-    return await work({ control, config: () => loadConfig(path), local: undefined })
-  } finally {
-    control.close()
-  }
+  using control = new ClusterControl({ nodes, credential })
+  return await work({ control, config: () => loadConfig(path), local: undefined })
 }

@@ -79,16 +79,12 @@ it('no command or page splits a list or reads a typed time by itself', () => {
 
 describe('a command', () => {
   async function stderrOf(...words: string[]) {
-    const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
-    try {
-      const program = await createProgram(words)
-      await program.parseAsync(words, { from: 'user' }).catch(error => {
-        for (const json of [false, true]) reportFailure(error, json)
-      })
-      return write.mock.calls.map(([text]) => text).join('')
-    } finally {
-      write.mockRestore()
-    }
+    using write = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
+    const program = await createProgram(words)
+    await program.parseAsync(words, { from: 'user' }).catch(error => {
+      for (const json of [false, true]) reportFailure(error, json)
+    })
+    return write.mock.calls.map(([text]) => text).join('')
   }
 
   it('refuses several users where it takes one at a time', async () => {

@@ -1,7 +1,8 @@
-import { closeSync, openSync, readSync } from 'node:fs'
+import { readSync } from 'node:fs'
 import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
+import { openFile } from '@ringset/control/config/open-file.ts'
 import type { SearchFile, SearchFiles } from '@ringset/router'
 
 /** The unit that is read and verified. */
@@ -66,14 +67,11 @@ function fileAt(path: string, checksums: Uint32Array): SearchFile {
 
 /** Opens the file for each read, so that the index holds no file descriptors. */
 function readRange(path: string, offset: number, length: number): Buffer | undefined {
-  let descriptor: number | undefined
   try {
-    descriptor = openSync(path, 'r')
+    using file = openFile(path, 'r')
     const bytes = Buffer.allocUnsafe(length)
-    return bytes.subarray(0, readSync(descriptor, bytes, 0, length, offset))
+    return bytes.subarray(0, readSync(file.descriptor, bytes, 0, length, offset))
   } catch {
     return undefined
-  } finally {
-    if (descriptor !== undefined) closeSync(descriptor)
   }
 }

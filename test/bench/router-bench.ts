@@ -25,32 +25,27 @@ export interface RouterBenchOptions extends BenchOptions {
 export async function benchRouter(options: RouterBenchOptions): Promise<BenchReport> {
   const { seconds, onProgress } = options
   onProgress('starting three router processes')
-  const own = await routersOnly()
-  const client = logicClientOf(own)
-  try {
-    let clientMsgId = 0
-    const append: Operation = (n, worker) => {
-      const uid = `bench-${worker}`
-      const session = p2pSession(uid, `peer-${n % peersPerWorker}`)
-      return client.append({ session, uid, deviceId: 'bench', clientMsgId: ++clientMsgId, body })
-    }
-    await client.ready()
-    onProgress('warming up')
-    await closedLoop(append, warmUp)
-    const runs: BenchRun[] = []
-    for (const inFlight of options.inFlight) {
-      const load = { inFlight, warmupSeconds: Math.min(1, seconds / 2), seconds }
-      onProgress(`${inFlight} in flight`)
-      const name = `append ${body.length} B, ${inFlight} in flight`
-      runs.push(
-        await measured(name, own.cluster.control, plan => closedLoop(append, { ...load, ...plan }))
-      )
-    }
-    const acked =
-      'applied by the leader after an fsync on a majority of three replicas, deduplicated, in the timeline'
-    return { suite: 'router', acked, runs, environment: describeEnvironment() }
-  } finally {
-    await client.close()
-    await own.close()
+  await using own = await routersOnly()
+  await using client = logicClientOf(own)
+  let clientMsgId = 0
+  const append: Operation = (n, worker) => {
+    const uid = `bench-${worker}`
+    const session = p2pSession(uid, `peer-${n % peersPerWorker}`)
+    return client.append({ session, uid, deviceId: 'bench', clientMsgId: ++clientMsgId, body })
   }
+  await client.ready()
+  onProgress('warming up')
+  await closedLoop(append, warmUp)
+  const runs: BenchRun[] = []
+  for (const inFlight of options.inFlight) {
+    const load = { inFlight, warmupSeconds: Math.min(1, seconds / 2), seconds }
+    onProgress(`${inFlight} in flight`)
+    const name = `append ${body.length} B, ${inFlight} in flight`
+    runs.push(
+      await measured(name, own.cluster.control, plan => closedLoop(append, { ...load, ...plan }))
+    )
+  }
+  const acked =
+    'applied by the leader after an fsync on a majority of three replicas, deduplicated, in the timeline'
+  return { suite: 'router', acked, runs, environment: describeEnvironment() }
 }

@@ -206,38 +206,34 @@ describe('bad input', () => {
   })
 
   it('of a wrong slot, set or epoch causes an error code', async () => {
-    const replicas = await ReplicaClient.connect(cluster)
-    try {
-      const [uid, friend] = (await cluster.usersOf('s1', 2, 'slot')) as [string, string]
-      const session = p2pSession(uid, friend)
-      const key = parseSession(session).routingKey
-      const leader = cluster.routerNodes('s1').indexOf(await cluster.leader('s1')) + 1
-      const foreign = cluster.routerNodes('s2').indexOf(await cluster.leader('s2')) + 1
-      const slot = replicas.view.slotOf(key)
-      const append = (
-        at: readonly [string, number],
-        header: { slot?: number; slotEpoch?: number; hop?: number } = {},
-        changes: { session?: string; uid?: string } = {}
-      ) => {
-        const message = { session, uid, deviceId: 'd', clientMsgId: 1, type: 0, ...changes }
-        const body = Buffer.from('x')
-        const sent = { ...message, body }
-        return codeOf(replicas.ask(at, 'APPEND', sent, key, 'APPEND_OK', { header }))
-      }
-      const s1 = ['s1', leader] as const
-      expect(await append(s1, { slot: (slot + 1) % 1024 })).toBe('BAD_PACKET')
-      expect(await append(['s2', foreign])).toBe('MOVED')
-      expect(await append(s1, { slotEpoch: 1_000_000 })).toBe('ROUTER_BEHIND')
-      expect(await append(s1, { hop: 9 })).toBe('BAD_PACKET')
-      expect(await append(s1, {}, { uid: 'stranger' })).toBe('FORBIDDEN')
-      expect(await append(s1, {}, { session: 'p2p/only-one' })).toBe('BAD_SESSION')
-      const latest = { sessions: [session] }
-      const answer = await replicas.ask(s1, 'LATEST', latest, key, 'LATEST_OK')
-      expect(answer.cursors).toEqual([{ session, msgid: 0 }])
-      expect(await append(s1)).toBe('no error')
-    } finally {
-      await replicas.close()
+    await using replicas = await ReplicaClient.connect(cluster)
+    const [uid, friend] = (await cluster.usersOf('s1', 2, 'slot')) as [string, string]
+    const session = p2pSession(uid, friend)
+    const key = parseSession(session).routingKey
+    const leader = cluster.routerNodes('s1').indexOf(await cluster.leader('s1')) + 1
+    const foreign = cluster.routerNodes('s2').indexOf(await cluster.leader('s2')) + 1
+    const slot = replicas.view.slotOf(key)
+    const append = (
+      at: readonly [string, number],
+      header: { slot?: number; slotEpoch?: number; hop?: number } = {},
+      changes: { session?: string; uid?: string } = {}
+    ) => {
+      const message = { session, uid, deviceId: 'd', clientMsgId: 1, type: 0, ...changes }
+      const body = Buffer.from('x')
+      const sent = { ...message, body }
+      return codeOf(replicas.ask(at, 'APPEND', sent, key, 'APPEND_OK', { header }))
     }
+    const s1 = ['s1', leader] as const
+    expect(await append(s1, { slot: (slot + 1) % 1024 })).toBe('BAD_PACKET')
+    expect(await append(['s2', foreign])).toBe('MOVED')
+    expect(await append(s1, { slotEpoch: 1_000_000 })).toBe('ROUTER_BEHIND')
+    expect(await append(s1, { hop: 9 })).toBe('BAD_PACKET')
+    expect(await append(s1, {}, { uid: 'stranger' })).toBe('FORBIDDEN')
+    expect(await append(s1, {}, { session: 'p2p/only-one' })).toBe('BAD_SESSION')
+    const latest = { sessions: [session] }
+    const answer = await replicas.ask(s1, 'LATEST', latest, key, 'LATEST_OK')
+    expect(answer.cursors).toEqual([{ session, msgid: 0 }])
+    expect(await append(s1)).toBe('no error')
   })
 
   it('of a client that never reads affects only that client', async () => {

@@ -55,7 +55,7 @@ export async function run(
   load: Load,
   signal?: AbortSignal
 ): Promise<RunResult> {
-  const sandbox = new Sandbox()
+  await using sandbox = new Sandbox()
   const interrupt = () => sandbox.fail(new Error('Interrupted.'))
   signal?.throwIfAborted()
   signal?.addEventListener('abort', interrupt)
@@ -63,7 +63,6 @@ export async function run(
     return await Promise.race([sandbox.failure, measure(contender, load, sandbox)])
   } finally {
     signal?.removeEventListener('abort', interrupt)
-    await sandbox.close()
   }
 }
 

@@ -67,6 +67,10 @@ export class Sandbox {
     }
   }
 
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
   /** After Ctrl-C, a start that is still in progress must not create anything. */
   #mustBeOpen(): void {
     if (this.#isClosed) throw new Error('The run has ended.')

@@ -8,13 +8,9 @@ afterEach(() => vi.unstubAllEnvs())
 
 function outputOf(work: () => void, columns = 1_000): string {
   vi.stubEnv('COLUMNS', `${columns}`)
-  const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true)
-  try {
-    work()
-    return write.mock.calls.map(([text]) => `${text}`.replaceAll('\u00a0', ' ')).join('')
-  } finally {
-    write.mockRestore()
-  }
+  using write = vi.spyOn(process.stdout, 'write').mockReturnValue(true)
+  work()
+  return write.mock.calls.map(([text]) => `${text}`.replaceAll('\u00a0', ' ')).join('')
 }
 
 const textOf = (change: Parameters<typeof facts>[0]): string =>

@@ -217,6 +217,10 @@ export class FuzzTarget implements Access, CorpusContext {
     await this.#cluster.close()
   }
 
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
   async #startProxy(program: string): Promise<void> {
     const [https = 0, mqtts = 0] = await freePorts(2)
     const [entry = 0, api = 0, ws = 0, mqtt = 0] = Object.keys(proxiedPorts).map(name =>

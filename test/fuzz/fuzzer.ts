@@ -151,6 +151,10 @@ export class Fuzzer {
     this.#lingering.clear()
   }
 
+  [Symbol.dispose](): void {
+    this.close()
+  }
+
   #linger(client: HostileClient): void {
     if (client.tcp.destroyed) return
     this.#lingering.add(client)

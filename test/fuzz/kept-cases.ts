@@ -44,23 +44,18 @@ export async function causeOfCrash(
   programFile: string,
   { cases, ...setting }: KeptCases
 ): Promise<FuzzCase | undefined> {
-  const target = await FuzzTarget.start(programFile, setting)
-  const fuzzer = new Fuzzer(target)
-  try {
-    for (const suspect of cases.slice(-suspectsMax).reverse()) {
-      // The harmless case gives the process time to exit.
-      const pause = { ...suspect, actions: [{ waitMs: 150 }], ending: 'reset' } as const
-      try {
-        await fuzzer.attack(repeated([suspect]))
-        fuzzer.close()
-        await fuzzer.attack([pause])
-      } catch {
-        return suspect
-      }
+  await using target = await FuzzTarget.start(programFile, setting)
+  using fuzzer = new Fuzzer(target)
+  for (const suspect of cases.slice(-suspectsMax).reverse()) {
+    // The harmless case gives the process time to exit.
+    const pause = { ...suspect, actions: [{ waitMs: 150 }], ending: 'reset' } as const
+    try {
+      await fuzzer.attack(repeated([suspect]))
+      fuzzer.close()
+      await fuzzer.attack([pause])
+    } catch {
+      return suspect
     }
-    return undefined
-  } finally {
-    fuzzer.close()
-    await target.close()
   }
+  return undefined
 }

@@ -89,7 +89,7 @@ describe('an outage', () => {
     const pair = (await cluster.usersOf('s1', 2, 'lonely')) as [string, string]
     const chat = new ChatWorkload(cluster)
     await chat.connect(pair)
-    const replicas = await ReplicaClient.connect(cluster)
+    await using replicas = await ReplicaClient.connect(cluster)
     const session = p2pSession(...pair)
     const key = parseSession(session).routingKey
     const nodes = cluster.routerNodes('s1')
@@ -104,29 +104,25 @@ describe('an outage', () => {
       const outcomes = await Promise.allSettled(asked)
       return outcomes.filter(({ status }) => status === 'fulfilled').length
     }
-    try {
-      const leader = await cluster.leader('s1')
-      expect(await append(leader, 'before', 20)).toBe(20)
-      const followers = nodes.filter(id => id !== leader)
-      for (const id of followers) cluster.cluster.pauseNode(id)
-      const alone = await append(leader, 'alone', 50)
-      await cluster.cluster.killNode(leader)
-      for (const id of followers) cluster.cluster.resumeNode(id)
-      // Its status is `leader` from its election, but it is ready only after its first committed
-      // entry.
-      let tries = 0
-      await eventually('the two that are left acknowledge', 20_000, async () => {
-        const next = await cluster.leader('s1', leader)
-        return (await append(next, `after-${++tries}`, 20)) === 20
-      })
-      await cluster.startAll()
-      await chat.settled()
-      const judgement = chat.history.judge(onlyMessages)
-      expect(judgement.verdict, judgementText(judgement)).toBe('pass')
-      expect(alone).toBe(0)
-    } finally {
-      await replicas.close()
-    }
+    const leader = await cluster.leader('s1')
+    expect(await append(leader, 'before', 20)).toBe(20)
+    const followers = nodes.filter(id => id !== leader)
+    for (const id of followers) cluster.cluster.pauseNode(id)
+    const alone = await append(leader, 'alone', 50)
+    await cluster.cluster.killNode(leader)
+    for (const id of followers) cluster.cluster.resumeNode(id)
+    // Its status is `leader` from its election, but it is ready only after its first committed
+    // entry.
+    let tries = 0
+    await eventually('the two that are left acknowledge', 20_000, async () => {
+      const next = await cluster.leader('s1', leader)
+      return (await append(next, `after-${++tries}`, 20)) === 20
+    })
+    await cluster.startAll()
+    await chat.settled()
+    const judgement = chat.history.judge(onlyMessages)
+    expect(judgement.verdict, judgementText(judgement)).toBe('pass')
+    expect(alone).toBe(0)
   })
 
   it('of the whole arbiter stops neither messages nor failover', async () => {
@@ -136,35 +132,31 @@ describe('an outage', () => {
     ]
     const chat = new ChatWorkload(cluster)
     await chat.connect(users)
-    const watch = new ClusterWatch(cluster.cluster, chat.history)
-    try {
-      const before = (await cluster.status()).epoch
-      await Promise.all(arbiters.map(id => cluster.cluster.killNode(id)))
-      chat.history.fault('kill arbiters')
-      await chat.runCount(conversations(users), 1_000, 72)
-      const run = chat.runCount(conversations(users), 3_000, 72)
-      const victim = await cluster.killLeader('s1')
-      chat.history.fault(`kill ${victim}`)
-      await cluster.leader('s1', victim)
-      await cluster.cluster.startNode(victim)
-      await run
-      expect(chat.errors).toEqual([])
-      await chat.settled()
-      expect((await cluster.status()).epoch).toBe(before)
+    await using watch = new ClusterWatch(cluster.cluster, chat.history)
+    const before = (await cluster.status()).epoch
+    await Promise.all(arbiters.map(id => cluster.cluster.killNode(id)))
+    chat.history.fault('kill arbiters')
+    await chat.runCount(conversations(users), 1_000, 72)
+    const run = chat.runCount(conversations(users), 3_000, 72)
+    const victim = await cluster.killLeader('s1')
+    chat.history.fault(`kill ${victim}`)
+    await cluster.leader('s1', victim)
+    await cluster.cluster.startNode(victim)
+    await run
+    expect(chat.errors).toEqual([])
+    await chat.settled()
+    expect((await cluster.status()).epoch).toBe(before)
 
-      await cluster.startAll()
-      const { epoch } = await cluster.status()
-      expect(epoch).toBeGreaterThan(before)
-      expect(epoch).toBeGreaterThanOrEqual(watch.epoch)
-      await chat.runCount(conversations(users), 500, 72)
-      await chat.settled()
-      await watch.end()
-      const judgement = chat.history.judge(['presence', 'ownership', 'sequences'])
-      console.log(`epoch ${before} to ${epoch}\n${judgementText(judgement)}\n  ${chat.summary()}`)
-      expect(judgement.verdict, judgementText(judgement)).toBe('pass')
-    } finally {
-      await watch.end()
-    }
+    await cluster.startAll()
+    const { epoch } = await cluster.status()
+    expect(epoch).toBeGreaterThan(before)
+    expect(epoch).toBeGreaterThanOrEqual(watch.epoch)
+    await chat.runCount(conversations(users), 500, 72)
+    await chat.settled()
+    await watch.end()
+    const judgement = chat.history.judge(['presence', 'ownership', 'sequences'])
+    console.log(`epoch ${before} to ${epoch}\n${judgementText(judgement)}\n  ${chat.summary()}`)
+    expect(judgement.verdict, judgementText(judgement)).toBe('pass')
   })
 
   it('of a whole set affects only that set', async () => {

@@ -141,7 +141,7 @@ describe('a cluster with traffic', () => {
     const { config } = cluster.cluster
     const table = compileTable(await cluster.cluster.control.any(node => node.table()))
     const history = new HistoryRecorder()
-    const workload = new Workload({
+    await using workload = new Workload({
       config,
       secret: cluster.secret,
       credential: cluster.credential,
@@ -162,39 +162,35 @@ describe('a cluster with traffic', () => {
       },
       uids: Array.from({ length: users }, (_, i) => `roller-${i}`)
     })
-    try {
-      await workload.connect()
-      const before = cluster.pids()
-      workload.start()
-      const roll = ringset.start('node', 'restart', '--set', 's1', '--json')
-      await eventually('the first node is on its way', 30_000, () => /1\/3 /.test(roll.stderr))
-      expect((await refusalOf('node', 'restart')).code).toBe('ALREADY_RUNNING')
-      const { code, stdout, stderr } = await roll.finished
-      await workload.end()
-      expect(code, stderr).toBe(0)
-      const report = JSON.parse(stdout) as RollReport
-      expect(report).toMatchObject({ left: [], lost: 0, duplicated: 0, errors: 0 })
-      expect(report.nodes.map(({ id }) => id).toSorted()).toEqual(['s1-a', 's1-b', 's1-c'])
-      const after = cluster.pids()
-      for (const [id, pid] of before) expect(after.get(id) === pid, id).toBe(!id.startsWith('s1-'))
-      expect(report.acked).toBeGreaterThan(100)
-      benchmark('longest wait of a probe, in ms', report.longestGapMs, gapMs)
+    await workload.connect()
+    const before = cluster.pids()
+    workload.start()
+    const roll = ringset.start('node', 'restart', '--set', 's1', '--json')
+    await eventually('the first node is on its way', 30_000, () => /1\/3 /.test(roll.stderr))
+    expect((await refusalOf('node', 'restart')).code).toBe('ALREADY_RUNNING')
+    const { code, stdout, stderr } = await roll.finished
+    await workload.end()
+    expect(code, stderr).toBe(0)
+    const report = JSON.parse(stdout) as RollReport
+    expect(report).toMatchObject({ left: [], lost: 0, duplicated: 0, errors: 0 })
+    expect(report.nodes.map(({ id }) => id).toSorted()).toEqual(['s1-a', 's1-b', 's1-c'])
+    const after = cluster.pids()
+    for (const [id, pid] of before) expect(after.get(id) === pid, id).toBe(!id.startsWith('s1-'))
+    expect(report.acked).toBeGreaterThan(100)
+    benchmark('longest wait of a probe, in ms', report.longestGapMs, gapMs)
 
-      expect([...workload.errors]).toEqual([])
-      expect(await workload.settle(30_000)).toEqual([])
-      const judgement = history.judge(['presence', 'ownership', 'epochs', 'terms', 'leaders'])
-      expect(judgement.verdict, judgementText(judgement)).toBe('pass')
-      const took = workload
-        .samples()
-        .flatMap(({ dueMs, ackedMs, deliveredMs }) => [ackedMs - dueMs, deliveredMs - dueMs])
-      const longest = took.reduce((most, ms) => Math.max(most, ms), 0)
-      console.log(
-        `  ${report.nodes.length} nodes in ${report.seconds} s; ${workload.acked} acked, longest gap ${Math.round(longest)} ms, of the probes ${report.longestGapMs} ms`
-      )
-      benchmark('longest wait of a user, in ms', longest, gapMs)
-    } finally {
-      await workload.close()
-    }
+    expect([...workload.errors]).toEqual([])
+    expect(await workload.settle(30_000)).toEqual([])
+    const judgement = history.judge(['presence', 'ownership', 'epochs', 'terms', 'leaders'])
+    expect(judgement.verdict, judgementText(judgement)).toBe('pass')
+    const took = workload
+      .samples()
+      .flatMap(({ dueMs, ackedMs, deliveredMs }) => [ackedMs - dueMs, deliveredMs - dueMs])
+    const longest = took.reduce((most, ms) => Math.max(most, ms), 0)
+    console.log(
+      `  ${report.nodes.length} nodes in ${report.seconds} s; ${workload.acked} acked, longest gap ${Math.round(longest)} ms, of the probes ${report.longestGapMs} ms`
+    )
+    benchmark('longest wait of a user, in ms', longest, gapMs)
   })
 
   it('is not restarted while a replica is down, and is complete after Ctrl-C', async () => {

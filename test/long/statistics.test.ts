@@ -126,23 +126,19 @@ it('real nodes have the true counts of a month, through a failover and `set add`
 }, 900_000)
 
 it('the console draws them, and axe finds nothing', async () => {
-  const browser = await launchBrowser()
-  try {
-    const page = await browser.newPage()
-    await page.goto(`http://127.0.0.1:${entryPort}/console/#secret=${consoleSecret(test.secret)}`)
-    await page.evaluate(axe.source)
-    await page.getByRole('link', { name: 'Statistics' }).click()
-    await page.getByRole('button', { name: '90 days' }).click()
-    const name = `daily: ${usersOn(dayCount - 1).length},`
-    await page.getByRole('img', { name }).waitFor()
-    for (const width of [390, 1280]) {
-      await page.setViewportSize({ width, height: 800 })
-      expect(((await page.evaluate('axe.run()')) as axe.AxeResults).violations).toEqual([])
-    }
-    const downloaded = page.waitForEvent('download')
-    await page.getByRole('button', { name: 'Download CSV' }).click()
-    expect((await downloaded).suggestedFilename()).toBe('statistics.csv')
-  } finally {
-    await browser.close()
+  await using browser = await launchBrowser()
+  const page = await browser.newPage()
+  await page.goto(`http://127.0.0.1:${entryPort}/console/#secret=${consoleSecret(test.secret)}`)
+  await page.evaluate(axe.source)
+  await page.getByRole('link', { name: 'Statistics' }).click()
+  await page.getByRole('button', { name: '90 days' }).click()
+  const name = `daily: ${usersOn(dayCount - 1).length},`
+  await page.getByRole('img', { name }).waitFor()
+  for (const width of [390, 1280]) {
+    await page.setViewportSize({ width, height: 800 })
+    expect(((await page.evaluate('axe.run()')) as axe.AxeResults).violations).toEqual([])
   }
+  const downloaded = page.waitForEvent('download')
+  await page.getByRole('button', { name: 'Download CSV' }).click()
+  expect((await downloaded).suggestedFilename()).toBe('statistics.csv')
 })

@@ -49,41 +49,37 @@ async function showCluster(page: Page): Promise<void> {
 }
 
 const { test, urls } = await startConsoleCluster(1_024)
-const browser = await launchBrowser()
-try {
-  const page = await browser.newPage({ viewport: desktop, deviceScaleFactor: folder ? 1 : 1.5 })
-  page.setDefaultTimeout(180_000)
-  page.on('console', message => console.log(message.text()))
-  page.on('pageerror', error => console.log(error))
-  await page.goto(urls[0]!)
-  await showCluster(page)
-  if (folder === undefined) {
-    await page.emulateMedia({ colorScheme: 'dark' })
-    await page.waitForTimeout(600)
-    const session = await page.context().newCDPSession(page)
-    const clip = { x: 0, y: 0, ...desktop, scale: 1.5 }
-    const { data } = await session.send('Page.captureScreenshot', {
-      format: 'webp',
-      quality: 75,
-      clip
-    })
-    writeFileSync(new URL('../../docs/console.webp', import.meta.url), Buffer.from(data, 'base64'))
-  } else {
-    await shoot(page, 'cluster')
-    await page.goto(new URL('#users?user=ann', urls[0]).href)
-    await press(page, 'Trace for 5 minutes')
-    await page.getByText('recording until').waitFor()
-    const ann = test.client('ann')
-    await ann.connect()
-    await ann.send({ to: 'bob' }, 'hello')
-    await shoot(page, 'users')
-    for (const name of ['metrics', 'alerts', 'integrations', 'settings', 'audit', 'drills']) {
-      await page.goto(new URL(`#${name}`, urls[0]).href)
-      await page.waitForTimeout(1_500)
-      await shoot(page, name)
-    }
+await using _cluster = test
+await using browser = await launchBrowser()
+const page = await browser.newPage({ viewport: desktop, deviceScaleFactor: folder ? 1 : 1.5 })
+page.setDefaultTimeout(180_000)
+page.on('console', message => console.log(message.text()))
+page.on('pageerror', error => console.log(error))
+await page.goto(urls[0]!)
+await showCluster(page)
+if (folder === undefined) {
+  await page.emulateMedia({ colorScheme: 'dark' })
+  await page.waitForTimeout(600)
+  const session = await page.context().newCDPSession(page)
+  const clip = { x: 0, y: 0, ...desktop, scale: 1.5 }
+  const { data } = await session.send('Page.captureScreenshot', {
+    format: 'webp',
+    quality: 75,
+    clip
+  })
+  writeFileSync(new URL('../../docs/console.webp', import.meta.url), Buffer.from(data, 'base64'))
+} else {
+  await shoot(page, 'cluster')
+  await page.goto(new URL('#users?user=ann', urls[0]).href)
+  await press(page, 'Trace for 5 minutes')
+  await page.getByText('recording until').waitFor()
+  const ann = test.client('ann')
+  await ann.connect()
+  await ann.send({ to: 'bob' }, 'hello')
+  await shoot(page, 'users')
+  for (const name of ['metrics', 'alerts', 'integrations', 'settings', 'audit', 'drills']) {
+    await page.goto(new URL(`#${name}`, urls[0]).href)
+    await page.waitForTimeout(1_500)
+    await shoot(page, name)
   }
-} finally {
-  await browser.close()
-  await test.close()
 }

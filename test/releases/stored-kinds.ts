@@ -116,7 +116,7 @@ export async function replayGroup(
   machine: StateMachine,
   rows: MapRows
 ): Promise<void> {
-  const database = await openDatabase({
+  await using database = await openDatabase({
     directory: join(directory, 'nodes/n1/db'),
     clusterNodeIdentity,
     log: silentLog,
@@ -125,14 +125,10 @@ export async function replayGroup(
       throw error
     }
   })
-  try {
-    const store = await database.group(group)
-    assert(store.firstIndex() === 1, 'the log is complete', { group })
-    for (let index = 1; index <= store.lastIndex(); index++) {
-      const { kind, data } = store.entries(index, index + 1, Number.POSITIVE_INFINITY)[0]!
-      if (kind === entryKinds.normal) machine.apply(index, data, rows)
-    }
-  } finally {
-    await database.close()
+  const store = await database.group(group)
+  assert(store.firstIndex() === 1, 'the log is complete', { group })
+  for (let index = 1; index <= store.lastIndex(); index++) {
+    const { kind, data } = store.entries(index, index + 1, Number.POSITIVE_INFINITY)[0]!
+    if (kind === entryKinds.normal) machine.apply(index, data, rows)
   }
 }

@@ -145,7 +145,13 @@ export class MaintenanceWorld {
     const sample = () => exchange('sample', () => this.#sample(from))
     const any = (ask: (client: object) => unknown) =>
       ask(node(ids.find(id => this.#reaches(from, id))!))
-    return { sample, node, any, slowdown: () => 1, close() {} } as unknown as ClusterControl
+    return {
+      sample,
+      node,
+      any,
+      slowdown: () => 1,
+      [Symbol.dispose]() {}
+    } as unknown as ClusterControl
   }
 
   #reaches(from: string, id: string): boolean {

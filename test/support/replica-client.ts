@@ -110,4 +110,8 @@ export class ReplicaClient {
   close(): Promise<void> {
     return this.#network.close()
   }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
 }

@@ -124,15 +124,10 @@ export class ShippedCluster {
   }
 
   async #send(uid: string, to: string, set: string, isWeb: boolean): Promise<unknown> {
-    const client = this.#test.client(uid, { addresses: this.#test.gateways(set, isWeb) })
-    const timer = setTimeout(() => void client.close(), attemptMs)
-    try {
-      await client.connect()
-      return await client.send({ to }, 'hello')
-    } finally {
-      clearTimeout(timer)
-      await client.close()
-    }
+    await using client = this.#test.client(uid, { addresses: this.#test.gateways(set, isWeb) })
+    using _timeout = setTimeout(() => void client.close(), attemptMs)
+    await client.connect()
+    return await client.send({ to }, 'hello')
   }
 }
 

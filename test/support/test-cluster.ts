@@ -320,4 +320,8 @@ export class TestCluster {
     await this.stop({ timeoutMs: 0 })
     rmSync(this.directory, { recursive: true, force: true })
   }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
 }

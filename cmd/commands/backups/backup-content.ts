@@ -28,17 +28,17 @@ export function withContent(command: Command): Command {
 }
 
 /** Runs `work` until Ctrl-C. */
-export function withBackup<T>(
+export async function withBackup<T>(
   options: CreateOptions,
   work: (control: ClusterControl, content: BackupOptions) => Promise<T>
 ): Promise<T> {
-  const signals = new StopSignals()
+  using signals = new StopSignals()
   const cancelled = new AbortController()
   signals.stop.addEventListener('abort', () => {
     cancelled.abort(new RingsetError('CANCELLED', 'the backup was cancelled'))
   })
   const bytesPerSecond = options.maxRate && options.maxRate * mebibyte
-  return withControl(options, async control => {
+  return await withControl(options, async control => {
     await noteDisputes(control)
     return work(control, {
       bytesPerSecond,
@@ -47,7 +47,7 @@ export function withBackup<T>(
       acceptsLoss: options.acceptLoss,
       signal: cancelled.signal
     })
-  }).finally(() => signals.release())
+  })
 }
 
 async function noteDisputes(control: ClusterControl): Promise<void> {

@@ -76,13 +76,8 @@ export async function withBackupFolder<T>(
 ): Promise<T> {
   if (!isBackupName(backup)) return await work(backupFolder(backup))
   const scratch = scratchFolder(options.data)
-  const cleanUp = removeAtExit(scratch)
-  try {
-    const obtained = await obtainBackup(backupSourceOf(options), backup, scratch)
-    if (!options.json)
-      for (const text of signatureWarnings(obtained)) note(`warning: ${clean(text)}`)
-    return await work(obtained.folder, obtained)
-  } finally {
-    cleanUp()
-  }
+  using _removal = removeAtExit(scratch)
+  const obtained = await obtainBackup(backupSourceOf(options), backup, scratch)
+  if (!options.json) for (const text of signatureWarnings(obtained)) note(`warning: ${clean(text)}`)
+  return await work(obtained.folder, obtained)
 }

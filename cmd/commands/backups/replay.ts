@@ -139,14 +139,14 @@ async function readNamed(
   names: readonly string[],
   options: ReplayOptions
 ): Promise<string[]> {
+  using connections = new DisposableStack()
   const sources: Source[] = []
-  try {
-    for (const name of names) sources.push(await openSource(name, replay, options))
-    await replay.read(sources, true)
-    return names.filter((_, i) => typeof sources[i] !== 'string')
-  } finally {
-    for (const source of sources) if (typeof source !== 'string') source.close()
+  for (const name of names) {
+    const source = await openSource(name, replay, options)
+    sources.push(typeof source === 'string' ? source : connections.use(source))
   }
+  await replay.read(sources, true)
+  return names.filter((_, i) => typeof sources[i] !== 'string')
 }
 
 /** Connects to a source that is running. Any other source is returned as a path. */

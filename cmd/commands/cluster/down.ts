@@ -18,20 +18,15 @@ export function configureDown(command: Command): void {
 }
 
 async function down({ data, json }: DataOptions & JsonOptions): Promise<void> {
-  const cluster = openCluster(data)
+  using cluster = openCluster(data)
   // Catch Ctrl-C and a closed output pipe, so that they cannot leave half of the cluster running.
-  const signals = new StopSignals({ exitsOnHurry: false })
-  try {
-    const stopped = await cluster.stopAll({
-      hurry: signals.hurry,
-      onStopped: report => {
-        if (!json) print(stopText(report))
-      }
-    })
-    if (stopped.some(({ how }) => how === 'stuck')) process.exitCode = exitCodes.refused
-    if (json) printJson({ cluster: cluster.config.cluster.name, stopped })
-  } finally {
-    signals.release()
-    cluster.close()
-  }
+  using signals = new StopSignals({ exitsOnHurry: false })
+  const stopped = await cluster.stopAll({
+    hurry: signals.hurry,
+    onStopped: report => {
+      if (!json) print(stopText(report))
+    }
+  })
+  if (stopped.some(({ how }) => how === 'stuck')) process.exitCode = exitCodes.refused
+  if (json) printJson({ cluster: cluster.config.cluster.name, stopped })
 }

@@ -114,7 +114,7 @@ function typesOf(text: string): string[] {
 
 async function listEvents(options: ListOptions): Promise<void> {
   const { from: fromMs = 0, follow, type: types, json } = options
-  const signals = new StopSignals()
+  using signals = new StopSignals()
   let left = options.count ?? Number.POSITIVE_INFINITY
   let positions: readonly number[] = []
   let hasBegun = false
@@ -142,7 +142,7 @@ async function listEvents(options: ListOptions): Promise<void> {
     for (let more = true; (more || follow) && left > 0 && !signals.stop.aborted;) {
       more = await readPage(control).catch(retry)
     }
-  }).finally(() => signals.release())
+  })
 }
 
 function eventLine({ id, type, timestamp, data }: PublicEvent): string {

@@ -113,7 +113,7 @@ function overridden(config: ClusterConfigInput, json = '{}'): ClusterConfigInput
 async function up(options: UpOptions): Promise<void> {
   if (options.override !== undefined && !options.freePorts)
     throw new RingsetError('USAGE', '--override needs --free-ports')
-  const signals = new StopSignals({ exitsOnHurry: false })
+  using signals = new StopSignals({ exitsOnHurry: false })
   const progress = new StartProgress()
   const startMs = performance.now()
   const config = options.config ?? usualConfig(options.data)
@@ -127,41 +127,36 @@ async function up(options: UpOptions): Promise<void> {
   // Stop when the IPC parent, such as `ringset/testing`, exits, so that no cluster is left behind.
   process.once('disconnect', () => process.kill(process.pid, 'SIGTERM'))
   process.channel?.unref()
-  const cluster = await startCluster({
+  using cluster = await startCluster({
     config: options.freePorts ? overridden(await onFreePorts(config), options.override) : config,
     dataDirectory: options.data,
     signal: signals.stop,
     hurry: signals.hurry,
     onProgress: readiness => progress.show(readiness)
   }).finally(() => progress.end())
-  try {
-    const sample = await cluster.control.sample()
-    const status = clusterStatus(sample)
-    const fenced = fencedRaftGroups(status)
-    for (const { text, remedy } of fenced) note(`${text}; ${remedy}`)
-    if (options.json) printJson(upReport(cluster, status))
-    else if (fenced.length === 0)
-      welcome(options.data, cluster, status, performance.now() - startMs).forEach(printText)
-    for (const id of unlistedSets(cluster.config, sample)) {
-      note(
-        `set ${id} is not part of the cluster yet: run \`ringset set add ${id}\` or \`ringset set remove ${id}\``
-      )
-    }
-    if (options.detach) return mustServe(status, fenced)
-    await watch(cluster, signals.stop, options.json === true)
-    const stopped = await cluster.stopAll({
-      onlyOwn: true,
-      hurry: signals.hurry,
-      onStopped: report => note(stopText(report))
-    })
-    if (stopped.some(({ how }) => how === 'stuck')) process.exitCode = exitCodes.refused
-    // `ringset down` in another terminal removes the nodes from the record before they stop.
-    if (!signals.stop.aborted && stopped.some(({ how }) => how === 'gone')) {
-      throw new RingsetError('NODE_FAILED', 'all nodes exited unexpectedly')
-    }
-  } finally {
-    signals.release()
-    cluster.close()
+  const sample = await cluster.control.sample()
+  const status = clusterStatus(sample)
+  const fenced = fencedRaftGroups(status)
+  for (const { text, remedy } of fenced) note(`${text}; ${remedy}`)
+  if (options.json) printJson(upReport(cluster, status))
+  else if (fenced.length === 0)
+    welcome(options.data, cluster, status, performance.now() - startMs).forEach(printText)
+  for (const id of unlistedSets(cluster.config, sample)) {
+    note(
+      `set ${id} is not part of the cluster yet: run \`ringset set add ${id}\` or \`ringset set remove ${id}\``
+    )
+  }
+  if (options.detach) return mustServe(status, fenced)
+  await watch(cluster, signals.stop, options.json === true)
+  const stopped = await cluster.stopAll({
+    onlyOwn: true,
+    hurry: signals.hurry,
+    onStopped: report => note(stopText(report))
+  })
+  if (stopped.some(({ how }) => how === 'stuck')) process.exitCode = exitCodes.refused
+  // `ringset down` in another terminal removes the nodes from the record before they stop.
+  if (!signals.stop.aborted && stopped.some(({ how }) => how === 'gone')) {
+    throw new RingsetError('NODE_FAILED', 'all nodes exited unexpectedly')
   }
 }
 

@@ -76,12 +76,8 @@ export function atTarget(command: Command, work: (target: Target) => Promise<voi
   const exclusively: Target['exclusively'] = inner =>
     isDeployment || connect === undefined ? withFolderLock(dataFolder(data), inner) : inner()
   return withControl(options, async control => {
-    const local = connect === undefined && isLaunched(data) ? openCluster(data) : undefined
-    try {
-      await work({ control, local, isDeployment, exclusively })
-    } finally {
-      local?.close()
-    }
+    using local = connect === undefined && isLaunched(data) ? openCluster(data) : undefined
+    await work({ control, local, isDeployment, exclusively })
   })
 }
 
@@ -151,7 +147,7 @@ export class RollingRestart {
   }
 
   async #restart(install: (() => Promise<void>) | undefined) {
-    const signals = new StopSignals()
+    using signals = new StopSignals()
     signals.stop.addEventListener('abort', () => {
       this.#stop.abort()
       this.#view.stopping()
@@ -177,7 +173,6 @@ export class RollingRestart {
     } finally {
       this.#view.end()
       await this.#probe?.close()
-      signals.release()
     }
   }
 }

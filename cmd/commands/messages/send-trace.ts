@@ -64,7 +64,7 @@ export class SendTrace {
     if (!options.json) note(clean(startText(table, this.#session)))
     const newest = await this.#control.any(node => node.table())
     const addresses = newest.sets.flatMap(({ routers }) => routers.map(({ address }) => address))
-    const links = new NodeLinks(
+    await using links = new NodeLinks(
       {
         addresses: addresses.filter(Boolean),
         credential: readCredential(credentialFileOf(options))
@@ -79,11 +79,7 @@ export class SendTrace {
       const rest = { slotEpoch: 0, term: 0, error: '', leader: '', table: arrival }
       hops.push({ atMs: preciseWallMs(), from, to: 'client/', kind, epoch, ...rest })
     })
-    try {
-      return await new BackendCalls(links).append(message)
-    } finally {
-      await links.close()
-    }
+    return await new BackendCalls(links).append(message)
   }
 
   async #read(forMs: number): Promise<Hop[]> {

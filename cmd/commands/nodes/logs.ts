@@ -39,12 +39,11 @@ export function configureLogs(command: Command): void {
   withExample(withSsh(withFoundData(command)), 'ringset node logs s1-a --follow')
   command.action(async (id: string, options: LogsOptions) => {
     const read = readerOf(id, options)
-    const signals = new StopSignals()
+    using signals = new StopSignals()
     do {
       await writeOut((await read()).map(line => `${clean(line)}\n`).join(''))
       if (options.follow) await pause(pollMs, signals.stop)
     } while (options.follow && !signals.stop.aborted)
-    signals.release()
   })
 }
 

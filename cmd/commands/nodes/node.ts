@@ -116,16 +116,12 @@ function add(parent: Command, verb: string, summary: string, work: Work): void {
   withExample(withJson(withFoundData(command)), `ringset node ${verb} s1-a`)
   command.action(async (id: string, { data, json }: NodeOptions) => {
     const { openCluster } = await import('@ringset/operations/launch/launch.ts')
-    const cluster = openCluster(data)
-    try {
-      const { text, report, notes = [] } = await work(cluster, id)
-      const pid = cluster.processes().find(node => node.id === id)?.pid ?? 0
-      if (json) return printJson({ id, pid, ...report })
-      print(text)
-      for (const line of notes) note(clean(line))
-    } finally {
-      cluster.close()
-    }
+    using cluster = openCluster(data)
+    const { text, report, notes = [] } = await work(cluster, id)
+    const pid = cluster.processes().find(node => node.id === id)?.pid ?? 0
+    if (json) return printJson({ id, pid, ...report })
+    print(text)
+    for (const line of notes) note(clean(line))
   })
 }
 

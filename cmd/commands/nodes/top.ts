@@ -36,21 +36,17 @@ export function configureTop(command: Command): void {
 
 async function top(control: ClusterControl, options: TopOptions): Promise<void> {
   const { json, interval, count = Number.POSITIVE_INFINITY } = options
-  const signals = new StopSignals()
+  using signals = new StopSignals()
   const live = canRedraw(process.stdout) && !json ? new LiveView(process.stdout) : undefined
-  try {
-    let picture = pictureOf(await firstLook(control))
-    for (let looks = 0; looks < count; looks++) {
-      const waitMs = picture.atMs + interval * 1_000 - performance.now()
-      await pause(waitMs, signals.stop)
-      if (signals.stop.aborted) return
-      picture = pictureOf(await look(control), picture)
-      if (json) printJsonLine(topJson(picture))
-      else if (live === undefined) print(topLine(picture))
-      else live.draw(view(picture))
-    }
-  } finally {
-    signals.release()
+  let picture = pictureOf(await firstLook(control))
+  for (let looks = 0; looks < count; looks++) {
+    const waitMs = picture.atMs + interval * 1_000 - performance.now()
+    await pause(waitMs, signals.stop)
+    if (signals.stop.aborted) return
+    picture = pictureOf(await look(control), picture)
+    if (json) printJsonLine(topJson(picture))
+    else if (live === undefined) print(topLine(picture))
+    else live.draw(view(picture))
   }
 }
 

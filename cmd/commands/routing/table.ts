@@ -81,37 +81,33 @@ async function watch(
   first: RoutingTable,
   { json, seconds }: TableOptions
 ): Promise<void> {
-  const signals = new StopSignals()
+  using signals = new StopSignals()
   const end = signalWithTimeout(signals.stop, seconds && seconds * 1_000)
   if (!json) note(`watching the tables after epoch ${first.epoch}`)
   let table = first
   /** When each epoch was first adopted by any node. */
   const startsMs = new Map<number, number>()
-  try {
-    for await (const adoption of watchAdoptions(control, first.epoch, end)) {
-      const { node, epoch, atMs, arrival } = adoption
-      if (json) {
-        print(JSON.stringify({ epoch, node, atMs, arrival: arrival ?? null }))
-        continue
-      }
-      const next =
-        epoch > table.epoch &&
-        (await control
-          .node(node)
-          .table(epoch)
-          .catch(() => {}))
-      if (next) {
-        const changes = tableChanges(table, next)
-        const more = changes.length > changesShown ? [`${changes.length - changesShown} more`] : []
-        const text = [...changes.slice(0, changesShown), ...more].join('; ')
-        print(`${paint(`epoch ${epoch}`, 'bold')}: ${clean(text)}`)
-        table = next
-      }
-      const afterMs = atMs - getOrInsert(startsMs, epoch, () => atMs)
-      print(clean(`  ${epoch} reached ${node} after ${afterMs.toFixed(1)} ms ${wayText(adoption)}`))
+  for await (const adoption of watchAdoptions(control, first.epoch, end)) {
+    const { node, epoch, atMs, arrival } = adoption
+    if (json) {
+      print(JSON.stringify({ epoch, node, atMs, arrival: arrival ?? null }))
+      continue
     }
-  } finally {
-    signals.release()
+    const next =
+      epoch > table.epoch &&
+      (await control
+        .node(node)
+        .table(epoch)
+        .catch(() => {}))
+    if (next) {
+      const changes = tableChanges(table, next)
+      const more = changes.length > changesShown ? [`${changes.length - changesShown} more`] : []
+      const text = [...changes.slice(0, changesShown), ...more].join('; ')
+      print(`${paint(`epoch ${epoch}`, 'bold')}: ${clean(text)}`)
+      table = next
+    }
+    const afterMs = atMs - getOrInsert(startsMs, epoch, () => atMs)
+    print(clean(`  ${epoch} reached ${node} after ${afterMs.toFixed(1)} ms ${wayText(adoption)}`))
   }
 }
 

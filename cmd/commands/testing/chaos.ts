@@ -539,7 +539,7 @@ async function stoppable<T>(
   work: (signal: AbortSignal) => Promise<T>,
   rest = 'removing faults and cleaning up'
 ): Promise<T> {
-  const signals = new StopSignals({ exitsOnHurry: false })
+  using signals = new StopSignals({ exitsOnHurry: false })
   signals.stop.addEventListener('abort', () => {
     eraseLine()
     noteText(`stopping: ${rest}; press Ctrl-C again to exit immediately`)
@@ -553,7 +553,6 @@ async function stoppable<T>(
     return await work(signals.stop)
   } finally {
     eraseLine()
-    signals.release()
   }
 }
 

@@ -39,7 +39,7 @@ export function configureListen(command: Command): void {
 
 async function listen(options: ListenOptions): Promise<void> {
   const { count = Number.POSITIVE_INFINITY, json } = options
-  const signals = new StopSignals()
+  using signals = new StopSignals()
   const enough = new AbortController()
   let received = 0
   let timedOut = false
@@ -59,7 +59,7 @@ async function listen(options: ListenOptions): Promise<void> {
       if (!json) note(`listening as ${options.as}; press Ctrl-C to exit`)
       timedOut = await waited([signals.stop, enough.signal, lost], options.timeout)
     }
-  }).finally(() => signals.release())
+  })
   if (timedOut && Number.isFinite(count)) {
     const text = `${received} of ${count} messages arrived within ${options.timeout} s`
     throw new RingsetError('TIMEOUT', text, { received })

@@ -78,7 +78,7 @@ export function configureRoom(command: Command): void {
 async function listenTo(name: string, options: ListenOptions): Promise<void> {
   checkRoom(name)
   const { count = Number.POSITIVE_INFINITY, json } = options
-  const signals = new StopSignals()
+  using signals = new StopSignals()
   const ended = new AbortController()
   let received = 0
   const show = (message: RoomMessage): void => {
@@ -108,7 +108,7 @@ async function listenTo(name: string, options: ListenOptions): Promise<void> {
       const text = `${received} of ${count} messages arrived within ${options.timeout} s`
       throw new RingsetError('TIMEOUT', text, { received })
     }
-  }).finally(() => signals.release())
+  })
 }
 
 async function sendTo(name: string, text: string, options: UserOptions): Promise<void> {

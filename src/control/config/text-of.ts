@@ -1,5 +1,6 @@
-import { closeSync, openSync, readFileSync, readSync } from 'node:fs'
+import { readFileSync, readSync } from 'node:fs'
 import { fileText } from '@ringset/base/input/file-text.ts'
+import { openFile } from './open-file.ts'
 
 /** The content of a file that a program has written; undefined if it cannot be read. */
 export function textOf(path: string): string | undefined {
@@ -31,18 +32,14 @@ const chunkBytes = 64 * 1024
  * devices, which have no size. Throws file system errors.
  */
 export function bytesUpTo(path: string, maxBytes: number): Buffer | undefined {
-  const descriptor = openSync(path, 'r')
-  try {
-    const buffer = Buffer.allocUnsafe(chunkBytes)
-    const chunks: Buffer[] = []
-    for (let sizeBytes = 0; sizeBytes <= maxBytes;) {
-      const readBytes = readSync(descriptor, buffer)
-      if (readBytes === 0) return Buffer.concat(chunks)
-      chunks.push(Buffer.from(buffer.subarray(0, readBytes)))
-      sizeBytes += readBytes
-    }
-    return undefined
-  } finally {
-    closeSync(descriptor)
+  using file = openFile(path, 'r')
+  const buffer = Buffer.allocUnsafe(chunkBytes)
+  const chunks: Buffer[] = []
+  for (let sizeBytes = 0; sizeBytes <= maxBytes;) {
+    const readBytes = readSync(file.descriptor, buffer)
+    if (readBytes === 0) return Buffer.concat(chunks)
+    chunks.push(Buffer.from(buffer.subarray(0, readBytes)))
+    sizeBytes += readBytes
   }
+  return undefined
 }

@@ -1,14 +1,7 @@
 import { randomBytes } from 'node:crypto'
-import {
-  closeSync,
-  fsyncSync,
-  linkSync,
-  openSync,
-  renameSync,
-  rmSync,
-  writeFileSync
-} from 'node:fs'
+import { fsyncSync, linkSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
+import { openFile } from './open-file.ts'
 
 /**
  * Replaces a file atomically, readable by its owner only. After a crash it has either the old or
@@ -36,13 +29,7 @@ function place(
 ): void {
   const draft = `${path}.${process.pid}.${randomBytes(4).toString('hex')}`
   try {
-    const file = openSync(draft, 'wx', 0o600)
-    try {
-      writeFileSync(file, text)
-      fsyncSync(file)
-    } finally {
-      closeSync(file)
-    }
+    writeSynced(draft, text)
     enter(draft, path)
   } finally {
     rmSync(draft, { force: true })
@@ -50,9 +37,14 @@ function place(
   syncFolder(dirname(path))
 }
 
+function writeSynced(path: string, text: string | Buffer): void {
+  using file = openFile(path, 'wx', 0o600)
+  writeFileSync(file.descriptor, text)
+  fsyncSync(file.descriptor)
+}
+
 /** Fsyncs a directory to make its entries durable. */
 export function syncFolder(path: string): void {
-  const directory = openSync(path, 'r')
-  fsyncSync(directory)
-  closeSync(directory)
+  using directory = openFile(path, 'r')
+  fsyncSync(directory.descriptor)
 }

@@ -162,35 +162,32 @@ export class ClusterControl {
     timeoutMs?: number
   ): Promise<ClusterControl> {
     const bound = timeoutMs === undefined ? {} : { timeoutMs }
+    using clients = new DisposableStack()
     const firsts = addresses.split(',').map(address => {
-      return new ControlClient({ address, credential, ...bound })
+      return clients.use(new ControlClient({ address, credential, ...bound }))
     })
-    try {
-      const asked = firsts.map(first => first.status())
-      await Promise.any(asked).catch(({ errors }: AggregateError) => {
-        const refusal =
-          errors.find(({ code }) => code !== 'UNREACHABLE' && code !== 'TIMEOUT') ??
-          errors.find(({ facts }) => facts?.fault)
-        if (refusal !== undefined || errors.length === 1) throw refusal ?? errors[0]
-        const text = `no node is responding at ${firsts.map(({ address }) => address).join(', ')}`
-        throw new RingsetError('UNREACHABLE', text, { peer: addresses })
-      })
-      const answers = await Promise.all(
-        asked.map(status =>
-          within(
-            discoverMs,
-            status.catch(() => {})
-          )
+    const asked = firsts.map(first => first.status())
+    await Promise.any(asked).catch(({ errors }: AggregateError) => {
+      const refusal =
+        errors.find(({ code }) => code !== 'UNREACHABLE' && code !== 'TIMEOUT') ??
+        errors.find(({ facts }) => facts?.fault)
+      if (refusal !== undefined || errors.length === 1) throw refusal ?? errors[0]
+      const text = `no node is responding at ${firsts.map(({ address }) => address).join(', ')}`
+      throw new RingsetError('UNREACHABLE', text, { peer: addresses })
+    })
+    const answers = await Promise.all(
+      asked.map(status =>
+        within(
+          discoverMs,
+          status.catch(() => {})
         )
       )
-      const control = new ClusterControl({ nodes: [], credential, follow: true, ...bound })
-      const reports = answers.flatMap(status => status ?? [])
-      control.#learn(reports)
-      control.#avoidIsolated(reports)
-      return control
-    } finally {
-      for (const first of firsts) first.close()
-    }
+    )
+    const control = new ClusterControl({ nodes: [], credential, follow: true, ...bound })
+    const reports = answers.flatMap(status => status ?? [])
+    control.#learn(reports)
+    control.#avoidIsolated(reports)
+    return control
   }
 
   /** Adds the addresses that nodes report. Returns the ids of the nodes with a new address. */
@@ -384,6 +381,10 @@ export class ClusterControl {
 
   close(): void {
     for (const client of [...this.#clients.values()].flat()) client.close()
+  }
+
+  [Symbol.dispose](): void {
+    this.close()
   }
 }
 

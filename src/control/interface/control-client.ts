@@ -227,6 +227,10 @@ export class ControlClient {
     this.#credentials.close()
   }
 
+  [Symbol.dispose](): void {
+    this.close()
+  }
+
   async #call(name: CallName, request: object): Promise<unknown> {
     if (tableChanges.has(name)) this.#onTableChange?.()
     const timeoutMs = Math.max(

@@ -7,7 +7,7 @@ import { constant } from '@ringset/net/reloaded.ts'
 import { observationWith, statusWith } from '@ringset/test/support/control-messages.ts'
 import { credentialText, testCredential } from '@ringset/test/support/credentials.ts'
 import { startNetwork } from '@ringset/test/support/peer-network-harness.ts'
-import { afterEach, describe, expect, it, vi } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { ClusterControl } from './cluster-control.ts'
 import { ControlClient, type ControlClientOptions } from './control-client.ts'
 import { type ControlServer, startControlServer } from './control-server.ts'
@@ -21,11 +21,12 @@ import {
 } from './control-source.ts'
 
 const credential = await credentialText('admin', 'test')
-const closers: (() => unknown)[] = []
-
-afterEach(async () => {
-  for (const close of closers.splice(0).reverse()) await close()
+let closers: AsyncDisposableStack
+beforeEach(() => {
+  closers = new AsyncDisposableStack()
 })
+
+afterEach(() => closers.disposeAsync())
 
 interface Asked {
   readonly calls: unknown[][]
@@ -70,13 +71,13 @@ async function started(
     serveApi: async (_, { request }) => request,
     log
   })
-  closers.push(() => server.close())
+  closers.defer(() => server.close())
   return { ...server, calls, logged }
 }
 
 function client(port: number, with_: Partial<ControlClientOptions> = {}) {
   const made = new ControlClient({ address: `127.0.0.1:${port}`, credential, ...with_ })
-  closers.push(() => made.close())
+  closers.defer(() => made.close())
   return made
 }
 
@@ -98,7 +99,7 @@ describe('a call to any node', () => {
       nodes.push({ id, controlAddress: `127.0.0.1:${port}` })
     }
     const cluster = new ClusterControl({ nodes, credential })
-    closers.push(() => cluster.close())
+    closers.defer(() => cluster.close())
     return codeOf(
       cluster.any(async node => {
         if (node === cluster.node('n1')) throw new RingsetError('NO_LEADER')
@@ -189,7 +190,7 @@ describe('control', () => {
 
   it('reports the peer port of a node as a wrong port', async () => {
     const { address, network } = await startNetwork({ nodeId: 'n1' })
-    closers.push(() => network.close())
+    closers.defer(() => network.close())
     const call = client(Number(address.split(':')[1])).status()
     await expect(call).rejects.toMatchObject({ code: 'WRONG_PORT' })
   })
@@ -198,7 +199,7 @@ describe('control', () => {
     const server = await started()
     const session = connectHttp2(`http://127.0.0.1:${server.port}`)
     session.on('error', () => {})
-    closers.push(() => session.destroy())
+    closers.defer(() => session.destroy())
     const request = session.request({
       ':method': 'POST',
       ':path': '/ringset.control.v1.NodeControl/Status',
@@ -225,7 +226,7 @@ describe('control', () => {
     while (silent.length < 300) {
       const socket = connect(server.port, '127.0.0.1')
       socket.on('error', () => {})
-      closers.push(() => socket.destroy())
+      closers.defer(() => socket.destroy())
       silent.push(socket)
       await once(socket, 'connect')
     }
@@ -273,7 +274,7 @@ describe('control', () => {
   it('throws UNREACHABLE when the server never responds', async () => {
     const mute = createServer(() => {})
     await new Promise<void>(resolve => mute.listen(0, '127.0.0.1', resolve))
-    closers.push(() => mute.close())
+    closers.defer(() => mute.close())
     const { port } = mute.address() as { port: number }
     expect(await codeOf(client(port, { timeoutMs: 150 }).status())).toBe('UNREACHABLE')
   })
@@ -299,7 +300,7 @@ describe('control', () => {
   it('closes although a client does not read', async () => {
     const server = await started()
     const mute = connect(server.port, '127.0.0.1')
-    closers.push(() => mute.destroy())
+    closers.defer(() => mute.destroy())
     await once(mute, 'connect')
     await client(server.port).status()
     await server.close()
@@ -338,7 +339,7 @@ describe('the nodes of a cluster', () => {
       return { id: `n${i + 1}`, controlAddress: `127.0.0.1:${port}` }
     })
     const cluster = new ClusterControl({ nodes, credential })
-    closers.push(() => cluster.close())
+    closers.defer(() => cluster.close())
     expect(await cluster.tableOfNewest()).toBeUndefined()
     await cluster.sample()
     expect(await cluster.tableOfNewest()).toMatchObject({ epoch: 5 })

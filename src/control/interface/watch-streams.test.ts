@@ -5,17 +5,18 @@ import { benchmark } from '@ringset/test/support/benchmark.ts'
 import { observationWith } from '@ringset/test/support/control-messages.ts'
 import { credentialText, testCredential } from '@ringset/test/support/credentials.ts'
 import { until } from '@ringset/test/support/until.ts'
-import { afterEach, describe, expect, it } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { ControlClient } from './control-client.ts'
 import { startControlServer } from './control-server.ts'
 import type { ControlSource, NodeObservation } from './control-source.ts'
 
 const credential = await credentialText('admin', 'test')
-const closers: (() => unknown)[] = []
-
-afterEach(async () => {
-  for (const close of closers.splice(0).reverse()) await close()
+let closers: AsyncDisposableStack
+beforeEach(() => {
+  closers = new AsyncDisposableStack()
 })
+
+afterEach(() => closers.disposeAsync())
 
 /** A fake node whose epoch counts how often its state has been read. */
 async function watched() {
@@ -26,10 +27,10 @@ async function watched() {
   const own = constant(await testCredential('node', 'n1'))
   const options = { host: '127.0.0.1', port: 0, credential: own, source, log: silentLog }
   const server = await startControlServer(options)
-  closers.push(() => server.close())
+  closers.defer(() => server.close())
   const clientWith = (given = credential): ControlClient => {
     const client = new ControlClient({ address: `127.0.0.1:${server.port}`, credential: given })
-    closers.push(() => client.close())
+    closers.defer(() => client.close())
     return client
   }
   return { server, clientWith, looks: () => looks }

@@ -4,15 +4,16 @@ import { FaultTime } from '@ringset/test/support/fault-time.ts'
 import { type NetworkUnderTest, startNetwork } from '@ringset/test/support/peer-network-harness.ts'
 import { frameOf, RawPeer } from '@ringset/test/support/raw-peer.ts'
 import { until } from '@ringset/test/support/until.ts'
-import { afterEach, describe, expect, it } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { DelayLine, type LinePlan } from './delay-line.ts'
 import { clientPeer, type LinkFault, LinkFaults } from './link-faults.ts'
 
 const limits = { linkTimeoutMs: 600, pingMs: 50, handshakeTimeoutMs: 300 }
-const cleanups: (() => unknown)[] = []
-afterEach(async () => {
-  for (const clean of cleanups.splice(0).reverse()) await clean()
+let cleanups: AsyncDisposableStack
+beforeEach(() => {
+  cleanups = new AsyncDisposableStack()
 })
+afterEach(() => cleanups.disposeAsync())
 
 const fault = (change: Partial<LinkFault>): LinkFault => ({
   peer: 'b',
@@ -36,8 +37,8 @@ async function pair(forLimits: object = {}) {
   const faults = new LinkFaults(time)
   const a = await startNetwork({ nodeId: 'a', endpoints: ['x'], faults, limits: forLimits })
   const b = await startNetwork({ nodeId: 'b', endpoints: ['y'], limits: forLimits })
-  cleanups.push(() => Promise.all([a.network.close(), b.network.close()]))
-  cleanups.push(() => faults.stop())
+  cleanups.defer(() => Promise.all([a.network.close(), b.network.close()]))
+  cleanups.defer(() => faults.stop())
   a.network.learn('y', b.address)
   a.network.interest('y')
   await until('linked', () => a.peers.length === 1 && b.peers.length === 1)
@@ -142,7 +143,7 @@ describe('a link that is cut', () => {
   it('affects no other link', async () => {
     const { a, b, set } = await pair()
     const c = await startNetwork({ nodeId: 'c', endpoints: ['z'] })
-    cleanups.push(() => c.network.close())
+    cleanups.defer(() => c.network.close())
     a.network.learn('z', c.address)
     set(fault({ cut: true, direction: 'both' }))
     a.network.send('x', 'z', numbered(1))
@@ -172,10 +173,10 @@ describe('clients', () => {
     const time = new FaultTime()
     const faults = new LinkFaults(time)
     const under = await startListener({ faults })
-    cleanups.push(() => under.listener.stop())
+    cleanups.defer(() => under.listener.stop())
     const one = new RawPeer(under.port)
     const two = new RawPeer(under.port)
-    cleanups.push(() => {
+    cleanups.defer(() => {
       one.socket.destroy()
       two.socket.destroy()
     })
@@ -190,12 +191,12 @@ describe('clients', () => {
     one.write(frameOf(packet('LINK_PING', {})))
     two.write(connectBytes)
     const three = new RawPeer(under.port)
-    cleanups.push(() => three.socket.destroy())
+    cleanups.defer(() => three.socket.destroy())
     await until('all are there', () => under.opened.length === 3)
     one.socket.resetAndDestroy()
     await until('gone', () => one.closed)
     const four = new RawPeer(under.port)
-    cleanups.push(() => four.socket.destroy())
+    cleanups.defer(() => four.socket.destroy())
     await until('what was told has been heard', () => under.opened.length === 4)
     expect([one.frames, under.received.length, under.closed]).toEqual([[], 1, []])
     faults.set([])

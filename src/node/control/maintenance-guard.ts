@@ -20,7 +20,7 @@ import type { NodeStatus, RequestOf } from '@ringset/control/interface/control-s
 import { type LeaseState, leaseFault, renewAtLeader } from '@ringset/control/interface/fencing.ts'
 import type { RoutingTable } from '@ringset/routing-table/table.ts'
 
-type Cluster = Pick<ClusterControl, 'sample' | 'node' | 'close'>
+type Cluster = Pick<ClusterControl, 'sample' | 'node'> & Disposable
 
 export interface GuardPorts {
   status(): NodeStatus
@@ -121,12 +121,8 @@ export class MaintenanceGuard {
   }
 
   async #connected<T>(work: (cluster: Cluster) => Promise<T>): Promise<T> {
-    const cluster = this.#ports.connect()
-    try {
-      return await work(cluster)
-    } finally {
-      cluster.close()
-    }
+    using cluster = this.#ports.connect()
+    return await work(cluster)
   }
 }
 

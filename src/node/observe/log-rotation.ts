@@ -1,10 +1,8 @@
 import {
   appendFileSync,
-  closeSync,
   existsSync,
   fstatSync,
   ftruncateSync,
-  openSync,
   readSync,
   renameSync,
   rmSync,
@@ -12,6 +10,7 @@ import {
 } from 'node:fs'
 import { copyFile } from 'node:fs/promises'
 import type { Log } from '@ringset/base/ports.ts'
+import { openFile } from '@ringset/control/config/open-file.ts'
 
 /** Number of rotated log files that a node keeps. */
 const rotatedFiles = 3
@@ -89,11 +88,7 @@ export class LogRotation {
 }
 
 function tailOf(path: string, offset: number): Buffer {
-  const file = openSync(path, 'r')
-  try {
-    const tail = Buffer.alloc(Math.max(0, fstatSync(file).size - offset))
-    return tail.subarray(0, readSync(file, tail, 0, tail.length, offset))
-  } finally {
-    closeSync(file)
-  }
+  using file = openFile(path, 'r')
+  const tail = Buffer.alloc(Math.max(0, fstatSync(file.descriptor).size - offset))
+  return tail.subarray(0, readSync(file.descriptor, tail, 0, tail.length, offset))
 }

@@ -146,7 +146,7 @@ async function writeNode(restore: Restore, node: NodeConfig, folder: DataFolder)
     onFatal = reject
   })
   failed.catch(() => {})
-  const database = await openDatabase({
+  await using database = await openDatabase({
     directory: join(folder.nodeFolder(node.id), 'db'),
     clusterNodeIdentity: `${config.cluster.name}/${node.id}`,
     log: silentLog,
@@ -161,12 +161,8 @@ async function writeNode(restore: Restore, node: NodeConfig, folder: DataFolder)
       }
     }
   }
-  try {
-    // Race against the failure, because the database runs no callbacks after a disk error.
-    await Promise.race([failed, installAll()])
-  } finally {
-    await database.close()
-  }
+  // Race against the failure, because the database runs no callbacks after a disk error.
+  await Promise.race([failed, installAll()])
 }
 
 /**

@@ -10,15 +10,13 @@ export const isInteractive = ({ json }: { readonly json?: boolean | undefined })
 
 /** Asks a yes-or-no question on the terminal. Any answer but "y" or "yes" means no. */
 export async function askYesOrNo(question: string): Promise<boolean> {
-  const terminal = createInterface({ input: process.stdin, output: process.stderr })
+  using terminal = createInterface({ input: process.stdin, output: process.stderr })
   try {
     return /^y(es)?$/i.test((await terminal.question(`${question} [y/N] `)).trim())
   } catch (error) {
     // Ctrl-C or Ctrl-D.
     if ((error as Error).name === 'AbortError') return false
     throw error
-  } finally {
-    terminal.close()
   }
 }
 

@@ -4,10 +4,9 @@ import { RingsetError } from '@ringset/base/errors.ts'
 import { dataFolder } from '@ringset/control/config/data-folder.ts'
 import { tryLock } from '#launch/launch-lock.ts'
 
-/** A CLI device. Its state is in one file, which is locked while it is in use. */
-export interface Device {
+/** A CLI device. Its state is in one file, which is locked until the device is disposed of. */
+export interface Device extends Disposable {
   readonly storeFile: string
-  release(): void
 }
 
 const maxDevices = 1000
@@ -39,7 +38,7 @@ export function claimDevice(dataDirectory: string, uid: string, verb: string): D
     if (!tryLock(lock) && !tryLock(lock)) continue
     return {
       storeFile: join(folder, `${number}.json`),
-      release: () => rmSync(lock, { force: true })
+      [Symbol.dispose]: () => rmSync(lock, { force: true })
     }
   }
   throw new RingsetError(

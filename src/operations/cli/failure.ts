@@ -73,6 +73,8 @@ const withoutSecretValues = (_key: string, value: unknown): unknown =>
 
 function toRingsetError(error: unknown): RingsetError {
   if (error instanceof RingsetError) return error
+  // The work failed, and then so did the disposal of a resource. The first error is the cause.
+  if (error instanceof SuppressedError) return toRingsetError(error.suppressed)
   if (error instanceof Unreadable) return new RingsetError('USAGE', error.message)
   if (error instanceof CommanderError) {
     if (error.code === 'commander.help') return new RingsetError('USAGE', 'a command is missing')

@@ -38,44 +38,35 @@ export async function asUser(
   { listener, onChange, enough, usesEntry, work }: Conversation
 ): Promise<void> {
   checkUid(uid)
-  const control = await openTarget(options)
-  try {
-    const addresses = await gatewaysOf(control, uid)
-    const token = await tokenSource(control, uid)
-    const device = claimDevice(options.data, uid, verb)
-    const client = createClient({
-      uid,
-      token,
-      entry: usesEntry ? await entryPointsOf(control) : undefined,
-      class: 'bot',
-      addresses,
-      // A command that receives nothing must not fetch the user's messages.
-      ...(listener === undefined ? { startAt: 'newest' } : { store: device.storeFile })
-    })
-    const lost = new AbortController()
-    client.on('state', ({ state, error }) => {
-      if (state === 'closed') lost.abort(error ?? new RingsetError('KICKED'))
-    })
-    client.on('reset', ({ restored }) => note(resetText(restored)))
-    if (listener !== undefined) {
-      client.on('message', written(listener), { signal: enough })
-      client.on('gap', gap => note(gapText(gap)), { signal: enough })
-    }
-    if (onChange !== undefined) {
-      client.on('update', written(onChange), { signal: enough })
-      client.on('membership', written(onChange), { signal: enough })
-    }
-    try {
-      await client.connect({ timeoutMs: connectTimeoutMs })
-      await work(client, lost.signal)
-      lost.signal.throwIfAborted()
-    } finally {
-      await client.close()
-      device.release()
-    }
-  } finally {
-    control.close()
+  using control = await openTarget(options)
+  const addresses = await gatewaysOf(control, uid)
+  const token = await tokenSource(control, uid)
+  using device = claimDevice(options.data, uid, verb)
+  await using client = createClient({
+    uid,
+    token,
+    entry: usesEntry ? await entryPointsOf(control) : undefined,
+    class: 'bot',
+    addresses,
+    // A command that receives nothing must not fetch the user's messages.
+    ...(listener === undefined ? { startAt: 'newest' } : { store: device.storeFile })
+  })
+  const lost = new AbortController()
+  client.on('state', ({ state, error }) => {
+    if (state === 'closed') lost.abort(error ?? new RingsetError('KICKED'))
+  })
+  client.on('reset', ({ restored }) => note(resetText(restored)))
+  if (listener !== undefined) {
+    client.on('message', written(listener), { signal: enough })
+    client.on('gap', gap => note(gapText(gap)), { signal: enough })
   }
+  if (onChange !== undefined) {
+    client.on('update', written(onChange), { signal: enough })
+    client.on('membership', written(onChange), { signal: enough })
+  }
+  await client.connect({ timeoutMs: connectTimeoutMs })
+  await work(client, lost.signal)
+  lost.signal.throwIfAborted()
 }
 
 /**

@@ -29,6 +29,10 @@ export class ProgressLine {
   end(): void {
     this.#view?.clear()
   }
+
+  [Symbol.dispose](): void {
+    this.end()
+  }
 }
 
 /**
@@ -40,12 +44,7 @@ export async function withProgress<T>(
   hint: string,
   work: (line: ProgressLine, stop: AbortSignal) => Promise<T>
 ): Promise<T> {
-  const signals = new StopSignals()
-  const line = new ProgressLine(hint)
-  try {
-    return await work(line, signals.stop)
-  } finally {
-    line.end()
-    signals.release()
-  }
+  using signals = new StopSignals()
+  using line = new ProgressLine(hint)
+  return await work(line, signals.stop)
 }

@@ -53,4 +53,8 @@ export class StopSignals {
     activeStops.delete(this.#stop)
     for (const signal of stopSignalNames) process.off(signal, this.#listener)
   }
+
+  [Symbol.dispose](): void {
+    this.release()
+  }
 }

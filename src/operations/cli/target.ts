@@ -36,17 +36,13 @@ export async function withControl<T>(
   options: TargetOptions & { readonly json?: boolean | undefined },
   work: (control: ClusterControl) => Promise<T>
 ): Promise<T> {
-  const control = await openTarget(options)
-  try {
-    const result = await work(control)
-    const behind = await control.awaitChanges()
-    const warning = `the change has not reached ${behind.join(', ')} yet`
-    if (behind.length > 0 && options.json) noteJson({ warning })
-    else if (behind.length > 0) note(warning)
-    return result
-  } finally {
-    control.close()
-  }
+  using control = await openTarget(options)
+  const result = await work(control)
+  const behind = await control.awaitChanges()
+  const warning = `the change has not reached ${behind.join(', ')} yet`
+  if (behind.length > 0 && options.json) noteJson({ warning })
+  else if (behind.length > 0) note(warning)
+  return result
 }
 
 /** Runs `work` with the server API, through the control port. */

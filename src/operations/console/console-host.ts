@@ -102,11 +102,7 @@ export class ConsoleHost {
   }
 
   async withControl<T>(work: (control: ClusterControl) => Promise<T>): Promise<T> {
-    const control = this.connect()
-    try {
-      return await work(control)
-    } finally {
-      control.close()
-    }
+    using control = this.connect()
+    return await work(control)
   }
 }

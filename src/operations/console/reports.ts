@@ -69,12 +69,10 @@ export class Reports {
 
   async #withPage<T>(name: string, read: (file: FileHandle) => Promise<T>): Promise<T | undefined> {
     const path = join(this.#place.folder.reportsFolder, name, pageName)
-    const file = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW).catch(() => undefined)
-    try {
-      return file && (await file.stat()).size <= pageBytesMax ? await read(file) : undefined
-    } finally {
-      await file?.close()
-    }
+    await using file = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW).catch(
+      () => undefined
+    )
+    return file && (await file.stat()).size <= pageBytesMax ? await read(file) : undefined
   }
 
   #signature(name: string, untilMs: number): string {

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempDisposableSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { silentLog } from '@ringset/base/ports.ts'
@@ -56,12 +56,9 @@ it('distinguishes nodes that reject the credential from stopped ones', async () 
 })
 
 it('does not advise `up` for an installed node that has never started', async () => {
-  const dataDirectory = mkdtempSync(join(tmpdir(), 'ringset-doctor-'))
-  try {
-    writeFileSync(dataFolder(dataDirectory).secretFile, '')
-    const findings = await diagnose({ features: toolFeatures, dataDirectory })
-    expect(findings.at(-1)!.remedy).toContain('that node has never started: read its log')
-  } finally {
-    rmSync(dataDirectory, { recursive: true, force: true })
-  }
+  using temporary = mkdtempDisposableSync(join(tmpdir(), 'ringset-doctor-'))
+  const dataDirectory = temporary.path
+  writeFileSync(dataFolder(dataDirectory).secretFile, '')
+  const findings = await diagnose({ features: toolFeatures, dataDirectory })
+  expect(findings.at(-1)!.remedy).toContain('that node has never started: read its log')
 })

@@ -84,13 +84,14 @@ async function runChecks(options: DoctorOptions): Promise<Finding[]> {
   const credential = credentialFile ?? secrets.credentialFile
   const probes = await Promise.all(options.features.flatMap(feature => feature.doctor?.() ?? []))
   if (connect !== undefined) {
-    const control = await ClusterControl.discover(
+    using control = await ClusterControl.discover(
       connect,
       readCredential(credential),
       answerMs
     ).catch(error => {
       const isDeployment = textOf(folder.connectFile)?.trim() === connect
       if (!isDeployment || !['UNREACHABLE', 'TIMEOUT'].includes(error.code)) throw error
+      return undefined
     })
     if (control === undefined) return stoppedDeployment(folder, options.runScript)
     const config = configFile === undefined ? undefined : configuration(configFile).config
@@ -100,11 +101,12 @@ async function runChecks(options: DoctorOptions): Promise<Finding[]> {
       living: new Set<string>(),
       stopped: async () => [noNodes(startAdvice())]
     }
-    return withCluster(control, async sample => [
+    const sample = await control.sample()
+    return [
       ...(await clusterFindings(control, sample, around, probes)),
       ...drills(folder),
       ...deploymentChecks(folder, sample)
-    ])
+    ]
   }
   const findings: Finding[] = []
   const [own] = supervisedNodes(folder)
@@ -131,13 +133,14 @@ async function runChecks(options: DoctorOptions): Promise<Finding[]> {
   const { living, findings: started } = processes(dataDirectory)
   findings.push(...forgottenNodes(folder, config), ...clientFiles(config), ...started)
   findings.push(...copiedFolders(folder, config), ...missingSigningKeys(secrets, config.backup))
-  const control = controlOf(config, credential)
+  using control = controlOf(config, credential)
   const stopped = () => stoppedHere(folder, config, options.runScript)
   if (control === undefined) {
     findings.push(...machineFaults(folder))
     return [...findings, ...(await ports(config.nodes, new Set(), living)), ...(await stopped())]
   }
-  return withCluster(control, async sample => [
+  const sample = await control.sample()
+  return [
     ...findings,
     ...machineFaults(folder, sample),
     ...(await ports(
@@ -147,18 +150,7 @@ async function runChecks(options: DoctorOptions): Promise<Finding[]> {
     )),
     ...(await clusterFindings(control, sample, { checks, config, living, stopped }, probes)),
     ...(answering(sample).size > 0 ? deploymentChecks(folder, sample) : [])
-  ])
-}
-
-async function withCluster(
-  control: ClusterControl,
-  look: (sample: ClusterSample) => Promise<Finding[]>
-): Promise<Finding[]> {
-  try {
-    return await look(await control.sample())
-  } finally {
-    control.close()
-  }
+  ]
 }
 
 /** Returns undefined if there is no credential, because no node would accept a request. */

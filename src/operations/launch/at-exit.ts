@@ -1,6 +1,7 @@
 /*
  * Cleanup for interrupted commands. Neither a fatal signal nor `process.exit` runs `finally`
- * blocks, so temporary files and child processes are registered here as well.
+ * blocks or disposes of `using` declarations, so temporary files and child processes are registered
+ * here as well.
  */
 
 import type { ChildProcess } from 'node:child_process'
@@ -40,14 +41,14 @@ export function atExit(cleanup: () => void): () => void {
   return () => void cleanups.delete(cleanup)
 }
 
-/** Deletes a file or directory at exit. @returns a function that deletes it now. */
-export function removeAtExit(path: string): () => void {
+/** Deletes a file or directory when the result is disposed of, or else at exit. */
+export function removeAtExit(path: string): Disposable {
   const remove = (): void => {
     cancel()
     rmSync(path, { recursive: true, force: true, maxRetries: 3 })
   }
   const cancel = atExit(remove)
-  return remove
+  return { [Symbol.dispose]: remove }
 }
 
 /** Terminates a child process that is still running at exit. */

@@ -20,11 +20,8 @@ export async function withLaunchLock<T>(folder: DataFolder, work: () => Promise<
     const text = `another process is working on ${folder.root} (${folder.lockFile})`
     throw new RingsetError('ALREADY_RUNNING', text, { folder: folder.root })
   }
-  try {
-    return await work()
-  } finally {
-    rmSync(folder.lockFile, { force: true })
-  }
+  using _lock = removal(folder.lockFile)
+  return await work()
 }
 
 /**
@@ -43,11 +40,8 @@ export async function withFolderLock<T>(folder: DataFolder, work: () => Promise<
       remedy: 'Wait for it to finish, and then retry. If it is suspended, resume or end it.'
     })
   }
-  try {
-    return await work()
-  } finally {
-    rmSync(rollLockFile, { force: true })
-  }
+  using _lock = removal(rollLockFile)
+  return await work()
 }
 
 /**
@@ -58,13 +52,12 @@ export async function withFolderLock<T>(folder: DataFolder, work: () => Promise<
 export function tryLock(path: string): boolean {
   const draft = draftOf(path)
   writeFileSync(draft, ownHolder(), { flag: 'wx', mode: 0o600 })
+  using _draft = removal(draft)
   try {
     linkSync(draft, path)
     return true
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error
-  } finally {
-    rmSync(draft, { force: true })
   }
   const holder = textOf(path)
   if (holder !== undefined && !holderLives(holder)) clear(path, holder)
@@ -106,15 +99,19 @@ function birthOf(pid: number): string {
 /** Removes a lock with the content `holder`, but not a newer lock at the same path. */
 function clear(path: string, holder: string): void {
   const aside = draftOf(path)
+  using _aside = removal(aside)
   try {
     renameSync(path, aside)
     if (textOf(aside) !== holder) linkSync(aside, path)
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException
     if (code !== 'ENOENT' && code !== 'EEXIST') throw error
-  } finally {
-    rmSync(aside, { force: true })
   }
+}
+
+/** Deletes a file on disposal. */
+function removal(path: string): Disposable {
+  return { [Symbol.dispose]: () => rmSync(path, { force: true }) }
 }
 
 function draftOf(path: string): string {

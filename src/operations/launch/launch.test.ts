@@ -234,13 +234,9 @@ describe('a node of a stopped cluster', () => {
     const folder = fresh()
     await prepareSecrets(folder.root, { nodes: [] })
     writeFileSync(folder.configFile, JSON.stringify(config))
-    const cluster = new RunningCluster(folder.root)
-    try {
-      await expect(cluster.startNode('n1')).rejects.toMatchObject({ code: 'NOT_RUNNING' })
-      await expect(cluster.startNode('n2')).rejects.toMatchObject({ code: 'NODE_UNKNOWN' })
-    } finally {
-      cluster.close()
-    }
+    using cluster = new RunningCluster(folder.root)
+    await expect(cluster.startNode('n1')).rejects.toMatchObject({ code: 'NOT_RUNNING' })
+    await expect(cluster.startNode('n2')).rejects.toMatchObject({ code: 'NODE_UNKNOWN' })
     expect(readdirSync(folder.root).sort()).toEqual(['config.yaml', 'credential', 'pki', 'secret'])
   })
 })

@@ -1,5 +1,5 @@
 import { execFileSync, spawn } from 'node:child_process'
-import { closeSync, mkdirSync, openSync, readSync, statSync } from 'node:fs'
+import { mkdirSync, readSync, statSync } from 'node:fs'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { waitUntil } from '@ringset/base/wait.ts'
 import { type DataFolder, dataFolder } from '@ringset/control/config/data-folder.ts'
@@ -9,6 +9,7 @@ import {
   isRunning as hasThreads,
   statOf
 } from '@ringset/control/config/machine/proc.ts'
+import { openFile } from '@ringset/control/config/open-file.ts'
 import { launchedVariable } from './supervised.ts'
 
 export interface NodeProcess {
@@ -51,23 +52,23 @@ export function spawnNode(
 ): NodeProcess {
   refuseOtherOwner(folder)
   mkdirSync(folder.nodeFolder(id), { recursive: true, mode: 0o700 })
-  const output = openSync(folder.nodeLogFile(id), 'a')
-  try {
-    const run = ['node', 'run', id, '-c', folder.configFile, '--data', folder.root]
-    const [command, ...words] = [...enter, ...program, ...run]
-    const env = { ...process.env, ...variables, [launchedVariable]: '1' }
-    const child = spawn(command!, words, { detached: true, env, stdio: ['ignore', output, output] })
-    child.once('error', () => onEnd({ code: null, signal: null }))
-    child.once('exit', (code, signal) => onEnd({ code, signal }))
-    child.unref()
-    return {
-      id,
-      pid: child.pid ?? 0,
-      startedAtMs: Date.now(),
-      folder: { path: folder.root, id: folderIdOf(folder) }
-    }
-  } finally {
-    closeSync(output)
+  using output = openFile(folder.nodeLogFile(id), 'a')
+  const run = ['node', 'run', id, '-c', folder.configFile, '--data', folder.root]
+  const [command, ...words] = [...enter, ...program, ...run]
+  const env = { ...process.env, ...variables, [launchedVariable]: '1' }
+  const child = spawn(command!, words, {
+    detached: true,
+    env,
+    stdio: ['ignore', output.descriptor, output.descriptor]
+  })
+  child.once('error', () => onEnd({ code: null, signal: null }))
+  child.once('exit', (code, signal) => onEnd({ code, signal }))
+  child.unref()
+  return {
+    id,
+    pid: child.pid ?? 0,
+    startedAtMs: Date.now(),
+    folder: { path: folder.root, id: folderIdOf(folder) }
   }
 }
 
@@ -138,12 +139,8 @@ export function logTail(id: string, folder: DataFolder, maxBytes = 4096): string
     const path = folder.nodeLogFile(id)
     const size = statSync(path).size
     const bytes = Buffer.alloc(Math.min(size, maxBytes))
-    const file = openSync(path, 'r')
-    try {
-      readSync(file, bytes, 0, bytes.length, size - bytes.length)
-    } finally {
-      closeSync(file)
-    }
+    using file = openFile(path, 'r')
+    readSync(file.descriptor, bytes, 0, bytes.length, size - bytes.length)
     return bytes
       .toString('utf8')
       .split('\n')

@@ -364,6 +364,10 @@ export class RunningCluster {
     this.control.close()
   }
 
+  [Symbol.dispose](): void {
+    this.close()
+  }
+
   #phase(id: string): number {
     const roles =
       this.config.nodes.find(node => node.id === id)?.roles.map(({ role }) => role) ?? []

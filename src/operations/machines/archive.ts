@@ -38,12 +38,8 @@ export async function withArchive<T>(
 ): Promise<T> {
   if (file === undefined) return work(archiveIn(packagePath()))
   const folder = mkdtempSync(join(tmpdir(), 'ringset-archive-'))
-  const cleanUp = removeAtExit(folder)
-  try {
-    return await work(unpack(file, folder))
-  } finally {
-    cleanUp()
-  }
+  using _removal = removeAtExit(folder)
+  return await work(unpack(file, folder))
 }
 
 function unpack(file: string, folder: string): Archive {

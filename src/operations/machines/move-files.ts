@@ -107,24 +107,21 @@ export class FileMove {
   }
 
   async #copyOne(id: string, copied: ReadonlySet<string>): Promise<boolean> {
-    const handle = await open(storedFilePath(this.#folder, id)).catch(error => {
+    await using handle = await open(storedFilePath(this.#folder, id)).catch(error => {
       if (error.code !== 'ENOENT') throw error
+      return undefined
     })
     if (handle === undefined) return false
-    try {
-      // If an upload is still in progress, the next pass sees a different size and copies the file
-      // again.
-      const { size } = await handle.stat()
-      if (copied.has(`${id} ${size}`)) return false
-      appendFileSync(this.#journal, `\n${id}\n`)
-      if (this.#target instanceof FolderStore) await this.#target.remove(id)
-      const content = size === 0 ? Readable.from([]) : handle.createReadStream({ end: size - 1 })
-      await this.#target.put(id, content, size).finally(() => content.destroy())
-      appendFileSync(this.#journal, `${id} ${size}\n`)
-      return true
-    } finally {
-      await handle.close()
-    }
+    // If an upload is still in progress, the next pass sees a different size and copies the file
+    // again.
+    const { size } = await handle.stat()
+    if (copied.has(`${id} ${size}`)) return false
+    appendFileSync(this.#journal, `\n${id}\n`)
+    if (this.#target instanceof FolderStore) await this.#target.remove(id)
+    const content = size === 0 ? Readable.from([]) : handle.createReadStream({ end: size - 1 })
+    await this.#target.put(id, content, size).finally(() => content.destroy())
+    appendFileSync(this.#journal, `${id} ${size}\n`)
+    return true
   }
 
   #ids(): string[] {

@@ -62,14 +62,10 @@ export async function withNodes<T>(
   const nodes = config.nodes
     .filter(({ host }) => !lost.includes(host))
     .map(({ id, host, controlPort }) => ({ id, controlAddress: hostPort(host, controlPort) }))
-  const control = new ClusterControl({
+  using control = new ClusterControl({
     ...options,
     nodes,
     credential: readCredential(dataFolder(directory).credentialFile)
   })
-  try {
-    return await work(control, config)
-  } finally {
-    control.close()
-  }
+  return await work(control, config)
 }

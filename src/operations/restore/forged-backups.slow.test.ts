@@ -4,7 +4,7 @@
  */
 
 import { createHash } from 'node:crypto'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempDisposableSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
@@ -101,27 +101,24 @@ async function restore(wanted: string, options: Partial<BackupSource> = {}) {
   const { identities = identity } = options
   const repository = open(await deriveSigningKeys(identities))
   const source = { open: async () => ({ repository }), identities, onProgress() {}, ...options }
-  const work = mkdtempSync(join(root, 'work-'))
-  try {
-    const chosen = await obtainBackup(source, wanted, work)
-    const warnings = signatureWarnings(chosen)
-    const later = await obtainLaterBackup(source, chosen, work, warnings)
-    const { sources, unverified } = (await newestBundle(source, chosen, later))!
-    const reader = new BackupReader(chosen.folder)
-    const files: Record<string, string> = {}
-    await readFiles(reader, (id, piece) => {
-      if (piece.length > 0) files[id] = `${piece}`
-      else delete files[id]
-    })
-    const rowsIn = (folder: string) =>
-      `${gunzipSync(readFileSync(join(folder, 'arbiters.rows.gz'))).subarray(4)}`
-    return {
-      ...{ name: chosen.stored!.name, atMs: reader.manifest.atMs, rows: rowsIn(chosen.folder) },
-      ...{ files, secret: atob(sources.secret!), unverified, warnings },
-      revocations: rowsIn((later.backup ?? chosen).folder)
-    }
-  } finally {
-    rmSync(work, { recursive: true })
+  using temporary = mkdtempDisposableSync(join(root, 'work-'))
+  const work = temporary.path
+  const chosen = await obtainBackup(source, wanted, work)
+  const warnings = signatureWarnings(chosen)
+  const later = await obtainLaterBackup(source, chosen, work, warnings)
+  const { sources, unverified } = (await newestBundle(source, chosen, later))!
+  const reader = new BackupReader(chosen.folder)
+  const files: Record<string, string> = {}
+  await readFiles(reader, (id, piece) => {
+    if (piece.length > 0) files[id] = `${piece}`
+    else delete files[id]
+  })
+  const rowsIn = (folder: string) =>
+    `${gunzipSync(readFileSync(join(folder, 'arbiters.rows.gz'))).subarray(4)}`
+  return {
+    ...{ name: chosen.stored!.name, atMs: reader.manifest.atMs, rows: rowsIn(chosen.folder) },
+    ...{ files, secret: atob(sources.secret!), unverified, warnings },
+    revocations: rowsIn((later.backup ?? chosen).folder)
   }
 }
 

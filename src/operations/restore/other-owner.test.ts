@@ -48,7 +48,7 @@ describe("root in another user's data directory", () => {
   })
 
   it('keeps its client state in a separate directory', () => {
-    claimDevice(folder.root, 'ann', 'send').release()
+    claimDevice(folder.root, 'ann', 'send')[Symbol.dispose]()
     expect(existsSync(folder.clientsFolder)).toBe(false)
   })
 })

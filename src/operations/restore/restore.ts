@@ -216,18 +216,14 @@ export async function withSurvivors<T>(
   const entries = new Set(await target.list())
   const names = [...entries].filter(name => /^replaced-[\w.-]+$/.test(name))
   const found: (ClusterControl | string)[] = [...journal.laterBackups]
-  const control = journal.step === 'staged' ? target.connect() : undefined
-  try {
-    if (control !== undefined && (await servingTable(control))) found.push(control)
-    else if (journal.step === 'staged') names.push('')
-    for (const name of names) {
-      const warn = (error: Error) => void site.onWarning(`${name || 'nodes'}: ${error.message}`)
-      found.push(...((await formerData(target, name).catch(warn)) ?? []))
-    }
-    return await work(found)
-  } finally {
-    control?.close()
+  using control = journal.step === 'staged' ? target.connect() : undefined
+  if (control !== undefined && (await servingTable(control))) found.push(control)
+  else if (journal.step === 'staged') names.push('')
+  for (const name of names) {
+    const warn = (error: Error) => void site.onWarning(`${name || 'nodes'}: ${error.message}`)
+    found.push(...((await formerData(target, name).catch(warn)) ?? []))
   }
+  return await work(found)
 }
 
 async function formerData(target: RestoreTarget, name: string): Promise<string[]> {
@@ -283,28 +279,23 @@ export async function finishRestore(
   })
   site.onProgress('starting the restored cluster')
   await target.start()
-  const control = target.connect()
+  using control = target.connect()
   if (control === undefined) throw new RingsetError('NODE_FAILED', 'the restored nodes have exited')
-  try {
-    const table = await persist(site, async () => {
-      const serving = await servingTable(control)
-      if (serving === undefined)
-        throw new RingsetError('NO_LEADER', 'a Raft group has no leader yet')
-      return serving
-    })
-    if (table.clusterId !== journal.clusterId || modeOf(table) === 'replaced') {
-      throw new RingsetError('USAGE', `another cluster has replaced cluster ${journal.clusterId}`)
-    }
-    if (!request.isTrial && modeOf(table) === 'trial') {
-      if (!isClosed(table)) throw trialRefusal()
-      const { backupDirectory } = journal
-      await takeOver(site, control, { backupDirectory, acceptsLoss: request.acceptsLoss })
-    }
-    await replay(control, stopped)
-    await control.awaitChanges()
-  } finally {
-    control.close()
+  const table = await persist(site, async () => {
+    const serving = await servingTable(control)
+    if (serving === undefined) throw new RingsetError('NO_LEADER', 'a Raft group has no leader yet')
+    return serving
+  })
+  if (table.clusterId !== journal.clusterId || modeOf(table) === 'replaced') {
+    throw new RingsetError('USAGE', `another cluster has replaced cluster ${journal.clusterId}`)
   }
+  if (!request.isTrial && modeOf(table) === 'trial') {
+    if (!isClosed(table)) throw trialRefusal()
+    const { backupDirectory } = journal
+    await takeOver(site, control, { backupDirectory, acceptsLoss: request.acceptsLoss })
+  }
+  await replay(control, stopped)
+  await control.awaitChanges()
   writeJournal(site.directory, { ...journal, step: 'done', choices })
 }
 

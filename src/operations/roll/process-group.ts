@@ -12,12 +12,11 @@ export async function superviseProcessGroup(
   timeoutMs: number
 ): Promise<unknown[]> {
   const kill = (): void => void process.kill(-child.pid!, 'SIGKILL')
-  const timer = setTimeout(kill, timeoutMs)
+  using _timeout = setTimeout(kill, timeoutMs)
   const cancelKill = atExit(kill)
   try {
     return await once(child, 'exit')
   } finally {
-    clearTimeout(timer)
     cancelKill()
   }
 }

@@ -1,12 +1,13 @@
 /* Runs the key-value store through the loss of its leader: `npm run example -w @ringset/raft`. */
 
-import { mkdtemp, rm } from 'node:fs/promises'
+import { mkdtempDisposable } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { waitUntil } from '@ringset/base/wait.ts'
 import { KvCluster } from './kv-cluster.ts'
 
-const directory = await mkdtemp(join(tmpdir(), 'raft-example-'))
+await using temporary = await mkdtempDisposable(join(tmpdir(), 'raft-example-'))
+const directory = temporary.path
 const cluster = new KvCluster(directory)
 
 async function writeAndRead(value: string): Promise<void> {
@@ -33,5 +34,4 @@ try {
   console.log(`replica ${killed} has caught up: colour is ${localValue()}`)
 } finally {
   await cluster.kill(1, 2, 3)
-  await rm(directory, { recursive: true })
 }

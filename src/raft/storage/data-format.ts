@@ -78,11 +78,7 @@ export async function makeDirectory(directory: string): Promise<void> {
 
 /** Makes a file or directory durable, after replacing the file's content with `text`, if given. */
 async function sync(path: string, text?: string): Promise<void> {
-  const file = await open(path, text === undefined ? 'r' : 'w', 0o600)
-  try {
-    if (text !== undefined) await file.writeFile(text)
-    await file.sync()
-  } finally {
-    await file.close()
-  }
+  await using file = await open(path, text === undefined ? 'r' : 'w', 0o600)
+  if (text !== undefined) await file.writeFile(text)
+  await file.sync()
 }

@@ -87,7 +87,7 @@ export interface DatabaseOptions {
 }
 
 /** The stores of all groups of a process, with one LevelDB and one sequence of synced writes. */
-export interface Database {
+export interface Database extends AsyncDisposable {
   /** A random id that changes after each data loss, so that peers can detect the loss. */
   readonly incarnation: number
   /**
@@ -341,6 +341,10 @@ class LevelDatabase implements Database {
       await new Promise<void>(resolve => meta.write(resolve))
     }
     await this.abandon()
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
   }
 
   /** Closes all files without writing anything. */

@@ -16,20 +16,15 @@ export async function inspectDatabase<T>(
   const { tables } = await readManifest(join(directory, 'level'))
   const copy = `${directory}.inspected`
   const remove = () => rm(copy, { recursive: true, force: true })
-  let database: Database | undefined
-  try {
-    await remove()
-    const filter = (path: string): boolean => !/\.(ldb|damaged)$/.test(path)
-    await cp(directory, copy, { recursive: true, dereference: true, filter })
-    for (const { path } of tables.values()) {
-      const shared = join(copy, 'level', basename(path))
-      await link(path, shared).catch(() => cp(path, shared))
-    }
-    const options = { clusterNodeIdentity, log: silentLog, metrics: noMetrics, onFatal() {} }
-    database = await openDatabase({ ...options, directory: copy })
-    return await read(database)
-  } finally {
-    await database?.close()
-    await remove()
+  await using _copy = { [Symbol.asyncDispose]: remove }
+  await remove()
+  const filter = (path: string): boolean => !/\.(ldb|damaged)$/.test(path)
+  await cp(directory, copy, { recursive: true, dereference: true, filter })
+  for (const { path } of tables.values()) {
+    const shared = join(copy, 'level', basename(path))
+    await link(path, shared).catch(() => cp(path, shared))
   }
+  const options = { clusterNodeIdentity, log: silentLog, metrics: noMetrics, onFatal() {} }
+  await using database = await openDatabase({ ...options, directory: copy })
+  return await read(database)
 }

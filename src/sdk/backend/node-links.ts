@@ -246,6 +246,10 @@ export class NodeLinks implements BackendLink {
     await this.#network.close()
   }
 
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
   tick(nowMs: number): void {
     this.route.tick()
     this.nodes.tick(nowMs)

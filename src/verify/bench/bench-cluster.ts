@@ -22,7 +22,7 @@ import { parse } from 'yaml'
 import { type DeployedOptions, deployedLayout } from './deployed-layout.ts'
 
 /** A cluster on free loopback ports. */
-export interface BenchCluster {
+export interface BenchCluster extends AsyncDisposable {
   readonly cluster: RunningCluster
   /** The cluster secret. */
   readonly secret: Buffer
@@ -178,7 +178,7 @@ async function start(
 ): Promise<BenchCluster> {
   const { signal } = interrupted
   const directory = kept ?? (await mkdtemp(join(tmpdir(), 'ringset-bench-')))
-  const removeFolder = kept === undefined ? removeAtExit(directory) : undefined
+  const removal = kept === undefined ? removeAtExit(directory) : undefined
   try {
     if (signal.aborted) throw new RingsetError('CANCELLED', 'stopped')
     const cluster = await startCluster({
@@ -191,7 +191,7 @@ async function start(
     const stop = async (): Promise<void> => {
       await cluster.stopAll({ timeoutMs: 5_000 })
       cluster.close()
-      removeFolder?.()
+      removal?.[Symbol.dispose]()
     }
     let closing: Promise<void> | undefined
     const close = (): Promise<void> => {
@@ -203,10 +203,11 @@ async function start(
       config,
       ...readSecrets(directory),
       close,
+      [Symbol.asyncDispose]: close,
       isClosing: () => closing !== undefined
     }
   } catch (error) {
-    removeFolder?.()
+    removal?.[Symbol.dispose]()
     throw error
   }
 }

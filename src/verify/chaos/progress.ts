@@ -41,4 +41,8 @@ export class Progress {
   end(): void {
     clearInterval(this.#timer)
   }
+
+  [Symbol.dispose](): void {
+    this.end()
+  }
 }

@@ -70,28 +70,22 @@ const handlerRate = 20
  */
 export async function runChaos(options: ChaosOptions): Promise<ChaosReport> {
   const { scenario, attach, reportDirectory } = options
-  const progress = new Progress(options.onProgress)
+  using progress = new Progress(options.onProgress)
   const work = async (arena: Arena, fitted = scenario): Promise<ChaosReport> => {
     if (reportDirectory !== undefined) clearReport(reportDirectory)
-    const run = new ChaosRun({ ...options, scenario: fitted }, arena, progress)
+    await using run = new ChaosRun({ ...options, scenario: fitted }, arena, progress)
     try {
       return await run.whole()
     } catch (error) {
       const interrupted = options.signal.aborted ? await run.interrupted() : undefined
       if (interrupted === undefined) throw error
       return interrupted
-    } finally {
-      await run.close()
     }
   }
-  try {
-    progress.show()
-    if (attach === undefined) return await withDedicatedCluster(options, work)
-    const seconds = quietSeconds + scenario.seconds
-    return await withRunningCluster({ ...options, attach, seconds }, work)
-  } finally {
-    progress.end()
-  }
+  progress.show()
+  if (attach === undefined) return await withDedicatedCluster(options, work)
+  const seconds = quietSeconds + scenario.seconds
+  return await withRunningCluster({ ...options, attach, seconds }, work)
 }
 
 class ChaosRun {
@@ -303,6 +297,10 @@ class ChaosRun {
       await this.#presence?.end()
       await Promise.all([this.#crashes?.end(), this.#removeUsers()])
     }
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
   }
 
   /** Removes the test users and returns any failures, or undefined for a temporary cluster. */

@@ -29,16 +29,12 @@ const incidentsMax = 20
  * NOT_RUNNING, SUPERVISED.
  */
 export async function runLab(dataDirectory: string, stop: AbortSignal): Promise<void> {
-  const cluster = openCluster(dataDirectory)
+  using cluster = openCluster(dataDirectory)
   const files = new LabFiles(dataFolder(dataDirectory))
-  try {
-    while (files.lock()) {
-      await new Lab(cluster, files).run(stop)
-      if (!isLaunched(dataDirectory)) return files.remove()
-      if (!files.unlock() || stop.aborted) return
-    }
-  } finally {
-    cluster.close()
+  while (files.lock()) {
+    await new Lab(cluster, files).run(stop)
+    if (!isLaunched(dataDirectory)) return files.remove()
+    if (!files.unlock() || stop.aborted) return
   }
 }
 

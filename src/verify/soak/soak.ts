@@ -78,7 +78,7 @@ const conclusiveMs = 60 * 60_000
 export async function runSoak(options: SoakOptions): Promise<SoakReport> {
   const { reportDirectory, signal } = options
   const probeFolder = mkdtempSync(join(tmpdir(), 'ringset-soak-'))
-  const cleanUp = removeAtExit(probeFolder)
+  using _removal = removeAtExit(probeFolder)
   const cluster = {
     scenario: soakScenario,
     config: soakLayout(),
@@ -99,8 +99,6 @@ export async function runSoak(options: SoakOptions): Promise<SoakReport> {
     return report
   } catch (error) {
     throw signal.aborted ? new RingsetError('CANCELLED', 'the soak test was stopped') : error
-  } finally {
-    cleanUp()
   }
 }
 
@@ -140,17 +138,13 @@ async function withLoad<T>(arena: Arena, work: (load: Load) => Promise<T>): Prom
 /** Injects a fault, and resolves when it has ended. */
 async function inject(arena: Arena, fault: ScenarioFault, signal: AbortSignal): Promise<void> {
   const target = nodeIds.filter(id => fault.target === `node ${id}`)
-  const leased = new LeasedFaults(arena.cluster)
+  await using leased = new LeasedFaults(arena.cluster)
   const injector = new FaultInjector(arena.processes!, new Prng(1), leased, arena, signal)
-  try {
-    await (fault.do === 'cut'
-      ? leased.do(linkDisturbances(fault, arena.cluster.config, target, nodeIds))
-      : injector.do(fault, fault.do as ProcessAction, target))
-    await pause(fault.seconds * 1_000, signal)
-    if (!signal.aborted) await injector.undoAll()
-  } finally {
-    await leased.end()
-  }
+  await (fault.do === 'cut'
+    ? leased.do(linkDisturbances(fault, arena.cluster.config, target, nodeIds))
+    : injector.do(fault, fault.do as ProcessAction, target))
+  await pause(fault.seconds * 1_000, signal)
+  if (!signal.aborted) await injector.undoAll()
 }
 
 async function runRounds(

@@ -409,6 +409,10 @@ export class Workload {
     await Promise.all([this.#devices.close(), this.#backends?.close()])
   }
 
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
   setOf(key: string): string {
     const table = this.#table
     return table.owner(table.slotOf(key))?.setId ?? ''

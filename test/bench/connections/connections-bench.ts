@@ -69,7 +69,7 @@ export async function benchConnections(options: ConnectionsOptions): Promise<Ben
   const gateways = options.gateways ?? processes
   onProgress(`starting ${gateways} gateways`)
   const config = await configOf(options, gateways + 1)
-  const own = await startBenchCluster(config, undefined, program ? [program] : undefined)
+  await using own = await startBenchCluster(config, undefined, program ? [program] : undefined)
   const generators = Array.from({ length: processes + 1 }, () => new Generator())
   try {
     const shape = { online: connections, conversationsEach: 2 }
@@ -91,7 +91,6 @@ export async function benchConnections(options: ConnectionsOptions): Promise<Ben
     return { suite: 'connections', acked, runs, environment: describeEnvironment() }
   } finally {
     for (const generator of generators) generator.close()
-    await own.close()
   }
 }
 

@@ -98,6 +98,10 @@ export class GroupMembers implements ListenerScript {
     void this.#driver.end()
   }
 
+  [Symbol.dispose](): void {
+    this.close()
+  }
+
   #addMember(listener: Listener): Member {
     const meter = this.#meter
     const isSampled = listener.index % sampleEvery === 0

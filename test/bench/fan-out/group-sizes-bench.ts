@@ -41,27 +41,22 @@ async function measureSize(
 ): Promise<BenchRun> {
   const online = Math.min(options.online, count - 1)
   const passive = Math.min(options.passive, count - 1 - online)
-  const members = new GroupMembers(groupSession(group), meter, online)
-  const listeners = new Listeners(meter.own, transport, members)
-  try {
-    onProgress(`creating a group of ${grouped(count)}`)
-    await createGroup(meter.backend, count)
-    await listeners.signIn(online + passive, done =>
-      onProgress(`${grouped(done)} members are online`)
-    )
-    const rows: BenchRow[] = []
-    for (const [name, operation] of Object.entries(operationsOf(meter, count, online))) {
-      onProgress(name)
-      rows.push(await repeated(`${grouped(count)}: ${name}`, seconds, operation))
-    }
-    return {
-      name: `${grouped(count)} members`,
-      rows,
-      facts: { online, passive, layout: options.layout }
-    }
-  } finally {
-    members.close()
-    listeners.close()
+  using members = new GroupMembers(groupSession(group), meter, online)
+  using listeners = new Listeners(meter.own, transport, members)
+  onProgress(`creating a group of ${grouped(count)}`)
+  await createGroup(meter.backend, count)
+  await listeners.signIn(online + passive, done =>
+    onProgress(`${grouped(done)} members are online`)
+  )
+  const rows: BenchRow[] = []
+  for (const [name, operation] of Object.entries(operationsOf(meter, count, online))) {
+    onProgress(name)
+    rows.push(await repeated(`${grouped(count)}: ${name}`, seconds, operation))
+  }
+  return {
+    name: `${grouped(count)} members`,
+    rows,
+    facts: { online, passive, layout: options.layout }
   }
 }
 

@@ -30,31 +30,26 @@ export function benchGroups(options: GroupsOptions): Promise<BenchReport> {
 async function measureGroup(meter: FanOutMeter, options: GroupsOptions): Promise<BenchRun[]> {
   const { members: count, rates, transport, onProgress } = options
   const { own, backend } = meter
-  const members = new GroupMembers(groupSession(group), meter)
-  const listeners = new Listeners(own, transport, members)
+  using members = new GroupMembers(groupSession(group), meter)
+  using listeners = new Listeners(own, transport, members)
   const signIn = (): Promise<void> =>
     listeners.signIn(count, done => onProgress(`${grouped(done)} members are online`))
-  try {
-    const runs = [await perMember('creation', own, count, () => createGroup(backend, count))]
-    runs.push(await perMember('sign-in', own, count, signIn))
-    for (const rate of rates) {
-      const name = `${grouped(rate)} messages per second`
-      const ratesSince = countRates(members.counts)
-      const run = await meter.measure(name, count, rate, (body, n) =>
-        backend.append({ group, uid: listenerUid(n % count), body })
-      )
-      const { disconnections } = listeners
-      const facts = { ...run.facts, ...ratesSince(), disconnections }
-      runs.push({ ...run, facts })
-    }
-    listeners.disconnect()
-    members.disconnected()
-    runs.push(await perMember('reconnect', own, count, signIn))
-    return runs
-  } finally {
-    members.close()
-    listeners.close()
+  const runs = [await perMember('creation', own, count, () => createGroup(backend, count))]
+  runs.push(await perMember('sign-in', own, count, signIn))
+  for (const rate of rates) {
+    const name = `${grouped(rate)} messages per second`
+    const ratesSince = countRates(members.counts)
+    const run = await meter.measure(name, count, rate, (body, n) =>
+      backend.append({ group, uid: listenerUid(n % count), body })
+    )
+    const { disconnections } = listeners
+    const facts = { ...run.facts, ...ratesSince(), disconnections }
+    runs.push({ ...run, facts })
   }
+  listeners.disconnect()
+  members.disconnected()
+  runs.push(await perMember('reconnect', own, count, signIn))
+  return runs
 }
 
 export async function createGroup(backend: LogicClient, count: number): Promise<void> {

@@ -124,6 +124,10 @@ export class Listeners {
     this.disconnect()
   }
 
+  [Symbol.dispose](): void {
+    this.close()
+  }
+
   #connect(index: number, address: string): Promise<Listener> {
     return new Promise((resolve, reject) => {
       const reader = new FrameReader(hardLimits.frameBytes)

@@ -20,16 +20,12 @@ export interface RoomsOptions extends FanOutOptions {
 export function benchRooms(options: RoomsOptions): Promise<BenchReport> {
   const { listeners: count, rate, transport, onProgress } = options
   return FanOutMeter.run('rooms', options, async meter => {
-    const listeners = new Listeners(meter.own, transport, roomScript(meter))
-    try {
-      await listeners.signIn(count, done => onProgress(`${grouped(done)} listeners have joined`))
-      const run = await meter.measure('deliveries', count, rate, body =>
-        meter.backend.publish({ room, uid: 'host', body })
-      )
-      return [{ ...run, facts: { ...run.facts, disconnections: listeners.disconnections } }]
-    } finally {
-      listeners.close()
-    }
+    using listeners = new Listeners(meter.own, transport, roomScript(meter))
+    await listeners.signIn(count, done => onProgress(`${grouped(done)} listeners have joined`))
+    const run = await meter.measure('deliveries', count, rate, body =>
+      meter.backend.publish({ room, uid: 'host', body })
+    )
+    return [{ ...run, facts: { ...run.facts, disconnections: listeners.disconnections } }]
   })
 }
 

@@ -60,7 +60,8 @@ export class World {
   // It closes idle connections before the server does, which would reset a request.
   readonly #agent = new Agent({ keepAlive: true, timeout: 2_000 })
   readonly #made = new Map<unknown, Promise<unknown>>()
-  readonly #cleanups: (() => unknown)[] = [removeAtExit(this.data)]
+  readonly #removal = removeAtExit(this.data)
+  readonly #cleanups = new AsyncDisposableStack()
   #key = ''
   #names = 0
 
@@ -117,12 +118,13 @@ export class World {
   }
 
   defer(cleanup: () => unknown): void {
-    this.#cleanups.push(cleanup)
+    this.#cleanups.defer(async () => void (await cleanup()))
   }
 
   async close(): Promise<void> {
     this.#agent.destroy()
-    for (const cleanup of this.#cleanups.reverse()) await cleanup()
+    await this.#cleanups.disposeAsync()
+    this.#removal[Symbol.dispose]()
   }
 
   /** Makes something when it is first needed. */

@@ -1,4 +1,11 @@
-import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  existsSync,
+  mkdtempDisposableSync,
+  readFileSync,
+  rmSync,
+  writeFileSync
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { silentLog } from '@ringset/base/ports.ts'
@@ -16,30 +23,32 @@ const settings = { messageStoreBytes: 1 << 20, startAt: 'newest', log: silentLog
 
 /** Starts a client on a copy of the files, with an address that refuses connections. */
 async function shownOffline(uid: string, folder: string, open: OpenStore) {
-  const copy = mkdtempSync(join(tmpdir(), 'ringset-store-'))
+  using temporary = mkdtempDisposableSync(join(tmpdir(), 'ringset-store-'))
+  const copy = temporary.path
   cpSync(folder, copy, { recursive: true, filter: path => !path.includes('.lock') })
   const addresses = ['tcp://127.0.0.1:1']
-  const client = createClient({ ...settings, uid, token: 'none', addresses, store: open(copy) })
+  await using client = createClient({
+    ...settings,
+    uid,
+    token: 'none',
+    addresses,
+    store: open(copy)
+  })
   client.connect().catch(() => {})
-  try {
-    await eventually('the connection fails', timeoutMs, () => client.status.error)
-    const shown: ShownConversation[] = []
-    for (const { session, unread } of (await client.stored()).conversations) {
-      const live = client.conversation(session)
-      void live.open()
-      await client.stored()
-      const { items, isStored, hasOlder } = live.snapshot
-      const messages = items.flatMap((item): ShownMessage | [] => {
-        if (item.kind === 'break') return { msgid: item.msgid, recalled: false }
-        return item.kind === 'message' ? { ...item, msgid: item.msgid! } : []
-      })
-      shown.push({ session, unread, messages, hasOlder: hasOlder || !isStored })
-    }
-    return shown
-  } finally {
-    await client.close()
-    rmSync(copy, { recursive: true })
+  await eventually('the connection fails', timeoutMs, () => client.status.error)
+  const shown: ShownConversation[] = []
+  for (const { session, unread } of (await client.stored()).conversations) {
+    const live = client.conversation(session)
+    void live.open()
+    await client.stored()
+    const { items, isStored, hasOlder } = live.snapshot
+    const messages = items.flatMap((item): ShownMessage | [] => {
+      if (item.kind === 'break') return { msgid: item.msgid, recalled: false }
+      return item.kind === 'message' ? { ...item, msgid: item.msgid! } : []
+    })
+    shown.push({ session, unread, messages, hasOlder: hasOlder || !isStored })
   }
+  return shown
 }
 
 function sdkStore(name: string, open: OpenStore): StoreAdapter {

@@ -67,26 +67,22 @@ export type IndirectFindings = Record<string, { allocatedBytes: number; cpuMs: n
 /** Counting the allocations takes CPU time, so `cpuMs` is exact only without `isCounting`. */
 export async function searchIndirectCosts(program: string, isCounting: boolean) {
   const node = await startOneNode([...inspectorArguments, program])
-  const inspected = await inspect(node.test)
-  try {
-    const takeUsage = await meterUsage(inspected)
-    const counter = isCounting ? allocatedBytes : undefined
-    /** @param task resolves with the number by which the usage is divided. */
-    const measure: Measure = async task => {
-      await counter?.start(inspected)
-      await takeUsage()
-      const divisor = await task()
-      const { cpuMs } = await takeUsage()
-      const bytes = (await counter?.stop(inspected)) ?? 0
-      return { allocatedBytes: Math.round(bytes / divisor), cpuMs: Math.round(cpuMs / divisor) }
-    }
-    return {
-      attacks: await runAttacks(node, measure),
-      reads: await runLaterReads(node, measure)
-    }
-  } finally {
-    inspected.close()
-    await node.test.close()
+  await using cluster = node.test
+  using inspected = await inspect(cluster)
+  const takeUsage = await meterUsage(inspected)
+  const counter = isCounting ? allocatedBytes : undefined
+  /** @param task resolves with the number by which the usage is divided. */
+  const measure: Measure = async task => {
+    await counter?.start(inspected)
+    await takeUsage()
+    const divisor = await task()
+    const { cpuMs } = await takeUsage()
+    const bytes = (await counter?.stop(inspected)) ?? 0
+    return { allocatedBytes: Math.round(bytes / divisor), cpuMs: Math.round(cpuMs / divisor) }
+  }
+  return {
+    attacks: await runAttacks(node, measure),
+    reads: await runLaterReads(node, measure)
   }
 }
 

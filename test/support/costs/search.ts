@@ -167,73 +167,70 @@ export async function searchCosts({
   needsConfirmation
 }: SearchOptions): Promise<Finding[]> {
   const { test, target, close } = await startTarget(program, withoutLimits)
+  await using cleanups = new AsyncDisposableStack()
+  cleanups.defer(close)
   const attack = new Attack(target)
-  const node = await inspect(test)
-  try {
-    const untimed = async () => ({ cpuMs: 0, stretchMs: 0 })
-    const takeUsage = isCounting ? untimed : await meterUsage(node)
-    const counter = isCounting ? heapGrowthBytes : undefined
-    const measure = async (probe: Probe, withinMs: number): Promise<Finding> => {
-      // The first request fills the caches, and lets V8 compile its code.
-      let answer = await sendAdmitted(probe)
-      const before = await countersOf(test)
-      await counter?.start(node)
-      await takeUsage()
-      const sums = { requests: 0, sentBytes: 0, answerBytes: 0 }
-      const most = probe.port in callsPerSecond ? repeatsMax / 8 : repeatsMax
-      for (const endMs = performance.now() + withinMs; sums.requests < most;) {
-        answer = await sendAdmitted(probe)
-        sums.requests++
-        sums.sentBytes += answer.sentBytes
-        sums.answerBytes += answer.answerBytes
-        if (performance.now() > endMs) break
-      }
-      const { cpuMs, stretchMs } = await takeUsage()
-      const bytes = (await counter?.stop(node)) ?? 0
-      const after = await countersOf(test)
-      const rate = callsPerSecond[probe.port]
-      const sentBytes = rate
-        ? sums.sentBytes - 1024 * sums.requests
-        : after.sentBytes - before.sentBytes
-      const seconds = Math.max(
-        rate ? sums.requests / rate : 0,
-        // Only users have a byte rate limit.
-        ['key', 'anonymous'].includes(probe.port) ? 0 : sentBytes / allowed.sentBytes,
-        (after.workBytes - before.workBytes) / allowed.workBytes,
-        // For other probes, the readers pay for the events, which does not slow the sender.
-        probe.operation === 'sync'
-          ? (after.deliveryBytes - before.deliveryBytes) / allowed.workBytes
-          : 0
-      )
-      return {
-        probe,
-        stretchMs,
-        outcome: answer.outcome,
-        requests: sums.requests / seconds,
-        cpuMs: cpuMs / seconds,
-        rowsRead: (after.rowsRead - before.rowsRead) / seconds,
-        answerBytes: sums.answerBytes / seconds,
-        allocatedBytes: bytes / seconds
-      }
+  cleanups.defer(() => attack.disconnect())
+  using node = await inspect(test)
+  const untimed = async () => ({ cpuMs: 0, stretchMs: 0 })
+  const takeUsage = isCounting ? untimed : await meterUsage(node)
+  const counter = isCounting ? heapGrowthBytes : undefined
+  const measure = async (probe: Probe, withinMs: number): Promise<Finding> => {
+    // The first request fills the caches, and lets V8 compile its code.
+    let answer = await sendAdmitted(probe)
+    const before = await countersOf(test)
+    await counter?.start(node)
+    await takeUsage()
+    const sums = { requests: 0, sentBytes: 0, answerBytes: 0 }
+    const most = probe.port in callsPerSecond ? repeatsMax / 8 : repeatsMax
+    for (const endMs = performance.now() + withinMs; sums.requests < most;) {
+      answer = await sendAdmitted(probe)
+      sums.requests++
+      sums.sentBytes += answer.sentBytes
+      sums.answerBytes += answer.answerBytes
+      if (performance.now() > endMs) break
     }
-    const rankOf = ({ operation }: Probe): number =>
-      destructive.findIndex(names => names.test(operation))
-    const probes = (await attack.probes()).filter(({ name }) => only?.test(name) !== false)
-    const findings: Finding[] = []
-    for (const probe of probes.sort((a, b) => rankOf(a) - rankOf(b))) {
-      let finding = await measure(probe, repeatMs)
-      for (let i = 0; i < confirmationsMax && needsConfirmation?.(finding); i++) {
-        await untilIdle(test, node, probe)
-        finding = await measure(probe, Infinity)
-      }
-      findings.push(finding)
+    const { cpuMs, stretchMs } = await takeUsage()
+    const bytes = (await counter?.stop(node)) ?? 0
+    const after = await countersOf(test)
+    const rate = callsPerSecond[probe.port]
+    const sentBytes = rate
+      ? sums.sentBytes - 1024 * sums.requests
+      : after.sentBytes - before.sentBytes
+    const seconds = Math.max(
+      rate ? sums.requests / rate : 0,
+      // Only users have a byte rate limit.
+      ['key', 'anonymous'].includes(probe.port) ? 0 : sentBytes / allowed.sentBytes,
+      (after.workBytes - before.workBytes) / allowed.workBytes,
+      // For other probes, the readers pay for the events, which does not slow the sender.
+      probe.operation === 'sync'
+        ? (after.deliveryBytes - before.deliveryBytes) / allowed.workBytes
+        : 0
+    )
+    return {
+      probe,
+      stretchMs,
+      outcome: answer.outcome,
+      requests: sums.requests / seconds,
+      cpuMs: cpuMs / seconds,
+      rowsRead: (after.rowsRead - before.rowsRead) / seconds,
+      answerBytes: sums.answerBytes / seconds,
+      allocatedBytes: bytes / seconds
     }
-    return findings
-  } finally {
-    node.close()
-    attack.disconnect()
-    await close()
   }
+  const rankOf = ({ operation }: Probe): number =>
+    destructive.findIndex(names => names.test(operation))
+  const probes = (await attack.probes()).filter(({ name }) => only?.test(name) !== false)
+  const findings: Finding[] = []
+  for (const probe of probes.sort((a, b) => rankOf(a) - rankOf(b))) {
+    let finding = await measure(probe, repeatMs)
+    for (let i = 0; i < confirmationsMax && needsConfirmation?.(finding); i++) {
+      await untilIdle(test, node, probe)
+      finding = await measure(probe, Infinity)
+    }
+    findings.push(finding)
+  }
+  return findings
 }
 
 /** The findings with the highest values of a column, one for each operation, as a table. */

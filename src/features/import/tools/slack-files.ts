@@ -86,6 +86,10 @@ export class SlackFiles {
     this.#http.close()
   }
 
+  [Symbol.dispose](): void {
+    this.close()
+  }
+
   async #read(file: JsonFields, limitBytes: number): Promise<Buffer | string> {
     const { zip, uploads } = this.#source
     const { token, signal, origins = slackOrigins } = this.#options

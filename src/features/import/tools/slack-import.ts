@@ -79,26 +79,22 @@ export async function importSlack(given: SlackImportOptions) {
     given.onLoss(what, where, isDropped)
   }
   const options = { ...given, onLoss }
-  const source = new SlackExport(await ZipArchive.open(options.path))
-  const files = new SlackFiles(source, options)
-  try {
-    await source.scan(
-      (what, where, isDropped) => {
-        if (isDropped) warnings.add(`the import will FAIL for ${what}`, where)
-        onLoss(what, where, isDropped)
-      },
-      (done, total) => options.onProgress('reading', done, total)
-    )
-    const { api, prefix } = options
-    const uids = await resolveUserMap(options.uids, [...source.users.values()], api, prefix)
-    const work = new SlackImport(source, { ...options, uids })
-    const plan = await work.plan(warnings)
-    const counts = (await options.confirm(plan)) ? await work.run(files) : undefined
-    return { plan, counts, dropped }
-  } finally {
-    files.close()
-    source.zip.close()
-  }
+  using zip = await ZipArchive.open(options.path)
+  const source = new SlackExport(zip)
+  using files = new SlackFiles(source, options)
+  await source.scan(
+    (what, where, isDropped) => {
+      if (isDropped) warnings.add(`the import will FAIL for ${what}`, where)
+      onLoss(what, where, isDropped)
+    },
+    (done, total) => options.onProgress('reading', done, total)
+  )
+  const { api, prefix } = options
+  const uids = await resolveUserMap(options.uids, [...source.users.values()], api, prefix)
+  const work = new SlackImport(source, { ...options, uids })
+  const plan = await work.plan(warnings)
+  const counts = (await options.confirm(plan)) ? await work.run(files) : undefined
+  return { plan, counts, dropped }
 }
 
 class Warnings {

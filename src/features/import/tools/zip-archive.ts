@@ -104,6 +104,10 @@ export class ZipArchive {
     this.#zip.close()
   }
 
+  [Symbol.dispose](): void {
+    this.close()
+  }
+
   async #list(path: string, limitBytes: number): Promise<void> {
     const zip = this.#zip
     let totalBytes = 0

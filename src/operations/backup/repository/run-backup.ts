@@ -65,7 +65,7 @@ export async function runBackup(
     recipients: settings.recipients
   })
   const folder = scratchFolder(options.spareDirectory)
-  const cleanUp = removeAtExit(folder)
+  using _removal = removeAtExit(folder)
   try {
     await upload.start()
     const created = await createBackup(control, folder, {
@@ -88,8 +88,6 @@ export async function runBackup(
   } catch (error) {
     await upload.abandon().catch(() => {})
     throw error
-  } finally {
-    cleanUp()
   }
 }
 

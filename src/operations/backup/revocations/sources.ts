@@ -190,7 +190,7 @@ export async function readNodeFolders(
 async function readDatabase(folder: string, restoredAtMs?: number) {
   // Prefer /var/tmp, because /tmp is often memory-backed.
   const directory = mkdtempSync(join(process.env.TMPDIR ?? '/var/tmp', 'ringset-folders-'))
-  const cleanUp = removeAtExit(directory)
+  using _removal = removeAtExit(directory)
   let database: Database | undefined
   let node = ''
   const read = async (onFatal: (error: RingsetError) => void): Promise<ReplicaData[]> => {
@@ -226,6 +226,5 @@ async function readDatabase(folder: string, restoredAtMs?: number) {
     return { node, replicas }
   } finally {
     await database?.close()
-    cleanUp()
   }
 }

@@ -133,14 +133,10 @@ export class ManifestReader {
 }
 
 async function readFrom(path: string, offset: number): Promise<Buffer> {
-  const file = await open(path)
-  try {
-    const bytes = Buffer.allocUnsafe(Math.max(0, (await file.stat()).size - offset))
-    const { bytesRead } = await file.read(bytes, 0, bytes.length, offset)
-    return bytes.subarray(0, bytesRead)
-  } finally {
-    await file.close()
-  }
+  await using file = await open(path)
+  const bytes = Buffer.allocUnsafe(Math.max(0, (await file.stat()).size - offset))
+  const { bytesRead } = await file.read(bytes, 0, bytes.length, offset)
+  return bytes.subarray(0, bytesRead)
 }
 
 export function decodeEdit(record: Buffer, directory: string): ManifestEdit {

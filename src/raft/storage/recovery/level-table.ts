@@ -53,12 +53,8 @@ export type TableRead<T> = Generator<Extent, T, Buffer>
 
 /** Verifies size, footer and indexes. Throws DATA_DAMAGED, and file system errors. */
 export async function checkTableFrame(table: LiveTable): Promise<void> {
-  const file = await open(table.path, 'r')
-  try {
-    Array.from(dataBlocksOf(await runRead(readFrame(table), sourceOf(file)), table))
-  } finally {
-    await file.close()
-  }
+  await using file = await open(table.path, 'r')
+  Array.from(dataBlocksOf(await runRead(readFrame(table), sourceOf(file)), table))
 }
 
 /**
@@ -69,25 +65,21 @@ export async function* checkTable(
   table: LiveTable,
   background = atOnce
 ): AsyncGenerator<{ sizeBytes: number; rows: TableRow[] }> {
-  const file = await open(table.path, 'r')
-  try {
-    const source = sourceOf(file)
-    const frame = await runRead(readFrame(table), source)
-    for (const extent of frame.others.values()) await runRead(readBlock(table, extent), source)
-    for (const run of runsOf(dataBlocksOf(frame, table))) {
-      const from = run[0]!.offset
-      const end = run.at(-1)!
-      const sizeBytes = end.offset + end.sizeBytes - from
-      const bytes = await runRead(readExtent(table, { offset: from, sizeBytes }), source)
-      const rows: TableRow[] = []
-      await inSteps(background, 'scrub', run, ({ offset, sizeBytes }) => {
-        const block = bytes.subarray(offset - from, offset - from + sizeBytes)
-        rows.push(...rowsOf(contentOf(block, table, offset), table, offset))
-      })
-      yield { sizeBytes, rows }
-    }
-  } finally {
-    await file.close()
+  await using file = await open(table.path, 'r')
+  const source = sourceOf(file)
+  const frame = await runRead(readFrame(table), source)
+  for (const extent of frame.others.values()) await runRead(readBlock(table, extent), source)
+  for (const run of runsOf(dataBlocksOf(frame, table))) {
+    const from = run[0]!.offset
+    const end = run.at(-1)!
+    const sizeBytes = end.offset + end.sizeBytes - from
+    const bytes = await runRead(readExtent(table, { offset: from, sizeBytes }), source)
+    const rows: TableRow[] = []
+    await inSteps(background, 'scrub', run, ({ offset, sizeBytes }) => {
+      const block = bytes.subarray(offset - from, offset - from + sizeBytes)
+      rows.push(...rowsOf(contentOf(block, table, offset), table, offset))
+    })
+    yield { sizeBytes, rows }
   }
 }
 

@@ -214,20 +214,16 @@ export class Scrub {
    * that size, so later writes are left for the next pass.
    */
   async #checkLog({ path, sizeBytes }: ScrubbedFile): Promise<void> {
-    const file = await open(path, 'r')
-    try {
-      const block = Buffer.allocUnsafe(logBlockBytes)
-      for (let offset = 0; offset < sizeBytes && !this.#stopped; offset += logBlockBytes) {
-        const { bytesRead } = await file.read(block, 0, logBlockBytes, offset)
-        if (readLogBlock(block.subarray(0, bytesRead)).damagedAt !== undefined) {
-          const text = `${path} has a block that fails its checksum`
-          throw new RingsetError('DATA_DAMAGED', text, { file: path, offset })
-        }
-        if (bytesRead < logBlockBytes) return
-        await this.#paceAfter(bytesRead)
+    await using file = await open(path, 'r')
+    const block = Buffer.allocUnsafe(logBlockBytes)
+    for (let offset = 0; offset < sizeBytes && !this.#stopped; offset += logBlockBytes) {
+      const { bytesRead } = await file.read(block, 0, logBlockBytes, offset)
+      if (readLogBlock(block.subarray(0, bytesRead)).damagedAt !== undefined) {
+        const text = `${path} has a block that fails its checksum`
+        throw new RingsetError('DATA_DAMAGED', text, { file: path, offset })
       }
-    } finally {
-      await file.close()
+      if (bytesRead < logBlockBytes) return
+      await this.#paceAfter(bytesRead)
     }
   }
 

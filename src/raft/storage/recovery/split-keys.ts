@@ -84,21 +84,13 @@ async function endangeredVersion(levels: TableLevels, key: Buffer): Promise<Vers
 }
 
 async function versionIn(table: PlacedTable, key: Buffer): Promise<Version | undefined> {
-  const file = await open(table.path)
-  try {
-    const block = (await runRead(readIndex(table), sourceOf(file))).blockOf(key, hashOf(key))
-    return block && (await runRead(readVersion(table, block, key), sourceOf(file)))
-  } finally {
-    await file.close()
-  }
+  await using file = await open(table.path)
+  const block = (await runRead(readIndex(table), sourceOf(file))).blockOf(key, hashOf(key))
+  return block && (await runRead(readVersion(table, block, key), sourceOf(file)))
 }
 
 async function append(log: string, record: Buffer): Promise<void> {
-  const file = await open(log, 'a')
-  try {
-    await file.appendFile(appendedRecord((await file.stat()).size, record))
-    await file.sync()
-  } finally {
-    await file.close()
-  }
+  await using file = await open(log, 'a')
+  await file.appendFile(appendedRecord((await file.stat()).size, record))
+  await file.sync()
 }

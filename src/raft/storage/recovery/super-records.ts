@@ -31,27 +31,23 @@ export async function findSupers(level: Level): Promise<FoundSupers> {
 }
 
 async function findGap(level: Level, newest: SuperRecord): Promise<string | undefined> {
-  const iterator = level.iterator({
+  await using iterator = level.iterator({
     gte: superKey(newest.floor),
     lt: superRange.lt,
     fillCache: false
   })
-  try {
-    let expected = newest.floor
-    let chain: number | undefined
-    for (;;) {
-      const rows = await iterator.nextv(scanRows)
-      if (rows.length === 0) return expected > newest.sequence ? undefined : gapAt(expected)
-      for (const [key, value] of rows) {
-        const record = open(key, value)
-        if (record?.sequence !== expected) return gapAt(expected)
-        if (chain !== undefined && record.chainBefore !== chain) return gapAt(expected)
-        chain = record.chain
-        expected++
-      }
+  let expected = newest.floor
+  let chain: number | undefined
+  for (;;) {
+    const rows = await iterator.nextv(scanRows)
+    if (rows.length === 0) return expected > newest.sequence ? undefined : gapAt(expected)
+    for (const [key, value] of rows) {
+      const record = open(key, value)
+      if (record?.sequence !== expected) return gapAt(expected)
+      if (chain !== undefined && record.chainBefore !== chain) return gapAt(expected)
+      chain = record.chain
+      expected++
     }
-  } finally {
-    await iterator.close()
   }
 }
 

@@ -46,48 +46,45 @@ const warmUpInFlight = 64
 export async function countWork(options: CountsOptions): Promise<BenchRun[]> {
   const { layout, loads, onProgress } = options
   onProgress(`starting the layout ${layout}, for the counts`)
-  const own = await startLayout({ ...options, nodeArguments: inspectorArguments })
+  await using own = await startLayout({ ...options, nodeArguments: inspectorArguments })
   const shape = { online: options.users, conversationsEach: options.contacts }
   const graph = new ConversationGraph(shape)
-  const users = new OnlineUsers(own, graph, 'tcp', undefined, fullClients(options.program))
-  const generator = inspectThisProcess()
+  using users = new OnlineUsers(own, graph, 'tcp', undefined, fullClients(options.program))
+  using generator = inspectThisProcess()
+  using sessions = new DisposableStack()
   const nodes: Inspected[] = []
-  try {
-    const folder = dataFolder(own.cluster.dataDirectory)
-    for (const { id } of own.config.nodes) nodes.push(await inspectNode(folder.nodeLogFile(id)))
-    await new StoredPopulation(shape, layout).complete(own, graph, onProgress)
-    await users.signIn(() => {})
-    onProgress('warming up')
-    await pMap(Array(warmUpMessages), () => users.message(performance.now()), {
-      concurrency: warmUpInFlight
-    })
-    const count = (load: ChatLoad, counter: Counter, processes: readonly Inspected[]) =>
-      countEach(users, load, counter, processes, options)
-    const bytes: number[][] = []
-    for (const load of loads) {
-      onProgress(`${nameOf(load)}: allocated bytes`)
-      bytes.push((await count(load, allocatedBytes, [generator, ...nodes])).amounts)
-    }
-    await Promise.all(nodes.map(enableCallCounts))
-    const runs: BenchRun[] = []
-    for (const [i, load] of loads.entries()) {
-      onProgress(`${nameOf(load)}: function calls`)
-      const [ofSdk = 0, ...ofNodes] = bytes[i]!
-      const calls = await count(load, functionCalls, nodes)
-      const perMessage = {
-        functionCalls: sum(calls.amounts),
-        allocatedBytes: sum(ofNodes),
-        allocatedBytesOfTheSdk: sum([ofSdk])
-      }
-      const facts = { layout, conversations: graph.conversations, messagesOfCalls: calls.messages }
-      runs.push({ name: `${nameOf(load)}, counts`, rows: [], facts, perMessage })
-    }
-    return runs
-  } finally {
-    for (const inspected of [generator, ...nodes]) inspected.close()
-    users.close()
-    await own.close()
+  const folder = dataFolder(own.cluster.dataDirectory)
+  for (const { id } of own.config.nodes) {
+    nodes.push(sessions.use(await inspectNode(folder.nodeLogFile(id))))
   }
+  await new StoredPopulation(shape, layout).complete(own, graph, onProgress)
+  await users.signIn(() => {})
+  onProgress('warming up')
+  await pMap(Array(warmUpMessages), () => users.message(performance.now()), {
+    concurrency: warmUpInFlight
+  })
+  const count = (load: ChatLoad, counter: Counter, processes: readonly Inspected[]) =>
+    countEach(users, load, counter, processes, options)
+  const bytes: number[][] = []
+  for (const load of loads) {
+    onProgress(`${nameOf(load)}: allocated bytes`)
+    bytes.push((await count(load, allocatedBytes, [generator, ...nodes])).amounts)
+  }
+  await Promise.all(nodes.map(enableCallCounts))
+  const runs: BenchRun[] = []
+  for (const [i, load] of loads.entries()) {
+    onProgress(`${nameOf(load)}: function calls`)
+    const [ofSdk = 0, ...ofNodes] = bytes[i]!
+    const calls = await count(load, functionCalls, nodes)
+    const perMessage = {
+      functionCalls: sum(calls.amounts),
+      allocatedBytes: sum(ofNodes),
+      allocatedBytesOfTheSdk: sum([ofSdk])
+    }
+    const facts = { layout, conversations: graph.conversations, messagesOfCalls: calls.messages }
+    runs.push({ name: `${nameOf(load)}, counts`, rows: [], facts, perMessage })
+  }
+  return runs
 }
 
 export function nameOf(load: ChatLoad): string {

@@ -9,9 +9,8 @@ import { WebSocket } from 'ws'
 export const inspectorArguments = ['--inspect=127.0.0.1:0', '--inspect-publish-uid=stderr']
 
 /** A process accessed through the V8 inspector protocol. */
-export interface Inspected {
+export interface Inspected extends Disposable {
   post(method: string, params?: object): Promise<unknown>
-  close(): void
 }
 
 /** A quantity that V8 counts for the main thread of a process. */
@@ -65,7 +64,7 @@ export function inspectThisProcess(): Inspected {
   session.connect()
   return {
     post: (method, params) => session.post(method, params),
-    close: () => session.disconnect()
+    [Symbol.dispose]: () => session.disconnect()
   }
 }
 
@@ -105,6 +104,6 @@ export async function inspectNode(logFile: string): Promise<Inspected> {
       if (error !== undefined) throw unreachable(error.message)
       return result
     },
-    close: () => socket.terminate()
+    [Symbol.dispose]: () => socket.terminate()
   }
 }

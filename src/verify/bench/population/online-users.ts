@@ -234,6 +234,10 @@ export class OnlineUsers {
     for (const client of this.#clients) client.close()
   }
 
+  [Symbol.dispose](): void {
+    this.close()
+  }
+
   #anyConversation(): number {
     return this.#random.below(this.#conversations.length)
   }

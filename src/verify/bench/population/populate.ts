@@ -50,7 +50,7 @@ export class StoredPopulation {
   ): Promise<number> {
     const directory = own.cluster.dataDirectory
     const before = this.createdIn(directory)
-    const client = logicClientOf(own, appendTimeoutMs)
+    await using client = logicClientOf(own, appendTimeoutMs)
     // Use fixed ids, so that a retry after an interruption is deduplicated.
     const message = { deviceId: 'first', clientMsgId: 1, body: Buffer.alloc(64) }
     const inProgress = new Set<number>()
@@ -67,17 +67,12 @@ export class StoredPopulation {
       inProgress.delete(at)
     }
     save()
-    const timer = setInterval(() => {
+    using _reports = setInterval(() => {
       if (own.isClosing()) return
       onProgress(`${grouped(save())} of ${grouped(conversations)} conversations`)
     }, progressMs)
-    try {
-      await pMap(starters.subarray(before), create, { concurrency: appendsAtOnce })
-      return save() - before
-    } finally {
-      clearInterval(timer)
-      await client.close()
-    }
+    await pMap(starters.subarray(before), create, { concurrency: appendsAtOnce })
+    return save() - before
   }
 }
 

@@ -59,7 +59,7 @@ export class Population {
     // Check first, so that startup cannot modify a directory that holds another population.
     if (data !== undefined) stored.createdIn(data)
     onProgress(`starting the layout ${layout}`)
-    const own = await startLayout(setup)
+    await using own = await startLayout(setup)
     let users: OnlineUsers | undefined
     try {
       const startedMs = performance.now()
@@ -82,7 +82,6 @@ export class Population {
       return [{ name: 'population', rows: [], facts }, signIn, ...(await measure(population))]
     } finally {
       users?.close()
-      await own.close()
     }
   }
 

@@ -1,15 +1,7 @@
-import {
-  closeSync,
-  existsSync,
-  mkdirSync,
-  openSync,
-  readdirSync,
-  readSync,
-  statSync,
-  writeFileSync
-} from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, readSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type DataFolder, dataFolder } from '@ringset/control/config/data-folder.ts'
+import { openFile } from '@ringset/control/config/open-file.ts'
 import { logFolder } from '../report/report-folder.ts'
 
 /** How much of the end of each log is kept. A whole log may not fit in memory. */
@@ -52,10 +44,6 @@ function sizeOf(file: string): number {
 
 function copyFrom(file: string, first: number, copy: string): void {
   const bytes = Buffer.alloc(sizeOf(file) - first)
-  const descriptor = openSync(file, 'r')
-  try {
-    writeFileSync(copy, bytes.subarray(0, readSync(descriptor, bytes, 0, bytes.length, first)))
-  } finally {
-    closeSync(descriptor)
-  }
+  using log = openFile(file, 'r')
+  writeFileSync(copy, bytes.subarray(0, readSync(log.descriptor, bytes, 0, bytes.length, first)))
 }

@@ -39,7 +39,7 @@ export async function removeTestData({
   const named = (kind: string): string[] =>
     all.flatMap(one => (one.kind === kind && one.id.startsWith(probePrefix) ? [one.id] : []))
   const addresses = routerAddresses(cluster.config)
-  const backend = new LogicClient({
+  await using backend = new LogicClient({
     addresses,
     credential,
     name: `${probePrefix}cleanup`,
@@ -56,8 +56,6 @@ export async function removeTestData({
     return left
   } catch (error) {
     return [failureText(error)]
-  } finally {
-    await backend.close()
   }
 }
 

@@ -100,6 +100,10 @@ export class LeasedFaults {
     await this.undoAll()
   }
 
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.end()
+  }
+
   #touched(): string[] {
     return [...new Set([...this.#active].flatMap(disturbances => [...disturbances.keys()]))]
   }

@@ -102,6 +102,10 @@ export class ClusterWatch {
     await this.#done
   }
 
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.end()
+  }
+
   /** Watches all nodes, including those that come and go as sets are added and removed. */
   async #watchAll(): Promise<void> {
     const watched = new Map<string, Promise<void>>()

@@ -1,5 +1,6 @@
-import { closeSync, openSync, readSync, statSync } from 'node:fs'
+import { readSync, statSync } from 'node:fs'
 import { StringDecoder } from 'node:string_decoder'
+import { openFile } from '@ringset/control/config/open-file.ts'
 
 const blockBytes = 1024 * 1024
 /** Log and hop lines longer than this are skipped. */
@@ -9,17 +10,13 @@ const lineLengthMax = 64 * 1024
 export function* blocksOf(file: string): Generator<Buffer> {
   const sizeBytes = statSync(file, { throwIfNoEntry: false })?.size ?? 0
   if (sizeBytes === 0) return
-  const descriptor = openSync(file, 'r')
-  try {
-    for (let at = 0; at < sizeBytes;) {
-      const block = Buffer.allocUnsafe(blockBytes)
-      const read = readSync(descriptor, block, 0, blockBytes, at)
-      if (read === 0) break
-      at += read
-      yield block.subarray(0, read)
-    }
-  } finally {
-    closeSync(descriptor)
+  using opened = openFile(file, 'r')
+  for (let at = 0; at < sizeBytes;) {
+    const block = Buffer.allocUnsafe(blockBytes)
+    const read = readSync(opened.descriptor, block, 0, blockBytes, at)
+    if (read === 0) break
+    at += read
+    yield block.subarray(0, read)
   }
 }
 

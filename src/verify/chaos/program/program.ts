@@ -319,7 +319,7 @@ export class Program {
   /** Creates a group of all users in each set. It keeps trying, because faults may have begun. */
   async #createGroups(members: readonly string[], lines: UserLines): Promise<void> {
     const { signal } = this.#loaded
-    const backend = this.#backend()
+    await using backend = this.#backend()
     const create = (name: string) =>
       pRetry(() => backend.group(name).create({ members }, { signal }), {
         signal,
@@ -331,13 +331,11 @@ export class Program {
       lines.groups = this.#groupNames
     } catch {
       // The load has ended. `UserLines.check` reports that no group was used.
-    } finally {
-      await backend.close()
     }
   }
 
   async #usersCheck(lines: UserLines): Promise<ReportCheck> {
-    const backend = this.#backend()
+    await using backend = this.#backend()
     try {
       const stored = new Map<string, StoredMessage[]>()
       for (const [session, uid] of lines.sessions) {
@@ -347,8 +345,6 @@ export class Program {
     } catch (error) {
       const detail = `the messages could not be read: ${failureText(error)}`
       return { name: 'program-users', ok: 'unknown', detail, examples: [] }
-    } finally {
-      await backend.close()
     }
   }
 }

@@ -192,7 +192,7 @@ export class ServiceCheck {
     const { credential, prefix, signal } = this.#options
     const name = `${prefix}check`
     const addresses = routerAddresses(this.#config)
-    const backend = new LogicClient({ addresses, credential, name, deadlineMs })
+    await using backend = new LogicClient({ addresses, credential, name, deadlineMs })
     const append = backend.append.bind(backend)
     backend.append = async (message, options) => {
       this.#options.onName('user', message.uid)
@@ -218,7 +218,6 @@ export class ServiceCheck {
       this.#failed('the check ended early', error)
     } finally {
       signal.removeEventListener('abort', stop)
-      await backend.close()
     }
   }
 
