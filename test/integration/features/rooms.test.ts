@@ -30,8 +30,8 @@ describe('a room', () => {
     return JSON.parse((await promisify(execFile)(process.execPath, all)).stdout)
   }
 
-  it('are left by `using`', async () => {
-    const room = await roomOf('visitor', 'hall')
+  it('is left by `using`', async () => {
+    const room = await roomOf('visitor', 'foyer')
     {
       using joined = room
       await joined.join()
