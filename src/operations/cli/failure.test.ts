@@ -1,5 +1,6 @@
-import { describe, expect, it } from 'vitest'
-import { exitCodeOf } from './failure.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { describe, expect, it, vi } from 'vitest'
+import { exitCodeOf, reportFailure } from './failure.ts'
 
 describe('the exit code', () => {
   it.each([
@@ -12,4 +13,11 @@ describe('the exit code', () => {
   ] as const)('of %s is %i', (code, exitCode) => {
     expect(exitCodeOf(code)).toBe(exitCode)
   })
+})
+
+it('a command reports the error of its work, even if a disposal fails too', () => {
+  using write = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
+  const error = new SuppressedError(new Error('cannot close'), new RingsetError('NO_LEADER'))
+  expect(reportFailure(error, true)).toBe(3)
+  expect(JSON.parse(`${write.mock.lastCall![0]}`).error.code).toBe('NO_LEADER')
 })
