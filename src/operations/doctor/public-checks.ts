@@ -97,16 +97,21 @@ async function ask(url: URL, address: string | undefined, isWebSocket: boolean):
   }
   const abortable: Abortable = { dialSignal: AbortSignal.timeout(timeoutMs) }
   const sent = (isTls ? httpsRequest : httpRequest)(url, { ...options, ...abortable }).end()
-  using _timeout = setTimeout(() => sent.destroy(new Error('no response')), timeoutMs)
-  const [response] = await Promise.race([once(sent, 'response'), once(sent, 'upgrade')])
-  const socket: TLSSocket = response.socket
-  const certificate = isTls ? socket.getPeerCertificate() : undefined
-  socket.destroy()
-  if (response.statusCode !== (isWebSocket ? 101 : 200))
-    throw new Error(`status ${response.statusCode}`)
-  if (certificate === undefined) return
-  if (Date.parse(certificate.valid_to) < Date.now()) throw new Error('the certificate has expired')
-  if (checkServerIdentity(url.hostname.replace(/^\[|\]$/g, ''), certificate)) {
-    throw new Error('the certificate is for a different hostname')
+  const timer = setTimeout(() => sent.destroy(new Error('no response')), timeoutMs)
+  try {
+    const [response] = await Promise.race([once(sent, 'response'), once(sent, 'upgrade')])
+    const socket: TLSSocket = response.socket
+    const certificate = isTls ? socket.getPeerCertificate() : undefined
+    socket.destroy()
+    if (response.statusCode !== (isWebSocket ? 101 : 200))
+      throw new Error(`status ${response.statusCode}`)
+    if (certificate === undefined) return
+    if (Date.parse(certificate.valid_to) < Date.now())
+      throw new Error('the certificate has expired')
+    if (checkServerIdentity(url.hostname.replace(/^\[|\]$/g, ''), certificate)) {
+      throw new Error('the certificate is for a different hostname')
+    }
+  } finally {
+    clearTimeout(timer)
   }
 }

@@ -12,11 +12,12 @@ export async function superviseProcessGroup(
   timeoutMs: number
 ): Promise<unknown[]> {
   const kill = (): void => void process.kill(-child.pid!, 'SIGKILL')
-  using _timeout = setTimeout(kill, timeoutMs)
+  const timer = setTimeout(kill, timeoutMs)
   const cancelKill = atExit(kill)
   try {
     return await once(child, 'exit')
   } finally {
+    clearTimeout(timer)
     cancelKill()
   }
 }

@@ -54,7 +54,7 @@ describe('a logic client that is closed before its first table', () => {
     {
       await using _client = client
     }
-    await expect(client.sequence('orders')).rejects.toMatchObject({ code: 'CANCELLED' })
+    await expect(client.sequence('orders')).rejects.toMatchObject({ code: 'CLIENT_CLOSED' })
   })
 
   it('ends waiting and later calls', async () => {

@@ -145,7 +145,7 @@ export class ParserThread<P extends ParserTable> {
   /** Completes the job, and returns the time that it has taken in the thread. */
   async #run(worker: Worker, { name, input, args, resolve, reject }: Job): Promise<number> {
     const startMs = performance.now()
-    using _deadline = setTimeout(() => void this.#stop(), this.#limits.timeoutMs)
+    const deadline = setTimeout(() => void this.#stop(), this.#limits.timeoutMs)
     try {
       // Copy the input. If it is a view of a larger buffer, that whole buffer would be sent.
       const copy = new Uint8Array(input)
@@ -161,6 +161,8 @@ export class ParserThread<P extends ParserTable> {
           : new RingsetError('BAD_REQUEST', 'the content needs too much time or memory to parse')
       )
       return performance.now() - startMs
+    } finally {
+      clearTimeout(deadline)
     }
   }
 
