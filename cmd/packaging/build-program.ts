@@ -4,16 +4,16 @@ import { join } from 'node:path'
 import type { Plugin } from 'rolldown'
 import { writeContents } from './contents/contents.ts'
 import { librariesOf, recordSources } from './contents/libraries.ts'
+import { checkedSyntax, nodeCheck } from './node-check.ts'
 import { selfContained } from './self-contained.ts'
 import { shippedNode } from './shipped-node.ts'
 
 const root = join(import.meta.dirname, '../..')
 
-const levelBinding = 'classic-level/binding.js'
 const unused = ['@grpc/proto-loader', 'bufferutil', 'kerberos', 'supports-color', 'utf-8-validate']
 const external = [
   // These locate native code relative to their own path.
-  levelBinding,
+  'classic-level',
   'pg',
   // This package is large, and only certificate renewal loads it.
   'acme-client',
@@ -47,16 +47,6 @@ const plainExports: Plugin = {
     return code.replace(getter, (all, name, local) =>
       constants.has(local) ? `exports.${name} = ${local};` : all
     )
-  }
-}
-
-/** Bundles the JavaScript of `level`, except for the file that loads its native code. */
-const outsideBinding: Plugin = {
-  name: 'outside-binding',
-  resolveId: {
-    filter: { id: /^\.\/binding$/ },
-    handler: (_, importer) =>
-      importer?.includes('/classic-level/') ? { id: levelBinding, external: true } : null
   }
 }
 
@@ -104,7 +94,6 @@ export async function buildProgram(
       plugins: [
         ...plugins,
         plainExports,
-        outsideBinding,
         isNode && onlyNodeCommand,
         selfContained({ installed, unused, searching }),
         recordSources(sources, root)
@@ -141,8 +130,8 @@ export async function buildProgram(
   await build({
     ...shared,
     input: 'cmd/packaging/start-program.ts',
-    transform: { target, define: { MAIN_FILE, NODE_FILE, LEAST_NODE: shippedNode } },
-    output: { file }
+    transform: { target: checkedSyntax, define: { MAIN_FILE, NODE_FILE } },
+    output: { file, intro: nodeCheck('console.error(message)\n  process.exit(1)') }
   })
   await chmod(file, 0o755)
   // With this folder on the PATH, a checkout needs no `npx`, which takes ten times the CPU time.

@@ -1,17 +1,25 @@
-import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { build } from 'esbuild'
-import { writeContents } from './contents/contents.ts'
 import { librariesOf, sourcesOf } from './contents/libraries.ts'
+import { sdkEntries } from './sdk-entries.ts'
 import { withoutToolErrors } from './without-tool-errors.ts'
 
 const root = join(import.meta.dirname, '../..')
+
+/**
+ * Lists the exports in a form that Node detects, so that an application's tests can `import` them
+ * by name. esbuild adds this list only to bundles for Node.
+ */
+function withExportNames(code: string): string {
+  const [getters] = /^__export\(react_native_exports, \{[^}]+/m.exec(code)!
+  return `${code}0 && (module.exports = { ${getters.match(/\w+(?=:)/g)!.join(', ')} });\n`
+}
 
 /** The code of `ringset/react-native`: one CommonJS module, in a syntax that Hermes compiles. */
 export async function reactNativeBundle(): Promise<{ code: string; libraries: string[] }> {
   const { outputFiles, metafile } = await build({
     absWorkingDir: root,
-    entryPoints: ['src/sdk/client/react-native/react-native.ts'],
+    entryPoints: [sdkEntries['react-native']],
     bundle: true,
     format: 'cjs',
     platform: 'browser',
@@ -21,16 +29,6 @@ export async function reactNativeBundle(): Promise<{ code: string; libraries: st
     metafile: true,
     write: false
   })
-  return { code: outputFiles[0]!.text, libraries: librariesOf(sourcesOf(metafile, root)) }
-}
-
-/**
- * Writes `react-native.cjs` and its licence notices and SBOM into `folder`, and returns its
- * libraries.
- */
-export async function buildReactNative(folder: string): Promise<string[]> {
-  const { code, libraries } = await reactNativeBundle()
-  await writeFile(join(folder, 'react-native.cjs'), code)
-  writeContents(folder, { name: 'ringset-react-native', libraries }, 'react-native.')
-  return libraries
+  const code = withExportNames(outputFiles[0]!.text)
+  return { code, libraries: librariesOf(sourcesOf(metafile, root)) }
 }

@@ -7,8 +7,7 @@ import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { buildConsole, buildPage } from './build-page.ts'
 import { buildProgram } from './build-program.ts'
-import { buildReactNative } from './build-react-native.ts'
-import { compileModules, deleteUnusedModules } from './compile-modules.ts'
+import { buildSdk } from './build-sdk.ts'
 import { writeContents } from './contents/contents.ts'
 import { installedLibraries } from './contents/libraries.ts'
 import { updateDist } from './update-dist.ts'
@@ -36,10 +35,7 @@ await updateDist({
     const { requireGeneratedTables } = await import('./features/generated-tables.ts')
     requireGeneratedTables((await import('@ringset/features/node-features.ts')).nodeFeatures)
     const parts = [
-      compileModules('tsconfig.build.json', folder).then(async () => {
-        await deleteUnusedModules(folder, join('src', 'sdk'))
-        return await buildReactNative(join(folder, 'src/sdk'))
-      }),
+      buildSdk(join(folder, 'sdk')),
       buildProgram(join(folder, 'bin')),
       buildPage(join(folder, 'page')),
       buildConsole(join(folder, 'console'))

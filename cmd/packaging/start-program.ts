@@ -1,19 +1,15 @@
 #!/usr/bin/env node
-/** The program's entry file, which is built into `dist/bin/ringset.js`. */
-import { subscribe } from 'node:diagnostics_channel'
+/**
+ * The program's entry file, which is built into `dist/bin/ringset.js`. The build puts the check of
+ * node-check.ts before it, so it must not import built-in modules.
+ */
 import { CachingLoader } from './caching-loader.ts'
 
 /** Defined at build time. */
 declare const MAIN_FILE: string
 declare const NODE_FILE: string
-declare const LEAST_NODE: number
 
-// An older Node would only report a syntax error in the program.
-if (Number.parseInt(process.versions.node, 10) < LEAST_NODE) {
-  console.error(`ringset needs Node.js ${LEAST_NODE} or newer, but this is ${process.version}.`)
-  process.exit(1)
-}
-
+const { subscribe } = process.getBuiltinModule('node:diagnostics_channel')
 const folder = import.meta.dirname
 const loader = new CachingLoader(folder, process.env.RINGSET_CODE_CACHE ?? `${folder}/cache`)
 const save = (): void => loader.save()

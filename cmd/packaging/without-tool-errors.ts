@@ -1,8 +1,8 @@
 import type { Plugin } from 'esbuild'
 
-/** Strips an SDK bundle of the error codes that only the CLI and the console raise. */
+/** Shrinks a bundle for devices by the error codes that only the CLI and the console raise. */
 export const withoutToolErrors: Plugin = {
   name: 'without-tool-errors',
   setup: ({ onLoad }) =>
-    onLoad({ filter: /tool-errors\.[jt]s$/ }, () => ({ contents: 'export const toolErrors = {}' }))
+    onLoad({ filter: /tool-errors\.ts$/ }, () => ({ contents: 'export const toolErrors = {}' }))
 }

@@ -5,27 +5,26 @@ import { dirname, join, relative } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { listedLibraries } from '../../cmd/packaging/contents/contents.ts'
-import { installedLibraries } from '../../cmd/packaging/contents/libraries.ts'
+import { installedLibraries, manifestOf } from '../../cmd/packaging/contents/libraries.ts'
 import { checkedContents, librariesNamedIn } from '../support/contents.ts'
 import { hangTimeoutMs } from '../support/hang-timeout.ts'
+import { packageProblems } from '../support/package-linters.ts'
 import { type Installation, runListings, takeTour } from '../support/tour.ts'
 import { readText, root } from '../tidy/files.ts'
 
 const run = promisify(execFile)
 
-it('the npm package installs the libraries that the SDK imports, and few others', () => {
-  const { dependencies } = JSON.parse(readText('package.json'))
+it('the npm package installs only libraries that the program loads and does not bundle', () => {
+  const installed = Object.keys(JSON.parse(readText('package.json')).dependencies)
   const files: string[] = JSON.parse(readText('dist/build.json')).files
-  const imported = files
-    .filter(path => path.startsWith('src/') && !path.includes('react-native'))
-    .flatMap(
-      path =>
-        readText(`dist/${path}`).match(
-          /(?<=^(import|export) .*from ')(@[\w-]+\/)?\w[\w.-]*(?=['/])/gm
-        ) ?? []
-    )
-  expect(imported).toContain('ws')
-  expect(imported.filter(name => !(name in dependencies))).toEqual([])
+  const code = files
+    .filter(path => /^bin\/.*\.cjs$/.test(path))
+    .map(path => readText(`dist/${path}`))
+  const isLoaded = (name: string) => code.some(text => text.includes(`require("${name}")`))
+  expect(installed.filter(name => !isLoaded(name))).toEqual([])
+  const bundled = listedLibraries(join(root, 'dist')).map(library => manifestOf(library).name)
+  expect(bundled).toContain('ws')
+  expect(installed.filter(name => bundled.includes(name))).toEqual([])
   expect(installedLibraries(root).length).toBeLessThan(110)
 })
 
@@ -46,11 +45,14 @@ async function unpacked(file: string): Promise<string> {
   return target
 }
 
+let packageFile: string
+
 /** Like `npm install`, but with the libraries of the clone instead of those of a registry. */
 async function installedPackage(): Promise<Installation> {
   const pack = ['pack', '--ignore-scripts', '--silent', '--pack-destination', folder]
   const name = (await run('npm', pack, { cwd: root })).stdout.trim().split('\n').at(-1)!
-  const home = await unpacked(join(folder, name))
+  packageFile = join(folder, name)
+  const home = await unpacked(packageFile)
   for (const name of Object.keys(JSON.parse(readText('package.json')).dependencies)) {
     const link = join(home, 'node_modules', name)
     mkdirSync(dirname(link), { recursive: true })
@@ -86,9 +88,25 @@ it.runIf(canPack)('the archive runs without Node.js, and has the libraries', asy
   const options = { cwd: folder, env: { PATH: join(folder, 'bin') } }
   const init = await run(join(home, 'ringset'), ['deploy', 'init', '--hosts', '10.0.0.1'], options)
   expect(init.stdout).toContain(`Next: ${home}/ringset deploy install`)
-  const loads = "for (const name of ['level', 'msgpackr', 'pg', 'acme-client']) require(name)"
+  const loads = "for (const name of ['classic-level', 'pg', 'acme-client']) require(name)"
   await run(join(home, 'node'), ['-e', loads], { ...options, cwd: join(home, 'dist/bin') })
   expect(readdirSync(join(home, 'node_modules'))).not.toContain('fastify')
+})
+
+it('publint and attw find no problem in the npm package', async () => {
+  expect(await packageProblems(packageFile)).toEqual([])
+})
+
+it('the entry points of the npm package share their classes, also with `require`', async () => {
+  const script = `const loaded = ['ringset', 'ringset/client'].flatMap(name => [require(name), import(name)])
+    Promise.all(loaded).then(async all => {
+      const error = await require('ringset/testing').startTestCluster({ program: 1 }).catch(error => error)
+      console.log(all.map(sdk => error instanceof sdk.RingsetError).join())
+    })`
+  const { stdout } = await run(process.execPath, ['-e', script], {
+    cwd: installations.at(-1)!.home
+  })
+  expect(stdout).toBe('true,true,true,true\n')
 })
 
 it('the npm package and each of its parts list their contents, with the notices', async () => {
@@ -110,11 +128,11 @@ it('the npm package and each of its parts list their contents, with the notices'
   const webConsole = await checkedContents(join(dist, 'console'))
   expect(webConsole).toEqual(expect.arrayContaining(['preact', 'uplot', font]))
 
-  const nativeFile = join(dist, current.find(path => path.endsWith('/react-native.cjs'))!)
-  const native = await checkedContents(dirname(nativeFile), 'react-native.')
-  expect(native.toSorted()).toEqual(librariesNamedIn(nativeFile).sort())
+  const sdk = await checkedContents(join(dist, 'sdk'))
+  const ofSdk = current.filter(path => /^sdk\/.*\.c?js$/.test(path)).map(path => join(dist, path))
+  expect(sdk.toSorted()).toEqual(librariesNamedIn(...ofSdk).sort())
 
-  const all = new Set([...program, ...page, ...webConsole, ...native])
+  const all = new Set([...program, ...page, ...webConsole, ...sdk])
   expect(new Set(await checkedContents(dist))).toEqual(all)
 })
 

@@ -11,6 +11,7 @@ import { bundlers } from '../support/bundlers.ts'
 import { ClientPages } from '../support/client-page.ts'
 import { checkedContents, librariesNamedIn } from '../support/contents.ts'
 import { hangTimeoutMs } from '../support/hang-timeout.ts'
+import { packageProblems } from '../support/package-linters.ts'
 import { isLongRun } from '../support/sample.ts'
 import { repetitions } from '../support/seed.ts'
 import { TestCluster } from '../support/test-cluster.ts'
@@ -91,15 +92,23 @@ export async function order(credentialFile: string): Promise<[NumberRange, Sent]
 }
 `
 
+const native = `
+import { connect, type NativeSettings } from 'ringset-sdk/react-native'
+
+export const open = (settings: NativeSettings) =>
+  connect({ entry: 'https://chat.example', user: 'ann', ...settings }).then(ann => ann.uid)
+`
+
 const nodeTypes = { types: ['node'], typeRoots: [join(root, 'node_modules/@types')] }
 
 let cluster: TestCluster
 let folder: string
+let packed: string
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'ringset-consumer-'))
   const script = join(root, 'cmd/packaging/pack-sdk.ts')
   const words = [script, folder]
-  const packed = execFileSync(process.execPath, words, { cwd: root, encoding: 'utf8' }).trim()
+  packed = execFileSync(process.execPath, words, { cwd: root, encoding: 'utf8' }).trim()
   writeFileSync(join(folder, 'package.json'), '{ "type": "module" }')
   execFileSync('npm', ['install', '--offline', '--silent', packed], { cwd: folder })
   cluster = await TestCluster.startSmall()
@@ -188,12 +197,23 @@ it('the package lists the libraries that it bundles, with their notices', async 
   expect(new Set(await checkedContents(home))).toEqual(new Set(bundled))
 })
 
+it('publint and attw find no problem', async () => {
+  expect(await packageProblems(packed)).toEqual([])
+})
+
 it.each([
   ['a browser', typed, { module: 'esnext', moduleResolution: 'bundler', lib: ['es2023', 'dom'] }],
   ['Node', typed, { module: 'nodenext', lib: ['es2023', 'dom'] }],
-  ['a back end', backEnd, { module: 'nodenext', lib: ['es2023'], ...nodeTypes }]
-])('has types for %s', (_, source, options) => {
-  writeFileSync(join(folder, 'program.ts'), source)
+  ['a back end', backEnd, { module: 'nodenext', lib: ['es2023'], ...nodeTypes }],
+  [
+    'React Native',
+    native,
+    { module: 'esnext', moduleResolution: 'bundler', lib: ['es2023', 'dom'] }
+  ],
+  ['CommonJS', backEnd, { module: 'node16', lib: ['es2023'], ...nodeTypes }]
+])('has types for %s', (user, source, options) => {
+  const file = user === 'CommonJS' ? 'program.cts' : 'program.ts'
+  writeFileSync(join(folder, file), source)
   const compilerOptions = {
     types: [],
     ...options,
@@ -202,10 +222,7 @@ it.each([
     noUncheckedIndexedAccess: true,
     noEmit: true
   }
-  writeFileSync(
-    join(folder, 'tsconfig.json'),
-    JSON.stringify({ compilerOptions, files: ['program.ts'] })
-  )
+  writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify({ compilerOptions, files: [file] }))
   // The tools have the previous major version, which many applications still use.
   const compiler = join(isLongRun ? toolModules : join(root, 'node_modules'), 'typescript/bin/tsc')
   const { stdout } = spawnSync(process.execPath, [compiler, '-p', folder], { encoding: 'utf8' })

@@ -14,6 +14,7 @@ import type { BasicClient, BegunSignIn, Message } from '@ringset/sdk/client'
 import * as sdk from '@ringset/sdk/client'
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 import { benchmark } from '../support/benchmark.ts'
+import { builtSdk } from '../support/built-sdk.ts'
 import { CommandLine } from '../support/command-line.ts'
 import { previousRelease } from '../support/previous-release.ts'
 import { Postgres, WebhookReceiver } from '../support/receivers.ts'
@@ -55,7 +56,7 @@ describe('an upgrade with accounts, files and an archive', { timeout }, () => {
   beforeAll(async () => {
     folder = mkdtempSync(join(tmpdir(), 'ringset-upgrade-'))
     cli = new CommandLine(folder, join(folder, 'data'), timeout)
-    oldSdk = await import(resolve(previous, 'dist/src/sdk/client/node/node.js'))
+    oldSdk = builtSdk(previous, 'ringset/client')
     ;[postgres, webhook] = await Promise.all([
       new Postgres().start(),
       new WebhookReceiver().start()

@@ -11,8 +11,8 @@ const shortestNotice = 500
  * Checks that the list in a folder is valid CycloneDX, and that each of its components has a
  * notice with a text. Returns the names of the components.
  */
-export async function checkedContents(folder: string, prefix = ''): Promise<string[]> {
-  const read = (name: string) => readFileSync(join(folder, prefix + name), 'utf8')
+export async function checkedContents(folder: string): Promise<string[]> {
+  const read = (name: string) => readFileSync(join(folder, name), 'utf8')
   const list = read('sbom.cdx.json')
   expect(await validator.validate(list)).toBeNull()
   const components: { name: string; version: string }[] = JSON.parse(list).components

@@ -90,7 +90,7 @@ export async function runInHermes(app: string): Promise<unknown> {
     forHermes(read(join(root, 'test/support/hermes-globals.js'))),
     read(require.resolve('abort-controller/dist/abort-controller.umd.js')),
     forHermes(`const module = {};
-      (() => {${read(join(root, 'dist/src/sdk/react-native.cjs'))}\n})();
+      (() => {${read(join(root, 'dist/sdk/react-native.cjs'))}\n})();
       (${app})(module.exports).then(
         result => callHost('done', result), error => callHost('fail', error + error.stack))`)
   ]

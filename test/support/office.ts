@@ -1,5 +1,4 @@
 import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
 import { silentLog } from '@ringset/base/ports.ts'
 import { dataFolder } from '@ringset/control/config/data-folder.ts'
 import { freePorts } from '@ringset/operations/launch/free-ports.ts'
@@ -8,6 +7,7 @@ import type { BasicClient } from '@ringset/sdk/client/api.ts'
 import pMap from 'p-map'
 import type { PollingMode } from '../../src/sdk/client/api.ts'
 import { root } from '../tidy/files.ts'
+import { builtSdk } from './built-sdk.ts'
 import { testAuthorities } from './certificates.ts'
 import { Squid } from './company-servers.ts'
 import { DeployedNginx } from './perimeter/deployed-nginx.ts'
@@ -86,8 +86,7 @@ export class Office {
   }
 
   async join(members: number, polling: PollingMode): Promise<void> {
-    const file = pathToFileURL(join(this.#build, 'dist/src/sdk/client/node/node.js'))
-    const sdk: { createClient: typeof createClient } = await import(file.href)
+    const sdk = builtSdk<{ createClient: typeof createClient }>(this.#build, 'ringset/client')
     const uids = Array.from({ length: members }, (_, i) => `member-${i}`)
     const options = { addresses: [gatewayAt(this.url)], ca: testAuthorities[0], log: silentLog }
     const connect = async (uid: string): Promise<void> => {

@@ -2,8 +2,9 @@
  * The public surfaces that exist only as TypeScript types. Each function returns one line per fact.
  */
 
-import { basename, join } from 'node:path'
+import { basename, join, parse } from 'node:path'
 import { ts } from '@ringset/tools/typescript.ts'
+import { type SdkEntry, sdkEntries } from '../../cmd/packaging/sdk-entries.ts'
 import { readText, root, writtenFiles } from '../tidy/files.ts'
 
 function compile(paths: readonly string[]) {
@@ -114,13 +115,13 @@ class Declarations {
 /** The exports of each entry point of the npm package, with their signatures. */
 export function typeScriptSurface(): string[] {
   const manifest = JSON.parse(readText('package.json'))
-  const entries = Object.entries<Record<string, string>>(manifest.exports).flatMap(
-    ([name, { types, browser }]) => [
-      { name: `ringset${name.slice(1)}`, built: types! },
+  const entries = Object.entries<{ default: string; browser?: string }>(manifest.exports).flatMap(
+    ([name, { default: built, browser }]) => [
+      { name: `ringset${name.slice(1)}`, built },
       ...(browser ? [{ name: `ringset${name.slice(1)} (browser)`, built: browser }] : [])
     ]
   )
-  const sourceOf = (built: string) => built.replace(/^\.\/dist\/(.*)\.(d\.ts|js)$/, '$1.ts')
+  const sourceOf = (built: string) => sdkEntries[parse(built).name as SdkEntry]
   const { checker, files } = compile(entries.map(({ built }) => sourceOf(built)))
   const declarations = new Declarations(checker)
   const names = files.flatMap((file, i) => {

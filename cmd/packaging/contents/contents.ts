@@ -25,23 +25,19 @@ export interface Artefact {
   readonly installed?: readonly string[]
 }
 
-/**
- * Writes both files into `folder`.
- *
- * @param prefix a prefix for both file names, for artefacts that share a folder.
- */
-export function writeContents(folder: string, artefact: Artefact, prefix = ''): void {
+/** Writes both files into `folder`. */
+export function writeContents(folder: string, artefact: Artefact): void {
   const { name, libraries, others = [], installed = [] } = artefact
   const contained = distinct([...libraries.flatMap(componentsOf), ...others])
   const noticed = distinct([...contained, ...installed.flatMap(componentsOf)])
-  writeFileSync(join(folder, `${prefix}licenses.txt`), notices(name, noticed))
-  writeFileSync(join(folder, `${prefix}sbom.cdx.json`), billOfMaterials(name, contained))
+  writeFileSync(join(folder, 'licenses.txt'), notices(name, noticed))
+  writeFileSync(join(folder, 'sbom.cdx.json'), billOfMaterials(name, contained))
 }
 
 /** The folders of the libraries that `writeContents` has listed for a part of an artefact. */
-export function listedLibraries(folder: string, prefix = ''): string[] {
+export function listedLibraries(folder: string): string[] {
   const list: { components: { properties?: { name: string; value: string }[] }[] } = JSON.parse(
-    readFileSync(join(folder, `${prefix}sbom.cdx.json`), 'utf8')
+    readFileSync(join(folder, 'sbom.cdx.json'), 'utf8')
   )
   return list.components
     .flatMap(component => component.properties ?? [])

@@ -5,7 +5,6 @@ import { Agent, request as httpRequest, type IncomingMessage } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { json } from 'node:stream/consumers'
-import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 import type { DescMethod } from '@bufbuild/protobuf'
 import { Client, credentials, Metadata } from '@grpc/grpc-js'
@@ -21,6 +20,7 @@ import type { RunningCluster } from '@ringset/operations/launch/running-cluster.
 import type * as Backend from '@ringset/sdk/backend/backend.ts'
 import type * as Sdk from '@ringset/sdk/client'
 import { parse } from 'yaml'
+import { builtSdk } from '../../support/built-sdk.ts'
 import { pythonConsole } from '../../support/python.ts'
 import { Postgres } from '../../support/receivers.ts'
 
@@ -101,9 +101,8 @@ export class World {
       enter: () => (memory ? ['prlimit', `--data=${memory * 2 ** 20}`] : [])
     })
     this.defer(() => this.cluster.stopAll({ timeoutMs: 1_000 }).then(() => this.cluster.close()))
-    const load = (path: string) => import(pathToFileURL(join(this.#checkout, path)).href)
-    this.sdk = await load('dist/src/sdk/client/node/node.js')
-    const { LogicClient }: typeof Backend = await load('dist/src/sdk/backend/backend.js')
+    this.sdk = builtSdk(this.#checkout, 'ringset/client')
+    const { LogicClient } = builtSdk<typeof Backend>(this.#checkout, 'ringset')
     this.logic = new LogicClient({
       addresses: [`127.0.0.1:${this.ports.peerPort}`],
       credentialFile: join(this.data, 'credential'),

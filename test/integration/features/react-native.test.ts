@@ -17,7 +17,7 @@ afterAll(() => test?.close())
 it('Hermes compiles the bundle', () => {
   const system = process.platform === 'darwin' ? 'osx' : 'linux64'
   const compiler = `${toolModules}/hermes-compiler/hermesc/${system}-bin/hermesc`
-  const words = ['-w', '-dump-bytecode', 'dist/src/sdk/react-native.cjs']
+  const words = ['-w', '-dump-bytecode', 'dist/sdk/react-native.cjs']
   const { status, stderr } = spawnSync(compiler, words, { stdio: ['ignore', 'ignore', 'pipe'] })
   expect([status, `${stderr}`]).toEqual([0, ''])
 })
