@@ -1,6 +1,6 @@
 import { RingsetError } from '@ringset/base/errors.ts'
+import { pagesOf } from '@ringset/base/pages.ts'
 import type { ApiCalls } from '@ringset/net/rpc/api-calls.ts'
-import { pagesOf } from '@ringset/net/rpc/pages.ts'
 import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
 import { groupSession } from '@ringset/protocol/session.ts'
 import type { Group, GroupInfo, GroupMember } from '@ringset/sdk/client/groups/group-api.ts'

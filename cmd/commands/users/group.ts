@@ -1,6 +1,7 @@
 import { counted } from '@ringset/base/counted.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { unquoted } from '@ringset/base/input/unreadable.ts'
+import { pagesAfter } from '@ringset/base/pages.ts'
 import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
 import { destructive } from '@ringset/operations/cli/confirm.ts'
 import { withEntry } from '@ringset/operations/cli/im-session.ts'
@@ -254,14 +255,8 @@ function withGroup<T>(
 }
 
 async function allConversations(client: BasicClient): Promise<Conversation[]> {
-  const all: Conversation[] = []
-  let after: string | undefined
-  do {
-    const { items, next } = await client.conversations({ limit: 200, after })
-    all.push(...items)
-    after = next
-  } while (after !== undefined)
-  return all
+  const pages = pagesAfter(after => client.conversations({ limit: 200, after }))
+  return (await Array.fromAsync(pages)).flatMap(({ items }) => items)
 }
 
 function onChange(command: Command, change: Change): void {

@@ -1,4 +1,5 @@
 import { ignoring, RingsetError } from '@ringset/base/errors.ts'
+import { pagesAfter } from '@ringset/base/pages.ts'
 import { isBreak, isGap, isNext } from '@ringset/protocol/eras.ts'
 import { decodeGroupEvent, groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
 import type { Message } from '@ringset/protocol/packets/layouts.ts'
@@ -57,11 +58,10 @@ export class ImportPart {
     const prefix = `${this.key}/`
     if ((await index.list(this.owner, { prefix, limit: 1 })).items.length === 0) return undefined
     const entries: [number, number][] = []
-    let after: string | undefined = this.indexKey(positions[0]! - 1)
-    while (after !== undefined && after < this.indexKey(positions.at(-1)!)) {
-      const { items, next } = await index.list(this.owner, { prefix, after, limit: 20 })
+    const read = (after: string) => index.list(this.owner, { prefix, after, limit: 20 })
+    for await (const { items, next } of pagesAfter(read, this.indexKey(positions[0]! - 1))) {
       entries.push(...items.flatMap(({ value }) => value))
-      after = next
+      if (next !== undefined && next >= this.indexKey(positions.at(-1)!)) break
     }
     return entries
   }

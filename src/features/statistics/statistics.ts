@@ -1,5 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import { pagesAfter } from '@ringset/base/pages.ts'
 import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
 import { type CollectionFormat, keyIn } from '@ringset/protocol/records/declaration.ts'
 import { UserSketch } from '@ringset/protocol/statistics/user-sketch.ts'
@@ -107,15 +108,15 @@ async function* find<T>(
   const collection = records.collection(format)
   const id = tenant?.id ?? allUsers
   const range = { key: keyIn(format, `${id}/`), limit: pageRecords }
-  let after = keyIn(format, dayPrefix(id, firstDay - monthDays + 1))
-  while (after !== '') {
-    const page = await sets.call(storingSet, 'RECORDS_FIND', { ...range, after })
+  const first = keyIn(format, dayPrefix(id, firstDay - monthDays + 1))
+  const read = (after: string) =>
+    sets.call(storingSet, 'RECORDS_FIND', { ...range, after: after || first })
+  for await (const page of pagesAfter(read, '')) {
     for (const { key, value } of page.records.map(record => collection.decode(record))) {
       const parts = parseDayKey(key)
       if (parts.day > lastDay) return
       if ((tenant?.prefix ?? parts.prefix) === parts.prefix) yield [parts, value]
     }
-    after = page.next
   }
 }
 

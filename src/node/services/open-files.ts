@@ -1,4 +1,5 @@
 import { RingsetError } from '@ringset/base/errors.ts'
+import { pagesAfter } from '@ringset/base/pages.ts'
 import { entriesOf } from '@ringset/control/config/node-ports.ts'
 import { decodeValue, keyIn } from '@ringset/protocol/records/declaration.ts'
 import { fileRecords } from '@ringset/protocol/records/file-records.ts'
@@ -84,15 +85,15 @@ export async function firstFiles(
 ): Promise<FileRef[]> {
   const key = keyIn(fileRecords.file)
   const files: FileRef[] = []
-  for (let after = '', pages = 0; files.length < count && pages < pagesMax; pages++) {
-    const { records, next } = await routes.callSet(setId, 'RECORDS_SCAN', { key, after })
+  const read = (after: string) => routes.callSet(setId, 'RECORDS_SCAN', { key, after })
+  let pages = 0
+  for await (const { records } of pagesAfter(read, '')) {
     for (const record of records) {
       const file = decodeValue(fileRecords.file, record.value)
       if (file?.state !== 'attached' || file.isLost) continue
       files.push({ id: record.key.slice(key.length), session: file.session })
     }
-    if (next === '') break
-    after = next
+    if (files.length >= count || ++pages >= pagesMax) break
   }
   return files
 }

@@ -1,5 +1,6 @@
 import { counted } from '@ringset/base/counted.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
+import { pagesAfter } from '@ringset/base/pages.ts'
 import { ArchiveOperator, type ArchiveState, isInPast } from './archive-operator.ts'
 import { archivedMessages } from './backup-archive.ts'
 import type { PlanStore, TakeoverContext } from './takeover-store.ts'
@@ -35,9 +36,7 @@ export const planArchive: PlanStore = async context => {
     warnings: problem === undefined ? [] : [accepted(context, problem)],
     take: async () => void (await take('fence')),
     refill: async () => {
-      for (let after: string | undefined = ''; after !== undefined;) {
-        after = (await take('sweep', after)).next
-      }
+      await Array.fromAsync(pagesAfter(after => take('sweep', after)))
       for await (const messages of isUsable ? archivedMessages(backup.reader) : []) {
         await operator.fill(messages, true)
       }

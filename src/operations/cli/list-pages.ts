@@ -1,4 +1,4 @@
-import { pagesOf } from '@ringset/net/rpc/pages.ts'
+import { pagesOf } from '@ringset/base/pages.ts'
 import { exitCodes } from './failure.ts'
 import { note } from './terminal.ts'
 

@@ -1,6 +1,7 @@
 import { codeOfRefusal, type TenantCommand, withRoutingCommand } from '@ringset/arbiter'
 import { counted } from '@ringset/base/counted.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
+import { pagesAfter } from '@ringset/base/pages.ts'
 import { exactDuration } from '@ringset/base/units.ts'
 import {
   ArbiterCalls,
@@ -334,14 +335,11 @@ export class TenantOperator {
     return { newHandles, isDone: true }
   }
 
-  async *#visit(prefix: string, reindexEpoch: number, finds = findsNothing) {
-    let position = ''
-    do {
-      const request = { prefix, position, reindexEpoch, ...finds }
-      const page = await this.#arbiters.ask(({ calls }) => calls.visitTenant(request))
-      yield page
-      position = page.next
-    } while (position !== '')
+  #visit(prefix: string, reindexEpoch: number, finds = findsNothing) {
+    const request = { prefix, reindexEpoch, ...finds }
+    const read = (position: string) =>
+      this.#arbiters.ask(({ calls }) => calls.visitTenant({ ...request, position }))
+    return pagesAfter(read, '')
   }
 
   /** Returns the epoch of a table that includes the command. */

@@ -1,5 +1,7 @@
 /** Checks that prevent administrators from locking themselves out. */
+
 import { RingsetError } from '@ringset/base/errors.ts'
+import { pagesAfter } from '@ringset/base/pages.ts'
 import { operatorRecords } from '@ringset/protocol/records/operator-records.ts'
 import type { Caller } from './callers.ts'
 import type { Call, Method } from './method.ts'
@@ -46,12 +48,9 @@ export async function keepAnAdministrator(call: Call, uid: string): Promise<void
 /** Scans for administrators, because accounts have no index by role. */
 async function* administrators({ config, accounts }: Call): AsyncGenerator<string> {
   yield* config.entry.administrators
-  let after: string | undefined
-  do {
-    const page = await accounts.list(after)
+  for await (const page of pagesAfter(after => accounts.list(after))) {
     for (const { uid, role, state } of page.accounts) {
       if (role === 'administrator' && (state === 'active' || state === 'provider')) yield uid
     }
-    after = page.next
-  } while (after !== undefined)
+  }
 }

@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto'
+import { pagesAfter } from '@ringset/base/pages.ts'
 import type { Clock, Metrics } from '@ringset/base/ports.ts'
 import { recordLimits } from '@ringset/protocol/packets/record-kinds.ts'
 import {
@@ -184,15 +185,16 @@ export class FileCatalog {
     const owner = ownerOf(session)
     const end = attachmentsKey(session, before)
     const range = { prefix: `${session}/`, limit: recordLimits.changes }
-    let after: string | undefined
-    do {
+    const pages = pagesAfter(after => {
       signal.throwIfAborted()
-      const { items, next } = await this.#messages.list(owner, { ...range, after })
+      return this.#messages.list(owner, { ...range, after })
+    })
+    for await (const { items, next } of pages) {
       const changes = items
         .filter(({ key, dueAtMs }) => key < end && dueAtMs === 0)
         .map(({ key, value }) => this.#messages.putting(key, value, { dueAtMs: clock.wallMs() }))
       if (changes.length > 0) await records.write(owner, changes)
-      after = next
-    } while (after !== undefined && after < end)
+      if (next !== undefined && next >= end) break
+    }
   }
 }

@@ -1,7 +1,7 @@
 /* Work on many messages or conversations at once, through each interface that offers it. */
 
 import { randomBytes } from 'node:crypto'
-import { pagesOf } from '@ringset/net/rpc/pages.ts'
+import { pagesOf } from '@ringset/base/pages.ts'
 import { p2pSession } from '@ringset/protocol/session.ts'
 import pMap from 'p-map'
 import { MqttDevice } from './mqtt-device.ts'

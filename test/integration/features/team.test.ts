@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { pagesOf } from '@ringset/base/pages.ts'
 import type { ApiCalls } from '@ringset/net/rpc/api-calls.ts'
-import { pagesOf } from '@ringset/net/rpc/pages.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { CommandLine } from '../../support/command-line.ts'
 import { get, post } from '../../support/entry-harness.ts'

@@ -1,4 +1,5 @@
 import { revocationsInRow, tableRow } from '@ringset/arbiter'
+import { pagesAfter } from '@ringset/base/pages.ts'
 import type { ResponseOf } from '@ringset/control/interface/control-source.ts'
 import { detachedMachine } from '@ringset/node/backup/whole-log.ts'
 import { parseRecordKey } from '@ringset/protocol/packets/record-kinds.ts'
@@ -109,15 +110,17 @@ export async function readPages(
   const collector = new ReplicaCollector(set, backupAtMs)
   // Only the first page has unapplied rows, which supersede the stored ones on any page.
   const firstKeys = new Set<string>()
-  for (let after = ''; ;) {
-    const { keys, values, next, lastIndex } = await read(after)
+  let isFirst = true
+  let lastIndex = 0
+  for await (const { keys, values, ...page } of pagesAfter(read, '')) {
     for (const [i, key] of keys.entries()) {
       if (!firstKeys.has(key) && values[i]!.length > 0) collector.add(key, values[i]!)
-      if (after === '') firstKeys.add(key)
+      if (isFirst) firstKeys.add(key)
     }
-    if (next === '') return collector.finish(lastIndex)
-    after = next
+    isFirst = false
+    lastIndex = page.lastIndex
   }
+  return collector.finish(lastIndex)
 }
 
 export function historyOf(

@@ -1,3 +1,4 @@
+import { pagesOf } from '@ringset/base/pages.ts'
 import { operatorRecords, webhookOwner } from '@ringset/protocol/records/operator-records.ts'
 import { apiScopes } from '@ringset/routing-table/api-keys.ts'
 import type {
@@ -21,12 +22,12 @@ async function joined<Page extends { nextPageToken?: string | undefined; isParti
   itemsOf: (page: Page) => readonly (T | Promise<T>)[]
 ): Promise<ListPage<T>> {
   const all = { items: [] as T[], next: after || undefined, isPartial: false }
-  do {
-    const page = await read({ pageToken: all.next })
+  for await (const page of pagesOf(() => read({ pageToken: all.next }))) {
     all.items.push(...(await Promise.all(itemsOf(page))))
     all.next = page.nextPageToken
     all.isPartial ||= page.isPartial
-  } while (all.next && all.items.length < pageItems)
+    if (all.items.length >= pageItems) break
+  }
   return all
 }
 

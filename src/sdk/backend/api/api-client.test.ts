@@ -1,6 +1,6 @@
 import { createServer, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { pagesOf } from '@ringset/net/rpc/pages.ts'
+import { pagesOf } from '@ringset/base/pages.ts'
 import { expect, it, onTestFinished } from 'vitest'
 import { createApiClient } from './api-client.ts'
 

@@ -1,4 +1,5 @@
 import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import { pagesAfter } from '@ringset/base/pages.ts'
 import type { Clock } from '@ringset/base/ports.ts'
 import { summaryIn } from '@ringset/protocol/content/summary.ts'
 import { chosenLevel, type InboxFilter } from '@ringset/protocol/packets/conversation-layouts.ts'
@@ -318,12 +319,8 @@ export class Conversations {
 
   /** Yields the states of all conversations, one page at a time. */
   async *states(options: CallOptions): AsyncGenerator<ReadState[]> {
-    let after = ''
-    do {
-      const { conversations, next } = await this.#page(pageSize.max, after, options)
-      yield conversations.map(({ state }) => state)
-      after = next
-    } while (after !== '')
+    const pages = pagesAfter(after => this.#page(pageSize.max, after, options), '')
+    for await (const { conversations } of pages) yield conversations.map(({ state }) => state)
   }
 
   /** See `Client.markRead`. @param existing a msgid that is known to exist. */

@@ -1,3 +1,4 @@
+import { pagesOf } from '@ringset/base/pages.ts'
 import type { OpenGroup } from '@ringset/protocol/records/profile.ts'
 import type { CallOptions, EntryClient } from '../api.ts'
 
@@ -218,13 +219,11 @@ export class Team {
   /** Lists the team links that have not expired. */
   async links(options?: CallOptions): Promise<{ links: TeamLink[]; isPartial: boolean }> {
     const all = { links: [] as TeamLink[], isPartial: false }
-    let pageToken: string | undefined
-    do {
-      const page = await this.#post<LinkPage>('admin/list-team-links', { pageToken }, options)
+    const pages = pagesOf(page => this.#post<LinkPage>('admin/list-team-links', page, options))
+    for await (const page of pages) {
       all.links.push(...page.links)
       all.isPartial ||= page.isPartial
-      pageToken = page.nextPageToken
-    } while (pageToken)
+    }
     return all
   }
 

@@ -1,4 +1,5 @@
 import { RingsetError } from '@ringset/base/errors.ts'
+import { pagesAfter } from '@ringset/base/pages.ts'
 import * as rules from '@ringset/protocol/arguments.ts'
 import {
   type GroupChoice,
@@ -129,10 +130,10 @@ export class GroupHandle implements Group {
   async members({ limit, ...query }: Parameters<Group['members']>[0] = {}): Promise<GroupMember[]> {
     const most = optional(integer(1), Number.POSITIVE_INFINITY)(limit, 'members.limit')
     const members: GroupMember[] = []
-    for (let after: number | undefined = 0; after !== undefined && members.length < most;) {
-      const page: MemberPage = await this.memberPage({ ...query, after, enough: limit })
+    const pages = pagesAfter(after => this.memberPage({ ...query, after, enough: limit }), 0)
+    for await (const page of pages) {
       members.push(...page.members)
-      after = page.next
+      if (members.length >= most) break
     }
     return sortedMembers(members).slice(0, limit)
   }

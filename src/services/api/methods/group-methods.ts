@@ -1,4 +1,5 @@
 import { RingsetError } from '@ringset/base/errors.ts'
+import { pagesAfter } from '@ringset/base/pages.ts'
 import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
 import type {
   Group,
@@ -83,14 +84,15 @@ export const groupMethods = {
       const query = { prefix, only, uids: uids.length > 0 ? uids : undefined }
       const group = groupOf(request, call)
       const members: GroupMember[] = []
-      let after: number | undefined = Number(pageToken)
-      while (after !== undefined && members.length < pageSize) {
-        const enough = pageSize - members.length
-        const page: MemberPage = await group.memberPage({ ...query, after, enough })
+      const read = (after: number) =>
+        group.memberPage({ ...query, after, enough: pageSize - members.length })
+      let nextPageToken: string | undefined
+      for await (const page of pagesAfter(read, Number(pageToken))) {
         members.push(...page.members)
-        after = page.next
+        nextPageToken = page.next?.toString()
+        if (members.length >= pageSize) break
       }
-      return { members: sortedMembers(members), nextPageToken: after?.toString() }
+      return { members: sortedMembers(members), nextPageToken }
     }
   },
   listGroupReaders: {

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { RingsetError } from '@ringset/base/errors.ts'
+import { pagesAfter } from '@ringset/base/pages.ts'
 import type { Log } from '@ringset/base/ports.ts'
 import { within } from '@ringset/base/wait.ts'
 import { type AuditEntry, operatorRecords } from '@ringset/protocol/records/operator-records.ts'
@@ -160,7 +161,7 @@ export class AuditLog {
         (after = first && prefix + first) => this.#diverted.find({ prefix, limit, after })
       ]
     })
-    const { found, hasGaps } = await readAvailable(sources, source => pagesOf(source, limit))
+    const { found, hasGaps } = await readAvailable(sources, source => firstPages(source, limit))
     const all = found.flat().flatMap(page => page.items.map(({ value }) => value))
     // Several sets may hold the same entry in different states. The latest state wins.
     const hasEnded = ({ state }: AuditEntry): number => Number(state !== 'running')
@@ -215,14 +216,14 @@ export class AuditLog {
 type Source = (after?: string) => Promise<FoundPage<AuditEntry>>
 
 /** Returns at least `limit` distinct entries, or all if fewer exist. */
-async function pagesOf(source: Source, limit: number): Promise<FoundPage<AuditEntry>[]> {
+async function firstPages(source: Source, limit: number): Promise<FoundPage<AuditEntry>[]> {
   const pages: FoundPage<AuditEntry>[] = []
   const keys = new Set<string>()
-  do {
-    const page = await source(pages.at(-1)?.next)
+  for await (const page of pagesAfter(source)) {
     pages.push(page)
     for (const { key } of page.items) keys.add(key)
-  } while (pages.at(-1)!.next !== undefined && keys.size < limit)
+    if (keys.size >= limit) break
+  }
   return pages
 }
 

@@ -1,5 +1,6 @@
 import { randomInt } from 'node:crypto'
 import { RingsetError } from '@ringset/base/errors.ts'
+import { pagesAfter } from '@ringset/base/pages.ts'
 import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import {
   parseRecordKey,
@@ -130,12 +131,9 @@ export class Collection<T> {
 
   /** Iterates over all pages of `list`. */
   async *all(owner: string, prefix = ''): AsyncGenerator<Item<T>> {
-    let after: string | undefined
-    do {
-      const page = await this.list(owner, { prefix, after })
-      yield* page.items
-      after = page.next
-    } while (after !== undefined)
+    for await (const { items } of pagesAfter(after => this.list(owner, { prefix, after }))) {
+      yield* items
+    }
   }
 
   /**

@@ -1,5 +1,6 @@
 import { randomInt } from 'node:crypto'
 import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
+import { pagesAfter } from '@ringset/base/pages.ts'
 import type { Log } from '@ringset/base/ports.ts'
 import { FailureLog } from '@ringset/net/failure-log.ts'
 import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
@@ -196,9 +197,7 @@ export class Records {
     setOf = (_owner: string): string => ''
   ): Promise<number> {
     let found = 0
-    let after = ''
-    do {
-      const { records, next } = await find(after)
+    for await (const { records } of pagesAfter(find, '')) {
       for (const record of records) {
         const { owner, key, version } = record
         const { collection } = parseRecordKey(key)
@@ -209,8 +208,7 @@ export class Records {
         )
       }
       found += records.length
-      after = next
-    } while (after !== '')
+    }
     return found
   }
 

@@ -1,5 +1,6 @@
 import { randomInt } from 'node:crypto'
 import { ignoring, RingsetError } from '@ringset/base/errors.ts'
+import { pagesAfter } from '@ringset/base/pages.ts'
 import { type GroupMember, groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
 import type { RecordChange } from '@ringset/protocol/packets/record-kinds.ts'
 import { teamRecords } from '@ringset/protocol/records/team-records.ts'
@@ -208,15 +209,12 @@ export class Deactivations {
       if (!added.delete(key)) await informed.delete(informedOwner, key)
     }
     if (added.size === 0) return
-    let after: string | undefined
-    do {
-      const { items, next, isPartial } = await this.#states.find({ after })
+    for await (const { items, isPartial } of pagesAfter(after => this.#states.find({ after }))) {
       if (isPartial) throw new RingsetError('SET_UNAVAILABLE')
       await Promise.all(
         items.map(({ owner }) => this.#tasks.put(owner, '', {}, { dueAtMs: records.wallMs() }))
       )
-      after = next
-    } while (after !== undefined)
+    }
     for (const setId of added) await informed.put(informedOwner, setId, {})
   }
 }
@@ -227,13 +225,10 @@ async function* candidatesOf(
   admins: readonly GroupMember[]
 ): AsyncGenerator<readonly GroupMember[]> {
   yield admins
-  for (let after: number | undefined = 0; after !== undefined;) {
-    const members: GroupMember[] = []
-    while (after !== undefined && members.length <= groupLimits.listedMembers) {
-      const page: Awaited<ReturnType<Group['memberPage']>> = await group.memberPage({ after })
-      members.push(...page.members)
-      after = page.next
-    }
-    yield members.filter(({ role }) => role === 'member')
+  const batch: GroupMember[] = []
+  for await (const { members, next } of pagesAfter(after => group.memberPage({ after }), 0)) {
+    batch.push(...members)
+    if (next !== undefined && batch.length <= groupLimits.listedMembers) continue
+    yield batch.splice(0).filter(({ role }) => role === 'member')
   }
 }

@@ -1,5 +1,6 @@
 import { randomInt } from 'node:crypto'
 import { ignoring, RingsetError } from '@ringset/base/errors.ts'
+import { pagesAfter } from '@ringset/base/pages.ts'
 import { guestLimits } from '@ringset/protocol/guests/guest-kinds.ts'
 import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
 import type { RecordChange } from '@ringset/protocol/packets/record-kinds.ts'
@@ -159,13 +160,11 @@ export class Guests {
    * @param prefix the prefix of the tenant to check.
    */
   async hasInvitations(prefix: string): Promise<boolean> {
-    let after: string | undefined
-    do {
-      const page = await this.#guests.find({ prefix, tenant: prefix, after })
+    const pages = pagesAfter(after => this.#guests.find({ prefix, tenant: prefix, after }))
+    for await (const page of pages) {
       if (page.items.some(({ value }) => value.invitedTo !== undefined)) return true
       if (page.isPartial) throw new RingsetError('SET_UNAVAILABLE')
-      after = page.next
-    } while (after !== undefined)
+    }
     return false
   }
 
@@ -302,17 +301,15 @@ export class Guests {
 
   async #areIn(group: string, viewer: string): Promise<boolean> {
     const roster = this.#context.asUser(viewer).group(group)
-    let after: string | undefined
-    do {
-      const page = await this.#marks.list(group, { after, limit: groupLimits.changeUsers })
+    const limit = groupLimits.changeUsers
+    for await (const page of pagesAfter(after => this.#marks.list(group, { after, limit }))) {
       const uids = page.items.map(({ key }) => key)
       if (uids.length === 0) return false
       const members = await roster
         .members({ uids })
         .catch(ignoring('NOT_MEMBER', 'GROUP_NOT_FOUND', 'OUTSIDE_TENANT'))
       if (members?.length !== 0) return members !== undefined
-      after = page.next
-    } while (after !== undefined)
+    }
     return false
   }
 

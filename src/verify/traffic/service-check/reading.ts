@@ -1,4 +1,5 @@
 import { setImmediate as turn } from 'node:timers/promises'
+import { pagesAfter } from '@ringset/base/pages.ts'
 import { p2pSession } from '@ringset/protocol/session.ts'
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import type { BasicClient, Conversation, History } from '@ringset/sdk/client/api.ts'
@@ -71,12 +72,10 @@ export async function listAll(
   limit?: number
 ): Promise<Conversation[]> {
   const listed: Conversation[] = []
-  let after: string | undefined
-  do {
-    const { items, next } = await client.conversations({ limit, after })
+  for await (const { items } of pagesAfter(after => client.conversations({ limit, after }))) {
     listed.push(...items)
-    after = next
-  } while (after !== undefined && listed.length <= most)
+    if (listed.length > most) break
+  }
   return listed
 }
 

@@ -1,4 +1,5 @@
 import { signal } from '@preact/signals'
+import { pagesAfter } from '@ringset/base/pages.ts'
 import type { FollowedThread } from '@ringset/sdk/client'
 import { Personal } from '@ringset/sdk/client'
 import { useEffect, useState } from 'preact/hooks'
@@ -61,14 +62,12 @@ async function readRows(
     }))
   }
   const rows: Listed[] = []
-  let after = 0
-  do {
-    const { messages, next } = await client.mentions(after)
+  for await (const { messages } of pagesAfter(after => client.mentions(after), 0)) {
     rows.push(
       ...messages.map(message => ({ session: message.session, msgid: message.msgid, message }))
     )
-    after = next
-  } while (after > 0 && rows.length < count)
+    if (rows.length >= count) break
+  }
   return rows
 }
 
