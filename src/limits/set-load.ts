@@ -1,4 +1,5 @@
 import { Tally } from '@ringset/base/collections/tally.ts'
+import { backoffMs } from '@ringset/base/retry/backoff.ts'
 import { RoundTrip } from '@ringset/base/retry/round-trip.ts'
 import { emptyHash, extendHash, hashValue } from '@ringset/base/text-hash.ts'
 import { type ObservedQueue, OverloadDetector } from './overload-detector.ts'
@@ -53,7 +54,8 @@ const pauseMaxMs = 10_000
 export interface Pause {
   readonly load: SetLoad
   readonly untilMs: number
-  readonly backoffMs: number
+  /** The number of pauses in a row, including this one. */
+  readonly count: number
 }
 
 /** The part of a connection that admission control needs. */
@@ -163,13 +165,13 @@ export class SetLoad implements ObservedQueue {
     const leastRank =
       (weight * this.delayMs - lowestRankDelayMs) / (highestRankDelayMs - lowestRankDelayMs)
     if (leastRank <= 0 || leastRank <= rankOf(sender.uid, nowMs)) return 0
-    const doubledMs = 2 * (pause?.backoffMs ?? 0)
-    const backoffMs = Math.min(Math.max(doubledMs, firstPauseMs), repeatedPauseMaxMs)
+    const earlierPauses = pause?.count ?? 0
+    const leastMs = backoffMs(earlierPauses, firstPauseMs, repeatedPauseMaxMs)
     // Stagger the retries, so that refused connections return at no more than half the capacity.
     const nextRetryAtMs = Math.max(this.#nextRetryAtMs, nowMs) + 2 / this.#capacity
     this.#nextRetryAtMs = Math.min(nextRetryAtMs, nowMs + pauseMaxMs)
-    const pauseMs = Math.ceil(Math.max(backoffMs, this.#nextRetryAtMs - nowMs))
-    sender.pause = { load: this, untilMs: nowMs + pauseMs, backoffMs }
+    const pauseMs = Math.ceil(Math.max(leastMs, this.#nextRetryAtMs - nowMs))
+    sender.pause = { load: this, untilMs: nowMs + pauseMs, count: earlierPauses + 1 }
     this.#detector.paused(pauseMs)
     return pauseMs
   }

@@ -1,3 +1,4 @@
+import { backoffMs } from '@ringset/base/retry/backoff.ts'
 import { canTakeOver, fittest } from './operator-rules.ts'
 import type { RaftCore, RaftStatus } from './raft-api.ts'
 import type { RaftMessage, ReplicaId } from './types.ts'
@@ -84,7 +85,7 @@ export class Evacuation {
     this.#drainedLedAtMs = nowMs
     this.#sinceMs ??= nowMs
     const status = this.corrected(raft().status())
-    const backoff = Math.min(2 ** this.#attempts, backoffMax)
+    const backoff = backoffMs(this.#attempts, 1, backoffMax)
     const waitMs =
       leader === id
         ? (backoff - 1) * handOverPauseMs

@@ -1,5 +1,6 @@
 import { assert } from '@ringset/base/errors.ts'
 import type { Random } from '@ringset/base/ports.ts'
+import { backoffMs } from '@ringset/base/retry/backoff.ts'
 import { RaftLog } from './log.ts'
 import { Progress } from './progress.ts'
 import type { LogReader, RaftConfig } from './raft-api.ts'
@@ -254,8 +255,8 @@ export class RaftState {
    */
   restartLostRoundTimer(): void {
     const { recampaignTicks, electionTicks } = this.config
-    const doubledTicks = recampaignTicks * 2 ** Math.max(this.elections - 1, 0)
-    const waitTicks = Math.max(recampaignTicks, Math.min(doubledTicks, electionTicks))
+    const doubledTicks = backoffMs(Math.max(this.elections - 1, 0), recampaignTicks, electionTicks)
+    const waitTicks = Math.max(recampaignTicks, doubledTicks)
     this.elapsed = 0
     this.timeoutTicks = (waitTicks + this.random.below(2 * waitTicks + 1)) * this.timeoutFactor
   }

@@ -1,4 +1,5 @@
 import type { Clock, Log } from '@ringset/base/ports.ts'
+import { backoffMs } from '@ringset/base/retry/backoff.ts'
 import type { RaftStatus } from '../raft-api.ts'
 import { encodeRow } from '../replica/row-format.ts'
 import type { ReplicaStore } from '../replica/store.ts'
@@ -163,7 +164,7 @@ export class PassLeader {
   #ask(question: Question, retries = 0): void {
     if (this.#isStopped) return
     const index = this.#ports.propose(encodeRow(entryFormat, { passes: this.#passes, question }))
-    const deadlineMs = this.#ports.clock.nowMs() + firstTimeoutMs * 2 ** retries
+    const deadlineMs = this.#ports.clock.nowMs() + backoffMs(retries, firstTimeoutMs)
     this.#round = { question, index, answers: new Map(), retries, deadlineMs }
   }
 

@@ -1,4 +1,5 @@
 import { Tally } from '@ringset/base/collections/tally.ts'
+import { backoffMs } from '@ringset/base/retry/backoff.ts'
 import { type EndpointId, isHttpEndpoint } from '@ringset/protocol/endpoint.ts'
 import type { InstanceReport } from '@ringset/protocol/handlers/handler-runs.ts'
 import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
@@ -231,7 +232,7 @@ export class HandlerInstance {
     const isOutlier =
       this.#failuresInRow >= ejection.failures && this.#failedUsers.size >= ejection.users
     if (!isOutlier && !this.#isOnProbation(nowMs)) return false
-    const forMs = Math.min(ejection.firstMs * 2 ** this.#ejections++, ejection.longestMs)
+    const forMs = backoffMs(this.#ejections++, ejection.firstMs, ejection.longestMs)
     this.#ejectedUntilMs = nowMs + forMs
     this.#endRow()
     return true

@@ -1,4 +1,5 @@
 import type { Clock } from '@ringset/base/ports.ts'
+import { backoffMs } from '@ringset/base/retry/backoff.ts'
 import type { EntryApi } from './entry-api.ts'
 
 /** After this many failed attempts, the client pings the entry point before each attempt. */
@@ -16,7 +17,7 @@ export class Outage {
   readonly #clock: Pick<Clock, 'nowMs'>
   #attempts = 0
   #blindAtMs = 0
-  #blindMs = firstBlindMs
+  #blindAttempts = 0
   /**
    * Whether the current attempt began with the entry point unresponsive, so it will likely fail.
    */
@@ -29,7 +30,7 @@ export class Outage {
 
   connected(): void {
     this.#attempts = 0
-    this.#blindMs = firstBlindMs
+    this.#blindAttempts = 0
   }
 
   /**
@@ -45,8 +46,7 @@ export class Outage {
       await this.#entry?.ping().catch(error => {
         if (nowMs < this.#blindAtMs) throw error
         this.isBlind = true
-        this.#blindMs = Math.min(this.#blindMs * 2, maxBlindMs)
-        this.#blindAtMs = nowMs + this.#blindMs
+        this.#blindAtMs = nowMs + backoffMs(++this.#blindAttempts, firstBlindMs, maxBlindMs)
       })
     }
   }

@@ -1,5 +1,6 @@
 import { RingsetError } from '@ringset/base/errors.ts'
 import { isWebSocket } from '@ringset/base/host-port.ts'
+import { backoffMs } from '@ringset/base/retry/backoff.ts'
 import type { ClientTransports } from '@ringset/net/clients/client-connection.ts'
 import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
 import type { PollingMode } from '../api.ts'
@@ -67,7 +68,7 @@ export class PollingFallback {
    * The delay before the next probe. It grows across connections: a WebSocket may pass the probe
    * and still fail in use.
    */
-  #probeMs: number
+  #probes = 0
 
   constructor(
     sockets: ClientTransports,
@@ -80,7 +81,6 @@ export class PollingFallback {
     this.#polling = { turn, open: (address, signal) => openPolling(http, turn, address, signal) }
     this.#mode = mode
     this.#times = times
-    this.#probeMs = times.firstProbeMs
     this.#pauseMs = times.firstPauseMs
   }
 
@@ -198,7 +198,7 @@ export class PollingFallback {
   #onStable(transports: ClientTransports): void {
     this.#earlyEnds.delete(transports)
     if (transports !== this.#sockets) return
-    this.#probeMs = this.#times.firstProbeMs
+    this.#probes = 0
     this.#pauseMs = this.#times.firstPauseMs
   }
 
@@ -238,12 +238,13 @@ export class PollingFallback {
       redirect(packet('REDIRECT', { addresses: [address] }))
     }
     const schedule = (): void => {
+      const probeMs = backoffMs(this.#probes, this.#times.firstProbeMs, this.#times.longestProbeMs)
+      const delayMs = Math.max(probeMs, this.#probesFromMs - performance.now())
       // Add jitter, so that clients behind one proxy do not all switch back at the same time.
-      const delayMs = Math.max(this.#probeMs, this.#probesFromMs - performance.now())
       timer = setTimeout(run, delayMs * (1 - Math.random() / 3))
     }
     const run = (): void => {
-      this.#probeMs = Math.min(2 * this.#probeMs, this.#times.longestProbeMs)
+      this.#probes++
       this.#probesFromMs = 0
       endProbe()
       endProbe = probe(this.#sockets, [address], onAnswer)

@@ -1,4 +1,5 @@
 import { RingsetError } from '@ringset/base/errors.ts'
+import { backoffMs } from '@ringset/base/retry/backoff.ts'
 import { whenAborted } from '@ringset/base/wait.ts'
 import { summaryIn } from '@ringset/protocol/content/summary.ts'
 import { isBreak, isGap } from '@ringset/protocol/eras.ts'
@@ -355,7 +356,7 @@ export class OpenConversation {
     }
     this.#polling = this.#pollTimer = undefined
     const maxMs = this.isVisitor ? visitorPollMaxMs : pollMaxMs
-    this.#pollDelayMs = Math.min(2 * this.#pollDelayMs, maxMs)
+    this.#pollDelayMs = backoffMs(1, this.#pollDelayMs, maxMs)
     this.#schedulePoll()
   }
 

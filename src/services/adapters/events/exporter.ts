@@ -115,7 +115,7 @@ export class Exporter {
     let failures = 0
     let pauseMs = 0
     while (await this.#wait(pauseMs)) {
-      pauseMs = Math.min(Math.max(2 * pauseMs, gatherMs), idleMaxMs)
+      pauseMs = Math.max(backoffMs(1, pauseMs, idleMaxMs), gatherMs)
       if (delivered.length === 0 && (!this.#hasLease || isPaused())) continue
       const request = { sink, bootId, lane, lanes, limit, delivered, outcomes, delayMs }
       const batch = await call(setId, 'EVENTS_PULL', request).catch(() => undefined)

@@ -1,4 +1,5 @@
 import { computed, signal } from '@preact/signals'
+import { backoffMs } from '@ringset/base/retry/backoff.ts'
 import type { Greeting, Overview, Ring } from '@ringset/operations/console/api/console-api.ts'
 import {
   endSession,
@@ -42,7 +43,7 @@ export async function watchCluster(): Promise<never> {
       if (greeting.value.signIn === 'demo') takeSecret()
       if (needsSignIn.value) continue
       const known = ring.value?.epoch ?? 0
-      const next = await read('overview', { known }, stalledMs * 2 ** failures)
+      const next = await read('overview', { known }, backoffMs(failures, stalledMs))
       if (needsSignIn.value) continue
       ring.value = next.ring ?? ring.value
       overview.value = next
