@@ -2,9 +2,11 @@
  * CPU time of TLS on a link: `node test/support/measure-tls.ts`. Sends writes of
  * frames back and forth on loopback, with and without TLS. Both ends are in this process.
  */
+
 import { once } from 'node:events'
 import * as net from 'node:net'
 import * as tls from 'node:tls'
+import { processCpuMicros } from '@ringset/control/config/machine/cpu.ts'
 import { dialOptions } from '@ringset/net/tls/tls-dial.ts'
 import { testCredential } from './credentials.ts'
 
@@ -34,13 +36,13 @@ async function measure(secure: boolean, frames: number): Promise<number> {
   const options = { ...at, ...dialOptions(credential, 'peer', 'n1') }
   const client = secure ? tls.connect(options) : net.connect(at)
   await once(client, secure ? 'secureConnect' : 'connect')
-  const start = process.cpuUsage()
+  const startMicros = processCpuMicros()
   echo(client).write(bytes)
   await promise
-  const { user, system } = process.cpuUsage(start)
+  const cpuMicros = processCpuMicros() - startMicros
   client.end()
   server.close()
-  return (user + system) / writes
+  return cpuMicros / writes
 }
 
 function completion(): { promise: Promise<void>; done(): void } {

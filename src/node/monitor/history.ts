@@ -1,3 +1,4 @@
+import { processCpuMicros } from '@ringset/control/config/machine/cpu.ts'
 import type { ResponseOf } from '@ringset/control/interface/control-source.ts'
 import {
   ackBoundsMs,
@@ -113,9 +114,8 @@ export class History {
     const { metrics } = this.#parts
     const { counters: counted, gauges } = metrics.values()
     const host = readHost()
-    const { user, system } = process.cpuUsage()
     const totals: Figures = {
-      cores: (user + system) / 1e6,
+      cores: processCpuMicros() / 1e6,
       loopShare: performance.eventLoopUtilization().active / 1_000,
       hostBusy: host.busyMs,
       hostIdle: host.idleMs

@@ -1,4 +1,5 @@
 import { version } from '@ringset/base/version.ts'
+import { processCpuMicros } from '@ringset/control/config/machine/cpu.ts'
 import type { Finding } from '@ringset/control/health/finding.ts'
 import type { ReplicaApi } from '@ringset/raft'
 import { clusterVersionOf } from '@ringset/routing-table/feature-level.ts'
@@ -73,9 +74,8 @@ function addFindings(out: Exposition, findings: readonly Finding[]): void {
 
 export function addProcess(out: Exposition): void {
   const { rss, heapUsed } = process.memoryUsage()
-  const { user, system } = process.cpuUsage()
   out.gauge('process_start_time_ms', Math.round(performance.timeOrigin))
-  out.counter('process_cpu_ms_total', Math.round((user + system) / 1_000))
+  out.counter('process_cpu_ms_total', Math.round(processCpuMicros() / 1_000))
   out.gauge('process_resident_memory_bytes', rss)
   out.gauge('process_heap_used_bytes', heapUsed)
 }

@@ -1,5 +1,6 @@
 import { execFile } from 'node:child_process'
-import { availableParallelism, cpus, freemem, totalmem } from 'node:os'
+import { availableParallelism, freemem, totalmem } from 'node:os'
+import { readMachineCpu } from '@ringset/control/config/machine/cpu.ts'
 import { controlGroupOf, type ReadKernel } from '@ringset/control/config/machine/proc.ts'
 import { textOf } from '@ringset/control/config/text-of.ts'
 
@@ -16,12 +17,7 @@ export interface HostReading {
 
 /** CPU time and memory of the machine. */
 export function readHost(): HostReading {
-  let busyMs = 0
-  let idleMs = 0
-  for (const { times } of cpus()) {
-    busyMs += times.user + times.nice + times.sys + times.irq
-    idleMs += times.idle
-  }
+  const { busyMs, idleMs } = readMachineCpu()
   const limitBytes = Math.min(
     process.constrainedMemory() || Number.POSITIVE_INFINITY,
     inheritedLimitBytes()

@@ -1,5 +1,6 @@
 import { createHistogram } from 'node:perf_hooks'
 import type { Distribution } from '@ringset/base/collections/buckets.ts'
+import { processCpuMicros } from '@ringset/control/config/machine/cpu.ts'
 
 export interface ProcessReading {
   readonly rssBytes: number
@@ -28,11 +29,10 @@ export class ProcessMeter {
 
   read(): ProcessReading {
     const { rss, heapUsed } = process.memoryUsage()
-    const { user, system } = process.cpuUsage()
     return {
       rssBytes: rss,
       heapUsedBytes: heapUsed,
-      cpuMicros: user + system,
+      cpuMicros: processCpuMicros(),
       eventLoopDelayMs: this.#delay()
     }
   }

@@ -1,3 +1,4 @@
+import { processCpuMicros } from '@ringset/control/config/machine/cpu.ts'
 import { counterOf } from '@ringset/control/config/machine/proc.ts'
 import type { ClusterControl, ClusterSample } from '@ringset/control/interface/cluster-control.ts'
 import { clusterStatus } from '@ringset/control/interface/cluster-status.ts'
@@ -48,7 +49,7 @@ const sampleMs = 1_000
 export class UsageMeter {
   readonly #control: ClusterControl
   readonly #first: ClusterSample
-  readonly #generator = process.cpuUsage()
+  readonly #startCpuMicros = processCpuMicros()
   readonly #nodes = new Map<string, NodeUsage>()
   readonly #timer: NodeJS.Timeout
   #sampling: Promise<void> | undefined
@@ -79,7 +80,7 @@ export class UsageMeter {
     await this.#sampling
     const last = await this.#control.sample()
     this.#add(last)
-    const { user, system } = process.cpuUsage(this.#generator)
+    const generatorMicros = processCpuMicros() - this.#startCpuMicros
     const seconds = (last.atMs - this.#first.atMs) / 1_000
     const nodes = [...this.#nodes.values()]
     const roles = [...new Set(nodes.map(node => rolesOf(node.last)))].map(roles => {
@@ -101,7 +102,7 @@ export class UsageMeter {
       cpuPercent,
       busiestSecondCpuPercent: Math.max(this.#busiestPercent, cpuPercent),
       rssMiB: sum(roles, one => one.rssMiB),
-      generatorCpuPercent: (user + system) / 10_000 / seconds,
+      generatorCpuPercent: generatorMicros / 10_000 / seconds,
       generatorRssMiB: process.memoryUsage.rss() / 2 ** 20,
       syncs: sum(nodes, node => node.syncs),
       entries: growth('commit'),

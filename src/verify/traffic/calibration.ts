@@ -1,5 +1,5 @@
-import { cpus } from 'node:os'
 import { pause, waitUntil } from '@ringset/base/wait.ts'
+import { busyShareBetween, readMachineCpu } from '@ringset/control/config/machine/cpu.ts'
 import type { Workload } from './workload.ts'
 
 /** The load measured at one rate. */
@@ -83,17 +83,7 @@ export async function waitForSpareCpu(signal: AbortSignal): Promise<void> {
 
 /** Measures this machine's CPU utilization over the next `ms`. */
 export async function busyShareOver(ms: number): Promise<number> {
-  const before = cpuTimes(cpus())
+  const before = readMachineCpu()
   await pause(ms)
-  const { idle, total } = cpuTimes(cpus())
-  return total > before.total ? 1 - (idle - before.idle) / (total - before.total) : 0
-}
-
-export type CpuTimes = readonly { readonly times: Readonly<Record<string, number>> }[]
-
-/** CPU times in milliseconds, summed over all cores. */
-export function cpuTimes(processors: CpuTimes): { idle: number; total: number } {
-  const all = processors.flatMap(({ times }) => Object.values(times))
-  const idle = processors.reduce((sum, { times }) => sum + times.idle!, 0)
-  return { idle, total: all.reduce((sum, ms) => sum + ms, 0) }
+  return busyShareBetween(before, readMachineCpu()) ?? 0
 }

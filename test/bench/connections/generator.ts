@@ -1,6 +1,7 @@
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
 import { RingsetError } from '@ringset/base/errors.ts'
+import { processCpuMicros } from '@ringset/control/config/machine/cpu.ts'
 import type { ClusterConfigInput } from '@ringset/control/config/schema/schema.ts'
 import {
   ConversationGraph,
@@ -59,8 +60,7 @@ class UserProcess {
 
   state(): GeneratorState {
     const { connected = 0, disconnections = 0, attempts = 0, comparisons = 0 } = this.#users ?? {}
-    const { user, system } = process.cpuUsage()
-    const usage = { cpuMicros: user + system, rssBytes: process.memoryUsage.rss() }
+    const usage = { cpuMicros: processCpuMicros(), rssBytes: process.memoryUsage.rss() }
     return { connected, disconnections, attempts, comparisons, ...usage }
   }
 

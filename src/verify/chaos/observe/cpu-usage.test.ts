@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest'
 import { CpuMeter, causeOf, isSaturated, useText } from './cpu-usage.ts'
 
-const processor = (user: number, idle: number) => ({ times: { user, sys: 0, idle } })
+const machine = (busyMs: number, idleMs: number, count = 1) => ({ count, busyMs, idleMs })
 
 describe('CPU usage', () => {
   it('has the share of busy time, and of time in which processes waited', () => {
-    let processors = [processor(500, 100), processor(0, 600)]
+    let processors = machine(500, 700, 2)
     const times = new Map<number | 'self', { ranNs: number; waitedNs: number }>([
       ['self', { ranNs: 1000, waitedNs: 500 }],
       [7, { ranNs: 100, waitedNs: 0 }]
@@ -15,7 +15,7 @@ describe('CPU usage', () => {
       processors: () => processors,
       read: pid => times.get(pid)
     })
-    processors = [processor(600, 100), processor(70, 630)]
+    processors = machine(670, 730, 2)
     times.set('self', { ranNs: 1400, waitedNs: 600 })
     times.set(7, { ranNs: 300, waitedNs: 100 })
     meter.look()
@@ -32,7 +32,7 @@ describe('CPU usage', () => {
 
   it('is known for a period, from the looks that enclose it', () => {
     let [nowMs, busyMs] = [0, 0]
-    const processors = () => [processor(busyMs, nowMs - busyMs)]
+    const processors = () => machine(busyMs, nowMs - busyMs)
     const meter = new CpuMeter({ nodes: () => [], processors, nowMs: () => nowMs })
     for (const addedMs of [0, 100, 50, 0]) {
       nowMs += 100
@@ -46,7 +46,7 @@ describe('CPU usage', () => {
   /** A meter that has looked every second, with these shares of busy time. */
   function meterAfter(busyShares: readonly number[]): CpuMeter {
     let [nowMs, busyMs] = [0, 0]
-    const processors = () => [processor(busyMs, nowMs - busyMs)]
+    const processors = () => machine(busyMs, nowMs - busyMs)
     const read = () => undefined
     const meter = new CpuMeter({ nodes: () => [], processors, read, nowMs: () => nowMs })
     for (const share of busyShares) {
@@ -87,12 +87,12 @@ describe('CPU usage', () => {
 
   it('is unknown if the system does not report it', () => {
     const use = (processors: ReturnType<typeof processor>[]) => {
-      const looks = [[processor(0, 0)], processors]
+      const looks = [machine(0, 0), processors]
       const options = { nodes: () => [], read: () => undefined }
       return new CpuMeter({ ...options, processors: () => looks.shift()! }).use()
     }
-    expect(use([processor(0, 0)])).toBeNull()
-    expect(use([processor(1, 1)])).toEqual({ count: 1, busyShare: 0.5, waitShare: null })
+    expect(use(machine(0, 0))).toBeNull()
+    expect(use(machine(1, 1))).toEqual({ count: 1, busyShare: 0.5, waitShare: null })
   })
 
   it('counts as saturated if processes wait, not if CPUs are busy in the background', () => {

@@ -1,7 +1,11 @@
 import { cpus, totalmem } from 'node:os'
 import { counted } from '@ringset/base/counted.ts'
+import {
+  busyShareBetween,
+  type MachineCpu,
+  readMachineCpu
+} from '@ringset/control/config/machine/cpu.ts'
 import { type RunTimes, runTimesOf } from '@ringset/control/config/machine/proc.ts'
-import { type CpuTimes, cpuTimes } from '../../traffic/calibration.ts'
 
 /** CPU usage of the machine that runs the drill. */
 export interface CpuUsage {
@@ -38,7 +42,7 @@ export interface DrillUsage {
 export interface CpuMeterOptions {
   /** Process ids of the nodes on this machine. */
   nodes(): readonly number[]
-  processors?(): CpuTimes
+  processors?(): MachineCpu
   /** The clock. Default: `performance.now`. */
   nowMs?(): number
   read?(pid: number | 'self'): RunTimes | undefined
@@ -71,13 +75,8 @@ const explainedLeastMs = 1_000
 const starvedMs = 5_000
 
 /** The counters at one time. */
-interface Reading {
+interface Reading extends MachineCpu, RunTimes {
   readonly atMs: number
-  readonly count: number
-  readonly idle: number
-  readonly total: number
-  readonly ranNs: number
-  readonly waitedNs: number
 }
 
 /** Measures CPU usage from the time it is created. */
@@ -107,10 +106,9 @@ export class CpuMeter {
       this.#ranNs += ranNs - ranBefore
       this.#waitedNs += waitedNs - waitedBefore
     }
-    const { processors = cpus, nowMs = () => performance.now() } = this.#options
-    const all = processors()
+    const { processors = readMachineCpu, nowMs = () => performance.now() } = this.#options
     const waits = { ranNs: this.#ranNs, waitedNs: this.#waitedNs }
-    this.#readings.push({ atMs: nowMs(), count: all.length, ...cpuTimes(all), ...waits })
+    this.#readings.push({ atMs: nowMs(), ...processors(), ...waits })
   }
 
   /** Returns the CPU usage so far, or null if the system does not report it. */
@@ -164,13 +162,13 @@ export class CpuMeter {
 }
 
 function useBetween(first: Reading, last: Reading): CpuUsage | null {
-  const total = last.total - first.total
-  if (total <= 0) return null
+  const busyShare = busyShareBetween(first, last)
+  if (busyShare === undefined) return null
   const waitedNs = last.waitedNs - first.waitedNs
   const readyNs = last.ranNs - first.ranNs + waitedNs
   return {
     count: last.count,
-    busyShare: 1 - (last.idle - first.idle) / total,
+    busyShare,
     waitShare: readyNs === 0 ? null : waitedNs / readyNs
   }
 }
