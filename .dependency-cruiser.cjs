@@ -645,7 +645,7 @@ module.exports = {
       name: 'pure-folders-do-not-wait',
       severity: 'error',
       from: { path: filesOf(pure), pathNot: tests },
-      to: { path: '^src/base/(wait|aligned-timers)|^node_modules/p-(retry|map)/' }
+      to: { path: '^src/base/(wait|aligned-timers|pages)|^node_modules/p-(retry|map)/' }
     },
     {
       name: 'clients-run-in-browsers',

@@ -30,17 +30,21 @@ interface CursorPage<Cursor> {
 export function pagesAfter<Page extends CursorPage<string>>(
   read: (after: string | undefined) => Promise<Page>
 ): AsyncGenerator<Page>
-export function pagesAfter<Cursor, Page extends CursorPage<NoInfer<Cursor>>>(
-  read: (after: Cursor) => Promise<Page>,
-  first: Cursor
+export function pagesAfter<Page extends CursorPage<string>>(
+  read: (after: string) => Promise<Page>,
+  first: string
+): AsyncGenerator<Page>
+export function pagesAfter<Page extends CursorPage<number>>(
+  read: (after: number) => Promise<Page>,
+  first: number
 ): AsyncGenerator<Page>
 export async function* pagesAfter<Cursor, Page extends CursorPage<Cursor>>(
-  read: (after: Cursor | undefined) => Promise<Page>,
+  read: (after: Cursor) => Promise<Page>,
   first?: Cursor
 ): AsyncGenerator<Page> {
   let after = first
   do {
-    const page = await read(after)
+    const page = await read(after as Cursor)
     yield page
     after = page.next
   } while (after !== undefined && after !== first)

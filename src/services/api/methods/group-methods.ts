@@ -5,7 +5,6 @@ import type {
   Group,
   GroupMember,
   GroupSettings,
-  MemberPage,
   MemberQuery
 } from '@ringset/sdk/client/groups/group-api.ts'
 import { sortedMembers } from '@ringset/sdk/client/groups/group-state.ts'
