@@ -1,6 +1,6 @@
 import { mkdirSync } from 'node:fs'
 import { RingsetError } from '@ringset/base/errors.ts'
-import type { ClusterStatus } from '@ringset/control/interface/cluster-status.ts'
+import type { ClusterStatus } from '@ringset/control/interface/views/cluster-views.ts'
 import { reportFailure } from '@ringset/operations/cli/failure.ts'
 import { cutLine } from '@ringset/operations/cli/live-view.ts'
 import { bytesText, clean, durationText, tableLines } from '@ringset/operations/cli/terminal.ts'

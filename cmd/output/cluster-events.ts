@@ -1,4 +1,7 @@
-import type { ClusterStatus, RaftGroupView } from '@ringset/control/interface/cluster-status.ts'
+import type {
+  ClusterStatus,
+  RaftGroupView
+} from '@ringset/control/interface/views/cluster-views.ts'
 
 /** The differences between two states of a cluster, one sentence each. */
 export function clusterEvents(before: ClusterStatus, after: ClusterStatus): string[] {

@@ -1,4 +1,4 @@
-import type { ClusterStatus, SetView } from '@ringset/control/interface/cluster-status.ts'
+import type { ClusterStatus, SetView } from '@ringset/control/interface/views/cluster-views.ts'
 import { clusterVersionOf } from '@ringset/routing-table/feature-level.ts'
 import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { describe, expect, it } from 'vitest'

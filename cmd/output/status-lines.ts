@@ -1,15 +1,14 @@
 import { grouped } from '@ringset/base/counted.ts'
 import { sentence } from '@ringset/control/health/check.ts'
 import type { Health } from '@ringset/control/health/health.ts'
-import {
-  type ClusterStatus,
-  type NodeView,
-  nodeVersions,
-  openUpgrade,
-  type RaftGroupView,
-  type SetView
-} from '@ringset/control/interface/cluster-status.ts'
+import { lagOf, nodeVersions, openUpgrade } from '@ringset/control/interface/cluster-status.ts'
+import type {
+  ClusterStatus,
+  RaftGroupView,
+  SetView
+} from '@ringset/control/interface/views/cluster-views.ts'
 import { comparedText } from '@ringset/control/interface/views/comparison-view.ts'
+import type { NodeView } from '@ringset/control/interface/views/node-views.ts'
 import type {
   HandlerView,
   RelayView,
@@ -285,7 +284,7 @@ function replicasText({ replicas, commit, joint }: RaftGroupView): string {
     if (role === 'quarantined' || role === 'halted') return paint(`${id}:${role}`, 'red')
     if (role === 'waiting' || role === 'removed') return paint(`${id}:${role}`, 'yellow')
     if (role === 'leader') return paint(`${id}:leader`, 'green')
-    const behind = Math.max(0, commit - match)
+    const behind = lagOf({ commit }, { match })
     if (role === 'learner') {
       return paint(behind > 0 ? `${id}:learner-${grouped(behind)}` : `${id}:learner`, 'cyan')
     }

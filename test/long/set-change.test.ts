@@ -1,4 +1,4 @@
-import type { ClusterStatus } from '@ringset/control/interface/cluster-status.ts'
+import type { ClusterStatus } from '@ringset/control/interface/views/cluster-views.ts'
 import type { PlannedMove } from '@ringset/operations/operators/move-sizes.ts'
 import { compileTable } from '@ringset/routing-table/compile-table.ts'
 import { targetOwners } from '@ringset/routing-table/ring.ts'

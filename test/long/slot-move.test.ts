@@ -1,5 +1,5 @@
 import type { RingsetError } from '@ringset/base/errors.ts'
-import type { ClusterStatus } from '@ringset/control/interface/cluster-status.ts'
+import type { ClusterStatus } from '@ringset/control/interface/views/cluster-views.ts'
 import type { PlannedMove } from '@ringset/operations/operators/move-sizes.ts'
 import { type MoveReport, SlotOperator } from '@ringset/operations/operators/slot-operator.ts'
 import { compileTable } from '@ringset/routing-table/compile-table.ts'

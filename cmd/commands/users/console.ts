@@ -1,6 +1,7 @@
 import { RingsetError } from '@ringset/base/errors.ts'
 import { readSecrets } from '@ringset/control/config/secrets.ts'
-import { type ClusterStatus, clusterStatus } from '@ringset/control/interface/cluster-status.ts'
+import { clusterStatus } from '@ringset/control/interface/cluster-status.ts'
+import type { ClusterStatus } from '@ringset/control/interface/views/cluster-views.ts'
 import { consoleSecret } from '@ringset/net/clients/token.ts'
 import { type ClusterOptions, withCluster } from '@ringset/operations/cli/options.ts'
 import { sampleOf, withControl } from '@ringset/operations/cli/target.ts'

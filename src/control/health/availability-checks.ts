@@ -1,7 +1,7 @@
 import { drainSubject, isDrained, nodeOfZone } from '@ringset/routing-table/zones.ts'
 import { leftBehind } from '../interface/abandoned-histories.ts'
 import type { ClusterSample, NodeSample } from '../interface/cluster-control.ts'
-import type { RaftGroupView, ReplicaView } from '../interface/cluster-status.ts'
+import type { RaftGroupView, ReplicaView } from '../interface/views/cluster-views.ts'
 import { type Case, type Check, type Facts, ofCluster, perNode, topic } from './check.ts'
 import { adviceFor } from './guarantee-checks.ts'
 import { hostsOf } from './role-needs.ts'

@@ -1,6 +1,6 @@
 import type { ClusterSample } from '../interface/cluster-control.ts'
-import type { ClusterStatus } from '../interface/cluster-status.ts'
 import type { NodeStatus } from '../interface/control-source.ts'
+import type { ClusterStatus } from '../interface/views/cluster-views.ts'
 import type { Impact, Severity } from './finding.ts'
 
 /** The input of all checks. */

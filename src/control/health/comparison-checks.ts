@@ -1,5 +1,5 @@
 import { timeUnits } from '@ringset/base/units.ts'
-import type { RaftGroupView } from '../interface/cluster-status.ts'
+import type { RaftGroupView } from '../interface/views/cluster-views.ts'
 import {
   type ComparisonView,
   endText,

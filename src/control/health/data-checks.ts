@@ -2,8 +2,9 @@ import { counted } from '@ringset/base/counted.ts'
 import { timeUnits } from '@ringset/base/units.ts'
 import { modeTexts } from '@ringset/routing-table/lineage.ts'
 import { abandonedCopies } from '../interface/abandoned-histories.ts'
-import { type ClusterStatus, openUpgrade, type RaftGroupView } from '../interface/cluster-status.ts'
+import { openUpgrade } from '../interface/cluster-status.ts'
 import { awaitsHealing, emptyText, fenceText } from '../interface/histories.ts'
+import type { ClusterStatus, RaftGroupView } from '../interface/views/cluster-views.ts'
 import { type Check, ofCluster, perNode, topic } from './check.ts'
 
 /** Counters of invariant violations, which must stay at zero. */

@@ -7,12 +7,8 @@ import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
 import { schemeOf } from '@ringset/base/host-port.ts'
 import type { RoleConfig } from '#config/schema/schema.ts'
 import type { ClusterSample } from '../interface/cluster-control.ts'
-import {
-  behindEntriesMax,
-  type ClusterStatus,
-  listedSets,
-  type RaftGroupView
-} from '../interface/cluster-status.ts'
+import { behindEntriesMax, listedSets } from '../interface/cluster-status.ts'
+import type { ClusterStatus, RaftGroupView } from '../interface/views/cluster-views.ts'
 import { livingSets } from './zone-work.ts'
 
 /** One instance of a role. */

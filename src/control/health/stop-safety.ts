@@ -11,7 +11,8 @@ import { RingsetError } from '@ringset/base/errors.ts'
 import { onOtherMachines } from '@ringset/protocol/paths/machines.ts'
 import { isDrained } from '@ringset/routing-table/zones.ts'
 import type { ClusterSample } from '../interface/cluster-control.ts'
-import { clusterStatus, listedSets, type RaftGroupView } from '../interface/cluster-status.ts'
+import { clusterStatus, listedSets } from '../interface/cluster-status.ts'
+import type { RaftGroupView } from '../interface/views/cluster-views.ts'
 import { type Need, needsOf } from './role-needs.ts'
 
 export interface StopScope {

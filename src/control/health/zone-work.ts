@@ -1,13 +1,8 @@
 import { counted } from '@ringset/base/counted.ts'
 import { nodeOfZone } from '@ringset/routing-table/zones.ts'
 import type { ClusterSample } from '../interface/cluster-control.ts'
-import {
-  type ClusterStatus,
-  clusterStatus,
-  listedSets,
-  type RaftGroupView,
-  type SetView
-} from '../interface/cluster-status.ts'
+import { clusterStatus, listedSets } from '../interface/cluster-status.ts'
+import type { ClusterStatus, RaftGroupView, SetView } from '../interface/views/cluster-views.ts'
 
 /** The sets that serve users. */
 export function livingSets(status: ClusterStatus): SetView[] {

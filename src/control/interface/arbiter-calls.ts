@@ -3,8 +3,9 @@ import { RingsetError } from '@ringset/base/errors.ts'
 import { waitUntil } from '@ringset/base/wait.ts'
 import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import type { ClusterSample, NodeSample } from './cluster-control.ts'
-import { type ClusterStatus, clusterStatus } from './cluster-status.ts'
+import { clusterStatus } from './cluster-status.ts'
 import { atLeader } from './leader-calls.ts'
+import type { ClusterStatus } from './views/cluster-views.ts'
 
 /**
  * The part of `ClusterControl` needed for routing table changes.

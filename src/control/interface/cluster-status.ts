@@ -25,155 +25,24 @@ import {
   stoppedRaftGroups,
   stoppedText
 } from './histories.ts'
-import { type ComparisonView, comparisonView } from './views/comparison-view.ts'
+import type {
+  ClusterStatus,
+  MoveView,
+  RaftGroupView,
+  ReplicaView,
+  SetFence,
+  SetView
+} from './views/cluster-views.ts'
+import { comparisonView } from './views/comparison-view.ts'
 import { handlerStatsViews, handlerViews } from './views/handler-views.ts'
 import type { LogicView, NodeView, ScrubView, TransferView } from './views/node-views.ts'
-import type { HandlerStatsView, HandlerView, RelayView, SinkView } from './views/service-views.ts'
-
-export type { LogicView, NodeView, TransferView }
+import type { RelayView, SinkView } from './views/service-views.ts'
 
 /**
  * A replica missing more entries than this is lagging. The arbiters' limit is lower, because they
  * write few entries and each is a routing table.
  */
 export const behindEntriesMax = { router: 1_000, arbiter: 20 } as const
-
-export interface RaftGroupView {
-  /** Node id of the leader; null while there is none. */
-  readonly leader: string | null
-  readonly term: number
-  readonly commit: number
-  /** Whether a membership change is in progress (joint consensus). */
-  readonly joint: boolean
-  readonly replicas: readonly ReplicaView[]
-  /** The comparisons of the replicas' rows, unless no replica responds. */
-  readonly comparison?: ComparisonView
-  /** Set if replicas have rolled back and the group cannot recover automatically. */
-  readonly stopped?: {
-    readonly cause: StoppedRaftGroup['cause']
-    readonly text: string
-    /** Whether damaged files have cost the group its majority. */
-    readonly isDamaged?: boolean
-  }
-}
-
-export interface ReplicaView {
-  readonly id: number
-  readonly node: string
-  /**
-   * Role in Raft, or `learner` (no vote yet), `quarantined` (may have lost data and does not vote),
-   * `halted` (another replica has a different history), `waiting` (not added yet), `removed`,
-   * `unreachable`.
-   */
-  readonly role: string
-  /**
-   * Whether the replica counts towards the quorum, according to the leader. Without a leader,
-   * according to the replica or the table.
-   */
-  readonly voter: boolean
-  /** Highest entry that the replica has, according to the leader. 0 without a leader. */
-  readonly match: number
-  readonly applied: number
-  /** Set if the replica is running, but its leader has had no response from it recently. */
-  readonly isolated?: true
-  /** Set if the replica is running but is missing many committed entries. */
-  readonly isBehind?: true
-  /** Set on an arbiter leader that refuses changes because some nodes have a newer table. */
-  readonly stateLost?: true
-}
-
-/** An HTTP entry point. */
-export interface EntryView {
-  readonly id: string
-  readonly node: string
-  /** The entry point's URL. */
-  readonly url: string
-  /** Whether it serves the web console. */
-  readonly console: boolean
-}
-
-export interface OutboxView {
-  readonly to: string
-  readonly waiting: number
-}
-
-export type SetFence = NonNullable<RouterStatus['fence']>
-
-export interface SetView {
-  readonly id: string
-  /**
-   * The set's state: `active`, `draining`, `lost`, `fenced`, `resuming`, `unavailable` while its
-   * router group has no leader, or `unlisted` if nodes have its roles although it was removed or is
-   * not added yet.
-   */
-  readonly state: string
-  /** The fence of a set that has rolled back, and refuses all requests. */
-  readonly fence?: SetFence
-  /** The site in which the set keeps its leader, if it has one. */
-  readonly home?: string
-  /** Set if the leader is in another site. */
-  readonly isAway?: true
-  readonly slots: number
-  readonly users: number
-  readonly sessions: number
-  readonly appends: number
-  /** Slots that have moved away, but whose old data is not deleted yet. */
-  readonly leaving: number
-  /** Messages queued for other sets, by destination set. */
-  readonly outboxes: readonly OutboxView[]
-  readonly router: RaftGroupView
-  readonly transfers: readonly TransferView[]
-  readonly logics: readonly LogicView[]
-}
-
-export interface MoveView {
-  readonly slot: number
-  /** The current owner. */
-  readonly from: string
-  readonly to: string
-  /** Epoch of the table that started the move. */
-  readonly epoch: number
-}
-
-/** The whole cluster as `ringset status --json` prints it; field names are stable. */
-export interface ClusterStatus {
-  readonly cluster: string
-  readonly clusterId: string
-  /** Only a cluster in production mode modifies external systems. */
-  readonly mode: ClusterMode
-  /** The scope that is closed to users until a restore or recovery finishes; absent if none is. */
-  readonly closed?: 'cluster' | 'slots' | undefined
-  readonly epoch: number
-  /** Feature level of the cluster; 0 without a table. */
-  readonly level: number
-  /** The name of that level for operators, such as `3.0`. */
-  readonly clusterVersion: string
-  readonly arbiter: RaftGroupView
-  /** Who holds the maintenance lease. Missing if it is free, or the arbiters have no leader. */
-  readonly maintenance?: string | undefined
-  readonly sets: readonly SetView[]
-  /** Slots that are moving between sets, ascending. */
-  readonly moves: readonly MoveView[]
-  /** The names of the drained zones. Missing if there are none. */
-  readonly drainedZones?: readonly string[]
-  readonly sinks: readonly SinkView[]
-  /** Aggregated over all sets that have a leader. Missing without an archive. */
-  readonly archive?: ArchiveHealth | undefined
-  /** Set if the cluster has relays. */
-  readonly relays?: readonly RelayView[]
-  /** The instances that run handlers. Missing if there are none. */
-  readonly handlers?: readonly HandlerView[]
-  /**
-   * Statistics for each handler that is registered, is running, or has received requests. Missing
-   * if there are none.
-   */
-  readonly handlerFigures?: readonly HandlerStatsView[]
-  /** Entry points of the responsive nodes. */
-  readonly entries: readonly EntryView[]
-  /** The address for users, if one is configured. */
-  readonly publicUrl?: string | undefined
-  readonly nodes: readonly NodeView[]
-}
 
 /** Combines the reports of the nodes with the newest table. */
 export function clusterStatus(sample: ClusterSample): ClusterStatus {
@@ -232,6 +101,23 @@ export function clusterStatus(sample: ClusterSample): ClusterStatus {
 export function listedSets({ sets }: Pick<ClusterStatus, 'sets'>): SetView[] {
   return sets.filter(({ state }) => state !== 'unlisted')
 }
+
+/** Counts the voters of a group, the healthy ones, and how many more of those may fail. */
+export function redundancyOf({ replicas }: RaftGroupView, { nodes }: ClusterStatus) {
+  const voters = replicas.filter(({ voter }) => voter)
+  const healthy = voters.filter(({ node, role, isBehind, isolated }) => {
+    if (isolated || ['unreachable', 'quarantined', 'halted'].includes(role)) return false
+    if (nodes.find(({ id }) => id === node)?.scrub?.repairPending) return false
+    return !isBehind
+  }).length
+  return { voters: voters.length, healthy, spare: healthy - Math.floor(voters.length / 2) - 1 }
+}
+
+/** The number of committed entries that a replica is missing. */
+export const lagOf = (
+  { commit }: Pick<RaftGroupView, 'commit'>,
+  { match }: Pick<ReplicaView, 'match'>
+): number => Math.max(0, commit - match)
 
 function relayViews({ nodes }: ClusterSample): RelayView[] {
   const uses = nodes
@@ -491,7 +377,7 @@ function groupView(
     const view = { id, node: status.nodeId, role: roleOf(own), voter, match: matchOf(own), applied }
     const isolated = raft?.peers.some(peer => peer.replica === id && !peer.active)
     const stateLost = 'stateLost' in member && member.stateLost
-    const lag = (raft?.commit ?? 0) - view.match
+    const lag = lagOf({ commit: raft?.commit ?? 0 }, view)
     const isBehind = lag > behindEntriesMax['set' in member ? 'router' : 'arbiter']
     const marks = { ...(isolated && { isolated }), ...(isBehind && { isBehind }) }
     return [{ ...view, ...marks, ...(stateLost && { stateLost }) }]

@@ -7,6 +7,7 @@ import { commonIndex, type LogLineage, relationOf } from '@ringset/raft'
 import { resumptionOf } from '@ringset/routing-table/lineage.ts'
 import type { ReplicaEntry, RoutingTable } from '@ringset/routing-table/table.ts'
 import type { ArbiterStatus, NodeStatus, ReplicaStatus, RouterStatus } from './control-source.ts'
+import type { RaftGroupView } from './views/cluster-views.ts'
 
 type RouterFacts = Pick<RouterStatus, 'set' | 'raft' | 'fence' | 'history'> &
   Partial<Pick<RouterStatus, 'missingSlots' | 'appliedAtMs' | 'slots' | 'exportedMessages'>>
@@ -37,7 +38,7 @@ export interface StoppedRaftGroup {
    * - `minority`: too few replicas have kept their data to form a majority.
    * - `unreachable`: too few replicas with their data respond. They may still return.
    */
-  readonly cause: 'diverged' | 'outdated' | 'minority' | 'unreachable'
+  readonly cause: NonNullable<RaftGroupView['stopped']>['cause']
   readonly copies: readonly Copy[]
   /** The most complete copy of each history that is not abandoned. */
   readonly heads: readonly Copy[]

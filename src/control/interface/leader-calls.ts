@@ -1,7 +1,7 @@
 import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
 import pRetry from 'p-retry'
-import type { RaftGroupView } from './cluster-status.ts'
+import type { RaftGroupView } from './views/cluster-views.ts'
 
 interface LedGroup<V extends Led> {
   look(): Promise<V>

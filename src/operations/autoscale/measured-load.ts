@@ -1,12 +1,9 @@
 import { clusterChecks, healthOf } from '@ringset/control/health/health.ts'
 import { connectionsWatermark } from '@ringset/control/health/resource-checks.ts'
 import type { ClusterSample } from '@ringset/control/interface/cluster-control.ts'
-import {
-  type ClusterStatus,
-  clusterStatus,
-  listedSets
-} from '@ringset/control/interface/cluster-status.ts'
+import { clusterStatus, listedSets } from '@ringset/control/interface/cluster-status.ts'
 import { type ClusterHistory, historyStepMs } from '@ringset/control/interface/history.ts'
+import type { ClusterStatus } from '@ringset/control/interface/views/cluster-views.ts'
 import { pinnedSlots } from '@ringset/routing-table/pins.ts'
 import { tenantOfSlot } from '@ringset/routing-table/placements.ts'
 import { ownersOf } from '@ringset/routing-table/runs.ts'

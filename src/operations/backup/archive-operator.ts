@@ -4,12 +4,9 @@ import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
 import { pause } from '@ringset/base/wait.ts'
 import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
-import {
-  type ClusterStatus,
-  clusterStatus,
-  listedSets
-} from '@ringset/control/interface/cluster-status.ts'
+import { clusterStatus, listedSets } from '@ringset/control/interface/cluster-status.ts'
 import type { ControlCalls, ResponseOf } from '@ringset/control/interface/control-source.ts'
+import type { ClusterStatus } from '@ringset/control/interface/views/cluster-views.ts'
 import { decodeMessage } from '@ringset/protocol/content/stored-message.ts'
 import { messagesIn } from '@ringset/protocol/eras.ts'
 import { parseSession } from '@ringset/protocol/session.ts'

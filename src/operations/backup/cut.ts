@@ -3,12 +3,9 @@ import { RingsetError } from '@ringset/base/errors.ts'
 import { pause } from '@ringset/base/wait.ts'
 import { fencedRaftGroups } from '@ringset/control/health/data-checks.ts'
 import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
-import {
-  type ClusterStatus,
-  clusterStatus,
-  listedSets
-} from '@ringset/control/interface/cluster-status.ts'
+import { clusterStatus, listedSets } from '@ringset/control/interface/cluster-status.ts'
 import type { ControlCalls, ResponseOf } from '@ringset/control/interface/control-source.ts'
+import type { ClusterStatus } from '@ringset/control/interface/views/cluster-views.ts'
 import pRetry from 'p-retry'
 
 export interface Snapshot extends ResponseOf<'openSnapshot'> {

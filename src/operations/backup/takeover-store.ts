@@ -1,5 +1,5 @@
 import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
-import type { ClusterStatus } from '@ringset/control/interface/cluster-status.ts'
+import type { ClusterStatus } from '@ringset/control/interface/views/cluster-views.ts'
 import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import type { VerifiedBackup } from './verify-backup.ts'
 

@@ -4,17 +4,21 @@ import { diskOutlooks } from '@ringset/control/health/disk-outlooks.ts'
 import type { Health } from '@ringset/control/health/health.ts'
 import { connectionsWatermark } from '@ringset/control/health/resource-checks.ts'
 import {
-  type ClusterStatus,
+  lagOf,
   listedSets,
   openUpgrade,
-  type RaftGroupView,
-  type SetView
+  redundancyOf
 } from '@ringset/control/interface/cluster-status.ts'
 import {
   ackQuantileMs,
   type ClusterPoint,
   historyStepMs
 } from '@ringset/control/interface/history.ts'
+import type {
+  ClusterStatus,
+  RaftGroupView,
+  SetView
+} from '@ringset/control/interface/views/cluster-views.ts'
 import { slotTotal } from '@ringset/routing-table/slot-of.ts'
 import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import { advise } from '../autoscale/measured-load.ts'
@@ -128,8 +132,8 @@ function dataVerdictOf(status: ClusterStatus, health: Health): Omit<Verdict, 'se
     const detail = `The last copy of ${counted(lost.slots, 'slot')} is on one replica. The recovery of set ${lost.id} must be completed.`
     return verdict('critical', `Data is at risk: set ${lost.id} is lost`, detail)
   }
-  const { id, spare, voters, sound } = weakest
-  const copies = `${sound} of its ${counted(voters, 'replica')} ${sound === 1 ? 'is' : 'are'} in service`
+  const { id, spare, voters, healthy } = weakest
+  const copies = `${healthy} of its ${counted(voters, 'replica')} ${healthy === 1 ? 'is' : 'are'} in service`
   if (spare < 0) {
     const detail = `${copies}, so its users have to wait. The newest messages may be only on the disks of the others. Start these nodes, and keep their folders.`
     return verdict('critical', `Data is at risk: set ${id} has no majority`, detail)
@@ -162,17 +166,6 @@ function dataVerdictOf(status: ClusterStatus, health: Health): Omit<Verdict, 'se
     ...(hosts.size === 1 ? ['All nodes share one machine.'] : [])
   ]
   return verdict('safe', 'No data is at risk', detail.join(' '))
-}
-
-/** In the result, `sound` is the number of healthy voters, which count towards the quorum. */
-function redundancyOf({ replicas }: RaftGroupView, { nodes }: ClusterStatus) {
-  const voters = replicas.filter(({ voter }) => voter)
-  const sound = voters.filter(({ node, role, isBehind, isolated }) => {
-    if (isolated || ['unreachable', 'quarantined', 'halted'].includes(role)) return false
-    if (nodes.find(({ id }) => id === node)?.scrub?.repairPending) return false
-    return !isBehind
-  }).length
-  return { voters: voters.length, sound, spare: sound - Math.floor(voters.length / 2) - 1 }
 }
 
 function groupFacts(view: RaftGroupView, status: ClusterStatus) {
@@ -215,7 +208,7 @@ function membersOf(
         ? {
             id: replica.id,
             role: replica.isolated || isDeposed ? 'isolated' : replica.role,
-            lag: leader === null || replica.match === 0 ? null : Math.max(0, commit - replica.match)
+            lag: leader === null || replica.match === 0 ? null : lagOf({ commit }, replica)
           }
         : null,
       gateways: transfers
@@ -231,7 +224,7 @@ function membersOf(
 
 function nodesOf({ sample, status, history }: Observation, config: ClusterConfig): ClusterNode[] {
   return status.nodes.map(
-    ({ id, state, zone, isDrained = false, epoch, rssBytes, diskShare = 0 }) => {
+    ({ id, state, zone, version, isDrained = false, epoch, rssBytes, diskShare = 0 }) => {
       const own = sample.nodes.find(node => node.id === id)?.status
       const metrics = own?.metrics ?? {}
       const { cores = 0, cpuShare = 0, memoryShare = 0 } = own ? history.newestOf(id) : {}
@@ -245,7 +238,7 @@ function nodesOf({ sample, status, history }: Observation, config: ClusterConfig
         epoch,
         cores,
         rssBytes,
-        version: own?.version ?? '',
+        version,
         adoptedAtMs: metrics.table_adopted_time_ms ?? 0,
         services: (config.nodes.find(node => node.id === id)?.roles ?? []).flatMap(role =>
           'id' in role && !('set' in role) ? `${role.role} ${role.id}` : []

@@ -1,7 +1,8 @@
 import type { ClusterConfig, NodeConfig } from '@ringset/control/config/schema/schema.ts'
 import type { ClusterSample } from '@ringset/control/interface/cluster-control.ts'
-import { type ClusterStatus, clusterStatus } from '@ringset/control/interface/cluster-status.ts'
+import { clusterStatus } from '@ringset/control/interface/cluster-status.ts'
 import type { NodeStatus } from '@ringset/control/interface/control-source.ts'
+import type { ClusterStatus } from '@ringset/control/interface/views/cluster-views.ts'
 
 export interface Readiness {
   readonly ready: boolean

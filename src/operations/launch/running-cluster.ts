@@ -21,9 +21,10 @@ import {
   type ClusterSample,
   type NodePlace
 } from '@ringset/control/interface/cluster-control.ts'
-import { type ClusterStatus, clusterStatus } from '@ringset/control/interface/cluster-status.ts'
+import { clusterStatus } from '@ringset/control/interface/cluster-status.ts'
 import type { ControlClient } from '@ringset/control/interface/control-client.ts'
 import { foreignTables, issuedTable } from '@ringset/control/interface/issued-tables.ts'
+import type { ClusterStatus } from '@ringset/control/interface/views/cluster-views.ts'
 import { type ClusterRecord, readRecord, removeRecord, writeRecord } from './cluster-record.ts'
 import { programArguments } from './entry.ts'
 import { withLaunchLock } from './launch-lock.ts'

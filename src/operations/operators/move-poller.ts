@@ -1,6 +1,6 @@
 import { pause } from '@ringset/base/wait.ts'
 import { type ArbiterCalls, pollMs } from '@ringset/control/interface/arbiter-calls.ts'
-import type { ClusterStatus } from '@ringset/control/interface/cluster-status.ts'
+import type { ClusterStatus } from '@ringset/control/interface/views/cluster-views.ts'
 import type { RoutingTable } from '@ringset/routing-table/table.ts'
 import { divisionWaits, moveWaits } from './move-waits.ts'
 

@@ -1,6 +1,6 @@
 import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import type { ClusterStatus } from '@ringset/control/interface/cluster-status.ts'
 import type { Callable, ResponseOf } from '@ringset/control/interface/control-source.ts'
+import type { ClusterStatus } from '@ringset/control/interface/views/cluster-views.ts'
 import { batchShare } from '@ringset/protocol/work/batch-sizes.ts'
 
 /** A slot that is not in its target set. */

@@ -3,7 +3,7 @@ import type {
   ClusterStatus,
   OutboxView,
   SetView
-} from '@ringset/control/interface/cluster-status.ts'
+} from '@ringset/control/interface/views/cluster-views.ts'
 import type { RoutingTable } from '@ringset/routing-table/table.ts'
 
 /** Reasons why moving slots are waiting. Empty if none is known. */

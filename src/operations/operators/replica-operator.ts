@@ -2,11 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
 import { RingsetError } from '@ringset/base/errors.ts'
 import type { ClusterSample } from '@ringset/control/interface/cluster-control.ts'
-import {
-  clusterStatus,
-  type RaftGroupView,
-  zonesOf
-} from '@ringset/control/interface/cluster-status.ts'
+import { clusterStatus, zonesOf } from '@ringset/control/interface/cluster-status.ts'
 import type { ControlClient } from '@ringset/control/interface/control-client.ts'
 import type {
   Callable,
@@ -17,6 +13,7 @@ import type {
   RequestOf
 } from '@ringset/control/interface/control-source.ts'
 import { atLeader } from '@ringset/control/interface/leader-calls.ts'
+import type { RaftGroupView } from '@ringset/control/interface/views/cluster-views.ts'
 import { comparisonView, type PassView } from '@ringset/control/interface/views/comparison-view.ts'
 import { decisiveZone } from '@ringset/routing-table/zones.ts'
 

@@ -5,8 +5,8 @@ import {
   operatorTimeoutMs,
   type TableCluster
 } from '@ringset/control/interface/arbiter-calls.ts'
-import type { ClusterStatus } from '@ringset/control/interface/cluster-status.ts'
 import type { Callable } from '@ringset/control/interface/control-source.ts'
+import type { ClusterStatus } from '@ringset/control/interface/views/cluster-views.ts'
 import { pinNames, pinnedSlots } from '@ringset/routing-table/pins.ts'
 import { placementAgainst, placementText, sharedSets } from '@ringset/routing-table/placements.ts'
 import { targetOwners } from '@ringset/routing-table/ring.ts'

@@ -10,7 +10,7 @@ import {
   type StopScope
 } from '@ringset/control/health/stop-safety.ts'
 import type { ClusterSample } from '@ringset/control/interface/cluster-control.ts'
-import type { ReplicaView } from '@ringset/control/interface/cluster-status.ts'
+import type { ReplicaView } from '@ringset/control/interface/views/cluster-views.ts'
 import { readiness, unlistedSets } from '../launch/readiness.ts'
 
 /**

@@ -5,11 +5,8 @@ import { compareVersions, version } from '@ringset/base/version.ts'
 import { waitUntil } from '@ringset/base/wait.ts'
 import { ArbiterCalls, operatorTimeoutMs } from '@ringset/control/interface/arbiter-calls.ts'
 import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
-import {
-  type ClusterStatus,
-  clusterStatus,
-  pendingLevel
-} from '@ringset/control/interface/cluster-status.ts'
+import { clusterStatus, pendingLevel } from '@ringset/control/interface/cluster-status.ts'
+import type { ClusterStatus } from '@ringset/control/interface/views/cluster-views.ts'
 import { clusterVersionOf, highestLevel, levelFault } from '@ringset/routing-table/feature-level.ts'
 
 type Versions = Pick<ClusterStatus, 'level'> & {

@@ -8,7 +8,8 @@ import {
   workIn
 } from '@ringset/control/health/zone-work.ts'
 import type { ClusterSample } from '@ringset/control/interface/cluster-control.ts'
-import { clusterStatus, type SetView, zonesOf } from '@ringset/control/interface/cluster-status.ts'
+import { clusterStatus, zonesOf } from '@ringset/control/interface/cluster-status.ts'
+import type { SetView } from '@ringset/control/interface/views/cluster-views.ts'
 import { isDrained, nodeOfZone } from '@ringset/routing-table/zones.ts'
 
 export interface DrainPlan {

@@ -1,4 +1,4 @@
-import type { ClusterStatus } from '@ringset/control/interface/cluster-status.ts'
+import type { ClusterStatus } from '@ringset/control/interface/views/cluster-views.ts'
 import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
 import { expect, it } from 'vitest'
 import { type Injected, LabFaults } from './lab-faults.ts'

@@ -1,7 +1,7 @@
 import { reasonOf } from '@ringset/base/errors.ts'
 import { within } from '@ringset/base/wait.ts'
-import type { ClusterStatus } from '@ringset/control/interface/cluster-status.ts'
 import type { NodeObservation } from '@ringset/control/interface/control-source.ts'
+import type { ClusterStatus } from '@ringset/control/interface/views/cluster-views.ts'
 import type { Fault } from '@ringset/operations/console/api/actions.ts'
 import type { Incident } from '@ringset/operations/console/api/console-api.ts'
 import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'

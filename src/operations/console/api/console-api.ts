@@ -6,15 +6,16 @@
 import type { DiskOutlook, Finding } from '@ringset/control/health/finding.ts'
 import type { TraceEvent } from '@ringset/control/interface/control-source.ts'
 import type {
+  ClusterStatus,
+  RaftGroupView,
+  ReplicaView,
+  SetView
+} from '@ringset/control/interface/views/cluster-views.ts'
+import type {
   LogicView,
   NodeView,
   TransferView
 } from '@ringset/control/interface/views/node-views.ts'
-import type {
-  HandlerView,
-  RelayView,
-  SinkView
-} from '@ringset/control/interface/views/service-views.ts'
 import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
 import type { Alert, AuditEntry } from '@ringset/protocol/records/operator-records.ts'
 import type { ApiKey } from '@ringset/routing-table/api-keys.ts'
@@ -60,8 +61,7 @@ export interface Verdict {
   readonly warnings: readonly string[]
 }
 
-export interface Replica {
-  readonly id: number
+export interface Replica extends Pick<ReplicaView, 'id'> {
   /** A `ReplicaView.role` value, or `isolated`. */
   readonly role: string
   /** The number of committed entries that the replica is missing; null if unknown. */
@@ -82,13 +82,9 @@ export interface Member {
 }
 
 /** A set, or the arbiter group, whose `id` is empty. */
-export interface RaftGroup {
-  readonly id: string
-  readonly state: string
-  readonly leader: string | null
-  readonly term: number
-  readonly slots: number
-  readonly users: number
+export interface RaftGroup
+  extends Pick<SetView, 'id' | 'state' | 'slots' | 'users'>,
+    Pick<RaftGroupView, 'leader' | 'term'> {
   /** How many more voters may fail; negative if the quorum is lost. */
   readonly spare: number
   /** The rate of new messages in the conversations whose home is this set. */
@@ -228,11 +224,11 @@ export interface Ring {
   readonly moves: readonly (readonly [slot: number, to: string])[]
 }
 
-export interface Overview {
+export interface Overview
+  extends Required<Pick<ClusterStatus, 'mode' | 'relays' | 'handlers' | 'sinks'>> {
   readonly atMs: number
   readonly servedBy: string
   readonly operator: Operator
-  readonly mode: 'production' | 'trial' | 'replaced'
   readonly verdict: Verdict
   /** What `ringset set autoscale` recommends, if anything. */
   readonly scaling?: string | undefined
@@ -246,9 +242,6 @@ export interface Overview {
   readonly watermarks: Readonly<Record<Resource, number>>
   /** The time of the latest backup, or 0 if there is none. */
   readonly backupAtMs: number
-  readonly relays: readonly RelayView[]
-  readonly handlers: readonly HandlerView[]
-  readonly sinks: readonly SinkView[]
   readonly alerts: readonly Alert[]
   /** The newest entries of the audit log. */
   readonly tasks: readonly Task[]

@@ -65,8 +65,8 @@ export class PollingFallback {
   #pauseMs: number
   #probesFromMs = 0
   /**
-   * The delay before the next probe. It grows across connections: a WebSocket may pass the probe
-   * and still fail in use.
+   * Each probe doubles the delay before the next. The count continues across connections: a
+   * WebSocket may pass the probe and still fail in use.
    */
   #probes = 0
 

@@ -2,7 +2,7 @@ import type {
   ClusterStatus,
   RaftGroupView,
   ReplicaView
-} from '@ringset/control/interface/cluster-status.ts'
+} from '@ringset/control/interface/views/cluster-views.ts'
 import { describe, expect, it } from 'vitest'
 import { commitsOf, incompleteReplicas } from './incomplete-replicas.ts'
 

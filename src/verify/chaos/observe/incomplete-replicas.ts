@@ -1,4 +1,7 @@
-import type { ClusterStatus, RaftGroupView } from '@ringset/control/interface/cluster-status.ts'
+import type {
+  ClusterStatus,
+  RaftGroupView
+} from '@ringset/control/interface/views/cluster-views.ts'
 
 /** Group → position in its log. */
 export type LogIndexes = ReadonlyMap<string, number>
