@@ -106,12 +106,12 @@ const leaders = topic('leaders', {
 })
 
 /**
- * @param judge returns the text to show after the replica's name, optionally with a remedy, or a
+ * @param describe returns the text to show after the replica's name, optionally with a remedy, or a
  * falsy value if all is well.
  */
 const perReplica =
   (
-    judge: (
+    describe: (
       replica: ReplicaView,
       group: { set?: string; view: RaftGroupView },
       facts: Facts
@@ -121,7 +121,7 @@ const perReplica =
     activeRaftGroups(facts).flatMap(group =>
       group.view.replicas.flatMap(replica => {
         const subject = `${group.name}: replica ${replica.id} on ${replica.node}`
-        const [words, remedy] = [judge(replica, group, facts) || []].flat(2)
+        const [words, remedy] = [describe(replica, group, facts) || []].flat(2)
         return words ? { subject, text: `${subject} ${words}`, remedy } : []
       })
     )

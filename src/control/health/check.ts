@@ -59,13 +59,13 @@ export function topic(name: string, checks: Readonly<Record<string, CheckBody>>)
 
 /**
  * Builds a check condition that evaluates each node from its own report.
- * @param judge returns cases, the words that follow "node ID", or a falsy value if all is well.
+ * @param describe returns cases, the words that follow "node ID", or a falsy value if all is well.
  */
 export function perNode(
-  judge: (report: NodeStatus) => readonly Case[] | string | false | 0 | undefined
+  describe: (report: NodeStatus) => readonly Case[] | string | false | 0 | undefined
 ): Pick<Check, 'scope' | 'find'> {
   const casesOf = (report: NodeStatus): readonly Case[] => {
-    const found = judge(report) || []
+    const found = describe(report) || []
     const subject = report.nodeId
     return typeof found === 'string' ? [{ subject, text: `node ${subject} ${found}` }] : found
   }

@@ -13,11 +13,11 @@ const guide = 'docs/operate/troubleshooting.md#replicas-differ'
 
 /** Builds a condition from the words that follow "the replicas", for each group. */
 function perGroup(
-  judge: (comparison: ComparisonView, view: RaftGroupView, facts: Facts) => string | false | null
+  describe: (comparison: ComparisonView, view: RaftGroupView, facts: Facts) => string | false | null
 ): Check['find'] {
   return facts =>
     activeRaftGroups(facts).flatMap(({ name, view }) => {
-      const text = view.comparison && judge(view.comparison, view, facts)
+      const text = view.comparison && describe(view.comparison, view, facts)
       return text ? [{ subject: name, text: `${name}: the replicas ${text}` }] : []
     })
 }

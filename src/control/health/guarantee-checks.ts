@@ -1,6 +1,6 @@
 import { timeUnits } from '@ringset/base/units.ts'
 import { ageMaxMs } from '#config/guarantees/backups.ts'
-import { guaranteeNames, judge, weakenings } from '#config/guarantees/guarantees.ts'
+import { evaluateGuarantees, guaranteeNames, weakenings } from '#config/guarantees/guarantees.ts'
 import { groupName, startOrReplace } from '#config/guarantees/losses.ts'
 import { advice, ownSupervisor } from '#config/guarantees/supervisors.ts'
 import { isReplaced } from '../interface/abandoned-histories.ts'
@@ -69,7 +69,7 @@ export function guaranteeFindings(sample: ClusterSample): Finding[] {
     if (name === 'backups') {
       // The repositories of all machines are evaluated together.
       const backups = backupFactsOf(all, sample.table, Date.now())
-      return judge({ backups }).map(({ level, text, remedy }) => ({
+      return evaluateGuarantees({ backups }).map(({ level, text, remedy }) => ({
         check: name,
         level,
         text,
@@ -119,7 +119,7 @@ export function weakenedByRemoval(sample: ClusterSample, set: string, replica: n
       voter ? { host: places.get(node)?.host ?? node, isDown: role === 'unreachable' } : []
     )
     const groups = [{ name: groupName(set || undefined), voters }]
-    return judge({ 'message-copies': { machines, groups } })
+    return evaluateGuarantees({ 'message-copies': { machines, groups } })
   }
   return weakenings(verdictsOf(replicas), verdictsOf(replicas.filter(({ id }) => id !== replica)))
 }
@@ -132,11 +132,12 @@ function reportedFindings(all: readonly NodeStatus[], check: string): Finding[] 
   const verdicts = all.flatMap(({ nodeId, promises: guarantees }) =>
     guarantees.filter(({ promise }) => promise === check).map(verdict => ({ nodeId, ...verdict }))
   )
-  const judges = new Set(verdicts.map(({ nodeId }) => nodeId)).size
+  const reporters = new Set(verdicts.map(({ nodeId }) => nodeId)).size
   const distinct = new Map(verdicts.map(verdict => [verdict.text, verdict]))
   return [...distinct.values()].map(({ level, text, remedy }) => {
     const ids = verdicts.flatMap(other => (other.text === text ? other.nodeId : []))
-    const source = level === 'ok' || ids.length === judges ? '' : ` (reported by ${shortList(ids)})`
+    const source =
+      level === 'ok' || ids.length === reporters ? '' : ` (reported by ${shortList(ids)})`
     return { check, level: level as Level, text: text + source, remedy }
   })
 }

@@ -23,7 +23,7 @@ export interface StopScope {
   /** Counts drained nodes as stopped, because their operators may stop them at any moment. */
   readonly withoutDrained?: boolean | undefined
   /**
-   * Judges a drain. The nodes may be faulty, so their reports about other replicas are ignored.
+   * Evaluates a drain. The nodes may be faulty, so their reports about other replicas are ignored.
    * They keep serving until others take over, so those need not be in the routing table yet.
    */
   readonly isDrain?: boolean | undefined

@@ -3,7 +3,11 @@ import {
   differenceText,
   fixedDifferences
 } from '@ringset/control/config/guarantees/configuration.ts'
-import { type Facts, isDeployment, judge } from '@ringset/control/config/guarantees/guarantees.ts'
+import {
+  evaluateGuarantees,
+  type Facts,
+  isDeployment
+} from '@ringset/control/config/guarantees/guarantees.ts'
 import {
   filesOf,
   groupName,
@@ -120,7 +124,7 @@ export class GuaranteeWatch {
     }
     const uptimeMs = clock.nowMs() - this.#startedMs
     const gauges = Object.fromEntries(metrics.values().gauges)
-    const verdicts = judge({
+    const verdicts = evaluateGuarantees({
       ...(isDeployed && this.#lossFacts(file.config, table)),
       configuration: this.#configurationFacts(file, table),
       backups: this.#isFirstOfMachine

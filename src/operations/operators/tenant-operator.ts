@@ -251,7 +251,7 @@ export class TenantOperator {
   }
 
   async #plan(table: RoutingTable, id: string, commands: TenantCommand[]): Promise<TenantPlan> {
-    const next = commands.reduce(judged, table)
+    const next = commands.reduce(tableAfter, table)
     const { prefix } = rangeOf(next, id)
     const exists = ({ tenants }: RoutingTable): boolean => tenants.some(one => one.id === id)
     const { settings } = await this.#arbiters.ask(({ calls }) => calls.getSettings({}))
@@ -388,7 +388,7 @@ function placementCommand(table: RoutingTable, tenant: string, place: TenantPlac
 }
 
 /** The table that would result from a command. Throws the error that the arbiters would return. */
-function judged(table: RoutingTable, command: TenantCommand): RoutingTable {
+function tableAfter(table: RoutingTable, command: TenantCommand): RoutingTable {
   const next = withRoutingCommand(table, command, table.epoch + 1)
   if (typeof next !== 'string') return next
   if (next === 'malformed') {

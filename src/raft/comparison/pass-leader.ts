@@ -111,7 +111,7 @@ export class PassLeader {
     const round = this.#round
     if (round?.index !== answer.index || !this.#members().includes(answer.from)) return
     round.answers.set(answer.from, answer)
-    if (this.#awaited(round).length === 0) this.#judge(round)
+    if (this.#awaited(round).length === 0) this.#compareAnswers(round)
   }
 
   #isDue(nowMs: number): boolean {
@@ -186,11 +186,11 @@ export class PassLeader {
         if (isGivenUp && awaited.includes(id)) this.#silent.add(id)
       }
     }
-    if (round.answers.has(own) && this.#awaited(round).length === 0) this.#judge(round)
+    if (round.answers.has(own) && this.#awaited(round).length === 0) this.#compareAnswers(round)
     else this.#ask(round.question, Math.min(round.retries + 1, retriesMax))
   }
 
-  #judge(round: Round): void {
+  #compareAnswers(round: Round): void {
     const { question } = round
     const answers = [...round.answers.values()]
     const [cut] = answers.flatMap(answer => answer.cut ?? []).sort(compareKeys)

@@ -3,13 +3,13 @@ import { describe, expect, it } from 'vitest'
 import { checkConfigText } from '../config.ts'
 import type { BackupHistory } from './backups.ts'
 import { fixedDifferences, foundationOf, idleChanges } from './configuration.ts'
-import { type Facts, judge, plannedVerdicts, weakenings } from './guarantees.ts'
+import { evaluateGuarantees, type Facts, plannedVerdicts, weakenings } from './guarantees.ts'
 import { type Machine, type StoreMember, storeDataCentres } from './losses.ts'
 
 /** Each host name consists of its site's letter and a number. */
 const inSites = (...hosts: string[]): Machine[] => hosts.map(host => ({ host, site: host[0] }))
 const brief = (facts: Facts) =>
-  judge(facts)
+  evaluateGuarantees(facts)
     .map(({ level, text }) => `${level}: ${text}`)
     .join()
 
@@ -101,7 +101,7 @@ describe('backups', () => {
   })
 
   it.each(['compose', 'kubernetes'])('have no remedy for systemd in %s', supervisor => {
-    const [verdict] = judge({
+    const [verdict] = evaluateGuarantees({
       backups: { place: 'remote', history: { ...recent, hasFailed: true, supervisor } }
     })
     expect(verdict!.remedy).toMatch(/^read `(docker compose|kubectl) logs/)

@@ -46,7 +46,7 @@ export interface Verdict extends Judgement {
  * Returns at least one verdict for each guarantee with facts. A guarantee with an `ok` verdict has
  * no other verdict.
  */
-export function judge(facts: Facts): Verdict[] {
+export function evaluateGuarantees(facts: Facts): Verdict[] {
   return guaranteeNames.flatMap(promise => {
     const judgements = facts[promise] ? guarantees[promise](facts[promise] as never) : []
     return judgements.map(judgement => ({ promise, ...judgement }))
@@ -64,7 +64,7 @@ export function isDeployment({ entry, tls }: ClusterConfig): boolean {
  */
 export function plannedVerdicts(config: ClusterConfig, storeHosts?: readonly string[]): Verdict[] {
   const machines = machinesOf(config)
-  return judge({
+  return evaluateGuarantees({
     'message-copies': { machines, groups: groupsOf(config) },
     'file-copies': filesOf(config, machines, storeHosts),
     backups: { place: backupPlaceOf(config) }
