@@ -583,6 +583,13 @@ function filesOf(folders) {
 }
 const tests = '\\.(test|fixture)\\.ts$'
 
+/** The other modules that a module of the router imports. Most import none. */
+const routerModules = {
+  ...Object.fromEntries(readdirSync(`${__dirname}/src/router/modules`).map(name => [name, []])),
+  erasure: ['journal', 'rooms'],
+  notifications: ['journal']
+}
+
 module.exports = {
   forbidden: [
     // This includes imports of types.
@@ -603,9 +610,32 @@ module.exports = {
       // Every replica runs the code in `state`, and only the leader that in `leader`.
       name: 'state-imports-no-leader',
       severity: 'error',
-      from: { path: '^src/router/(state|messaging/[^/]+/state)/', pathNot: tests },
-      to: { path: '^src/router/(leader|messaging/[^/]+/leader)/' }
+      from: {
+        path: '^src/router/(.+/state/|conversation/(router-state|hooks|move-rules))',
+        pathNot: tests
+      },
+      to: { path: '^src/router/(.+/leader|kernel/moves)/' }
     },
+    {
+      name: 'kernel-stands-alone',
+      severity: 'error',
+      from: { path: '^src/router/kernel/', pathNot: tests },
+      to: { path: '^src/router/(?!kernel/)' }
+    },
+    {
+      name: 'conversation-imports-only-the-kernel',
+      severity: 'error',
+      from: { path: '^src/router/conversation/', pathNot: tests },
+      to: { path: '^src/router/(?!kernel/|conversation/)' }
+    },
+    ...Object.entries(routerModules).map(([name, others]) => ({
+      name: `router-module-${name}`,
+      severity: 'error',
+      from: { path: `^src/router/modules/${name}/`, pathNot: tests },
+      to: {
+        path: `^src/router/(?!kernel/|conversation/|modules/(${[name, ...others].join('|')})/)`
+      }
+    })),
     // These three rules hold whatever the table of layers allows.
     {
       name: 'only-the-program-imports-features',

@@ -1,8 +1,6 @@
 /** The interface of the router role, for the process that runs it. */
 
-export type { NotificationOptions } from './leader/admission.ts'
-export { storeAfterMs } from './leader/delivery/receipts.ts'
-export { defaultRouterLimits } from './limits.ts'
+export { storeAfterMs } from './conversation/delivery/leader/receipts.ts'
 export type {
   Archive,
   ArchivedPage,
@@ -13,8 +11,10 @@ export type {
   SenderPage,
   SenderRange,
   SessionRange
-} from './messaging/retention/leader/archive.ts'
-export { type ArchivePosition, covers } from './messaging/retention/leader/archive-position.ts'
-export type { SearchFile, SearchFiles } from './messaging/search/leader/index/search-files.ts'
+} from './conversation/retention/leader/archive.ts'
+export { type ArchivePosition, covers } from './conversation/retention/leader/archive-position.ts'
+export { defaultRouterLimits } from './kernel/limits.ts'
+export type { EventOptions } from './modules/journal/leader/event-options.ts'
+export type { NotificationOptions } from './modules/notifications/leader/notification-term.ts'
+export type { SearchFile, SearchFiles } from './modules/search/leader/index/search-files.ts'
 export { Router } from './router.ts'
-export type { EventOptions } from './router-options.ts'

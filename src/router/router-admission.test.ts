@@ -7,7 +7,7 @@ import { codeOf } from '@ringset/test/support/codes.ts'
 import { oneSetTable, routerTable } from '@ringset/test/support/router-table.ts'
 import { appendPayload, ownershipRows, RouterWorld } from '@ringset/test/support/router-world.ts'
 import { describe, expect, it } from 'vitest'
-import type { SlotState } from './state/ownership.ts'
+import type { SlotState } from './kernel/state/ownership.ts'
 
 const leader = 'router/s1/1'
 const follower = 'router/s1/2'

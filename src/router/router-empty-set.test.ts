@@ -4,9 +4,8 @@ import type { TableView } from '@ringset/routing-table/table-view.ts'
 import { routerTable, twoSetTable, uidsOf } from '@ringset/test/support/router-table.ts'
 import { ownershipRows, RouterWorld } from '@ringset/test/support/router-world.ts'
 import { describe, expect, it } from 'vitest'
-import type { RouterParts } from './leader/admission.ts'
-import { EmptySetDetector } from './moves/empty-set-detector.ts'
-import type { SlotState } from './state/ownership.ts'
+import { EmptySetDetector } from './kernel/moves/empty-set-detector.ts'
+import type { SlotState } from './kernel/state/ownership.ts'
 
 const allOf = (setId: string, slotEpoch: number) => [{ first: 0, count: 64, setId, slotEpoch }]
 
@@ -70,9 +69,7 @@ describe('a set that drains', () => {
       },
       setId: 's2'
     }
-    const farewell = new EmptySetDetector(parts as unknown as RouterParts, epoch =>
-      reported.push(epoch)
-    )
+    const farewell = new EmptySetDetector(parts as never, epoch => reported.push(epoch))
     const look = (): number[] => {
       nowMs += 1_000
       farewell.tick(emptyTable())

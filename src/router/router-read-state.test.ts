@@ -7,8 +7,8 @@ import { homeSlot, route } from '@ringset/test/support/router-entries.ts'
 import { oneSetTable, twoSetTable, uidsOf } from '@ringset/test/support/router-table.ts'
 import { RouterWorld } from '@ringset/test/support/router-world.ts'
 import { describe, expect, it } from 'vitest'
-import { examinedMax } from './state/sessions/read-cursors.ts'
-import { sessionKey } from './state/sessions/sessions.ts'
+import { examinedMax } from './kernel/state/sessions/read-cursors.ts'
+import { sessionKey } from './kernel/state/sessions/sessions.ts'
 
 const leader = 'router/s1/1'
 const session = p2pSession('ann', 'bob')

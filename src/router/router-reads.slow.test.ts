@@ -7,7 +7,7 @@ import { entryOf, route } from '@ringset/test/support/router-entries.ts'
 import { oneSetTable } from '@ringset/test/support/router-table.ts'
 import { appendPayload, RouterWorld } from '@ringset/test/support/router-world.ts'
 import { describe, expect, it } from 'vitest'
-import { writeCommand } from './state/commands.ts'
+import { writeCommand } from './router-machine.ts'
 
 const leader = 'router/s1/1'
 const follower = 'router/s1/2'

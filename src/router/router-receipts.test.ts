@@ -6,8 +6,8 @@ import { route } from '@ringset/test/support/router-entries.ts'
 import { oneSetTable, twoSetTable, uidsOf } from '@ringset/test/support/router-table.ts'
 import { RouterWorld } from '@ringset/test/support/router-world.ts'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { storeAfterMs } from './leader/delivery/receipts.ts'
-import { Proposals } from './leader/proposals.ts'
+import { storeAfterMs } from './conversation/delivery/leader/receipts.ts'
+import { Proposals } from './kernel/leader/proposals.ts'
 
 const session = p2pSession('ann', 'bob')
 /** The gateways of these tests never renew their leases. */

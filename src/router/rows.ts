@@ -1,32 +1,31 @@
 /** The router's stored rows and commands, for backups, recovery and the simulation. */
 
-export { erasedBy, voided } from './messaging/conversations/state/amendments.ts'
-export { erasuresIn } from './messaging/erasure/state/erasures.ts'
-export { isPresent, latestFor, type Member } from './messaging/groups/state/member.ts'
-export { decodeRecord, duePrefix, recordSeparator } from './messaging/records/state/records.ts'
-export { stubOf } from './messaging/retention/state/disappearance.ts'
-export { baseFields, baseRows } from './messaging/retention/state/retention.ts'
-export { erasesReactions, isSenderTombstone } from './messaging/retention/state/tombstones.ts'
-export { revocationLogRow } from './messaging/revocations/state/revocation-log.ts'
-export { beginEntry, finishEntry, writeCommand } from './state/commands.ts'
-export { decodeEra, encodeEra, eraKey, isEraKey } from './state/eras.ts'
-export type { SlotState } from './state/ownership.ts'
-export { PairParticipant } from './state/participants/pair-participant.ts'
-export { readStateOf } from './state/participants/participant.ts'
-export { RouterMachine } from './state/router-machine.ts'
-export { RouterState } from './state/router-state.ts'
+export { isPresent, latestFor, type Member } from './conversation/groups/state/member.ts'
+export { erasedBy, voided } from './conversation/messages/state/amendments.ts'
+export { PairParticipant } from './conversation/messages/state/pair-participant.ts'
+export { readStateOf } from './conversation/messages/state/participant.ts'
+export { decodeRecord, duePrefix, recordSeparator } from './conversation/records/state/records.ts'
+export { stubOf } from './conversation/retention/state/disappearance.ts'
+export { baseFields, baseRows } from './conversation/retention/state/retention.ts'
+export { erasesReactions, isSenderTombstone } from './conversation/retention/state/tombstones.ts'
+export { revocationLogRow } from './conversation/revocations/state/revocation-log.ts'
+export type { RouterState } from './conversation/router-state.ts'
+export { sameConnection } from './conversation/users/state/presence.ts'
+export { beginEntry, finishEntry } from './kernel/state/entries.ts'
+export { decodeEra, encodeEra, eraKey, isEraKey } from './kernel/state/eras.ts'
+export type { SlotState } from './kernel/state/ownership.ts'
 export {
   groupPrefix,
   type SlotRowName,
   slotPrefix,
   slotRowKey,
   slotRowName
-} from './state/rows/row-keys.ts'
-export { isCopied } from './state/rows/row-kind.ts'
-export type { RowReader } from './state/rows/row-table.ts'
-export { membersIn } from './state/sessions/members.ts'
-export { isContact } from './state/sessions/read-cursors.ts'
-export type { SessionRow } from './state/sessions/sessions.ts'
+} from './kernel/state/rows/row-keys.ts'
+export { isCopied } from './kernel/state/rows/row-kind.ts'
+export type { RowReader } from './kernel/state/rows/row-table.ts'
+export { membersIn } from './kernel/state/sessions/members.ts'
+export { isContact } from './kernel/state/sessions/read-cursors.ts'
+export type { SessionRow } from './kernel/state/sessions/sessions.ts'
 export {
   getMessage,
   messageIn,
@@ -36,5 +35,6 @@ export {
   timelineKey,
   timelineRow,
   timelineRows
-} from './state/sessions/timelines.ts'
-export { sameConnection } from './state/users/presence.ts'
+} from './kernel/state/sessions/timelines.ts'
+export { erasuresIn } from './modules/erasure/state/erasures.ts'
+export { RouterMachine, writeCommand } from './router-machine.ts'

@@ -13,11 +13,15 @@ import {
   encodeCommands,
   fitsEntry
 } from '../../src/arbiter/arbiter-commands.ts'
-import { writeAppend } from '../../src/router/state/commands/append.ts'
-import { decoded, readAppend } from '../../src/router/state/commands/append-layout.ts'
-import { importLayout, writeImport } from '../../src/router/state/commands/channel-commands.ts'
-import { unfitNumber } from '../../src/router/state/commands/command.ts'
-import { type CommandName, commands, writeCommand } from '../../src/router/state/commands.ts'
+import { writeAppend } from '../../src/router/kernel/state/commands/append.ts'
+import { decoded, readAppend } from '../../src/router/kernel/state/commands/append-layout.ts'
+import {
+  importLayout,
+  writeImport
+} from '../../src/router/kernel/state/commands/channel-commands.ts'
+import { unfitNumber } from '../../src/router/kernel/state/commands/command.ts'
+import { commands } from '../../src/router/modules.ts'
+import { type CommandName, writeCommand } from '../../src/router/router-machine.ts'
 import { limitValuesOf } from '../support/limit-values.ts'
 
 /**

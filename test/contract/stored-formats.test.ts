@@ -17,17 +17,18 @@ import {
 } from '../../src/arbiter/arbiter-commands.ts'
 import { ArbiterMachine } from '../../src/arbiter/arbiter-machine.ts'
 import { added, list, struct, uint, variant } from '../../src/base/fields.ts'
-import { blockItems } from '../../src/router/messaging/journal/state/journal-rows.ts'
-import { writeAppend } from '../../src/router/state/commands/append.ts'
-import { writeImport } from '../../src/router/state/commands/channel-commands.ts'
-import { command } from '../../src/router/state/commands/command.ts'
-import { beginEntry, commands, finishEntry, writeCommand } from '../../src/router/state/commands.ts'
-import { encodeEra, eraKey } from '../../src/router/state/eras.ts'
-import { divergedKey } from '../../src/router/state/fence/resumption-state.ts'
-import { progressRow } from '../../src/router/state/moves/arrival-progress.ts'
-import type { SlotStep } from '../../src/router/state/ownership.ts'
-import { RouterMachine } from '../../src/router/state/router-machine.ts'
-import { emptyState } from '../../src/router/state/sessions/session-state.ts'
+import { writeAppend } from '../../src/router/kernel/state/commands/append.ts'
+import { writeImport } from '../../src/router/kernel/state/commands/channel-commands.ts'
+import { beginEntry, finishEntry } from '../../src/router/kernel/state/entries.ts'
+import { encodeEra, eraKey } from '../../src/router/kernel/state/eras.ts'
+import { divergedKey } from '../../src/router/kernel/state/fence/resumption-state.ts'
+import { command } from '../../src/router/kernel/state/kernel-state.ts'
+import { progressRow } from '../../src/router/kernel/state/moves/arrival-progress.ts'
+import type { SlotStep } from '../../src/router/kernel/state/ownership.ts'
+import { emptyState } from '../../src/router/kernel/state/sessions/session-state.ts'
+import { blockItems } from '../../src/router/modules/journal/state/journal-rows.ts'
+import { commands } from '../../src/router/modules.ts'
+import { RouterMachine, writeCommand } from '../../src/router/router-machine.ts'
 import { tableLevels } from '../../src/routing-table/feature-level.ts'
 import { MapRows } from '../support/map-rows.ts'
 import { type CommandWriter, entryWallMs, message, route } from '../support/router-entries.ts'
@@ -977,15 +978,7 @@ routerScript.push(step('raiseTimeFloor', { floorMs: 78, limitMs: 60_077 }))
 
 describe('the bytes of all commands and rows are fixed', () => {
   it('for routers', () => {
-    const ignore = () => {}
-    const machine = new RouterMachine({
-      appended: ignore,
-      changed: ignore,
-      queued: ignore,
-      registered: ignore,
-      ended: ignore,
-      unregistered: ignore
-    })
+    const machine = new RouterMachine()
     const entries = routerScript.map(([name, write, count = 1], i): [string, Buffer] => {
       const writer = new ByteWriter()
       beginEntry(writer, slotCount, [], i + 1 === splitIndex ? splits : [])

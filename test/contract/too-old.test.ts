@@ -18,7 +18,7 @@ import { encodeCommands } from '../../src/arbiter/arbiter-commands.ts'
 import { ArbiterMachine } from '../../src/arbiter/arbiter-machine.ts'
 import { macOf } from '../../src/node/table-cache.ts'
 import { BackupWriter, backupFormat } from '../../src/operations/backup/backup-folder.ts'
-import { handlerOf } from '../../src/router/state/commands.ts'
+import { commandTable } from '../../src/router/router-machine.ts'
 import { oldestLevel } from '../../src/routing-table/feature-level.ts'
 import { releaseConfig, releaseFolder } from '../releases/release-cluster.ts'
 import { replayGroup } from '../releases/stored-kinds.ts'
@@ -139,7 +139,7 @@ it('arbiters refuse a log that begins before version 1.1.0', () => {
 })
 
 it.each([2, 32, 36, 102])('routers refuse the retired command %i', number => {
-  expect(() => handlerOf(number)).toThrow(tooOld)
+  expect(() => commandTable.get(number)).toThrow(tooOld)
 })
 
 it('a backup below the oldest level is refused', async () => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { slotSteps } from '../../src/router/state/ownership.ts'
+import { slotSteps } from '../../src/router/kernel/state/ownership.ts'
 import { SlotMoveReplay } from '../models/slot-move-replay.ts'
 import { randomPath, search } from '../models/spin.ts'
 import { replayVouching } from '../models/vouching-replay.ts'

@@ -206,7 +206,7 @@ end:
 
 inline anyTable() { select (v : ME.route .. epoch) }
 
-/* The decisions of the leader: src/router/moves/next-step.ts. */
+/* The decisions of the leader: src/router/kernel/moves/next-step.ts. */
 inline decide(i, step, m, e) {
   if
   :: VIEW.target[i] == s && VIEW.lost != VIEW.owner[i] && ME.is[i] == none -> step = import; m = VIEW.move[i]
@@ -228,7 +228,7 @@ inline become(i, state, slotEpoch, moveEpoch) { ME.is[i] = state; ME.own[i] = sl
 inline raiseRoute() { if :: e > ME.route -> ME.route = e :: else fi }
 #define HAS_REMAINS (ME.is[0] == gone || ME.is[SLOTS - 1] == gone)
 
-/* The state machine: `step` of src/router/state/ownership.ts, where `finish` is
+/* The state machine: `step` of src/router/kernel/state/ownership.ts, where `finish` is
  * `imported`. Each slot of a batch takes the step or not by its own state. */
 inline apply(i) {
   if

@@ -1,5 +1,5 @@
-import { endless } from '../../src/router/messaging/groups/state/member.ts'
-import { RouterMachine } from '../../src/router/state/router-machine.ts'
+import { endless } from '../../src/router/conversation/groups/state/member.ts'
+import { RouterMachine } from '../../src/router/router-machine.ts'
 import type { Mutant } from './mutant.ts'
 
 export const groupMutants: readonly Mutant[] = [

@@ -1,6 +1,6 @@
 import { Transfer } from '@ringset/transfer'
-import { RouterMachine } from '../../src/router/state/router-machine.ts'
-import type { Presence } from '../../src/router/state/users/presence.ts'
+import type { Presence } from '../../src/router/conversation/users/state/presence.ts'
+import { RouterMachine } from '../../src/router/router-machine.ts'
 import type { Tampering } from '../../src/verify/sim/tampering.ts'
 import type { Mutant } from './mutant.ts'
 

@@ -1,7 +1,7 @@
 import type { Packet } from '@ringset/protocol/packets/packet.ts'
 import { relationOf } from '@ringset/raft'
-import { RouterMachine } from '../../src/router/state/router-machine.ts'
-import { slotPrefix } from '../../src/router/state/rows/row-keys.ts'
+import { slotPrefix } from '../../src/router/kernel/state/rows/row-keys.ts'
+import { RouterMachine } from '../../src/router/router-machine.ts'
 import { withRollback, withTimeTravel } from '../../src/verify/sim/swarm.ts'
 import type { Mutant } from './mutant.ts'
 

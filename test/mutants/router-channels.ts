@@ -1,7 +1,7 @@
 import { decodeMessage, encodeMessage } from '@ringset/protocol/content/stored-message.ts'
-import type { Channels } from '../../src/router/state/channels.ts'
-import { RouterMachine } from '../../src/router/state/router-machine.ts'
-import { isState } from '../../src/router/state/sessions/session-state.ts'
+import type { Channels } from '../../src/router/kernel/state/channels.ts'
+import { isState } from '../../src/router/kernel/state/sessions/session-state.ts'
+import { RouterMachine } from '../../src/router/router-machine.ts'
 import type { Tampering } from '../../src/verify/sim/tampering.ts'
 import type { Mutant } from './mutant.ts'
 

@@ -1,6 +1,6 @@
 import { Prng } from '@ringset/base/prng.ts'
 import type { Rows, StateMachine } from '@ringset/raft'
-import { RouterMachine } from '../../src/router/state/router-machine.ts'
+import { RouterMachine } from '../../src/router/router-machine.ts'
 import type { Tampering } from '../../src/verify/sim/tampering.ts'
 import { type Mutant, withMethods } from './mutant.ts'
 

@@ -1,4 +1,4 @@
-import { RouterMachine } from '../../src/router/state/router-machine.ts'
+import { RouterMachine } from '../../src/router/router-machine.ts'
 import type { Mutant } from './mutant.ts'
 
 export const searchMutants: readonly Mutant[] = [

@@ -1,6 +1,6 @@
 import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import type { Ownership } from '../../src/router/state/ownership.ts'
-import { RouterMachine } from '../../src/router/state/router-machine.ts'
+import type { Ownership } from '../../src/router/kernel/state/ownership.ts'
+import { RouterMachine } from '../../src/router/router-machine.ts'
 import type { Tampering } from '../../src/verify/sim/tampering.ts'
 import type { World } from '../../src/verify/sim/world.ts'
 import type { Mutant } from './mutant.ts'

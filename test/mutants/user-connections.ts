@@ -1,4 +1,4 @@
-import { RouterMachine } from '../../src/router/state/router-machine.ts'
+import { RouterMachine } from '../../src/router/router-machine.ts'
 import type { Tampering } from '../../src/verify/sim/tampering.ts'
 import { type Mutant, withMethods } from './mutant.ts'
 import { calm, toClients } from './pushed-messages.ts'

@@ -8,10 +8,10 @@ import { entryKinds } from '@ringset/raft'
 import { openDatabase } from '@ringset/raft/storage'
 import { decodeRow } from '../../src/raft/replica/row-format.ts'
 import type { LiveRow, StateMachine } from '../../src/raft/replica/state-machine.ts'
-import { recordRows, recordSeparator } from '../../src/router/messaging/records/state/records.ts'
-import type { Handler } from '../../src/router/state/commands/command.ts'
-import { commands } from '../../src/router/state/commands.ts'
-import { RouterMachine } from '../../src/router/state/router-machine.ts'
+import { recordRows, recordSeparator } from '../../src/router/conversation/records/state/records.ts'
+import type { Handler } from '../../src/router/kernel/state/commands/command.ts'
+import { commands } from '../../src/router/modules.ts'
+import { RouterMachine } from '../../src/router/router-machine.ts'
 import { MapRows } from '../support/map-rows.ts'
 
 /** `collections` has the rules of the features' collections, but not their schemas. */
@@ -19,16 +19,7 @@ const withSchemas = [
   ...nodeFeatures.flatMap(({ records = {} }) => Object.values(records)),
   ...collections
 ]
-const ignore = () => {}
-const newMachine = () =>
-  new RouterMachine({
-    appended: ignore,
-    changed: ignore,
-    queued: ignore,
-    registered: ignore,
-    ended: ignore,
-    unregistered: ignore
-  })
+const newMachine = () => new RouterMachine()
 
 /** Calls `onUse` for each command with a feature level that is applied, until disposed. */
 function watchLaterCommands(onUse: (name: string) => void) {

@@ -3,7 +3,7 @@ import { compileTable } from '@ringset/routing-table/compile-table.ts'
 import { ownersOf } from '@ringset/routing-table/runs.ts'
 import { describe, expect, it } from 'vitest'
 import { withMoves, withMovesFinished } from '../../src/arbiter/moves.ts'
-import { nextBatch } from '../../src/router/moves/batches/next-batch.ts'
+import { nextBatch } from '../../src/router/kernel/moves/batches/next-batch.ts'
 import { twoSetTable, uidsOf } from '../support/router-table.ts'
 import { RouterWorld } from '../support/router-world.ts'
 

@@ -4,7 +4,7 @@ import { queryKeys } from '@ringset/protocol/search/index-keys.ts'
 import { SearchQuery } from '@ringset/protocol/search/words.ts'
 import { p2pSession } from '@ringset/protocol/session.ts'
 import { afterEach, expect, test, vi } from 'vitest'
-import { Postings } from '../../src/router/messaging/search/leader/index/postings.ts'
+import { Postings } from '../../src/router/modules/search/leader/index/postings.ts'
 import { far, near } from '../support/group-world.ts'
 import { SearchHistory, SearchWorld } from '../support/search-world.ts'
 

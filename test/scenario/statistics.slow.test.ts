@@ -6,7 +6,7 @@ import { probePrefix } from '@ringset/protocol/records/directory-records.ts'
 import { sketchError } from '@ringset/protocol/statistics/user-sketch.ts'
 import { FileQuota } from '@ringset/services/files/file-quota.ts'
 import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
-import { BranchStart } from '../../src/router/leader/sync/branch-start.ts'
+import { BranchStart } from '../../src/router/kernel/leader/fence/branch-start.ts'
 import { routerTable, twoSetTable, uidsOf } from '../support/router-table.ts'
 import { StatisticsWorld } from '../support/statistics-world.ts'
 

@@ -2,7 +2,7 @@ import type { Packet } from '@ringset/protocol/packets/packet.ts'
 import { p2pSession, parseSession } from '@ringset/protocol/session.ts'
 import { compileTable } from '@ringset/routing-table/compile-table.ts'
 import { assignRuns } from '@ringset/routing-table/runs.ts'
-import type { RouterLimits } from '../../src/router/limits.ts'
+import type { RouterLimits } from '../../src/router/kernel/limits.ts'
 import { twoSetTable, uidsOf } from './router-table.ts'
 import { appendPayload, RouterWorld } from './router-world.ts'
 

@@ -7,9 +7,10 @@ import { defaultRouterLimits } from '@ringset/router'
 import type { SlotRange } from '@ringset/routing-table/table.ts'
 import type { TableView } from '@ringset/routing-table/table-view.ts'
 import type { AppendOrder } from '../../src/protocol/message-order.ts'
-import { writeAppend } from '../../src/router/state/commands/append.ts'
-import { writeImport } from '../../src/router/state/commands/channel-commands.ts'
-import { beginEntry, finishEntry, writeCommand } from '../../src/router/state/commands.ts'
+import { writeAppend } from '../../src/router/kernel/state/commands/append.ts'
+import { writeImport } from '../../src/router/kernel/state/commands/channel-commands.ts'
+import { beginEntry, finishEntry } from '../../src/router/kernel/state/entries.ts'
+import { writeCommand } from '../../src/router/router-machine.ts'
 
 export type CommandWriter = (writer: ByteWriter) => void
 

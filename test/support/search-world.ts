@@ -7,7 +7,7 @@ import { compare } from '@ringset/protocol/search/position.ts'
 import { SearchQuery } from '@ringset/protocol/search/words.ts'
 import { groupSession, p2pSession } from '@ringset/protocol/session.ts'
 import { defaultRouterLimits, type SearchFile, type SearchFiles } from '@ringset/router'
-import type { RouterLimits } from '../../src/router/limits.ts'
+import type { RouterLimits } from '../../src/router/kernel/limits.ts'
 import { far, GroupWorld, near } from './group-world.ts'
 
 /** The files of a search index, in memory. A write completes at the next `settle`. */

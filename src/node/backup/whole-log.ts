@@ -12,15 +12,7 @@ const pageBytes = 512 * 1024
 
 /** A state machine whose effects on connections and other sets are dropped. */
 export function detachedMachine(): RouterMachine {
-  const ignore = (): void => {}
-  return new RouterMachine({
-    appended: ignore,
-    changed: ignore,
-    queued: ignore,
-    registered: ignore,
-    ended: ignore,
-    unregistered: ignore
-  })
+  return new RouterMachine()
 }
 
 /**

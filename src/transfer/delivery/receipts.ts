@@ -1,7 +1,7 @@
 /*
  * The gateway's side of delivery receipts. A device's PUSH_ACK shows how far it has received a
  * session. The gateway reports that to its set's leader, which tells the sender
- * (router/leader/delivery/receipts.ts).
+ * (router/conversation/delivery/leader/receipts.ts).
  *
  * Receipts must not slow down messages. They are cumulative, so the gateway delays and merges them,
  * and lowers their rate under load. Reports are bounded and unacknowledged. A new leader gets the

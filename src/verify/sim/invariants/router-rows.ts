@@ -1,23 +1,14 @@
 import type { ReplicaApi } from '@ringset/raft'
 import type { RowReader } from '@ringset/router/rows'
-import { groupPrefix, RouterState, slotRowName } from '@ringset/router/rows'
+import { groupPrefix, RouterMachine, type RouterState, slotRowName } from '@ringset/router/rows'
 import { type SlotSpace, slotOfKey } from '@ringset/routing-table/slot-of.ts'
 import type { TableView } from '@ringset/routing-table/table-view.ts'
 import { slotCount } from '../topology.ts'
 import { SimFailure } from './invariants.ts'
 
-const ignore = (): void => {}
-
 /** Creates tables with empty caches, so that a check sees the stored rows. */
 export function freshState(): RouterState {
-  const state = new RouterState({
-    appended: ignore,
-    changed: ignore,
-    queued: ignore,
-    registered: ignore,
-    ended: ignore,
-    unregistered: ignore
-  })
+  const state = new RouterMachine()
   state.keys.useSlotCount(slotCount)
   return state
 }

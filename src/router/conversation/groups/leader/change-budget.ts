@@ -1,0 +1,101 @@
+import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
+import { Limiter } from '@ringset/limits'
+import { encodeGroupEvent, groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
+import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import { workOfValue } from '@ringset/protocol/work/work.ts'
+import type { Host } from '#conversation/host.ts'
+import { sessionRowOf } from '#conversation/messages/leader/user-views.ts'
+import type { StorageQuota } from '#conversation/retention/leader/storage-quota.ts'
+import type { TenantQuota } from '#conversation/retention/leader/tenant-quota.ts'
+import type { RouterLimits } from '#kernel/limits.ts'
+import { ChangeIds } from '../state/change-ids.ts'
+import { decide } from '../state/group-rules.ts'
+import { isPresent } from '../state/member.ts'
+
+/**
+ * The actions that are exempt from limits. They either write no event, or undo something that has
+ * already been charged.
+ */
+const freeActions = new Set(['leave', 'remove', 'decline', 'dissolve', 'invite'])
+
+/**
+ * Limits the group events that users can cause, according to their storage quota and
+ * `limits.joinsPerHour`.
+ */
+export class ChangeBudget {
+  readonly #host: Host
+  readonly #limits: RouterLimits
+  readonly #storage: StorageQuota
+  readonly #tenantQuota: TenantQuota
+  /** The recent joins, by group, joining user and adding member. */
+  readonly #joins: Limiter
+
+  constructor(host: Host, limits: RouterLimits, storage: StorageQuota, tenantQuota: TenantQuota) {
+    this.#tenantQuota = tenantQuota
+    this.#host = host
+    this.#limits = limits
+    this.#storage = storage
+    this.#joins = new Limiter('groupJoins', host.env, () => limits.joinsPerHour)
+  }
+
+  /** Refuses a change by a user or a back end if the group's tenant has reached its quota. */
+  tenantRefusal(payload: PayloadOf<'GROUP_CHANGE'>): ErrorCode | undefined {
+    const { session, change } = payload
+    if (freeActions.has(change.action) || !this.#limits.retention.quotas?.length) return undefined
+    const isDemotion = change.action === 'role' && change.role === 'member'
+    if (isDemotion || this.#isRetry(payload)) return undefined
+    const { slot } = sessionRowOf(this.#host, session)
+    // At the quota, ration these actions instead of refusing them. Moderation must keep working,
+    // and deactivating an owner must be able to transfer the group.
+    const atQuota = ['role', 'mute', 'update'].includes(change.action) ? 'rationed' : 'refused'
+    return this.#tenantQuota.refusal(slot, workOfValue(change, 0), atQuota)
+  }
+
+  #isRetry(payload: PayloadOf<'GROUP_CHANGE'>): boolean {
+    const { machine, rows } = this.#host
+    return (
+      new ChangeIds(machine, rows, sessionRowOf(this.#host, payload.session), payload).find() !== 0
+    )
+  }
+
+  /**
+   * Charges for a change, or returns a refusal. Call `giveBack` if the change had no effect.
+   * @param isSettled whether the group has no commands in flight, so that its rows predict the
+   *   result.
+   */
+  take(payload: PayloadOf<'GROUP_CHANGE'>, isSettled: boolean): ErrorCode | { giveBack(): void } {
+    const { uid, session, change } = payload
+    const {
+      env,
+      machine: { groups },
+      rows
+    } = this.#host
+    const taken: string[] = []
+    const giveBack = (): void => {
+      for (const key of taken) this.#joins.of(key).charge(-1)
+    }
+    if (uid === '' || freeActions.has(change.action)) return { giveBack }
+    const group = sessionRowOf(this.#host, session)
+    if (this.#isRetry(payload)) return { giveBack }
+    const request = { uid, change, wallMs: env.wallMs(), membersMax: groupLimits.members }
+    if (isSettled && typeof decide({ groups, rows, group }, request) !== 'object')
+      return { giveBack }
+    const sizeBytes = encodeGroupEvent({ ...change, owner: uid, title: '' }).length
+    if (this.#storage.isExceeded(uid, sizeBytes)) return 'STORAGE_QUOTA_EXCEEDED'
+    if (this.#limits.joinsPerHour === 0) return { giveBack }
+
+    const member = (one: string) => groups.member(rows, group, one)
+    const isLimitedAdd = change.action === 'add' && member(uid)?.role === 'member'
+    for (const one of new Set(change.action === 'join' ? [uid] : isLimitedAdd ? change.uids : [])) {
+      if (isSettled && isPresent(member(one))) continue
+      // Use a separate key, so that a member cannot exhaust the added user's own join limit.
+      const key = isLimitedAdd ? `${uid} adding ${one} to ${session}` : `${one} in ${session}`
+      if (this.#joins.of(key).tryTake() > 0) {
+        giveBack()
+        return 'TOO_MANY_JOINS'
+      }
+      taken.push(key)
+    }
+    return { giveBack }
+  }
+}

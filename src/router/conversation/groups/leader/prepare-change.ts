@@ -1,0 +1,209 @@
+import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
+import { type GroupChange, noOwner } from '@ringset/protocol/packets/group-layouts.ts'
+import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import type { Packet } from '@ringset/protocol/packets/packet.ts'
+import { recordFields } from '@ringset/protocol/records/declaration.ts'
+import { groupNameOwner, teamRecords } from '@ringset/protocol/records/team-records.ts'
+import { isBotUid, parseSession } from '@ringset/protocol/session.ts'
+import type { UserAccess } from '@ringset/routing-table/access/credentials.ts'
+import type { Term } from '#conversation/term.ts'
+import type { CallKind, CallResult } from '#kernel/leader/set-calls.ts'
+import type { Wait } from '#kernel/leader/tasks.ts'
+import type { GroupRows } from '../state/group-events.ts'
+import {
+  type Creator,
+  groupNameKey,
+  otherSpellingRefusal,
+  permanentContent
+} from '../state/group-records.ts'
+import { bySuccession, mayAdd, memberRefusal, retryLater } from '../state/group-rules.ts'
+import { isPresent, type Member } from '../state/member.ts'
+
+type Steps<T = GroupChange | ErrorCode> = Generator<Wait, T>
+
+/**
+ * A call to another set gets this many attempts: enough to try each of three replicas, and to
+ * follow a redirect.
+ */
+const attemptsMax = 4
+const lookupUsers = 200
+const membersPerTurn = 2_048
+
+/**
+ * Fetches the facts that a change needs from other sets. Returns the change to log, or a refusal.
+ */
+export function* prepareChange(
+  term: Term,
+  { slot, payload }: Packet<'GROUP_CHANGE'>,
+  caller: Creator,
+  nextTurn: Wait
+): Steps {
+  const { machine, rows } = term
+  const { uid, session, change } = payload
+  const at = { groups: machine.groups, rows, group: { slot, session } }
+  const { owner, version } = at.groups.info(rows, at.group)
+  if (change.action === 'create' && version === 0) {
+    return (yield* nameRefusal(term, parseSession(session).routingKey, caller)) ?? change
+  }
+  if (change.action === 'add') return (yield* approvalRefusal(term, at, payload)) ?? change
+  const isTransfer = change.action === 'role' && change.role === 'owner'
+  if (isTransfer && uid === '' && change.uids[0] === noOwner) return change
+  // A bot must not become the owner: it cannot manage a group, and cannot transfer it back.
+  if (isTransfer && change.uids.some(isBotUid)) return 'FORBIDDEN'
+  // A guest must not become the owner either. Only the owner gets this refusal, because it reveals
+  // who is a guest.
+  const mayTransfer = isTransfer && (uid === owner || uid === '')
+  if (mayTransfer && (yield* isGuestMember(term, at, change.uids[0]!))) return 'FORBIDDEN'
+  if (change.action !== 'leave') return change
+  const plain = { ...change, uids: [], untilMs: 0 }
+  return uid === owner ? yield* withSuccessor(term, at, plain, nextTurn) : plain
+}
+
+/**
+ * Whether a member is a guest. Returns false if the member's set does not respond, because an
+ * outage must not block an ownership transfer.
+ */
+function* isGuestMember(term: Term, at: GroupRows, uid: string): Steps<boolean> {
+  if (!isPresent(at.groups.member(at.rows, at.group, uid))) return false
+  return (yield* accessOf(term, uid))?.guest !== undefined
+}
+
+/**
+ * Adding a user who has asked to join approves that request. The request is valid only if the user
+ * would still be allowed to make it, so the user's set is consulted first.
+ */
+function* approvalRefusal(
+  term: Term,
+  at: GroupRows,
+  { uid, change }: PayloadOf<'GROUP_CHANGE'>
+): Steps<ErrorCode | undefined> {
+  const { groups, rows, group } = at
+  const { requests, settings } = groups.info(rows, group)
+  for (const applicant of requests.filter(one => change.uids.includes(one))) {
+    // A caller who cannot add users must learn nothing about pending join requests.
+    const refusal = memberRefusal(at, uid)
+    if (refusal !== undefined) return refusal
+    if (uid !== '' && !mayAdd(settings, groups.member(rows, group, uid)!.role)) return 'NOT_ADMIN'
+    const access = yield* accessOf(term, applicant)
+    if (access === undefined) return retryLater
+    if (access.guest !== undefined || access.bannedSinceMs > 0) return 'JOIN_REQUEST_INVALID'
+  }
+  return undefined
+}
+
+/** Returns the user's access state, or undefined if the user's set does not respond. */
+function* accessOf(term: Term, uid: string): Steps<UserAccess | undefined> {
+  const { env, machine, rows } = term
+  const slot = env.table().slotOf(uid)
+  if (machine.ownership.state(rows, slot) === 'owned') {
+    return machine.access.of(rows, slot, uid, env.wallMs())
+  }
+  return (yield* ask(term, uid, 'LOOKUP', { uids: [uid] }))?.users[0]
+}
+
+/**
+ * Reserves a name in the home set of its lowercase form. A name that is already lowercase is
+ * reserved by the command itself.
+ */
+function* nameRefusal(term: Term, name: string, caller: Creator): Steps<ErrorCode | undefined> {
+  const owner = groupNameOwner(name, term.env.table().table!.tenants)
+  if (owner === name) return undefined
+  const changes = [{ key: groupNameKey, version: 0, content: permanentContent({ name }) }]
+  const written = yield* ask(term, owner, 'RECORDS_WRITE', {
+    owner,
+    id: term.env.random.id48(),
+    changes
+  })
+  if (written?.isApplied) return undefined
+  const range = { owner, key: groupNameKey, after: '', limit: 0 }
+  const found = written && (yield* ask(term, owner, 'RECORDS_READ', range))?.records[0]
+  if (found === undefined) return retryLater
+  return recordFields(teamRecords.groupName, found.value)?.name === name
+    ? undefined
+    : otherSpellingRefusal(caller)
+}
+
+/**
+ * Puts the first successor who is not banned, and is not a bot or guest, into `uids`. Sets that are
+ * down are skipped. If there is no successor, `untilMs` is set to the group version for which the
+ * search failed.
+ */
+function* withSuccessor(term: Term, at: GroupRows, change: GroupChange, nextTurn: Wait): Steps {
+  const { env, machine, rows } = term
+  const view = env.table()
+  const { version } = at.groups.info(rows, at.group)
+  const setOf = (uid: string): string => view.owner(view.slotOf(uid))!.setId
+  const mayOwn = new Map<string, boolean>()
+  const silentSets = new Set<string>()
+  let batch = yield* successorsAfter(at, undefined, nextTurn)
+  for (; batch.length > 0; batch = yield* successorsAfter(at, batch.at(-1), nextTurn)) {
+    const candidates = batch.map(({ uid }) => uid)
+    for (const uid of candidates) {
+      const slot = view.slotOf(uid)
+      const setId = setOf(uid)
+      if (machine.ownership.state(rows, slot) === 'owned') {
+        const isBanned = machine.access.bannedSinceMs(rows, slot, uid) > 0
+        mayOwn.set(uid, !isBanned && !machine.access.isGuest(rows, slot, uid))
+      } else if (!mayOwn.has(uid) && !silentSets.has(setId)) {
+        const uids = candidates.filter(other => setOf(other) === setId && !mayOwn.has(other))
+        const answer = yield* ask(term, uid, 'LOOKUP', { uids })
+        if (answer === undefined) silentSets.add(setId)
+        for (const user of answer?.users ?? []) {
+          mayOwn.set(user.uid, user.bannedSinceMs === 0 && user.guest === undefined)
+        }
+      }
+      if (mayOwn.get(uid)) return { ...change, uids: [uid] }
+    }
+  }
+  return silentSets.size > 0 ? retryLater : { ...change, untilMs: version }
+}
+
+/** Returns the next candidates for group ownership, in order of succession. */
+function* successorsAfter(
+  { groups, rows, group }: GroupRows,
+  after: Member | undefined,
+  nextTurn: Wait
+): Steps<Member[]> {
+  const isCandidate = (member: Member): boolean =>
+    isPresent(member) &&
+    member.role !== 'owner' &&
+    !isBotUid(member.uid) &&
+    (after === undefined || bySuccession(after, member) < 0)
+  let found: Member[] = []
+  for (let next: number | undefined = 0; next !== undefined;) {
+    if (next > 0) yield nextTurn
+    for (let count = 0; next !== undefined && count < membersPerTurn;) {
+      const page = groups.page(rows, group, next)
+      found.push(...page.members.filter(isCandidate))
+      count += page.members.length
+      next = page.next
+    }
+    found = found.sort(bySuccession).slice(0, lookupUsers)
+  }
+  return found
+}
+
+/**
+ * Sends a request to the set of a routing key. The result is undefined if that set does not answer.
+ */
+function* ask<K extends CallKind>(
+  { env, calls }: Term,
+  key: string,
+  kind: K,
+  payload: PayloadOf<K>
+): Steps<PayloadOf<`${K}_OK`> | undefined> {
+  for (let attempt = 0; attempt < attemptsMax; attempt++) {
+    const slot = env.table().slotOf(key)
+    const { setId, slotEpoch } = env.table().owner(slot)!
+    let result = 'failed' as CallResult<K>
+    yield resume => {
+      const call = calls.send(setId, kind, payload, { slot, slotEpoch }, answer => {
+        result = answer
+        resume()
+      })
+      if (call === undefined) resume()
+    }
+    if (typeof result !== 'string') return result
+  }
+  return undefined
+}

@@ -1,0 +1,87 @@
+import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
+import { decodeMessage } from '@ringset/protocol/content/stored-message.ts'
+import { encodeValue, keyIn, recordFields } from '@ringset/protocol/records/declaration.ts'
+import { teamRecords } from '@ringset/protocol/records/team-records.ts'
+import { parseSession } from '@ringset/protocol/session.ts'
+import type { RouterState } from '#conversation/router-state.ts'
+import type { AppliedEntry } from '#kernel/state/commands/command.ts'
+import type { RowReader } from '#kernel/state/rows/row-table.ts'
+import { getMessage } from '#kernel/state/sessions/timelines.ts'
+import type { GroupRef } from './groups.ts'
+
+/* The records that a group's home set writes when the group changes. */
+
+export const creators = ['user', 'backend'] as const
+export type Creator = (typeof creators)[number]
+
+export const groupNameKey = keyIn(teamRecords.groupName)
+/**
+ * The number of description characters that the directory stores. JSON may need six bytes for a
+ * character, and a record is limited to 4 KiB.
+ */
+const descriptionLength = 512
+
+export const permanentContent = (value: object) => ({
+  value: encodeValue(value),
+  dueAtMs: 0,
+  isTask: false
+})
+
+const ownerOf = ({ slot, session }: GroupRef) => ({ slot, owner: parseSession(session).routingKey })
+
+/**
+ * Reserves the name of a new group.
+ * @param creator undefined for a command that does not tell.
+ * @returns false if a group with another spelling has reserved it.
+ */
+export function reserveName(
+  { records }: RouterState,
+  entry: AppliedEntry,
+  group: GroupRef,
+  creator: Creator | undefined
+): boolean {
+  const at = ownerOf(group)
+  const found = records.get(entry.rows, at, groupNameKey)
+  if (found && recordFields(teamRecords.groupName, found.value)?.name !== at.owner) return false
+  if (found && creator === undefined) return true
+  const reservation = { name: at.owner, ...(creator && { creator }) }
+  records.put(entry, at, groupNameKey, permanentContent(reservation))
+  return true
+}
+
+/** A back end takes GROUP_EXISTS for its own earlier success, so it must get another code. */
+export const otherSpellingRefusal = (caller: Creator | undefined): ErrorCode =>
+  caller === 'backend' ? 'GROUP_NAME_TAKEN' : 'GROUP_EXISTS'
+
+/**
+ * Whether a user created this group. If that is not recorded, the group's first event tells, as
+ * long as the routers keep it.
+ * @param actor the user in whose name the asking back end acts, or empty.
+ */
+export function isCreatedByUser(
+  { records }: RouterState,
+  { rows }: { readonly rows: RowReader },
+  group: GroupRef,
+  actor: string
+): boolean {
+  const found = records.get(rows, ownerOf(group), groupNameKey)
+  const creator = found && recordFields(teamRecords.groupName, found.value)?.creator
+  if (creator !== undefined) return creator === 'user'
+  const first = getMessage(rows, group.slot, group.session, 1)
+  return first !== undefined && !['', actor].includes(decodeMessage(first).from)
+}
+
+/** Syncs the group's entry in the open group directory. */
+export function updateListing(
+  { groups, records }: RouterState,
+  entry: AppliedEntry,
+  group: GroupRef
+): void {
+  const at = ownerOf(group)
+  const key = keyIn(teamRecords.openGroup, at.owner)
+  const { settings, dissolved } = groups.info(entry.rows, group)
+  if (settings.joining === 'open' && settings.status === 'active' && !dissolved) {
+    const description = settings.description.slice(0, descriptionLength)
+    records.put(entry, at, key, permanentContent({ title: settings.title, description }))
+  } else if (records.get(entry.rows, at, key)) records.put(entry, at, key, undefined)
+}

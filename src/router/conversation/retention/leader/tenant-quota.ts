@@ -1,0 +1,241 @@
+import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import { Queue } from '@ringset/base/collections/queue.ts'
+import { RingsetError } from '@ringset/base/errors.ts'
+import { Limiter } from '@ringset/limits'
+import { type EndpointId, isFrom, isRouterOf } from '@ringset/protocol/endpoint.ts'
+import type { Packet } from '@ringset/protocol/packets/packet.ts'
+import type { AtQuota } from '@ringset/protocol/records/declaration.ts'
+import { hasSlot } from '@ringset/routing-table/access/access-rules.ts'
+import { tenantOfSlot } from '@ringset/routing-table/placements.ts'
+import type { Tenant } from '@ringset/routing-table/table.ts'
+import type { Term } from '#conversation/term.ts'
+import { retentionCommands } from '../state/retention-commands.ts'
+import { storedOverheadBytes } from '../state/stored-bytes.ts'
+
+/** While a tenant writes, its usage is recomputed at this interval. */
+const refreshMs = 1_000
+/** The allowance per set for administrative writes by a tenant that has reached its quota. */
+const rationBytesPerHour = 1024 * 1024
+
+/**
+ * A leader may accept this fraction of the free quota, divided by the number of sets, before the
+ * other sets must know of it. The margin covers reports that cross on the way.
+ */
+const unreportedShare = 1 / 4
+/** How long writes wait for a set that does not answer. Its last known usage then counts. */
+const patienceMs = 1_000
+
+/** `ROUTER_BEHIND` lasts until the sets have exchanged their usage. Callers retry after it. */
+export type QuotaRefusal = 'STORAGE_QUOTA_EXCEEDED' | 'ROUTER_BEHIND'
+
+/** Another set that stores data of the tenant. */
+interface Peer {
+  usedBytes: number
+  /** The `acceptedBytes` that it knows of; minus infinity before its first answer. */
+  reportedBytes: number
+  isAsked: boolean
+  /** The time of the first question since its last report. */
+  silentSinceMs: number | undefined
+}
+
+/** What this leader knows about the usage of one tenant. */
+interface Estimate {
+  tenant: Tenant
+  /** The usage in this set at the last count. */
+  countedBytes: number
+  /** The sum of all writes that this leader has accepted. */
+  acceptedBytes: number
+  /** The part of `acceptedBytes` that had been settled at the last count. */
+  settledBytes: number
+  /** The later writes: the position of each among the commands, and `acceptedBytes` with it. */
+  readonly writes: Queue<{ readonly position: number; readonly acceptedBytes: number }>
+  readonly peers: Map<string, Peer>
+  refreshedAtMs: number
+}
+
+/**
+ * Applies `retention.quotas`. A tenant's data is spread over the sets, each of which counts its
+ * part in `TenantBytes`. The leaders exchange their usage in the background: once a second while
+ * the tenant writes, and more often as the free quota shrinks. A leader accepts only a share of the
+ * free quota until the others have confirmed its report, so that sets cannot spend the same bytes.
+ * A tenant thus exceeds its quota by at most one write per set, unless the sets cannot reach each
+ * other (I-5).
+ */
+export class TenantQuota {
+  readonly #term: Term
+  /** Keyed by the prefix of the tenant. */
+  readonly #estimates = new Map<string, Estimate>()
+  readonly #rations: Limiter
+  #isStarting = false
+
+  constructor(term: Term) {
+    this.#term = term
+    this.#rations = new Limiter('tenantStorage', term.env, rationBytesPerHour)
+  }
+
+  /** Starts usage accounting with the first tenant, so that a later quota includes earlier data. */
+  tick(): number {
+    const { proposals } = this.#term
+    const { table } = this.#term.env.table()
+    // Begin the exchange now, so that the first write of a term need not wait for it.
+    for (const quota of this.#term.limits.retention.quotas ?? []) {
+      const tenant = table?.tenants.find(({ id }) => id === quota.tenant)
+      if (tenant && !this.#estimates.has(tenant.prefix)) this.#estimateOf(tenant)
+    }
+    const isWanted = table !== undefined && table.tenants.length > 0
+    const isDue =
+      isWanted && !this.#isStarting && !this.#term.machine.tenantBytes.isCounting(this.#term.rows)
+    const writer = isDue ? proposals.open() : undefined
+    if (writer === undefined) return refreshMs
+    this.#isStarting = true
+    retentionCommands.countTenantBytes.write(writer, {})
+    proposals.own(() => {
+      this.#isStarting = false
+    })
+    return refreshMs
+  }
+
+  /** Checks a write against the tenant's quota, and charges it unless it is refused. */
+  refusal(slot: number, bodyBytes: number, atQuota: AtQuota = 'refused'): QuotaRefusal | undefined {
+    const { quotas } = this.#term.limits.retention
+    if (quotas === undefined || quotas.length === 0) return undefined
+    const { env, machine, rows } = this.#term
+    const table = env.table().table!
+    // Quotas must not block a restore's revocation replay, because all tenants are waiting for it.
+    if (table.closure !== undefined && hasSlot(table, table.closure.slots, slot)) return undefined
+    const tenant = tenantOfSlot(table, slot)
+    const quota = quotas.find(one => one.tenant === tenant?.id)
+    if (!tenant || !quota || !machine.tenantBytes.isCounting(rows)) return undefined
+    const estimate = this.#estimateOf(tenant)
+    const writtenBytes = bodyBytes + storedOverheadBytes
+    let roomBytes = quota.storedBytes
+    for (const { usedBytes } of estimate.peers.values()) roomBytes -= usedBytes
+    // An accepted write may have stored nothing, as a duplicate does, so count before refusing.
+    if (estimate.writes.size > 0 && usageOf(estimate) + writtenBytes > roomBytes)
+      this.#count(estimate)
+    if (estimate.countedBytes + writtenBytes <= roomBytes)
+      return this.#accept(estimate, writtenBytes, roomBytes - usageOf(estimate))
+    const ration = this.#rations.of(tenant.id)
+    if (atQuota !== 'rationed') ration.report('refused')
+    else if (ration.tryTake(writtenBytes) === 0) return undefined
+    return 'STORAGE_QUOTA_EXCEEDED'
+  }
+
+  /** Answers TENANT_STORAGE. Throws FORBIDDEN. */
+  onQuestion(from: EndpointId, request: Packet<'TENANT_STORAGE'>): void {
+    const { admission, proposer, replies } = this.#term
+    if (!isFrom(from, 'router')) throw new RingsetError('FORBIDDEN')
+    const { prefix, usedBytes: reportedBytes } = request.payload
+    const tenant = this.#term.env.table().table?.tenants.find(one => one.prefix === prefix)
+    const refusal = admission.leadership() ?? (tenant ? undefined : 'ROUTER_BEHIND')
+    if (refusal !== undefined) {
+      proposer.refuse(from, request, refusal)
+      return
+    }
+    const estimate = this.#estimates.get(prefix)
+    for (const [setId, peer] of estimate?.peers ?? [])
+      if (reportedBytes !== undefined && isRouterOf(from, setId)) heard(peer, reportedBytes)
+    const usedBytes = estimate ? this.#count(estimate) : this.#ownBytes(tenant!)
+    replies.ok(from, request, 'TENANT_STORAGE_OK', { usedBytes })
+  }
+
+  /** Charges a write, unless pending writes or the other sets may need the free bytes. */
+  #accept(estimate: Estimate, writtenBytes: number, freeBytes: number): QuotaRefusal | undefined {
+    const { proposals } = this.#term
+    const peers = [...estimate.peers]
+    const shareBytes = (unreportedShare * freeBytes) / (peers.length + 1)
+    const unreported = (peer: Peer): number => estimate.acceptedBytes - peer.reportedBytes
+    const nowMs = this.#term.env.nowMs()
+    const isAwaited = (peer: Peer): boolean =>
+      unreported(peer) > Math.max(shareBytes - writtenBytes, 0) &&
+      nowMs - (peer.silentSinceMs ?? nowMs) < patienceMs
+    const mustWait = writtenBytes > freeBytes || peers.some(([, peer]) => isAwaited(peer))
+    if (!mustWait) {
+      estimate.acceptedBytes += writtenBytes
+      const position = proposals.settledCount + proposals.pending + 1
+      estimate.writes.push({ position, acceptedBytes: estimate.acceptedBytes })
+    }
+    // Report early, so that steady traffic never waits.
+    for (const [setId, peer] of peers)
+      if (unreported(peer) > (mustWait ? 0 : shareBytes / 2)) this.#ask(estimate, setId, peer)
+    return mustWait ? 'ROUTER_BEHIND' : undefined
+  }
+
+  #estimateOf(tenant: Tenant): Estimate {
+    const { env, setId } = this.#term
+    const estimate = getOrInsert(this.#estimates, tenant.prefix, () => newEstimate(tenant))
+    if (env.nowMs() - estimate.refreshedAtMs < refreshMs) return estimate
+    estimate.refreshedAtMs = env.nowMs()
+    estimate.tenant = tenant
+    this.#count(estimate)
+    const others = new Set(slotsOf(tenant).flatMap(slot => env.table().owner(slot)?.setId ?? []))
+    others.delete(setId)
+    for (const id of estimate.peers.keys()) if (!others.has(id)) estimate.peers.delete(id)
+    for (const id of others) this.#ask(estimate, id, getOrInsert(estimate.peers, id, newPeer))
+    return estimate
+  }
+
+  /** Sends this set's usage to another set, which answers with its own. */
+  #ask(estimate: Estimate, setId: string, peer: Peer): void {
+    if (peer.isAsked) return
+    const { env, calls } = this.#term
+    const { acceptedBytes } = estimate
+    const question = { prefix: estimate.tenant.prefix, usedBytes: usageOf(estimate) }
+    peer.silentSinceMs ??= env.nowMs()
+    const call = calls.send(setId, 'TENANT_STORAGE', question, {}, result => {
+      peer.isAsked = false
+      if (typeof result === 'string') return
+      peer.reportedBytes = acceptedBytes
+      heard(peer, result.usedBytes)
+    })
+    peer.isAsked = call !== undefined
+  }
+
+  /** Replaces the estimates of settled writes by what they have stored. Returns the usage. */
+  #count(estimate: Estimate): number {
+    const { pending, settledCount } = this.#term.proposals
+    const { writes } = estimate
+    while (writes.size > 0 && (pending === 0 || writes.peek()!.position <= settledCount))
+      estimate.settledBytes = writes.shift()!.acceptedBytes
+    estimate.countedBytes = this.#ownBytes(estimate.tenant)
+    return usageOf(estimate)
+  }
+
+  #ownBytes(tenant: Tenant): number {
+    const { machine, rows } = this.#term
+    const fileBytes = machine.records.fileBytes.of(rows, tenant.prefix)
+    return slotsOf(tenant).reduce(
+      (sum, slot) => sum + machine.tenantBytes.of(rows, slot),
+      fileBytes
+    )
+  }
+}
+
+const slotsOf = ({ first, count }: Tenant): number[] =>
+  Array.from({ length: count }, (_, i) => first + i)
+
+/** The usage in this set, with the writes that may not be applied yet. */
+const usageOf = ({ countedBytes, acceptedBytes, settledBytes }: Estimate): number =>
+  countedBytes + acceptedBytes - settledBytes
+
+function heard(peer: Peer, usedBytes: number): void {
+  peer.usedBytes = usedBytes
+  peer.silentSinceMs = undefined
+}
+
+const newPeer = (): Peer => ({
+  usedBytes: 0,
+  reportedBytes: Number.NEGATIVE_INFINITY,
+  isAsked: false,
+  silentSinceMs: undefined
+})
+
+const newEstimate = (tenant: Tenant): Estimate => ({
+  tenant,
+  countedBytes: 0,
+  acceptedBytes: 0,
+  settledBytes: 0,
+  writes: new Queue(),
+  peers: new Map(),
+  refreshedAtMs: Number.NEGATIVE_INFINITY
+})

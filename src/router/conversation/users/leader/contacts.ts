@@ -1,0 +1,87 @@
+import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
+import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import { isBotUid, memberIndexOf, p2pSession } from '@ringset/protocol/session.ts'
+import {
+  type CredentialRefusal,
+  credentialRefusal
+} from '@ringset/routing-table/access/credentials.ts'
+import { tenantOf } from '@ringset/routing-table/slot-of.ts'
+import { smallGroupMembers } from '#conversation/groups/leader/small-groups.ts'
+import type { Host } from '#conversation/host.ts'
+import { isSeparated } from '#conversation/messages/leader/access.ts'
+import { isBlocked } from '#conversation/messages/leader/user-views.ts'
+import type { SessionRoutes } from '#kernel/leader/session-routes.ts'
+import type { RouterLimits } from '#kernel/limits.ts'
+
+/**
+ * Determines whose presence a user can see: users who have messaged that user and are visible. The
+ * user's set records who has sent a message, and each sender's set records that sender's
+ * visibility. In a team, all users of a tenant are contacts of each other. So are the members of
+ * the small groups that a request names; its gateway has checked that the policy allows that.
+ */
+export class Contacts {
+  readonly #host: Host
+  readonly #routes: SessionRoutes
+  readonly #limits: RouterLimits
+
+  constructor(host: Host, routes: SessionRoutes, limits: RouterLimits) {
+    this.#host = host
+    this.#limits = limits
+    this.#routes = routes
+  }
+
+  of({
+    uid,
+    uids,
+    issuedAtMs,
+    groups = []
+  }: PayloadOf<'CONTACTS'>): PayloadOf<'CONTACTS_OK'> | CredentialRefusal {
+    const { env, machine, rows } = this.#host
+    const slot = env.table().slotOf(uid)
+    if (issuedAtMs !== undefined) {
+      const access = machine.access.of(rows, slot, uid, env.wallMs())
+      const refusal = credentialRefusal({ uid, issuedAtMs }, env.table().table, access)
+      if (refusal !== undefined) return refusal
+    }
+    const others = [...new Set(uids)].filter(other => !isSeparated(this.#host, uid, other))
+    const excluded = others.filter(other =>
+      isBlocked(this.#host, uid, p2pSession(uid, other), other)
+    )
+    const fellows = new Set(groups.flatMap(session => this.#fellowsIn(session, uid)))
+    const isContact = (other: string): boolean =>
+      fellows.has(other) || this.#isColleague(other, uid) || this.#hasWritten(other, uid)
+    const contacts = others.filter(other => !excluded.includes(other) && isContact(other))
+    const visibility = machine.access.visibility(rows, slot, uid)
+    return { contacts, ...visibility, ...(excluded.length > 0 && { excluded }) }
+  }
+
+  online({ uid, others }: PayloadOf<'ONLINE'>): PayloadOf<'ONLINE_OK'> {
+    const { env, machine, rows } = this.#host
+    const online = [uid, ...others].filter(one => {
+      const slot = env.table().slotOf(one)
+      const isOnline = machine.presence.routes(rows, slot, one).length > 0
+      return isOnline && machine.access.visibility(rows, slot, one).visible
+    })
+    return { online }
+  }
+
+  /** The members of a small group, if the user is one of them. */
+  #fellowsIn(session: string, uid: string): string[] {
+    const members = smallGroupMembers(this.#host, session, groupLimits.receiptMembers)
+    const uids = members.map(member => member.uid)
+    return uids.includes(uid) ? uids : []
+  }
+
+  #isColleague(other: string, uid: string): boolean {
+    if (!this.#limits.hasTeamPresence || isBotUid(uid)) return false
+    const tenants = this.#host.env.table().table?.tenants ?? []
+    return tenantOf(other, tenants) === tenantOf(uid, tenants)
+  }
+
+  #hasWritten(from: string, to: string): boolean {
+    const { machine, rows } = this.#host
+    const session = p2pSession(from, to)
+    const { state } = machine.sessions.get(rows, this.#routes.route(session).slot, session)
+    return state.members[memberIndexOf(session, from)]!.sent > 0
+  }
+}

@@ -1,0 +1,39 @@
+import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
+import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import { keyIn } from '@ringset/protocol/records/declaration.ts'
+import { teamRecords } from '@ringset/protocol/records/team-records.ts'
+import { isPermanentBan } from '@ringset/protocol/revocations/retirement.ts'
+import type { Host } from '#conversation/host.ts'
+import { userOf } from '#conversation/messages/leader/user-views.ts'
+
+const tombstoneKey = keyIn(teamRecords.tombstone)
+
+/** Whether a uid of this set belongs to an erased user or a deleted bot. */
+export function isRetired(host: Host, uid: string): boolean {
+  const { rows } = host
+  const { access, erasureView: erasures, records } = host.machine
+  const user = userOf(host, uid)
+  const bannedSinceMs = access.bannedSinceMs(rows, user.slot, uid)
+  if (bannedSinceMs === 0) return false
+  return isPermanentBan({
+    bannedSinceMs,
+    isBeingErased: erasures.of(rows, user) !== undefined,
+    erasedAtMs: erasures.finishedAtMs(rows, user),
+    hasTombstone: records.get(rows, { slot: user.slot, owner: uid }, tombstoneKey) !== undefined
+  })
+}
+
+/**
+ * Returns the reason to refuse an unban, if any. Retiring a uid counts as a user change. So a
+ * retirement that is logged but not yet applied makes the command fail, unless `after` already
+ * counts it.
+ */
+export function unbanRefusal(
+  host: Host,
+  { uid, change, after }: PayloadOf<'USER_CHANGE'>
+): ErrorCode | undefined {
+  if (change !== 'unban' && change !== 'tenant-unban') return undefined
+  if (isRetired(host, uid)) return 'UID_RETIRED'
+  const applied = host.machine.access.changes(host.rows, userOf(host, uid).slot, uid)
+  return after > applied ? 'USER_CHANGED' : undefined
+}

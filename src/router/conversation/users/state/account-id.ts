@@ -1,0 +1,13 @@
+import { accountRecords } from '@ringset/protocol/records/account-records.ts'
+import { keyIn, recordFields } from '@ringset/protocol/records/declaration.ts'
+import { noAccountId } from '@ringset/routing-table/access/credentials.ts'
+import type { RecordOwner, Records } from '#conversation/records/state/records.ts'
+import type { RowReader } from '#kernel/state/rows/row-table.ts'
+
+const accountKey = keyIn(accountRecords.account)
+
+/** Returns a local user's account id, or `noAccountId`. */
+export function accountIdOf(records: Records, rows: RowReader, user: RecordOwner): string {
+  const stored = records.get(rows, user, accountKey)
+  return (stored && recordFields(accountRecords.account, stored.value)?.id) ?? noAccountId
+}

@@ -1,0 +1,375 @@
+/*
+ * Detects that a whole set (a Raft group of routers) has been rolled back, and stops it. Raft
+ * assumes that disks never forget. If all replicas start from older copies of their data, they
+ * agree with each other, and would reassign msgids that users have already seen.
+ *
+ * Only a process outside the set can detect such a rollback. Each leader begins a *branch* of the
+ * log, with a random id. A branch and an index form a *mark*, which names one committed entry. The
+ * set gives marks to its *witnesses*: the arbiters (`ArbiterWitness`) and the other sets
+ * (`Witness`). In each term, and on each new link, the leader asks the witnesses for the marks that
+ * they have stored. A mark that its log lacks is a *proof* of a rollback. The leader logs it
+ * (`SetHistory`), and the set is *fenced*: it refuses all requests. It is also fenced while its
+ * log contradicts the routing table (`TableCheck`).
+ *
+ * The first leader after a start waits up to `witnessWaitMs` for the responses. Then it serves
+ * *unchecked* and keeps asking, so that a dead witness does not take this set down too.
+ *
+ * Invariants:
+ * - A proof fences the set only once it is committed. A deposed leader lacks newer entries too, but
+ *   cannot commit.
+ * - An unchecked set gives a witness no mark before that witness has answered.
+ * - No messages go to another set before it has answered in this term.
+ * - A fence is lifted without an operator only if all witnesses agree with the log again, and no
+ *   message was lost or accepted meanwhile.
+ *
+ * See docs/internals/lineage.md.
+ */
+
+import { restMs } from '@ringset/base/collections/tick-list.ts'
+import { backoffMs } from '@ringset/base/retry/backoff.ts'
+import { type EndpointId, isFrom } from '@ringset/protocol/endpoint.ts'
+import type { Packet } from '@ringset/protocol/packets/packet.ts'
+import type { SetMark } from '@ringset/protocol/set-marks.ts'
+import type { FieldsOf } from '#kernel/state/commands/command.ts'
+import { isCommandError } from '#kernel/state/commands/command.ts'
+import { fenceCommands } from '#kernel/state/fence/fence-commands.ts'
+import type { KernelTerm } from '../term.ts'
+import { ArbiterWitness, markReportMs } from './arbiter-witness.ts'
+import type { BranchStart } from './branch-start.ts'
+import { isAbandoned, TableCheck } from './table-check.ts'
+import type { WarmUp } from './warm-up.ts'
+
+/**
+ * The minimum and maximum retry backoff for WITNESS. In the `waiting` state, the backoff stays at
+ * the minimum.
+ */
+const firstPauseMs = 50
+const pauseMaxMs = 1_000
+/** The witness name that denotes the arbiters in a proof. Other witnesses use their set id. */
+const arbitersWitness = ''
+
+/** The state of a WITNESS request to another set. */
+interface Question {
+  hasAnswer: boolean
+  failures: number
+  /** The time of the next request; infinite while a request is in flight. */
+  dueAtMs: number
+}
+
+/** Checks the leader's log against the witnesses, and tells the router whether it may serve. */
+export class Fence {
+  /**
+   * A leader that is not `open` refuses requests and does no background work.
+   * - `waiting`: it is the first leader since startup, and a witness has not answered yet. Or it
+   *   has an uncommitted proof of a rollback, which may just mean that a newer leader has replaced
+   *   it.
+   * - `fenced`: the log contains such a proof, belongs to an abandoned history, or contradicts the
+   *   routing table.
+   * - `resuming`: an operator has chosen this history, and `SetResumption` has not ended.
+   */
+  state: 'open' | 'waiting' | 'fenced' | 'resuming' = 'open'
+  readonly #term: KernelTerm
+  readonly #branchStart: BranchStart
+  readonly #warmUp: WarmUp
+  readonly #ofArbiters: ArbiterWitness
+  readonly #tableCheck: TableCheck
+  readonly #questions = new Map<string, Question>()
+  /** The proofs that have not been proposed yet, keyed by witness. */
+  readonly #proofs = new Map<string, FieldsOf<typeof fenceCommands.fence>>()
+  /** The witnesses whose last response contained a mark that is missing from this log. */
+  readonly #accusers = new Set<string>()
+  /**
+   * The era of the table's last recovery. A witness may have a different history after a recovery.
+   */
+  #era = 0
+  /** Whether the log contains a proof, or is about to. */
+  #hasProof = false
+  /** Whether the set is serving even though a witness has not responded since the set started. */
+  #isUnchecked = false
+  /** Whether the current fence has been written to the process log. */
+  #isReported = false
+  /** Whether this leader stopped waiting before all witnesses answered. */
+  #hasGivenUp = false
+  #isProposingCheck = false
+  /** The deadline for the witnesses to respond, or 0 if the leader is not waiting. */
+  #waitsUntilMs = 0
+
+  constructor(
+    term: KernelTerm,
+    { branchStart, warmUp }: { readonly branchStart: BranchStart; readonly warmUp: WarmUp },
+    arbiters: () => readonly EndpointId[]
+  ) {
+    this.#term = term
+    this.#branchStart = branchStart
+    this.#warmUp = warmUp
+    this.#ofArbiters = new ArbiterWitness(term, arbiters)
+    this.#tableCheck = new TableCheck(term)
+    branchStart.onBegun = () => this.tick(term.env.nowMs())
+  }
+
+  start(): void {
+    const { env, limits } = this.#term
+    this.#era = env.table().table?.recovery?.era ?? 0
+    if (!this.#warmUp.isWarm) this.#waitsUntilMs = env.nowMs() + limits.witnessWaitMs
+    this.#update()
+  }
+
+  /** A late result of a proposal must not count as a completed wait. */
+  end(): void {
+    this.#waitsUntilMs = 0
+  }
+
+  onTable(): void {
+    const era = this.#term.env.table().table?.recovery?.era ?? 0
+    if (era !== this.#era) this.#questions.clear()
+    this.#era = era
+    this.#update()
+  }
+
+  /** Queries a witness again when its link opens, since it may have restarted on a newer disk. */
+  onContact(peer: EndpointId): void {
+    if (isFrom(peer, 'arbiter')) {
+      this.#ofArbiters.askAgain()
+      return
+    }
+    const setId = peer.split('/')[1]!
+    const question = this.#questions.get(setId)
+    if (question === undefined || question.dueAtMs === Number.POSITIVE_INFINITY) return
+    Object.assign(question, { hasAnswer: false, failures: 0, dueAtMs: 0 })
+    this.tick(this.#term.env.nowMs())
+  }
+
+  /** Advances the check against the witnesses. The router calls this regardless of `state`. */
+  tick(nowMs: number): number {
+    this.#update()
+    if (!this.#branchStart.isWitnessed) return restMs
+    this.#proposeProofs()
+    this.#proposeCheck()
+    this.#proposeLift()
+    for (const setId of this.#otherSets()) this.#ask(setId, nowMs)
+    this.#ofArbiters.ask(
+      this.#markForArbiters(),
+      this.state === 'waiting' ? firstPauseMs : markReportMs
+    )
+    return this.state === 'waiting' ? 0 : restMs
+  }
+
+  /** Reports the newest mark to the arbiters at once, because the process is about to stop. */
+  leave(): void {
+    if (this.#branchStart.isWitnessed) this.#ofArbiters.ask(this.#markForArbiters(), 0)
+  }
+
+  /**
+   * The mark to report to the arbiters, if any. Suppose the set runs on old disks by mistake: a new
+   * mark would fence it after the right disks are restored. So an unchecked set reports no mark
+   * until the arbiters have answered and it has a new message to protect.
+   *
+   * The mark names the last change by a user or an operator, because the loss of later elections
+   * and housekeeping is no reason to fence a set.
+   */
+  #markForArbiters(): SetMark | undefined {
+    const { machine, replica, rows } = this.#term
+    const isIdle = this.#isUnchecked && !machine.history.hasAssigned(rows)
+    const mark = isIdle || this.mayBeOutdated ? undefined : this.mark()
+    if (mark === undefined) return undefined
+    const index = Math.min(mark.index, replica.lineage().lastChangeIndex)
+    return { ...mark, ...machine.branches.markOf(rows, index) }
+  }
+
+  /**
+   * The mark of the last applied entry, for the witnesses. Undefined unless this replica leads an
+   * `open` set: a mark from outdated disks would fence the newer disks when they are restored.
+   */
+  mark(): SetMark | undefined {
+    const { machine, rows, replica } = this.#term
+    // Require current leadership, because a deposed leader may have applied entries from the next
+    // term, which are not in its branch.
+    const isOwn = this.#branchStart.isWitnessed && replica.leading()
+    if (this.state !== 'open' || !isOwn) return undefined
+    return machine.history.mark(rows, machine.index)
+  }
+
+  /**
+   * Whether the channel to a set may carry items. That set must have answered in this term, so that
+   * its copies never mix the messages of two histories.
+   */
+  maySendTo(setId: string): boolean {
+    if (this.state !== 'open') return false
+    if (this.#questions.get(setId)?.hasAnswer) return true
+    return !this.#otherSets().includes(setId)
+  }
+
+  /**
+   * Whether items from a set may be accepted. Their acknowledgement carries a mark, so an unchecked
+   * set first waits for the sender's response as a witness.
+   */
+  mayReceiveFrom(setId: string): boolean {
+    return !this.#isUnchecked || this.maySendTo(setId)
+  }
+
+  /** Whether the set has been serving since startup without the arbiters confirming its log. */
+  get mayBeOutdated(): boolean {
+    return this.#isUnchecked && !this.#ofArbiters.hasAnswered
+  }
+
+  /** Handles an arbiter's WITNESS_OK. Every response is checked, not just the first in a term. */
+  onArbiterAnswer(from: EndpointId, answer: Packet<'WITNESS_OK'>): void {
+    if (!isFrom(from, 'arbiter') || !this.#branchStart.isWitnessed) return
+    this.#ofArbiters.onAnswer(from, answer)
+    this.#check(arbitersWitness, answer.payload.marks)
+  }
+
+  /** Fences this set because another set has applied items that are missing from our outbox. */
+  onLostItems(witness: string): void {
+    this.#addProof({ witness, lost: undefined })
+  }
+
+  #otherSets(): string[] {
+    const { env, setId } = this.#term
+    const { sets = [] } = env.table().table ?? {}
+    return sets.filter(({ id, state }) => id !== setId && state !== 'lost').map(({ id }) => id)
+  }
+
+  #ask(setId: string, nowMs: number): void {
+    const question = this.#questions.get(setId) ?? { hasAnswer: false, failures: 0, dueAtMs: 0 }
+    this.#questions.set(setId, question)
+    if (question.hasAnswer || nowMs < question.dueAtMs) return
+    const { env, calls } = this.#term
+    const pause = (): void => {
+      const failures = this.state === 'waiting' ? 0 : question.failures++
+      question.dueAtMs = env.nowMs() + backoffMs(failures, firstPauseMs, pauseMaxMs)
+    }
+    question.dueAtMs = Number.POSITIVE_INFINITY
+    const call = calls.send(setId, 'WITNESS', { mark: undefined }, {}, result => {
+      if (result === 'failed') pause()
+      else if (result === 'redirected') {
+        question.dueAtMs = 0
+        this.#ask(setId, env.nowMs())
+      } else {
+        question.hasAnswer = true
+        question.dueAtMs = 0
+        this.#check(setId, result.marks)
+      }
+    })
+    if (call === undefined) pause()
+  }
+
+  /**
+   * Compares a witness's marks with the log, and records a proof if a mark is missing. Marks from
+   * before the last resumption are ignored: the operator has abandoned those histories.
+   */
+  #check(witness: string, marks: readonly SetMark[]): void {
+    const { machine, rows } = this.#term
+    const abandonedTo = machine.resumption.ofGroup(rows).index
+    const lacking = marks.filter(
+      mark => mark.index > abandonedTo && machine.branches.lacks(rows, mark, machine.index)
+    )
+    this.#accusers.delete(witness)
+    const lost = lacking.sort((a, b) => b.index - a.index)[0]
+    if (lost !== undefined) this.#addProof({ witness, lost })
+    else this.#update()
+  }
+
+  #addProof(proof: FieldsOf<typeof fenceCommands.fence>): void {
+    this.#hasProof = true
+    this.#accusers.add(proof.witness)
+    this.#proofs.set(proof.witness, proof)
+    this.#update()
+    this.#proposeProofs()
+  }
+
+  #proposeProofs(): void {
+    const { proposals } = this.#term
+    for (const [witness, proof] of this.#proofs) {
+      const writer = proposals.open()
+      if (writer === undefined) return
+      this.#proofs.delete(witness)
+      fenceCommands.fence.write(writer, proof)
+      proposals.own(result => {
+        if (isCommandError(result)) this.#proofs.set(witness, proof)
+        this.#update()
+      })
+    }
+  }
+
+  /**
+   * Records in the Raft log whether the set is serving without confirmation from all witnesses.
+   * Otherwise a second restart would hide that the rollback may have happened at the first restart.
+   */
+  #proposeCheck(): void {
+    if (this.state !== 'open' || this.#isProposingCheck) return
+    const { proposals } = this.#term
+    const wasUnchecked = this.#term.machine.history.isUnchecked(this.#term.rows)
+    const isUnchecked = (wasUnchecked || this.#hasGivenUp) && this.#silentWitnesses().length > 0
+    if (!isUnchecked) this.#hasGivenUp = false
+    const writer = isUnchecked === wasUnchecked ? undefined : proposals.open()
+    if (writer === undefined) return
+    this.#isProposingCheck = true
+    fenceCommands.setUnchecked.write(writer, { isUnchecked })
+    proposals.own(() => {
+      this.#isProposingCheck = false
+    })
+  }
+
+  /** Lifts a fence when its witnesses have returned to the history of this set. */
+  #proposeLift(): void {
+    if (this.state !== 'fenced' || this.#isProposingCheck) return
+    const { proposals } = this.#term
+    const isCleared = this.#accusers.size + this.#proofs.size + this.#silentWitnesses().length === 0
+    if (!isCleared || !this.#term.machine.history.mayLiftFence(this.#term.rows)) return
+    const writer = proposals.open()
+    if (writer === undefined) return
+    this.#isProposingCheck = true
+    this.#hasProof = false
+    fenceCommands.liftFence.write(writer, {})
+    proposals.own(() => {
+      this.#isProposingCheck = false
+      this.#update()
+    })
+  }
+
+  /** The witnesses that have not answered in this term. */
+  #silentWitnesses(): string[] {
+    const sets = this.#otherSets().filter(id => !this.#questions.get(id)?.hasAnswer)
+    return this.#ofArbiters.hasAnswered ? sets : [...sets, 'arbiters']
+  }
+
+  /** Recomputes `state` from the log, the routing table and the responses so far. */
+  #update(): void {
+    const { env, machine, rows, setId } = this.#term
+    const facts = this.#term.isLeading ? machine.history.fence(rows) : undefined
+    if (facts !== undefined && !this.#isReported) env.log.error('set_fenced', { setId, ...facts })
+    if (facts === undefined && this.#isReported) env.log.info('set_fence_lifted', { setId })
+    this.#isReported = facts !== undefined
+    if (!this.#term.isLeading) this.state = 'open'
+    else if (facts !== undefined || isAbandoned(this.#term)) this.state = 'fenced'
+    else if (machine.resumption.ofGroup(rows).isRunning) this.state = 'resuming'
+    else if (this.#tableCheck.hasFailed()) this.state = 'fenced'
+    else if (this.#hasProof) this.state = 'waiting'
+    else this.state = this.#advanceWait() ? 'waiting' : 'open'
+    this.#isUnchecked =
+      this.#term.isLeading && (this.#hasGivenUp || machine.history.isUnchecked(rows))
+  }
+
+  /**
+   * Ends the initial wait once all witnesses have answered or it has timed out.
+   * @returns true if the leader must keep waiting.
+   */
+  #advanceWait(): boolean {
+    if (this.#waitsUntilMs === 0) return false
+    const { env, setId } = this.#term
+    // A replica with an empty data directory learns its witnesses from the first table.
+    if (env.table().table === undefined) {
+      this.#waitsUntilMs = env.nowMs() + this.#term.limits.witnessWaitMs
+      return false
+    }
+    const silent = this.#silentWitnesses()
+    if (silent.length > 0 && env.nowMs() < this.#waitsUntilMs) return true
+    const hasWaited = this.state === 'waiting' && silent.length > 0
+    if (hasWaited) env.log.warn('set_serves_unchecked', { setId, silent: silent.join(' ') })
+    this.#hasGivenUp = silent.length > 0
+    this.#waitsUntilMs = 0
+    this.#warmUp.isWarm = true
+    return false
+  }
+}

@@ -1,0 +1,176 @@
+/* The steps that tasks are made of: see tasks.ts. */
+
+import { backoffMs } from '@ringset/base/retry/backoff.ts'
+import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import type { PacketHeader } from '@ringset/protocol/packets/packet.ts'
+import type { RowPage, RowRange } from '@ringset/raft'
+import {
+  type Command,
+  type CommandError,
+  type Constant,
+  commandError,
+  isCommandError
+} from '../state/commands/command.ts'
+import type { KernelHost } from './host.ts'
+import type { CallKind, CallResult, SetCall } from './set-calls.ts'
+import { idle, type Steps, type Wait } from './tasks.ts'
+import type { KernelTerm } from './term.ts'
+
+/** Waits for the result of a function with a callback. Long reads can use it too. */
+export function* resultOf<T>(begin: (done: (result: T) => void) => void): Generator<Wait, T> {
+  let result!: T
+  yield resume =>
+    begin(given => {
+      result = given
+      resume()
+    })
+  return result
+}
+
+/**
+ * Proposes a command, and waits until it is applied.
+ * @returns its result. A `CommandError` means that it was not applied, or may not have been.
+ */
+export function propose<T, Result>(
+  { env, proposals }: KernelTerm,
+  command: Command<T, Result>,
+  fields: NoInfer<Constant<T>>
+): Generator<Wait, Result | CommandError> {
+  return resultOf(done => {
+    if (proposals.propose(command, fields, done)) env.flushIn(0)
+    else done(commandError('OVERLOADED'))
+  })
+}
+
+/** Like `propose`. @returns whether the command was applied, and did not report `done: false`. */
+export function* commit<T>(
+  term: KernelTerm,
+  command: Command<T>,
+  fields: NoInfer<Constant<T>>
+): Generator<Wait, boolean> {
+  const result = yield* propose(term, command, fields)
+  return !isCommandError(result) && !('done' in result && result.done === false)
+}
+
+/**
+ * Sends a request to the leader of a set, following redirects.
+ * @returns the response, or undefined if the call failed.
+ */
+export function* call<K extends CallKind>(
+  term: KernelTerm,
+  setId: string,
+  kind: K,
+  payload: PayloadOf<K>,
+  routing: Partial<Pick<PacketHeader, 'slot' | 'slotEpoch' | 'priority'>> = {}
+): Generator<Wait, PayloadOf<`${K}_OK`> | undefined> {
+  const { calls } = term
+  let pending: SetCall | undefined
+  try {
+    const result = yield* resultOf<CallResult<K>>(done => {
+      pending = calls.send(setId, kind, payload, routing, done)
+      if (pending === undefined) done('failed')
+    })
+    if (result === 'redirected') return yield* call(term, setId, kind, payload, routing)
+    return result === 'failed' ? undefined : result
+  } finally {
+    calls.cancel(pending)
+  }
+}
+
+/** Like `call`, to the set that owns the slot of a uid or another name. */
+export function callOwner<K extends CallKind>(
+  term: KernelTerm,
+  name: string,
+  kind: K,
+  payload: PayloadOf<K>
+): Generator<Wait, PayloadOf<`${K}_OK`> | undefined> {
+  const slot = term.env.table().slotOf(name)
+  const { setId, slotEpoch } = term.env.table().owner(slot)!
+  return call(term, setId, kind, payload, { slot, slotEpoch })
+}
+
+/** Reads one page of rows. */
+export function readPage(host: KernelHost, range: RowRange): Generator<Wait, RowPage> {
+  return resultOf(done => host.readRows(range, done))
+}
+
+/**
+ * Visits the rows whose keys start with `prefix`, which must end with a slash, a page at a time.
+ * @param visit returns false to stop.
+ * @returns false if `visit` has stopped it.
+ */
+export function* eachPage(
+  host: KernelHost,
+  prefix: string,
+  maxBytes: number,
+  visit: (rows: RowPage['rows']) => Steps<unknown>
+): Steps<boolean> {
+  // The character `0` sorts directly after the slash.
+  const before = `${prefix.slice(0, -1)}0`
+  for (let after = prefix; ;) {
+    const { rows, more } = yield* readPage(host, { after, before, maxBytes })
+    if ((yield* visit(rows)) === false) return false
+    if (!more) return true
+    after = rows.at(-1)![0]
+  }
+}
+
+/** Repeats an attempt until it succeeds. The pause doubles after each failure, up to `mostMs`. */
+export function* retry<T>(
+  attempt: () => Steps<T | false | undefined>,
+  { firstMs = 50, mostMs = 1_000 } = {}
+): Steps<T> {
+  for (let failures = 0; ; failures++) {
+    const result = yield* attempt()
+    if (result !== false && result !== undefined) return result
+    yield backoffMs(failures, firstMs, mostMs)
+  }
+}
+
+/** Visits all items, at most `limit` at a time. */
+export function* concurrently<T>(
+  items: Iterable<T>,
+  limit: number,
+  visit: (item: T) => Steps<unknown>
+): Steps {
+  const left = items[Symbol.iterator]()
+  function* work(): Steps {
+    for (let next = left.next(); !next.done; next = left.next()) yield* visit(next.value)
+  }
+  yield Array.from({ length: limit }, work)
+}
+
+/**
+ * Visits each slot that the set owns: once in each term, when it arrives, and whenever it is added
+ * to `grown`. It never ends.
+ * @param grown the slots with new work. This function empties the set.
+ * @param visit returns true if the slot has no work left. Otherwise it is visited again.
+ */
+export function* eachSlot(
+  { machine: { ownership }, rows }: KernelHost,
+  grown: Set<number>,
+  visit: (slot: number) => Steps<boolean>
+): Steps {
+  const open = new Set<number>()
+  /** The epoch in which each slot was finished. A slot that leaves and returns has a later one. */
+  const finishedEpochs = new Map<number, number>()
+  for (let changes = -1; ; yield idle()) {
+    for (const slot of grown) open.add(slot)
+    grown.clear()
+    if (changes !== ownership.changes) {
+      changes = ownership.changes
+      for (const slot of ownership.slotsIn(rows, 'owned')) {
+        if (finishedEpochs.get(slot) !== ownership.slotEpoch(rows, slot)) open.add(slot)
+      }
+    }
+    for (const slot of open) {
+      finishedEpochs.delete(slot)
+      const slotEpoch = ownership.slotEpoch(rows, slot)
+      if (ownership.state(rows, slot) === 'owned') {
+        if (!(yield* visit(slot))) continue
+        finishedEpochs.set(slot, slotEpoch)
+      }
+      open.delete(slot)
+    }
+  }
+}

@@ -1,0 +1,277 @@
+/*
+ * Runs a leader's background work. Roles are synchronous and cannot await promises, so a *task* is
+ * a generator: straight code that yields whenever it must wait. steps.ts has the usual waits, such
+ * as proposing a command, reading a page of rows and retrying with a backoff.
+ *
+ * A task keeps its state in local variables, and derives its work from the log and the routing
+ * table. It can therefore be cancelled at any `yield`, and started again from the top.
+ *
+ * Invariants:
+ * - No step runs after its term has ended. Cancelling a task runs its `finally` blocks.
+ * - No step runs before a routing table is known, nor, by default, while the set is not open.
+ * - A task with a `workKind` is charged to the turn's budget, and yields to messages.
+ */
+
+import { restMs } from '@ringset/base/collections/tick-list.ts'
+import { atOnce, type Background, type WorkKind } from '@ringset/base/collections/turn-budget.ts'
+import type { RoleEnv } from '@ringset/protocol/role.ts'
+
+/** Waits for an event. It must call `resume` once. */
+export type Wait = (resume: () => void) => void
+
+/** Wakes a task that is `idle`. If the task is busy, its next `idle` returns at once. */
+export class Signal {
+  isRaised = false
+  /** Set by `Tasks` while a task waits for this signal. */
+  wake: (() => void) | undefined
+
+  /** Safe to call while an entry is applied: the task continues later in the turn. */
+  raise(): void {
+    this.isRaised = true
+    this.wake?.()
+  }
+}
+
+interface Idle {
+  readonly signal: Signal | undefined
+  readonly maxMs: number
+}
+
+/** A pause for a task without work. A new routing table or the signal ends it early. */
+export const idle = (signal?: Signal, maxMs: number = restMs): Idle => ({ signal, maxMs })
+
+/** A pause for a task that only another routing table can give more work. */
+export const untilNewTable: Idle = idle(undefined, Number.POSITIVE_INFINITY)
+
+/**
+ * Code that `Tasks` runs. It yields one of:
+ * - a `Wait`;
+ * - a pause in milliseconds, where 0 means until the next tick, or `idle()`;
+ * - a list of other steps, which run concurrently until all have ended;
+ * - nothing, after about 0.1 ms of work, to continue when the turn's budget allows.
+ */
+export type Steps<T = void> = Generator<Wait | number | Idle | Steps<unknown>[] | undefined, T>
+
+export interface TaskOptions {
+  /** Set for work that can wait a tick if the turn has no time left. */
+  readonly workKind?: WorkKind
+  /** If true, it also runs while the set is not open (see `Fence`), and begins with the term. */
+  readonly ignoresFence?: boolean
+}
+
+/** Work that lasts as long as the term. */
+export interface Task extends TaskOptions {
+  /**
+   * Called again after a rest whenever its steps end. A split cancels the steps and calls it too,
+   * because some names then belong to other slots.
+   */
+  run(): Steps
+}
+
+/** Steps that were started. */
+export interface Job {
+  /** Whether the steps have ended or were cancelled. */
+  readonly isDone: boolean
+  cancel(): void
+}
+
+class Run implements Job {
+  isDone = false
+  /** Whether the generator is executing. It cannot be closed meanwhile. */
+  isStepping = false
+  dueAtMs = 0
+  /** Set while the run is idle. */
+  idle: Idle | undefined
+  /** Whether the run has already waited one tick for the budget. */
+  isPostponed = false
+  branches: readonly Run[] = []
+  readonly steps: Steps<unknown>
+  readonly options: TaskOptions
+  readonly onDone: () => void
+
+  constructor(steps: Steps<unknown>, options: TaskOptions, onDone: () => void) {
+    this.steps = steps
+    this.options = options
+    this.onDone = onDone
+  }
+
+  cancel(): void {
+    if (this.isDone) return
+    this.isDone = true
+    for (const branch of this.branches) branch.cancel()
+    if (!this.isStepping) this.steps.return(undefined)
+    this.onDone()
+  }
+}
+
+/** The tasks and jobs of one term. */
+export class Tasks {
+  readonly #env: RoleEnv
+  readonly #background: Background
+  readonly #isOpen: () => boolean
+  /** The current run of each task. */
+  readonly #tasks = new Map<Task, Run>()
+  readonly #jobs = new Set<Run>()
+  readonly #paused = new Set<Run>()
+  /** The idle runs whose signal was raised. */
+  #woken: Run[] = []
+  /** No paused run is due before this time. */
+  #nextDueAtMs = Number.POSITIVE_INFINITY
+  #hasEnded = false
+
+  /** @param isOpen whether the set serves requests. */
+  constructor(env: RoleEnv, isOpen: () => boolean) {
+    this.#env = env
+    this.#background = env.background ?? atOnce
+    this.#isOpen = isOpen
+  }
+
+  /** Runs a task until the term ends. */
+  add(task: Task): void {
+    const run = new Run(repeated(task), task, () => {})
+    this.#tasks.set(task, run)
+    if (task.ignoresFence) this.#continue(run)
+    else this.#pause(run, 0)
+  }
+
+  /** Runs these steps once, beginning now. A split does not affect them. */
+  start(steps: Steps<unknown>, options: TaskOptions = {}): Job {
+    const run: Run = new Run(steps, options, () => this.#jobs.delete(run))
+    this.#jobs.add(run)
+    if (this.#hasEnded) run.cancel()
+    else this.#continue(run)
+    return run
+  }
+
+  tick(nowMs: number): void {
+    if (nowMs < this.#nextDueAtMs) return
+    this.#nextDueAtMs = Number.POSITIVE_INFINITY
+    const due: Run[] = []
+    for (const run of this.#paused) {
+      if (run.dueAtMs <= nowMs) due.push(run)
+      else this.#nextDueAtMs = Math.min(this.#nextDueAtMs, run.dueAtMs)
+    }
+    for (const run of due) this.#endPause(run)
+  }
+
+  /** Whether `resume` has something to do. */
+  get hasWork(): boolean {
+    return this.#woken.length > 0
+  }
+
+  /** Continues the tasks whose signal was raised. @returns true, because they may have proposed. */
+  resume(): boolean {
+    const woken = this.#woken
+    this.#woken = []
+    for (const run of woken) if (run.idle !== undefined) this.#endPause(run)
+    return true
+  }
+
+  onTable(): void {
+    for (const run of [...this.#paused]) {
+      if (run.idle === undefined) continue
+      if (run.options.ignoresFence) this.#endPause(run)
+      else this.#nextDueAtMs = run.dueAtMs = 0
+    }
+  }
+
+  onSplit(): void {
+    for (const [task, run] of [...this.#tasks]) {
+      run.cancel()
+      this.add(task)
+    }
+  }
+
+  /** Cancels everything, for good. */
+  end(): void {
+    this.#hasEnded = true
+    for (const run of [...this.#tasks.values(), ...this.#jobs]) run.cancel()
+    this.#tasks.clear()
+  }
+
+  #pause(run: Run, pauseMs: number, idle?: Idle): void {
+    run.dueAtMs = this.#env.nowMs() + pauseMs
+    run.idle = idle
+    this.#paused.add(run)
+    this.#nextDueAtMs = Math.min(this.#nextDueAtMs, run.dueAtMs)
+    const signal = idle?.signal
+    if (signal === undefined) return
+    signal.wake = () => {
+      signal.wake = undefined
+      this.#woken.push(run)
+      this.#nextDueAtMs = run.dueAtMs = 0
+    }
+    if (signal.isRaised) signal.wake()
+  }
+
+  #endPause(run: Run): void {
+    if (!this.#paused.delete(run) || run.isDone) return
+    const signal = run.idle?.signal
+    if (signal !== undefined) Object.assign(signal, { isRaised: false, wake: undefined })
+    run.idle = undefined
+    // No run waits for two ticks, so that a busy process does not starve it.
+    const mayWait = run.options.workKind !== undefined && !run.isPostponed
+    run.isPostponed = mayWait && this.#background.isSpent
+    if (run.isPostponed) this.#pause(run, 0)
+    else this.#continue(run)
+  }
+
+  #continue(run: Run): void {
+    const { workKind } = run.options
+    const step = (): boolean => this.#step(run)
+    const hasYielded = workKind === undefined ? step() : this.#background.measure(workKind, step)
+    if (hasYielded) this.#background.run(workKind ?? 'sweep', step)
+  }
+
+  /** Runs until the steps must wait. @returns true if they wait only for the budget. */
+  #step(run: Run): boolean {
+    while (!run.isDone) {
+      if (this.#env.table().table === undefined) this.#pause(run, restMs, idle())
+      else if (!run.options.ignoresFence && !this.#isOpen()) this.#pause(run, 0)
+      else {
+        run.isStepping = true
+        const { done, value } = run.steps.next()
+        run.isStepping = false
+        // A step may end the term, for example by handing over the leadership.
+        if (run.isDone) run.steps.return(undefined)
+        else if (done) run.cancel()
+        else if (value === undefined) return true
+        else if (typeof value === 'number') this.#pause(run, value)
+        else if ('maxMs' in value) this.#pause(run, value.maxMs, value)
+        else if (this.#wait(run, Array.isArray(value) ? this.#all(run, value) : value)) continue
+      }
+      break
+    }
+    return false
+  }
+
+  /**
+   * @returns true if the event has already happened. The caller then continues, without recursion.
+   */
+  #wait(run: Run, wait: Wait): boolean {
+    let isWaiting = false
+    let hasHappened = false
+    wait(() => {
+      hasHappened = true
+      if (isWaiting) this.#continue(run)
+    })
+    isWaiting = true
+    return hasHappened
+  }
+
+  #all(parent: Run, branches: readonly Steps<unknown>[]): Wait {
+    return resume => {
+      let open = branches.length + 1
+      const onDone = (): void => {
+        if (--open === 0) resume()
+      }
+      parent.branches = branches.map(steps => new Run(steps, parent.options, onDone))
+      for (const branch of parent.branches) this.#continue(branch)
+      onDone()
+    }
+  }
+}
+
+function* repeated(task: Task): Steps {
+  for (; ; yield idle()) yield* task.run()
+}

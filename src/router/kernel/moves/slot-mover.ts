@@ -1,0 +1,292 @@
+/*
+ * Slot moves, as seen by a set's leader. A slot is a hash partition of the users and sessions; a
+ * set is a Raft group of routers that owns some slots. To grow or shrink the cluster, a slot must
+ * pass to another set with all its data while its users keep sending, and any leader may crash on
+ * the way.
+ *
+ * The arbiters own the routing table, and begin a move by listing it there. The epoch of that table
+ * identifies the move: this is the number called `move` in this folder. Then:
+ *
+ * 1. The new set copies the data while the old set still serves it (`IncomingBatches`).
+ * 2. The old set *seals* the slot, which freezes its data (`SlotSource`).
+ * 3. The new set copies the rest, and reports `imported` to the arbiters (`ArbiterReports`).
+ * 4. The arbiters change the owner in the table. The new set logs `take`, the old one `leave`.
+ * 5. The new set fetches messages that it missed, and the old set deletes its rows
+ * (`FinishedMoves`).
+ *
+ * This file is the reconciliation loop on both sides: it compares the table with each slot's state
+ * in the set's log (`Ownership`), and starts whichever step is due.
+ *
+ * Invariants:
+ * - At most one set serves a slot. Only the arbiters complete or abort a move; after a timeout, the
+ *   old set merely asks them to abort.
+ * - Every step is idempotent and is derived from the table and the log, so a new leader continues a
+ *   move without its predecessor's in-memory state.
+ *
+ * docs/internals/slot-moves.md has the states and the special cases.
+ */
+
+import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import { restMs } from '@ringset/base/collections/tick-list.ts'
+import { stretchedMs } from '@ringset/base/retry/recurring-lag.ts'
+import { type EndpointId, routerEndpoint } from '@ringset/protocol/endpoint.ts'
+import type { Packet } from '@ringset/protocol/packets/packet.ts'
+import type { TableView } from '@ringset/routing-table/table-view.ts'
+import type { GapPuller } from '../leader/channels/gap-puller.ts'
+import type { FieldsOf } from '../state/commands/command.ts'
+import type { slotCommands } from '../state/commands/slot-commands.ts'
+import { progressOf } from '../state/moves/arrival-progress.ts'
+import { streamingCommands } from '../state/moves/streaming-commands.ts'
+import { ArbiterReports } from './arbiter-reports.ts'
+import type { ArrivalPorts } from './arrival/arrival.ts'
+import { BackgroundWork } from './background-work.ts'
+import { FinishedMoves } from './batches/finished-moves.ts'
+import { IncomingBatches, type SlotPauses } from './batches/incoming-batches.ts'
+import { batchRead } from './batches/slot-batch.ts'
+import { EmptySetDetector } from './empty-set-detector.ts'
+import { type LoggedSlot, lastSteps } from './next-step.ts'
+import { SlotSource, type SourcePorts } from './slot-source.ts'
+import { proposeStep } from './step-proposal.ts'
+
+/**
+ * The old set of a sealed slot asks the arbiters to cancel the move if the new set has been silent
+ * for `silenceMaxMs`, or has requested no data for `standstillMaxMs`. A move that is only slow
+ * continues.
+ */
+const silenceMaxMs = 5_000
+const standstillMaxMs = 60_000
+/** The interval of the new set's keepalive, which it sends by requesting the seal again. */
+const reminderMs = 1_000
+/**
+ * Polling interval of `#compare` while nothing changes. It grows with the number of moving slots.
+ */
+const comparePause = { leastMs: 50, mostMs: 400, msPerSlot: 0.1 }
+
+export interface MoverPorts extends SourcePorts {
+  /** Whether an arbiter that could complete a move is reachable. */
+  arbiterReachable(): boolean
+}
+
+/** The progress of a slot's move into this set: see the message of this name in control.proto. */
+export interface SlotArrival {
+  readonly slot: number
+  readonly copiedBytes: number
+  readonly isArriving: boolean
+  readonly pauseMs: number
+}
+
+/** Drives all moves into and out of this set while this replica leads. */
+export class SlotMover {
+  /** Serves requests from other sets. */
+  readonly source: SlotSource
+  readonly #term: ArrivalPorts & MoverPorts
+  readonly #puller: GapPuller
+  readonly #reports: ArbiterReports
+  readonly #pauses: SlotPauses = new Map()
+  #incoming: IncomingBatches
+  #ended: FinishedMoves
+  #emptySet: EmptySetDetector
+  /** Slots whose final step (`take`, `leave` …) is proposed but not yet applied. */
+  readonly #stepping = new Set<number>()
+  #remindsAtMs = 0
+  #comparesAtMs = 0
+  /** The value of `Ownership.changes` at the last comparison with the table. */
+  #comparedChanges = -1
+  #hasUnsettled = false
+  #isUntracking = false
+  /**
+   * Asks the router to call `resume` in this turn. Waiting for the next tick would prolong a seal.
+   */
+  hasWork = false
+
+  constructor(term: MoverPorts, puller: GapPuller, arbiters: () => readonly EndpointId[]) {
+    const turn = (): void => {
+      this.hasWork = true
+    }
+    const background = new BackgroundWork(() => term.admission.requestRate())
+    this.#term = { ...term, background, turn, replan: this.#replan }
+    this.source = new SlotSource(term)
+    this.#puller = puller
+    const { env, calls } = term
+    this.#reports = new ArbiterReports(env, arbiters, () => calls.nextSequence())
+    this.#incoming = new IncomingBatches(this.#term, term.arbiterReachable, this.#pauses)
+    this.#ended = new FinishedMoves(this.#term, puller)
+    this.#emptySet = this.#newDetector()
+  }
+
+  end(): void {
+    this.#incoming.stop()
+    this.#ended.stop()
+  }
+
+  onTable(): void {
+    this.#replan()
+  }
+
+  readonly #replan = (): void => {
+    this.#comparesAtMs = 0
+    this.hasWork = true
+  }
+
+  /** Restarts cleaning and settling, because a split changes which slot a session belongs to. */
+  onSplit(): void {
+    this.#ended.stop()
+    this.#ended = new FinishedMoves(this.#term, this.#puller)
+    this.#comparesAtMs = 0
+  }
+
+  /**
+   * Takes the steps that have become possible in this turn.
+   * @returns always true, because any step may have proposed commands.
+   */
+  resume(): boolean {
+    this.tick()
+    return true
+  }
+
+  tick(): number {
+    const { env, machine, rows } = this.#term
+    const view = env.table()
+    const hasEvent = machine.ownership.changes !== this.#comparedChanges
+    this.hasWork = false
+    if (view.table === undefined) return 0
+    if (view.epoch < machine.ownership.routeEpoch(rows)) {
+      this.#reports.pullTable()
+      return 0
+    }
+    if (hasEvent || env.nowMs() >= this.#comparesAtMs) this.#compare(view)
+    this.#incoming.tick()
+    this.#ended.tick()
+    this.#emptySet.tick(view)
+    return view.table.moves.length > 0 || this.#hasUnsettled ? 0 : restMs
+  }
+
+  /** What this replica knows about the moves of these slots into its set. */
+  arrivals(slots: readonly number[]): SlotArrival[] {
+    const { machine, rows } = this.#term
+    return slots.flatMap(slot => {
+      const state = machine.ownership.state(rows, slot)
+      const isArriving = state === 'importing' || state === 'imported'
+      const move = machine.ownership.move(rows, slot)
+      const progress = isArriving ? progressOf(rows, slot, move) : undefined
+      const pause = isArriving ? undefined : this.#pauses.get(slot)
+      const isCurrent = pause?.slotEpoch === machine.ownership.slotEpoch(rows, slot)
+      const pauseMs = isCurrent ? Math.ceil(pause.sealedMs) : 0
+      const copiedBytes = progress?.copiedBytes ?? 0
+      return isArriving || isCurrent ? { slot, copiedBytes, isArriving, pauseMs } : []
+    })
+  }
+
+  /** Handles a response from the arbiters. */
+  onAnswer(answer: Packet<'MOVE_REPORT_OK'> | Packet<'ERROR'>): void {
+    if (this.#reports.onAnswer(answer) === true) this.#replan()
+  }
+
+  #newDetector(): EmptySetDetector {
+    const report = (epoch: number): void => this.#reports.report([0], epoch, 'clean')
+    return new EmptySetDetector(this.#term, report)
+  }
+
+  /** Compares every moving slot with the table, and starts the steps and reports that are due. */
+  #compare(view: TableView): void {
+    const { env, machine, rows, setId } = this.#term
+    const { ownership } = machine
+    this.#comparedChanges = ownership.changes
+    const unsettled = ownership.unsettled(rows).map(slot => ({
+      slot,
+      state: ownership.state(rows, slot),
+      slotEpoch: ownership.slotEpoch(rows, slot),
+      move: ownership.move(rows, slot)
+    }))
+    this.#hasUnsettled = unsettled.length > 0
+    const { leastMs, mostMs, msPerSlot } = comparePause
+    const count = Math.max(unsettled.length, view.table!.moves.length)
+    this.#comparesAtMs = env.nowMs() + Math.min(leastMs + count * msPerSlot, mostMs)
+    const waiting = unsettled.filter(({ slot }) => !this.#stepping.has(slot))
+    for (const step of lastSteps(view, setId, waiting)) this.#propose(step)
+    const listed = unsettled.filter(({ slot, move }) => view.move(slot)?.epoch === move)
+    const imported = listed.flatMap(({ slot, state }) => (state === 'imported' ? slot : []))
+    this.source.keep(slot => ownership.state(rows, slot) === 'sealed')
+    this.#reports.keep(new Set(listed.map(({ slot }) => slot)))
+    this.#report(view, imported, 'imported')
+    this.#report(view, this.#stuck(view, listed), 'stuck')
+    this.#incoming.update(view)
+    this.#remind(view, imported)
+    this.#ended.update(unsettled)
+    this.#untrack(view)
+  }
+
+  /** Ends the write logs whose moves are over in both the table and the log. */
+  #untrack(view: TableView): void {
+    const { proposals } = this.#term
+    const { machine, rows } = this.#term
+    const slots = machine.writeLog.tracked(rows).filter(({ slot, move }) => {
+      const isOver = view.epoch > move && view.move(slot)?.epoch !== move
+      return isOver && machine.ownership.state(rows, slot) !== 'sealed'
+    })
+    const writer = slots.length === 0 || this.#isUntracking ? undefined : proposals.open()
+    if (writer === undefined) return
+    streamingCommands.untrackSlots.write(writer, { slots })
+    this.#isUntracking = true
+    proposals.own(() => {
+      this.#isUntracking = false
+    })
+  }
+
+  #propose(step: FieldsOf<typeof slotCommands.slotSteps>): void {
+    const { slots } = step
+    const isProposed = proposeStep(this.#term, step, () => {
+      for (const slot of slots) this.#stepping.delete(slot)
+      this.#replan()
+    })
+    if (isProposed) for (const slot of slots) this.#stepping.add(slot)
+  }
+
+  #report(view: TableView, slots: readonly number[], outcome: 'imported' | 'stuck'): void {
+    for (const batch of this.#byOrigin(view, slots)) {
+      this.#reports.report(batch, view.move(batch[0]!)!.epoch, outcome)
+    }
+  }
+
+  /** Groups moving slots by move and source set. */
+  #byOrigin(view: TableView, slots: readonly number[]): number[][] {
+    const groups = new Map<string, number[]>()
+    for (const slot of slots) {
+      const origin = `${view.owner(slot)!.setId} ${view.move(slot)!.epoch}`
+      getOrInsert(groups, origin, () => []).push(slot)
+    }
+    return [...groups.values()]
+  }
+
+  /** The sealed slots whose new set has timed out. The arbiters are asked to abort their moves. */
+  #stuck(view: TableView, listed: readonly LoggedSlot[]): number[] {
+    const { env } = this.#term
+    const nowMs = env.nowMs()
+    return listed.flatMap(({ slot, state }) => {
+      if (state !== 'sealed') return []
+      const { askedAtMs, readAtMs } = this.source.activity(slot)
+      if (nowMs - readAtMs > standstillMaxMs) return slot
+      if (nowMs - askedAtMs <= silenceMaxMs) return []
+      const { to } = view.move(slot)!
+      const routers = view.set(to)?.routers ?? []
+      const lagsMs = routers.map(({ replicaId }) => env.lagMs(routerEndpoint(to, replicaId)))
+      // Extend the timeout for an overloaded set, whose elections also take longer.
+      return nowMs - askedAtMs > stretchedMs(silenceMaxMs, 4 * Math.max(0, ...lagsMs)) ? slot : []
+    })
+  }
+
+  /**
+   * Sends the old sets a keepalive by requesting the seal again. While this set waits for its disks
+   * or for the arbiters it requests no data, and the old set would assume that it has failed.
+   */
+  #remind(view: TableView, imported: readonly number[]): void {
+    const { env, calls } = this.#term
+    if (env.nowMs() < this.#remindsAtMs) return
+    this.#remindsAtMs = env.nowMs() + reminderMs
+    for (const slots of this.#byOrigin(view, [...imported, ...this.#incoming.sealedSlots()])) {
+      const slot = slots[0]!
+      const seal = batchRead('seal', slots, view.move(slot)!.epoch)
+      calls.send(view.owner(slot)!.setId, 'SLOT_READ', seal, { slot }, () => {})
+    }
+  }
+}

@@ -1,0 +1,33 @@
+import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import {
+  listedParticipant,
+  privacyOf,
+  shownState,
+  userOf
+} from '#conversation/messages/leader/user-views.ts'
+import type { ErasureTerm } from './erasure-term.ts'
+
+/** Builds the response to USER_DATA. Runs in the user's set. */
+export function userDataOf(
+  host: ErasureTerm,
+  { uid, groups, skip, limit }: PayloadOf<'USER_DATA'>
+): PayloadOf<'USER_DATA_OK'> {
+  const { machine, rows } = host
+  const user = userOf(host, uid)
+  const conversations: PayloadOf<'USER_DATA_OK'>['conversations'] = []
+  for (const session of machine.users.ofType(rows, user.slot, uid, groups, skip)) {
+    if (conversations.length >= limit) break
+    const participant = listedParticipant(host, uid, session)
+    const role = participant?.isPresent ? participant.member?.role : undefined
+    conversations.push({ session, state: participant && shownState(host, uid, participant), role })
+  }
+  const running = machine.erasures.of(rows, user)
+  const erasure = {
+    isRunning: running !== undefined,
+    conversations: running?.position ?? 0,
+    finishedAtMs: machine.erasures.finishedAtMs(rows, user),
+    isPartial: machine.erasures.isPostponed(rows, user)
+  }
+  const { visible } = machine.access.visibility(rows, user.slot, uid)
+  return { privacy: privacyOf(host, uid), visible, erasure, conversations }
+}

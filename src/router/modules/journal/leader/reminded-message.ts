@@ -1,0 +1,38 @@
+import {
+  decodeMessage,
+  encodeMessage,
+  isRecalled
+} from '@ringset/protocol/content/stored-message.ts'
+import { eventLimits, type JournalEvent } from '@ringset/protocol/packets/event-kinds.ts'
+import { isContent } from '@ringset/protocol/packets/message-header.ts'
+import { isGroup, namesOfSession } from '@ringset/protocol/session.ts'
+import { smallGroupMembers } from '#conversation/groups/leader/small-groups.ts'
+import { wasMemberAt } from '#conversation/groups/state/member.ts'
+import { messageViewOf, sessionRowOf } from '#conversation/messages/leader/user-views.ts'
+import type { JournalTerm } from './journal-term.ts'
+
+/**
+ * Prepares a message's event for a delayed sink: the message with its edits applied, and the users
+ * whom their sets may have to remind of it. Returns neither if nobody can need a reminder.
+ */
+export function remindedMessage(
+  host: JournalTerm,
+  session: string,
+  stored: Buffer
+): Pick<JournalEvent, 'message' | 'recipients'> {
+  const message = decodeMessage(stored)
+  const { from, msgid, header } = message
+  if (!isContent(message) || isRecalled(message)) return {}
+  if (from === '' || header?.importedAtMs || header?.withheld) return {}
+  const members = isGroup(session)
+    ? smallGroupMembers(host, session, eventLimits.remindedMembers)
+        .filter(member => wasMemberAt(member, msgid))
+        .map(({ uid }) => uid)
+    : namesOfSession(session)
+  const recipients = members.filter(uid => uid !== from)
+  if (recipients.length === 0) return {}
+  const shown = messageViewOf(host, sessionRowOf(host, session), '').show(message)
+  // In the stored form, only a recalled message has a status.
+  const current = { ...shown, header: shown.header && { ...shown.header, status: undefined } }
+  return { message: encodeMessage(current), recipients }
+}

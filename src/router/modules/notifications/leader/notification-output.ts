@@ -1,0 +1,166 @@
+import type { EndpointId } from '@ringset/protocol/endpoint.ts'
+import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
+import {
+  type Notification,
+  type NotificationRef,
+  notificationLimits
+} from '@ringset/protocol/push/notification-kinds.ts'
+import type { Subscription } from '@ringset/protocol/records/device-records.ts'
+import { isDrainedService } from '@ringset/routing-table/zones.ts'
+import type { Proposals } from '#kernel/leader/proposals.ts'
+import { journalCommands } from '#modules/journal/state/journal-commands.ts'
+import type { NotificationTerm } from './notification-term.ts'
+import { currentNotification } from './notification-view.ts'
+
+/** How long to wait for a sender's response before trying the next sender. */
+const answerMs = 2_000
+/** After this many attempts without a response, notifications are dropped. */
+export const handOversMax = 15
+/** Maximum notifications awaiting a sender's response. */
+export const unansweredMax = 16_384
+const batchBytes = 256 * 1024
+/** The backlog at which a sender counts as busy. It takes about half a second to clear. */
+export const busyBacklog = 512
+
+interface Batch {
+  readonly refs: readonly NotificationRef[]
+  readonly sender: EndpointId | undefined
+  readonly attempts: number
+  readonly dueAtMs: number
+}
+
+/** Hands notifications to Web Push senders, or writes them to the journal for a gateway. */
+export class NotificationOutput {
+  readonly #host: NotificationTerm
+  readonly #proposals: Proposals
+  #forSenders: Notification[] = []
+  #forJournal: NotificationRef[] = []
+  /** The unacknowledged batches, keyed by packet sequence number, oldest first. */
+  readonly #unanswered = new Map<number, Batch>()
+  #unansweredCount = 0
+  /** Senders that have not answered their last packet. */
+  readonly #silent = new Set<EndpointId>()
+  /** Senders with a backlog. Each is polled again as soon as it responds. */
+  readonly #busy = new Set<EndpointId>()
+  #sequence = 0
+
+  constructor(host: NotificationTerm, proposals: Proposals) {
+    this.#host = host
+    this.#proposals = proposals
+  }
+
+  clear(): void {
+    this.#unanswered.clear()
+    this.#unansweredCount = 0
+    this.#busy.clear()
+  }
+
+  /** Adds a notification, which the next `tick` sends. */
+  add(notification: Notification, service: Subscription['service']): void {
+    this.#host.env.metrics.count('push_notifications_total')
+    if (service === 'web' || this.#host.notifications!.services?.includes(service))
+      this.#forSenders.push(notification)
+    else this.#forJournal.push(refOf(notification))
+  }
+
+  onAnswer(from: EndpointId, { sequence, payload }: Packet<'WEB_PUSH_OK'>): void {
+    if (payload.backlog >= busyBacklog) this.#busy.add(from)
+    else this.#busy.delete(from)
+    this.#silent.delete(from)
+    this.#remove(sequence)
+  }
+
+  get isIdle(): boolean {
+    return this.#unanswered.size + this.#busy.size === 0
+  }
+
+  /** Whether more notifications would only queue up ahead of more urgent ones. */
+  get isBusy(): boolean {
+    const answering = this.#answering()
+    return answering.length > 0 && answering.every(sender => this.#busy.has(sender))
+  }
+
+  tick(): void {
+    if (this.#forJournal.length > 0) this.#log(this.#forJournal.splice(0))
+    if (this.#forSenders.length > 0) this.#send(this.#forSenders.splice(0), 0)
+    if (this.#unanswered.size === 0) for (const sender of this.#busy) this.#hand(sender, [], 0)
+    // Retry only one batch per tick, because each of its notifications must be read again.
+    const [oldest] = this.#unanswered
+    if (oldest === undefined || oldest[1].dueAtMs > this.#host.env.nowMs()) return
+    const [sequence, { refs, sender, attempts }] = oldest
+    this.#remove(sequence)
+    if (sender !== undefined) {
+      this.#silent.add(sender)
+      this.#busy.delete(sender)
+    }
+    this.#send(
+      refs.flatMap(ref => currentNotification(this.#host, ref) ?? []),
+      attempts
+    )
+  }
+
+  #log(notifications: NotificationRef[]): void {
+    const writer = this.#proposals.open()
+    if (writer === undefined) {
+      this.#host.env.metrics.count('push_dropped_total', notifications.length)
+      return
+    }
+    journalCommands.requestPushes.write(writer, { notifications })
+    this.#proposals.own(() => {})
+  }
+
+  #send(all: Notification[], attempts: number): void {
+    const { env } = this.#host
+    while (all.length > 0) {
+      let bytes = 0
+      const end = all.findIndex(({ subscription, content }, i) => {
+        bytes += subscription.length + (content?.body.length ?? 0)
+        return bytes > batchBytes || i === notificationLimits.items
+      })
+      const items = all.splice(0, end < 0 ? all.length : end)
+      const isWaited = attempts < handOversMax && this.#unansweredCount < unansweredMax
+      if (isWaited) this.#hand(this.#nextSender(), items, attempts)
+      else env.metrics.count('push_dropped_total', items.length)
+    }
+  }
+
+  #hand(sender: EndpointId | undefined, items: Notification[], attempts: number): void {
+    const { env } = this.#host
+    const sequence = ++this.#sequence
+    if (sender) env.send(sender, packet('WEB_PUSH', { items }, { bootId: env.bootId, sequence }))
+    const dueAtMs = env.nowMs() + answerMs
+    const refs = items.map(refOf)
+    this.#unanswered.set(sequence, { refs, sender, attempts: attempts + 1, dueAtMs })
+    this.#unansweredCount += items.length
+  }
+
+  /**
+   * Chooses the senders round-robin. A silent sender gets another chance when all are silent, and
+   * occasionally otherwise.
+   */
+  #nextSender(): EndpointId | undefined {
+    const answering = this.#answering()
+    const ready = answering.filter(sender => !this.#busy.has(sender))
+    const senders =
+      [ready, answering].find(some => some.length > 0) ?? this.#host.notifications!.senders
+    if (this.#sequence % 64 === 63) this.#silent.clear()
+    return senders[this.#sequence % senders.length]
+  }
+
+  /** Returns the responsive senders. Those in drained zones are used only as a last resort. */
+  #answering(): EndpointId[] {
+    const { table } = this.#host.env.table()
+    const all = this.#host.notifications!.senders.filter(sender => !this.#silent.has(sender))
+    const inService = all.filter(sender => !isDrainedService(table, sender))
+    return inService.length > 0 ? inService : all
+  }
+
+  #remove(sequence: number): void {
+    this.#unansweredCount -= this.#unanswered.get(sequence)?.refs.length ?? 0
+    this.#unanswered.delete(sequence)
+  }
+}
+
+function refOf({ uid, deviceId, session, msgid }: NotificationRef): NotificationRef {
+  return { uid, deviceId, session, msgid }
+}
