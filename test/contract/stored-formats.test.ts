@@ -31,14 +31,22 @@ import { commands } from '../../src/router/modules.ts'
 import { RouterMachine, writeCommand } from '../../src/router/router-machine.ts'
 import { tableLevels } from '../../src/routing-table/feature-level.ts'
 import { MapRows } from '../support/map-rows.ts'
-import { type CommandWriter, entryWallMs, message, route } from '../support/router-entries.ts'
+import {
+  type CommandWriter,
+  entryOf,
+  entryWallMs,
+  message,
+  ownAll,
+  route
+} from '../support/router-entries.ts'
 import { twoSetTable } from '../support/router-table.ts'
 import { expectRecorded } from './recorded.ts'
 
 /*
  * Logs and rows outlive the release that wrote them. These scripts pin their bytes: see "A change
- * of a format" in docs/internals/extending.md. Add steps at the end. Give neighbouring fields
- * different values, so that a swap changes the bytes.
+ * of a format" in docs/internals/extending.md. A new router command needs no step here, only an
+ * `example` in its declaration. Add other steps at the end. Give neighbouring fields different
+ * values, so that a swap changes the bytes.
  */
 
 type Step = readonly [name: keyof typeof commands, write: CommandWriter, count?: number]
@@ -986,8 +994,20 @@ describe('the bytes of all commands and rows are fixed', () => {
       return [name, finishEntry(writer, count, entryWallMs + 1_000 * i)]
     })
     const keys = expectBytes('router.txt', machine, entries)
-    expect(new Set(entries.map(([name]) => name))).toEqual(new Set(Object.keys(commands)))
-    expect(new Set(keys.map(key => key.split('/')[1]))).toEqual(new Set(machine.catalog.names()))
+    const covered = new Set(entries.map(([name]) => name))
+    for (const [name, command] of Object.entries(commands)) {
+      if (!('example' in command)) continue
+      const example = entryOf(writer => command.write(writer, command.example))
+      const steps: [string, Buffer][] = [
+        ['own', entryOf(ownAll)],
+        [name, example]
+      ]
+      keys.push(...expectBytes(`examples/${name}.txt`, new RouterMachine(), steps))
+      covered.add(name)
+    }
+    expect(covered, 'each command has an example').toEqual(new Set(Object.keys(commands)))
+    const kinds = machine.catalog.kinds().map(({ name }) => name)
+    expect(new Set(keys.map(key => key.split('/')[1]))).toEqual(new Set(kinds))
   })
 
   it('for arbiters', () => {

@@ -447,5 +447,5 @@ it('each kind of row and each collection has a marker, or a reason', {
   world.clock.close()
   await world.test.stop()
   const uncovered = await uncoveredKinds(world.test.directory, world.markers)
-  expect(uncovered).toEqual({ withoutMarker: [], unknown: [] })
+  expect(uncovered).toEqual([])
 })

@@ -64,7 +64,13 @@ beforeAll(async () => {
   writeFileSync(join(home, 'tsconfig.program.json'), JSON.stringify(project))
 }, timeout)
 beforeEach(() => {
-  for (const folder of ['src/base', 'src/protocol', 'src/features', 'cluster-configs']) {
+  for (const folder of [
+    'src/base',
+    'src/protocol',
+    'src/router',
+    'src/features',
+    'cluster-configs'
+  ]) {
     rmSync(join(home, folder), { recursive: true })
     cpSync(join(root, folder), join(home, folder), { recursive: true })
   }
@@ -94,14 +100,45 @@ it('without any feature, everything builds, and a message is delivered', { timeo
   await expectDelivery()
 })
 
-it('the feature of docs/internals/extending.md works', { timeout }, async () => {
-  const guide = readText('docs/internals/extending.md')
+const guide = readText('docs/internals/extending.md')
+
+/** Writes the guide's files that belong into this folder. */
+function writeExamples(folder: string): void {
   for (const code of blocks(guide, 'ts')) {
-    const path = /^\/\/ (src\/features\/\S+)/.exec(code)?.[1]
-    if (path === undefined) continue
+    const path = /^\/\/ (\S+)/.exec(code)?.[1]
+    if (!path?.startsWith(folder)) continue
     mkdirSync(dirname(join(home, path)), { recursive: true })
     writeFileSync(join(home, path), code)
   }
+}
+
+it('the router module of docs/internals/extending.md works', { timeout }, async () => {
+  writeExamples('src/router/')
+  const imported = "import { electionsModule } from './modules/elections/elections.ts'\n"
+  edit(
+    'src/router/modules.ts',
+    text => imported + text.replace('modules = [', '$&electionsModule,')
+  )
+  await checkTypes()
+  writeFileSync(
+    join(home, 'src/router/elections.test.ts'),
+    `import { RouterWorld } from '@ringset/test/support/router-world.ts'
+    import { twoSetTable } from '@ringset/test/support/router-table.ts'
+    import { expect, it } from 'vitest'
+    it('counts', () => {
+      const world = new RouterWorld(twoSetTable(), ['s1'])
+      world.pass(200)
+      expect(world.leader('s1').replica.getRow('group/terms')).toBeDefined()
+    })`
+  )
+  await shell(`UPDATE_STORED_FORMATS=1 npx vitest run --project=node \\
+    stored-formats.test contract/revocations.test moved-rows elections.test`)
+  const recorded = join(home, 'test/contract/stored-formats/examples/countTerm.txt')
+  expect(readFileSync(recorded, 'utf8')).toContain('/terms" 010107')
+})
+
+it('the feature of docs/internals/extending.md works', { timeout }, async () => {
+  writeExamples('src/features/')
   const [method, messages] = blocks(guide, 'proto')
   edit(
     'proto/ringset/api/v1/api.proto',

@@ -4,6 +4,7 @@ import { noMetrics, silentLog } from '@ringset/base/ports.ts'
 import { nodeFeatures } from '@ringset/features/node-features.ts'
 import { routerGroup } from '@ringset/node/sole-groups.ts'
 import { collections } from '@ringset/protocol/records/collections.ts'
+import type { DataClass } from '@ringset/protocol/records/declaration.ts'
 import { entryKinds } from '@ringset/raft'
 import { openDatabase } from '@ringset/raft/storage'
 import { decodeRow } from '../../src/raft/replica/row-format.ts'
@@ -19,7 +20,6 @@ const withSchemas = [
   ...nodeFeatures.flatMap(({ records = {} }) => Object.values(records)),
   ...collections
 ]
-const newMachine = () => new RouterMachine()
 
 /** Calls `onUse` for each command with a feature level that is applied, until disposed. */
 function watchLaterCommands(onUse: (name: string) => void) {
@@ -40,8 +40,11 @@ function watchLaterCommands(onUse: (name: string) => void) {
   }
 }
 
-/** The names of the kinds of rows of a router. */
-export const rowKinds = (): string[] => [...newMachine().catalog.names()]
+/** The kinds of rows of a router, and the collections as `record NAME`. */
+export const storedKinds = (): (DataClass & { readonly name: string })[] => [
+  ...new RouterMachine().catalog.kinds(),
+  ...collections.map(collection => ({ ...collection, name: `record ${collection.name}` }))
+]
 
 /**
  * Replays the logs of a stopped cluster of `releaseConfig`. Rejects if a record does not match its
@@ -52,8 +55,7 @@ export async function replayLogs(directory: string): Promise<string[]> {
   using later = watchLaterCommands(name => missing.delete(`command ${name}`))
   const missing: Set<string> = new Set([
     ...later.names.map(name => `command ${name}`),
-    ...rowKinds(),
-    ...collections.map(({ name }) => `record ${name}`)
+    ...storedKinds().map(({ name }) => name)
   ])
   await replayRows(directory, 'release/n1', (kind, _, row) => {
     missing.delete(kind)
@@ -94,7 +96,7 @@ export async function replayRows(
       directory,
       clusterNodeIdentity,
       routerGroup(set),
-      newMachine(),
+      new RouterMachine(),
       new CheckedRows()
     )
 }

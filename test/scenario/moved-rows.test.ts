@@ -1,19 +1,24 @@
 /*
  * For each kind of row that a move copies, a row is written or deleted after the slot was scanned.
  * The change must arrive, and the simulation's comparison must catch a mutant that drops it. The
- * rows are the samples in stored-formats/router.txt, which has one of every kind.
+ * rows are the samples in stored-formats/, which has one of every kind.
  */
 
+import { globSync } from 'node:fs'
 import { isCopied, RouterMachine, slotRowName } from '@ringset/router/rows'
 import { afterEach, expect, it, vi } from 'vitest'
 import { handoverFault } from '../../src/verify/sim/invariants/handover-check.ts'
 import { freshState } from '../../src/verify/sim/invariants/router-rows.ts'
 import { MovingSlot } from '../support/moving-slot.ts'
 import { twoSetTable } from '../support/router-table.ts'
-import { readText } from '../tidy/files.ts'
+import { readText, root } from '../tidy/files.ts'
 
+const recorded = globSync('test/contract/stored-formats/{router,examples/*}.txt', { cwd: root })
 const samples = [
-  ...readText('test/contract/stored-formats/router.txt').matchAll(/^ {2}("00.+") ([0-9a-f]+)$/gm)
+  ...recorded
+    .map(readText)
+    .join('')
+    .matchAll(/^ {2}("00.+") ([0-9a-f]+)$/gm)
 ].map(([, key, hex]) => ({ ...slotRowName(JSON.parse(key!)), value: Buffer.from(hex!, 'hex') }))
 const kinds = freshState()
   .catalog.slotKinds()

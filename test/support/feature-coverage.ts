@@ -4,9 +4,6 @@ import { nodeFeatures } from '@ringset/features/node-features.ts'
 import type { Values } from './confidentiality/scene.ts'
 import type { Survivors } from './isolation-calls.ts'
 
-/** The names of collections, by the reason why a check does not apply to them. */
-type Excuses = Readonly<Record<string, readonly string[]>>
-
 /**
  * A feature's declarations for the program-wide tests. These tests find all routes, methods and
  * collections themselves, and fail for one that is not covered.
@@ -17,10 +14,6 @@ export interface FeatureCoverage {
    * `s/NAME/`. A prefix must never change once released.
    */
   readonly storedKeys?: readonly string[]
-  /** The collections in which the confidentiality test stores no marked data. */
-  readonly unmarked?: Excuses
-  /** The collections for which the test of revocations after a restore has no grant. */
-  readonly withoutGrant?: Excuses
   /**
    * What the confidentiality test puts into a field, by `Method.field`. Required for each name of a
    * field that the core does not use.
@@ -42,10 +35,4 @@ export async function featureCoverage(): Promise<Map<string, FeatureCoverage>> {
     if (existsSync(path)) found.set(name, (await import(path)).coverage)
   }
   return found
-}
-
-/** The excused collections of all features, each as `record NAME`. */
-export async function excusedByFeatures(check: 'unmarked' | 'withoutGrant'): Promise<string[]> {
-  const excuses = [...(await featureCoverage()).values()].map(coverage => coverage[check] ?? {})
-  return excuses.flatMap(some => Object.values(some).flat()).map(name => `record ${name}`)
 }

@@ -16,27 +16,6 @@ export const coverage: FeatureCoverage = {
     's/stream-digests/',
     's/stream-end/'
   ],
-  unmarked: {
-    'They describe the set or its processes. No operation of users or keys returns them.': [
-      'bot-cursor',
-      'bot-delivery'
-    ],
-    'They have only numbers, and names that the outsiders know.': ['stream-digests', 'stream-end'],
-    'They are other forms of marked data: for large sizes, imports, the archive or recovery.': [
-      'stream-chunk'
-    ]
-  },
-  withoutGrant: {
-    'They are content or bookkeeping, and admit nobody.': [
-      'bot-commands',
-      'bot-delivery',
-      'bot-cursor',
-      'stream',
-      'stream-chunk',
-      'stream-digests',
-      'stream-end'
-    ]
-  },
 
   requestValues: {
     'SetBotCommands.uid': ({ caller }) => [caller.relation === 'bot' ? caller.uid : victimBot],

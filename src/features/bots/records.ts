@@ -106,12 +106,16 @@ export const botRecords = {
     keyStamps: { keyStamp: 'bot keys', 'webhook.keyStamp': 'bot webhooks' },
     atQuota: 'rationed',
     schema: bot,
+    holds: 'content',
+    grantsAccess: true,
     erasure: 'owner',
     export: 'secret'
   }),
   commands: collection({
     name: 'bot-commands',
     schema: z.array(botCommand).readonly(),
+    holds: 'content',
+    grantsAccess: false,
     erasure: 'owner',
     export: 'operational'
   }),
@@ -119,6 +123,8 @@ export const botRecords = {
   delivery: collection({
     name: 'bot-delivery',
     schema: delivery,
+    holds: 'internal',
+    grantsAccess: false,
     hasTasks: true,
     erasure: 'owner',
     export: 'operational'
@@ -129,6 +135,8 @@ export const botRecords = {
     // No quota: there is one cursor per conversation, and hitting a quota would stop deliveries.
     quota: noQuota,
     schema: z.number(),
+    holds: 'internal',
+    grantsAccess: false,
     erasure: 'owner',
     export: 'operational'
   }),
@@ -141,6 +149,8 @@ export const botRecords = {
     keyStamps: { keyStamp: 'incoming webhooks' },
     quota: webhooksPerGroup,
     schema: incomingWebhook,
+    holds: 'content',
+    grantsAccess: true,
     erasure: 'kept',
     export: 'secret'
   }),
@@ -151,6 +161,8 @@ export const botRecords = {
   stream: collection({
     name: 'stream',
     schema: stream,
+    holds: 'content',
+    grantsAccess: false,
     hasTasks: true,
     erasure: 'service',
     export: 'operational'
@@ -158,6 +170,8 @@ export const botRecords = {
   streamChunk: collection({
     name: 'stream-chunk',
     schema: z.string(),
+    holds: 'copies',
+    grantsAccess: false,
     erasure: 'service',
     export: 'operational'
   }),
@@ -165,12 +179,16 @@ export const botRecords = {
   streamHashes: collection({
     name: 'stream-digests',
     schema: pieceHashes,
+    holds: 'numbers',
+    grantsAccess: false,
     erasure: 'service',
     export: 'operational'
   }),
   streamEnd: collection({
     name: 'stream-end',
     schema: streamEnd,
+    holds: 'numbers',
+    grantsAccess: false,
     erasure: 'service',
     export: 'operational'
   })

@@ -11,25 +11,6 @@ export const coverage: FeatureCoverage = {
     's/trunk-refusal/',
     'u/dial-receipt/'
   ],
-  unmarked: {
-    'They describe the set or its processes. No operation of users or keys returns them.': [
-      'trunk-refusal'
-    ],
-    'They have only numbers, and names that the outsiders know.': [
-      'local-call',
-      'call-line',
-      'dial-receipt'
-    ]
-  },
-  withoutGrant: {
-    'They are content or bookkeeping, and admit nobody.': [
-      'local-call',
-      'call-piece',
-      'call-line',
-      'dial-receipt',
-      'trunk-refusal'
-    ]
-  },
 
   requestValues: {
     'DialConference.numbers': () => [['+12025550100', '+12025550101']],

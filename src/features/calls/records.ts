@@ -94,11 +94,20 @@ const passing = { erasure: 'kept', export: 'operational' } as const
 /** The record collections for calls. The first two expire within minutes after their call. */
 export const callRecords = {
   /** The newest call of each place, stored in the place's home set. */
-  call: collection({ name: 'local-call', schema: call, hasTasks: true, ...passing }),
+  call: collection({
+    name: 'local-call',
+    schema: call,
+    holds: 'numbers',
+    grantsAccess: false,
+    hasTasks: true,
+    ...passing
+  }),
   /** A signalling chunk, stored under the same owner until the receiver acknowledges it. */
   chunk: collection({
     name: 'call-piece',
     schema: z.object({ leg: z.string(), number: z.number(), text: z.string() }),
+    holds: 'content',
+    grantsAccess: false,
     ...passing
   }),
   /**
@@ -108,13 +117,21 @@ export const callRecords = {
   active: collection({
     name: 'call-line',
     schema: z.array(z.object({ place: z.string(), leg: z.string(), atMs: z.number() })),
+    holds: 'numbers',
+    grantsAccess: false,
     erasure: 'owner',
     export: 'operational'
   }),
   /**
    * The time of the trunk's last refusal, keyed by SIP status. Each record expires after an hour.
    */
-  trunkRefusal: collection({ name: 'trunk-refusal', schema: z.number(), ...passing }),
+  trunkRefusal: collection({
+    name: 'trunk-refusal',
+    schema: z.number(),
+    holds: 'internal',
+    grantsAccess: false,
+    ...passing
+  }),
   /**
    * A dial-out of the user, without its numbers. It is kept for a day, under the hash of its
    * `Idempotency-Key`.
@@ -122,6 +139,8 @@ export const callRecords = {
   receipt: collection({
     name: 'dial-receipt',
     schema: z.object({ id: z.string(), limitAtMs: z.number(), contentId: z.string() }),
+    holds: 'numbers',
+    grantsAccess: false,
     quota: callLimits.dialOutsPerDay,
     erasure: 'owner',
     export: 'operational'

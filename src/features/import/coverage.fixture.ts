@@ -14,30 +14,6 @@ export const coverage: FeatureCoverage = {
     's/import-unread/',
     's/import-write/'
   ],
-  unmarked: {
-    'They are other forms of marked data: for large sizes, imports, the archive or recovery.': [
-      'import-user',
-      'import-conversation',
-      'import-progress',
-      'import-member',
-      'import-index',
-      'import-root',
-      'import-unread',
-      'import-write'
-    ]
-  },
-  withoutGrant: {
-    'They are content or bookkeeping, and admit nobody.': [
-      'import-user',
-      'import-conversation',
-      'import-progress',
-      'import-member',
-      'import-index',
-      'import-root',
-      'import-unread',
-      'import-write'
-    ]
-  },
 
   requestValues: {
     'ImportMessages.messages': ({ uid, text }) => [[{ position: 1, from: uid, atMs: 1, text }]],

@@ -23,7 +23,9 @@ export const importRecords = {
     atQuota: 'rationed',
     ...kept,
     name: 'import-user',
-    schema: z.object({ uid: z.string(), isComplete: z.boolean() })
+    schema: z.object({ uid: z.string(), isComplete: z.boolean() }),
+    holds: 'copies',
+    grantsAccess: false
   }),
   /**
    * Maps a source id to its session. The remaining collections are owned by that session's routing
@@ -32,7 +34,9 @@ export const importRecords = {
   conversation: collection({
     ...kept,
     name: 'import-conversation',
-    schema: importedConversation
+    schema: importedConversation,
+    holds: 'copies',
+    grantsAccess: false
   }),
   /** The last imported message, keyed by conversation. */
   progress: collection({
@@ -50,13 +54,21 @@ export const importRecords = {
       isOpen: z.boolean().optional(),
       /** The time of that message. */
       atMs: z.number().optional()
-    })
+    }),
+    holds: 'copies',
+    grantsAccess: false
   }),
   /**
    * Marks a user who was already added, or who had left in the source system. Keyed by conversation
    * and uid.
    */
-  member: collection({ ...kept, name: 'import-member', schema: z.literal(0) }),
+  member: collection({
+    ...kept,
+    name: 'import-member',
+    schema: z.literal(0),
+    holds: 'copies',
+    grantsAccess: false
+  }),
   /**
    * Pairs of position and msgid, keyed by conversation and last position. They are needed because a
    * later export may reply to any message. The msgid of a refused message is 0.
@@ -64,14 +76,28 @@ export const importRecords = {
   index: collection({
     ...kept,
     name: 'import-index',
-    schema: z.array(z.tuple([z.number(), z.number()]))
+    schema: z.array(z.tuple([z.number(), z.number()])),
+    holds: 'copies',
+    grantsAccess: false
   }),
   /**
    * The msgid of the reply that replaces a missing root, keyed by conversation and root position.
    */
-  root: collection({ ...kept, name: 'import-root', schema: z.number() }),
+  root: collection({
+    ...kept,
+    name: 'import-root',
+    schema: z.number(),
+    holds: 'copies',
+    grantsAccess: false
+  }),
   /** The msgid of a member's first unread message, keyed by conversation and uid. */
-  unread: collection({ ...kept, name: 'import-unread', schema: z.number() }),
+  unread: collection({
+    ...kept,
+    name: 'import-unread',
+    schema: z.number(),
+    holds: 'copies',
+    grantsAccess: false
+  }),
   /**
    * A task that exists while an import writes for these users. It reruns erasures that started
    * meanwhile.
@@ -79,6 +105,8 @@ export const importRecords = {
   write: collection({
     name: 'import-write',
     schema: z.array(z.string()),
+    holds: 'copies',
+    grantsAccess: false,
     hasTasks: true,
     erasure: 'service',
     export: 'operational'

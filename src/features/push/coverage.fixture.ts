@@ -3,20 +3,6 @@ import { atBothPorts } from '@ringset/test/support/isolation-calls.ts'
 
 export const coverage: FeatureCoverage = {
   storedKeys: ['s/push-address/', 'u/push-claim/', 's/push-keys/', 's/local-push-keys/'],
-  unmarked: {
-    'They describe the set or its processes. No operation of users or keys returns them.': [
-      'push-keys',
-      'local-push-keys'
-    ],
-    'They have only hashes and secrets with which a caller is verified.': ['push-address']
-  },
-  withoutGrant: {
-    'They count only together with an account, a sign-in, a key or a setting, and end with that.': [
-      'push-address',
-      'push-claim'
-    ],
-    'They are content or bookkeeping, and admit nobody.': ['push-keys', 'local-push-keys']
-  },
 
   requestValues: {
     'SubscribePush.endpoint': ({ world, caller }) => [world.push.subscription(caller.uid).endpoint],

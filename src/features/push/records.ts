@@ -15,6 +15,8 @@ export const senderRecords = {
   holder: collection({
     name: 'push-address',
     schema: holder,
+    holds: 'secrets',
+    grantsAccess: false,
     erasure: 'service',
     export: 'operational'
   }),
@@ -22,16 +24,27 @@ export const senderRecords = {
   claim: collection({
     name: 'push-claim',
     schema: claim,
+    holds: 'content',
+    grantsAccess: false,
     hasTasks: true,
     erasure: 'owner',
     export: 'secret'
   }),
   /** The key pair with which the cluster signs its requests (RFC 8292). */
-  keys: collection({ name: 'push-keys', schema: keyPair, erasure: 'kept', export: 'operational' }),
+  keys: collection({
+    name: 'push-keys',
+    schema: keyPair,
+    holds: 'internal',
+    grantsAccess: false,
+    erasure: 'kept',
+    export: 'operational'
+  }),
   /** A copy of the key pair in each set. */
   keyCopies: collection({
     name: 'local-push-keys',
     schema: keyPair,
+    holds: 'internal',
+    grantsAccess: false,
     erasure: 'kept',
     export: 'operational'
   })

@@ -3,12 +3,6 @@ import { refused } from '@ringset/test/support/isolation-calls.ts'
 
 export const coverage: FeatureCoverage = {
   storedKeys: ['s/sms-budget/'],
-  unmarked: {
-    'They describe the set or its processes. No operation of users or keys returns them.': [
-      'sms-budget'
-    ]
-  },
-  withoutGrant: { 'They are content or bookkeeping, and admit nobody.': ['sms-budget'] },
 
   requestValues: {
     'SendSms.to': () => ['+12025550100']

@@ -6,6 +6,8 @@ export const smsRecords = {
   budget: collection({
     name: 'sms-budget',
     schema: z.number(),
+    holds: 'internal',
+    grantsAccess: false,
     erasure: 'kept',
     export: 'operational'
   })

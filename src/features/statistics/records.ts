@@ -19,11 +19,20 @@ export type SetDay = z.output<typeof setDay>
 /** The record collections for daily statistics: see ADR 391. */
 export const statisticsRecords = {
   /** The statistics of one set on one day, for all users or for one tenant. The key is `dayKey`. */
-  day: collection({ name: 'local-day', schema: setDay, erasure: 'kept', export: 'operational' }),
+  day: collection({
+    name: 'local-day',
+    schema: setDay,
+    holds: 'numbers',
+    grantsAccess: false,
+    erasure: 'kept',
+    export: 'operational'
+  }),
   /** The active users of a day, as the text of a `UserSketch`. The key is `dayKey`. */
   users: collection({
     name: 'local-day-users',
     schema: z.string(),
+    holds: 'numbers',
+    grantsAccess: false,
     erasure: 'kept',
     export: 'operational'
   }),
@@ -31,6 +40,8 @@ export const statisticsRecords = {
   fileCensus: collection({
     name: 'file-census',
     schema: z.int(),
+    holds: 'numbers',
+    grantsAccess: false,
     erasure: 'kept',
     export: 'operational'
   })

@@ -162,6 +162,8 @@ export const accountRecords = {
     name: 'account',
     atQuota: 'rationed',
     schema: account,
+    holds: 'content',
+    grantsAccess: true,
     credentials: {
       passwordHash: { title: 'passwords' },
       solePassword: { title: 'passwords' },
@@ -190,6 +192,8 @@ export const accountRecords = {
   list: collection({
     name: 'account-list',
     schema: z.unknown(),
+    holds: 'numbers',
+    grantsAccess: false,
     erasure: 'service',
     export: 'derived'
   }),
@@ -197,15 +201,26 @@ export const accountRecords = {
   address: collection({
     name: 'local-address',
     schema: z.literal(0),
+    holds: 'secrets',
+    grantsAccess: false,
     erasure: 'owner',
     export: 'operational'
   }),
   /** Passkeys, keyed by factor id. */
-  passkey: collection({ name: 'passkey', schema: passkey, erasure: 'owner', export: 'secret' }),
+  passkey: collection({
+    name: 'passkey',
+    schema: passkey,
+    holds: 'secrets',
+    grantsAccess: false,
+    erasure: 'owner',
+    export: 'secret'
+  }),
   /** Exists while the password is being changed. */
   passwordChange: collection({
     name: 'password-change',
     schema: z.object({}),
+    holds: 'secrets',
+    grantsAccess: false,
     erasure: 'owner',
     export: 'operational'
   }),
@@ -213,6 +228,8 @@ export const accountRecords = {
   factorProof: collection({
     name: 'factor-proof',
     schema: z.string(),
+    holds: 'secrets',
+    grantsAccess: false,
     erasure: 'owner',
     export: 'secret'
   }),
@@ -220,6 +237,8 @@ export const accountRecords = {
   ticket: collection({
     name: 'ticket',
     schema: ticket,
+    holds: 'secrets',
+    grantsAccess: false,
     credentials: { challenge: { title: 'unfinished sign-ins', deletes: 'record' } },
     erasure: 'owner',
     export: 'secret'
@@ -228,6 +247,8 @@ export const accountRecords = {
   providerSession: collection({
     name: 'provider-session',
     schema: z.string(),
+    holds: 'secrets',
+    grantsAccess: false,
     erasure: 'service',
     export: 'operational'
   }),
@@ -235,6 +256,8 @@ export const accountRecords = {
   knownSource: collection({
     name: 'known-source',
     schema: knownSources,
+    holds: 'secrets',
+    grantsAccess: false,
     access: { read: exporters, fields: ['networks'] },
     erasure: 'owner',
     export: {
@@ -246,6 +269,8 @@ export const accountRecords = {
   knownName: collection({
     name: 'known-name',
     schema: z.string(),
+    holds: 'secrets',
+    grantsAccess: false,
     erasure: 'service',
     export: 'derived'
   }),
@@ -253,6 +278,8 @@ export const accountRecords = {
   signIn: collection({
     name: 'sign-in',
     schema: signIn,
+    holds: 'content',
+    grantsAccess: true,
     hasTasks: true,
     access: { read: exporters, fields: ['name', 'address', 'lastUsedAtMs'] },
     erasure: 'owner',

@@ -50,8 +50,30 @@ export interface CredentialRule {
   readonly isMarker?: boolean
 }
 
+/**
+ * What a collection or a kind of row stores. The tests of confidentiality and of revocations find
+ * their cases through these fields.
+ */
+export interface DataClass {
+  /**
+   * - `content`: text or names that some users may read, and others not. The confidentiality test
+   *   fails unless its scene stores a marker here.
+   * - `copies`: another form of such content, for large sizes, imports, the archive or recovery.
+   * - `numbers`: only numbers, sums, and names that their readers know already.
+   * - `secrets`: only hashes and secrets with which a caller is verified.
+   * - `internal`: what no operation of a user or an API key returns.
+   */
+  readonly holds: 'content' | 'copies' | 'numbers' | 'secrets' | 'internal'
+  /**
+   * Whether an older version of it would let somebody in again, so that a restore must replay its
+   * changes. The revocation test then fails unless it has a grant that is stored here. It is false
+   * for what counts only together with, or is derived from, something that grants access.
+   */
+  readonly grantsAccess: boolean
+}
+
 /** All rules of a collection: see docs/internals/records.md. */
-export interface Declaration<T> extends CollectionFormat<T> {
+export interface Declaration<T> extends CollectionFormat<T>, DataClass {
   /**
    * What happens to the records when a user is erased.
    * - `owner`: the owner is a user, and the records are deleted along with that user.

@@ -73,6 +73,8 @@ export const pushRecords = {
   list: collection({
     name: 'push-devices',
     schema: z.array(z.string()),
+    holds: 'numbers',
+    grantsAccess: false,
     hasTasks: true,
     erasure: 'owner',
     export: 'operational'
@@ -81,6 +83,8 @@ export const pushRecords = {
   device: collection({
     name: 'push-subscription',
     schema: subscription,
+    holds: 'content',
+    grantsAccess: false,
     credentials: { address: { title: 'push subscriptions', deletes: 'record' } },
     keyStamps: { keyStamp: 'push subscriptions' },
     erasure: 'owner',
@@ -94,6 +98,8 @@ export const storedSessionRecords = {
   session: collection({
     name: 'mqtt-session',
     schema: mqttSession,
+    holds: 'content',
+    grantsAccess: false,
     hasTasks: true,
     erasure: 'owner',
     export: 'operational'
@@ -104,6 +110,8 @@ export const storedSessionRecords = {
     // No quota is needed: sessions are limited, and each has one cursor per conversation.
     quota: noQuota,
     schema: chunkSchema,
+    holds: 'content',
+    grantsAccess: false,
     erasure: 'owner',
     export: 'operational'
   })

@@ -42,6 +42,8 @@ const picture = collection({
   name: 'profile-picture',
   atQuota: 'rationed',
   schema: z.string(),
+  holds: 'content',
+  grantsAccess: false,
   access,
   erasure: 'owner',
   export: 'derived'
@@ -54,6 +56,8 @@ export const directoryRecords = {
     name: 'profile',
     atQuota: 'rationed',
     schema: profileSchema,
+    holds: 'content',
+    grantsAccess: true,
     access,
     erasure: 'owner',
     export: {
@@ -78,6 +82,8 @@ export const directoryRecords = {
   change: collection({
     name: 'profile-change',
     schema: namesSchema,
+    holds: 'content',
+    grantsAccess: false,
     hasTasks: true,
     access,
     erasure: 'service',
@@ -90,6 +96,8 @@ export const directoryRecords = {
   wantedHandle: collection({
     name: 'wanted-handle',
     schema: z.object({ wanted: z.string(), given: z.string() }),
+    holds: 'copies',
+    grantsAccess: false,
     hasTasks: true,
     erasure: 'owner',
     export: 'operational'
@@ -98,6 +106,8 @@ export const directoryRecords = {
   handle: collection({
     name: 'handle',
     schema: z.string(),
+    holds: 'copies',
+    grantsAccess: false,
     access,
     erasure: 'service',
     export: 'derived'
@@ -106,6 +116,8 @@ export const directoryRecords = {
   person: collection({
     name: 'person',
     schema: z.literal(0),
+    holds: 'content',
+    grantsAccess: false,
     access,
     erasure: 'service',
     export: 'derived'

@@ -48,6 +48,8 @@ export const fileRecords = {
   countedFiles: collection({
     name: 'counted-files',
     schema: z.object({ partition: z.string(), sizeBytes: z.int() }),
+    holds: 'numbers',
+    grantsAccess: false,
     erasure: 'owner',
     export: 'derived'
   }),
@@ -55,6 +57,8 @@ export const fileRecords = {
   file: collection({
     name: 'file',
     schema: fileRecord,
+    holds: 'content',
+    grantsAccess: false,
     hasTasks: true,
     erasure: 'service',
     export: 'derived'
@@ -63,6 +67,8 @@ export const fileRecords = {
   message: collection({
     name: 'file-message',
     schema: z.object({ ids: z.array(z.string()).readonly() }),
+    holds: 'numbers',
+    grantsAccess: false,
     hasTasks: true,
     erasure: 'service',
     export: 'derived'
@@ -71,6 +77,8 @@ export const fileRecords = {
   session: collection({
     name: 'file-session',
     schema: z.object({ latest: z.int() }),
+    holds: 'numbers',
+    grantsAccess: false,
     hasTasks: true,
     erasure: 'kept',
     export: 'operational'
@@ -79,6 +87,8 @@ export const fileRecords = {
   sweep: collection({
     name: 'file-sweep',
     schema: z.object({ before: z.int() }),
+    holds: 'internal',
+    grantsAccess: false,
     hasTasks: true,
     erasure: 'kept',
     export: 'operational'
@@ -90,11 +100,27 @@ export const fileRecords = {
     quota: noQuota,
     atQuota: 'refused',
     schema: ownFile,
+    holds: 'numbers',
+    grantsAccess: false,
     erasure: 'owner',
     export: 'derived'
   }),
   /** A single record with the total size of the user's files. */
-  usage: collection({ name: 'file-usage', schema: z.int(), erasure: 'owner', export: 'derived' }),
+  usage: collection({
+    name: 'file-usage',
+    schema: z.int(),
+    holds: 'numbers',
+    grantsAccess: false,
+    erasure: 'owner',
+    export: 'derived'
+  }),
   /** The last ownership term of each store that the cluster has owned. */
-  store: collection({ name: 'file-store', schema: z.int(), erasure: 'kept', export: 'operational' })
+  store: collection({
+    name: 'file-store',
+    schema: z.int(),
+    holds: 'internal',
+    grantsAccess: false,
+    erasure: 'kept',
+    export: 'operational'
+  })
 }

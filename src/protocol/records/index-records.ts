@@ -7,6 +7,8 @@ export const indexRecords = {
   copy: collection({
     name: 'local-entry',
     schema: z.unknown(),
+    holds: 'content',
+    grantsAccess: false,
     erasure: 'owner',
     export: 'derived'
   }),
@@ -14,6 +16,8 @@ export const indexRecords = {
   change: collection({
     name: 'index-change',
     schema: z.object({ owner: z.string(), key: z.string() }),
+    holds: 'internal',
+    grantsAccess: false,
     hasTasks: true,
     erasure: 'service',
     export: 'derived'

@@ -43,11 +43,20 @@ export type AuditEntry = z.output<typeof entrySchema>
 /** The collections of the audit log and of the console. */
 export const operatorRecords = {
   /** Keyed by id. Entries expire, but user erasure does not remove them. */
-  audit: collection({ name: 'audit', schema: entrySchema, erasure: 'kept', export: 'operational' }),
+  audit: collection({
+    name: 'audit',
+    schema: entrySchema,
+    holds: 'content',
+    grantsAccess: false,
+    erasure: 'kept',
+    export: 'operational'
+  }),
   /** Audit entries for API keys, stored separately so that they cannot hide a running action. */
   auditOfKeys: collection({
     name: 'audit-api',
     schema: entrySchema,
+    holds: 'internal',
+    grantsAccess: false,
     erasure: 'kept',
     export: 'operational'
   }),
@@ -55,6 +64,8 @@ export const operatorRecords = {
   divertedAudit: collection({
     name: 'local-audit',
     schema: entrySchema,
+    holds: 'internal',
+    grantsAccess: false,
     erasure: 'kept',
     export: 'operational'
   }),
@@ -62,6 +73,8 @@ export const operatorRecords = {
   auditHead: collection({
     name: 'audit-head',
     schema: z.string(),
+    holds: 'internal',
+    grantsAccess: false,
     erasure: 'kept',
     export: 'operational'
   }),
@@ -72,6 +85,8 @@ export const operatorRecords = {
   webhook: collection({
     name: 'sink-webhook',
     schema: z.object({ url: z.string(), secret: z.string() }),
+    holds: 'internal',
+    grantsAccess: false,
     erasure: 'kept',
     export: 'secret'
   }),
@@ -82,6 +97,8 @@ export const operatorRecords = {
   ownKey: collection({
     name: 'own-key',
     schema: z.literal(0),
+    holds: 'internal',
+    grantsAccess: false,
     erasure: 'owner',
     export: 'operational'
   }),
@@ -89,6 +106,8 @@ export const operatorRecords = {
   openAlert: collection({
     name: 'open-alert',
     schema: storedAlert,
+    holds: 'internal',
+    grantsAccess: false,
     erasure: 'kept',
     export: 'operational'
   }),
@@ -96,6 +115,8 @@ export const operatorRecords = {
   pastAlert: collection({
     name: 'past-alert',
     schema: storedAlert,
+    holds: 'internal',
+    grantsAccess: false,
     erasure: 'kept',
     export: 'operational'
   }),
@@ -103,6 +124,8 @@ export const operatorRecords = {
   stoppedTask: collection({
     name: 'stopped-task',
     schema: z.boolean(),
+    holds: 'internal',
+    grantsAccess: false,
     erasure: 'kept',
     export: 'operational'
   })

@@ -29,6 +29,8 @@ export const personalRecords = {
     quota: savedMessagesMax,
     atQuota: 'refused',
     schema: savedMessage,
+    holds: 'content',
+    grantsAccess: false,
     access: { read: exporters },
     erasure: 'owner',
     export: {
@@ -44,6 +46,8 @@ export const personalRecords = {
   quietHours: collection({
     name: 'quiet-hours',
     schema: quietHours,
+    holds: 'numbers',
+    grantsAccess: false,
     access: { read: exporters },
     erasure: 'owner',
     export: { field: 'quietHours', json: records => records[0]?.value ?? null }

@@ -95,6 +95,8 @@ const part = collection({
   quota: scheduleLimits.parts,
   atQuota: 'refused',
   schema: z.string(),
+  holds: 'content',
+  grantsAccess: false,
   access: { read: exporters },
   erasure: 'owner',
   export: 'derived'
@@ -108,6 +110,8 @@ export const scheduleRecords = {
     quota: scheduleLimits.items,
     atQuota: 'refused',
     schema: item,
+    holds: 'content',
+    grantsAccess: false,
     keyStamps: { keyStamp: 'scheduled messages and reminders' },
     hasTasks: true,
     access: { read: exporters },
@@ -146,6 +150,8 @@ export const scheduleRecords = {
     name: 'permit',
     quota: noQuota,
     schema: z.object({ uid: z.string(), id: z.string(), msgid: z.int() }),
+    holds: 'numbers',
+    grantsAccess: false,
     hasTasks: true,
     erasure: 'service',
     export: 'operational'

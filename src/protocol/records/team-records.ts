@@ -32,6 +32,8 @@ export const teamRecords = {
     name: 'local-team-link',
     atQuota: 'rationed',
     schema: teamLink,
+    holds: 'secrets',
+    grantsAccess: true,
     credentials: { hash: { title: 'team links', deletes: 'record', isStandalone: true } },
     keyStamps: { keyStamp: 'team links' },
     erasure: 'kept',
@@ -41,6 +43,8 @@ export const teamRecords = {
   defaultGroup: collection({
     name: 'default-group',
     schema: z.object({ id: z.string() }),
+    holds: 'numbers',
+    grantsAccess: false,
     hasTasks: true,
     erasure: 'owner',
     export: 'operational'
@@ -51,6 +55,8 @@ export const teamRecords = {
   openGroup: collection({
     name: 'local-open-group',
     schema: z.object({ title: z.string(), description: z.string() }),
+    holds: 'content',
+    grantsAccess: false,
     erasure: 'kept',
     export: 'derived'
   }),
@@ -61,6 +67,8 @@ export const teamRecords = {
   groupName: collection({
     name: 'group-name',
     schema: z.object({ name: z.string(), creator: z.enum(['user', 'backend']).optional() }),
+    holds: 'numbers',
+    grantsAccess: false,
     erasure: 'kept',
     export: 'derived'
   }),
@@ -81,6 +89,8 @@ export const teamRecords = {
       hasTenantBan: z.literal(true).optional(),
       isExpiry: z.boolean().optional()
     }),
+    holds: 'numbers',
+    grantsAccess: true,
     access: { read: exporters },
     erasure: 'owner',
     export: {
@@ -92,6 +102,8 @@ export const teamRecords = {
   tombstone: collection({
     name: 'retired-uid',
     schema: z.object({}),
+    holds: 'numbers',
+    grantsAccess: true,
     erasure: 'kept',
     export: 'operational'
   }),
@@ -99,6 +111,8 @@ export const teamRecords = {
   deactivationChange: collection({
     name: 'deactivation-change',
     schema: z.object({}),
+    holds: 'numbers',
+    grantsAccess: false,
     hasTasks: true,
     erasure: 'service',
     export: 'derived'
@@ -109,6 +123,8 @@ export const teamRecords = {
   deactivationNotice: collection({
     name: 'deactivation-notice',
     schema: z.object({ isDeactivated: z.boolean() }),
+    holds: 'numbers',
+    grantsAccess: false,
     erasure: 'service',
     export: 'derived'
   }),
@@ -132,6 +148,8 @@ export const teamRecords = {
       /** Set with `invitedTo`. The invitation works only while its creator may still create it. */
       creator: teamLink.pick({ creatorUid: true, keyHash: true, keyStamp: true }).strip().optional()
     }),
+    holds: 'numbers',
+    grantsAccess: true,
     keyStamps: { 'creator.keyStamp': 'guest invitations' },
     access: { read: exporters },
     erasure: 'owner',
@@ -145,6 +163,8 @@ export const teamRecords = {
   guestChange: collection({
     name: 'guest-change',
     schema: z.object({}),
+    holds: 'numbers',
+    grantsAccess: false,
     hasTasks: true,
     erasure: 'owner',
     export: 'derived'
@@ -156,6 +176,8 @@ export const teamRecords = {
   groupGuest: collection({
     name: 'group-guest',
     schema: z.literal(0),
+    holds: 'numbers',
+    grantsAccess: false,
     erasure: 'service',
     export: 'derived'
   }),
@@ -166,6 +188,8 @@ export const teamRecords = {
   informedSet: collection({
     name: 'informed-set',
     schema: z.object({}),
+    holds: 'internal',
+    grantsAccess: false,
     erasure: 'kept',
     export: 'operational'
   })

@@ -139,6 +139,8 @@ export const revocationRecords = {
   log: collection({
     name: 'revocation',
     schema: revocationRecord,
+    holds: 'content',
+    grantsAccess: false,
     erasure: 'kept',
     export: 'operational'
   }),
@@ -146,6 +148,8 @@ export const revocationRecords = {
   count: collection({
     name: 'revocation-count',
     schema: z.object({ count: z.number() }),
+    holds: 'internal',
+    grantsAccess: false,
     erasure: 'kept',
     export: 'operational'
   })

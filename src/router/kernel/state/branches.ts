@@ -25,6 +25,8 @@ export class Branches extends SetWideTable<BranchesRow> {
     super(catalog, {
       name: 'branches',
       version: 1,
+      holds: 'internal',
+      grantsAccess: false,
       extraBytes: row => 64 * row.branches.length,
       blank: key => ({ key, dirty: false, branches: [] }),
       ...storedAs(struct({ branches: branchList }))
@@ -91,6 +93,8 @@ type FormerLog = ValueOf<typeof formerLog>
 const format = {
   name: 'former-logs',
   version: 1,
+  holds: 'internal',
+  grantsAccess: false,
   codec: struct({ logs: list(formerLog) })
 } as const
 

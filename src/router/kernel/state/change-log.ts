@@ -52,12 +52,16 @@ export class ChangeLog implements RowCache {
     this.#count = new SetWideTable<CountRow>(catalog, {
       name: 'change-count',
       version: 1,
+      holds: 'internal',
+      grantsAccess: false,
       blank: key => ({ key, dirty: false, count: 0 }),
       ...storedAs(struct({ count: uint() }))
     })
     this.#blocks = new SetWideTable<BlockRow>(catalog, {
       name: 'change-block',
       version: 1,
+      holds: 'content',
+      grantsAccess: false,
       extraBytes: row => 90 * row.changes.length + row.textBytes,
       blank: key => ({ key, dirty: false, changes: [], textBytes: 0 }),
       read: readBlock,

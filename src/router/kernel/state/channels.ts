@@ -41,6 +41,8 @@ interface NamesRow extends Row {
 const blockRows = {
   name: 'outbox-block',
   version: 1,
+  holds: 'content',
+  grantsAccess: false,
   codec: list(struct({ slot: u16(), session, msgid: uint() }))
 } as const
 
@@ -63,6 +65,8 @@ export class Channels implements RowCache {
     this.#outboxes = new SetWideTable<OutboxRow>(catalog, {
       name: 'outbox',
       version: 1,
+      holds: 'internal',
+      grantsAccess: false,
       blank: key => ({
         key,
         dirty: false,
@@ -76,18 +80,24 @@ export class Channels implements RowCache {
     this.#inboxes = new SetWideTable<InboxRow>(catalog, {
       name: 'inbox',
       version: 1,
+      holds: 'internal',
+      grantsAccess: false,
       blank: key => ({ key, dirty: false, applied: 0 }),
       ...storedAs(struct({ applied: uint() }))
     })
     this.#inboxEpochs = new SetWideTable<Row & { epoch: number }>(catalog, {
       name: 'inbox-epoch',
       version: 1,
+      holds: 'internal',
+      grantsAccess: false,
       blank: key => ({ key, dirty: false, epoch: 0 }),
       ...storedAs(struct({ epoch: uint() }))
     })
     this.#targets = new SetWideTable<NamesRow>(catalog, {
       name: 'targets',
       version: 1,
+      holds: 'internal',
+      grantsAccess: false,
       blank: key => ({ key, dirty: false, names: [] }),
       ...storedAs(struct({ names: list(name) }))
     })

@@ -14,6 +14,8 @@ export class CountersTable extends SetWideTable<Counters> {
     super(catalog, {
       name: 'counters',
       version: 1,
+      holds: 'internal',
+      grantsAccess: false,
       blank: key => ({ key, dirty: false, users: 0, sessions: 0 }),
       ...storedAs(struct({ users: uint(), sessions: uint() }))
     })

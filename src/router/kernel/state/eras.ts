@@ -8,7 +8,13 @@ interface EraRow extends Row {
   era: number
 }
 
-const format = { name: 'era', version: 1, codec: struct({ era: uint() }) } as const
+const format = {
+  name: 'era',
+  version: 1,
+  holds: 'internal',
+  grantsAccess: false,
+  codec: struct({ era: uint() })
+} as const
 
 /**
  * Stores each slot's era. The leader raises it when importing a lost set's slot, and restoring a

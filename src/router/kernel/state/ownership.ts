@@ -4,11 +4,11 @@ import { assert } from '@ringset/base/errors.ts'
 import { list, struct, uint } from '@ringset/base/fields.ts'
 import { uid } from '@ringset/protocol/packets/layouts.ts'
 import type { Rows } from '@ringset/raft'
-import { type RowFormat, rowContent, storedRow } from '@ringset/raft'
+import { rowContent, storedRow } from '@ringset/raft'
 import { parentSlot, type SlotSpace, slotOfKey, slotTotal } from '@ringset/routing-table/slot-of.ts'
 import type { SlotRange, SlotRun, Split } from '@ringset/routing-table/table.ts'
 import { groupPrefix } from './rows/row-keys.ts'
-import type { RowCache, RowCatalog } from './rows/row-kind.ts'
+import type { RowCache, RowCatalog, RowKind } from './rows/row-kind.ts'
 import type { RowReader } from './rows/row-table.ts'
 
 /**
@@ -65,7 +65,7 @@ const writer = new ByteWriter(4_096)
  * Ownership is stored as one row for the route epoch and the slot space, plus one row per page of
  * slots.
  */
-const format: RowFormat = { name: 'ownership', version: 1 }
+const format: RowKind = { name: 'ownership', version: 1, holds: 'internal', grantsAccess: false }
 const metaKey = `${groupPrefix}/${format.name}`
 const pageKey = (page: number): string => `${metaKey}/${page}`
 

@@ -25,6 +25,8 @@ export class Sequences extends SlotTable<SequenceRow> {
     super(catalog, {
       name: 'sequence',
       version: 1,
+      holds: 'internal',
+      grantsAccess: false,
       move: 'copied',
       of: rowOwners.name,
       blank: key => ({ key, dirty: false, ceiling: 0 }),

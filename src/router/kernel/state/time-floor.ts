@@ -12,6 +12,8 @@ export class TimeFloor extends SetWideTable<Row & { floorMs: number }> {
     super(catalog, {
       name: 'time-floor',
       version: 1,
+      holds: 'internal',
+      grantsAccess: false,
       blank: key => ({ key, dirty: false, floorMs: 0 }),
       ...storedAs(struct({ floorMs: uint() }))
     })

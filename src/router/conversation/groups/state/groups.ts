@@ -172,6 +172,8 @@ export class Groups {
     this.infos = new SlotTable<InfoRow>(catalog, {
       name: groupInfoRows,
       version: 1,
+      holds: 'content',
+      grantsAccess: true,
       move: 'derived',
       of: rowOwners.session,
       extraBytes: ({ settings, slots, requests }) =>
@@ -195,6 +197,8 @@ export class Groups {
     this.#shards = new SlotTable<ShardRow>(catalog, {
       name: 'group-roster',
       version: 1,
+      holds: 'content',
+      grantsAccess: true,
       move: 'derived',
       of: rowOwners.session,
       extraBytes: row => 200 + 320 * row.members.size,
@@ -209,6 +213,8 @@ export class Groups {
     this.activities = new SlotTable<ActivityRow>(catalog, {
       name: 'group-activity',
       version: 1,
+      holds: 'content',
+      grantsAccess: false,
       move: 'derived',
       of: rowOwners.session,
       extraBytes: row => 8 * (row.mentions.length + row.deferred.length),
@@ -228,6 +234,8 @@ export class Groups {
     this.homes = new SlotTable<HomeRow>(catalog, {
       name: 'group-home',
       version: 1,
+      holds: 'content',
+      grantsAccess: true,
       move: 'copied',
       of: rowOwners.session,
       blank: key => ({ key, dirty: false, invite: '', inviteUntilMs: 0, introducedEpoch: 0 }),
@@ -236,6 +244,8 @@ export class Groups {
     this.outsiders = new SlotTable<OutsiderRow>(catalog, {
       name: 'group-outsider',
       version: 1,
+      holds: 'numbers',
+      grantsAccess: true,
       move: 'copied',
       of: rowOwners.session,
       blank: key => ({ key, dirty: false, excludedUntilMs: 0, requestedAtMs: 0 }),
@@ -488,6 +498,8 @@ function bucketTable(catalog: RowCatalog): SlotTable<BucketRow> {
   return new SlotTable<BucketRow>(catalog, {
     name: 'group-bucket',
     version: 1,
+    holds: 'copies',
+    grantsAccess: true,
     move: 'derived',
     of: rowOwners.session,
     extraBytes: row => 100 + row.packed.length,
@@ -503,6 +515,8 @@ function stagedTable(catalog: RowCatalog): SlotTable<StagedRow> {
   return new SlotTable<StagedRow>(catalog, {
     name: 'group-staged',
     version: 1,
+    holds: 'copies',
+    grantsAccess: false,
     move: 'derived',
     of: rowOwners.session,
     blank: key => ({ key, dirty: false, ...nothingStaged }),

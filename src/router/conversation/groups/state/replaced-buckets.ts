@@ -40,12 +40,16 @@ export class ReplacedBuckets {
     this.#ends = new SetWideTable<EndsRow>(catalog, {
       name: 'replaced-buckets',
       version: 1,
+      holds: 'copies',
+      grantsAccess: false,
       blank: key => ({ key, dirty: false, taken: 0, added: 0, areas: 0 }),
       ...storedAs(struct({ taken: uint(), added: uint(), areas: uint() }))
     })
     this.#items = new SetWideTable<ItemRow>(catalog, {
       name: 'replaced-bucket',
       version: 1,
+      holds: 'copies',
+      grantsAccess: false,
       extraBytes: ({ item }) => 200 + (item?.before.length ?? 0),
       blank: key => ({ key, dirty: false, item: undefined }),
       read: (row, reader) => Object.assign(row, { item: replacement.read(reader) }),

@@ -21,6 +21,8 @@ export class Restatements {
     this.#table = new SetWideTable<Row & { items: Restatement[] }>(catalog, {
       name: 'restatements',
       version: 1,
+      holds: 'copies',
+      grantsAccess: false,
       blank: key => ({ key, dirty: false, items: [] }),
       read: (row, reader) => Object.assign(row, { items: stored.read(reader) }),
       write: ({ items }, writer) => {

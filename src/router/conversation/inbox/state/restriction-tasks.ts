@@ -16,6 +16,8 @@ export interface RestrictionTask {
 export const taskRows = {
   name: 'restriction-task',
   version: 1,
+  holds: 'content',
+  grantsAccess: false,
   move: 'copied',
   of: rowOwners.member,
   codec: struct({ uid, session })
@@ -36,6 +38,8 @@ export class RestrictionTasks {
     this.#counts = new SlotTable<Row & { count: number }>(catalog, {
       name: 'restriction-count',
       version: 1,
+      holds: 'internal',
+      grantsAccess: false,
       move: 'copied',
       of: 'slot',
       inheritedId: String,

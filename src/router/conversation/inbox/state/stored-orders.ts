@@ -68,6 +68,8 @@ const timeDigits = 13
 const positionRows = {
   name: 'order-position',
   version: 1,
+  holds: 'copies',
+  grantsAccess: false,
   move: 'discarded',
   of: rowOwners.escapedUid
 } as const
@@ -133,6 +135,8 @@ export class StoredOrders {
     this.#orders = new SlotTable<OrderRow>(catalog, {
       name: 'order',
       version: 1,
+      holds: 'copies',
+      grantsAccess: false,
       move: 'discarded',
       of: rowOwners.name,
       blank: key => ({ key, dirty: false, pairs: 0, groups: 0, isComplete: false, size: 0 }),
@@ -141,6 +145,8 @@ export class StoredOrders {
     this.#times = new SlotTable<TimeRow>(catalog, {
       name: 'order-time',
       version: 1,
+      holds: 'copies',
+      grantsAccess: false,
       move: 'discarded',
       of: rowOwners.member,
       blank: key => ({ key, dirty: false, atMs: undefined }),
@@ -152,6 +158,8 @@ export class StoredOrders {
     this.#filter = new SetWideTable<FilterRow>(catalog, {
       name: 'order-filter',
       version: 1,
+      holds: 'copies',
+      grantsAccess: false,
       extraBytes: row => 24 * row.hashes.size,
       blank: key => ({ key, dirty: false, hashes: new Set() }),
       read: (row, reader) => Object.assign(row, { hashes: new Set(hashList.read(reader)) }),

@@ -73,6 +73,8 @@ export class UserSettings {
     this.#privacy = new SlotTable<PrivacyRow>(catalog, {
       name: 'privacy',
       version: 1,
+      holds: 'content',
+      grantsAccess: true,
       move: 'copied',
       of: rowOwners.name,
       extraBytes: row => 80 * row.blocked.length,
@@ -100,6 +102,8 @@ export class UserSettings {
     this.#settings = new SlotTable<SettingsRow>(catalog, {
       name: 'settings',
       version: 1,
+      holds: 'content',
+      grantsAccess: true,
       move: 'copied',
       of: rowOwners.member,
       extraBytes: () => 100,
@@ -116,6 +120,8 @@ export class UserSettings {
     this.#restrictions = new SlotTable<RestrictionRow>(catalog, {
       name: 'restriction',
       version: 1,
+      holds: 'content',
+      grantsAccess: true,
       move: 'copied',
       of: rowOwners.restricted,
       blank: key => ({ key, dirty: false, version: 0, blocked: false, clearedTo: 0 }),

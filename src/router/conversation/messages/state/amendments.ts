@@ -97,6 +97,8 @@ export class Amendments {
     this.#targets = new SlotTable<TargetRow>(catalog, {
       name: 'amended-message',
       version: 1,
+      holds: 'content',
+      grantsAccess: false,
       move: 'derived',
       of: rowOwners.session,
       extraBytes: row => 200 + 48 * row.edits.length + 80 * row.reactionCount,
@@ -129,6 +131,8 @@ export class Amendments {
     this.#sessions = new SlotTable<AmendedRow>(catalog, {
       name: 'amended-session',
       version: 1,
+      holds: 'content',
+      grantsAccess: false,
       move: 'derived',
       of: rowOwners.session,
       extraBytes: row => 48 * (row.pins.length + row.erased.length),

@@ -20,6 +20,8 @@ export class LateAmendments {
     this.#targets = new SlotTable<Row & { msgids: number[] }>(catalog, {
       name: 'late-amendments',
       version: 1,
+      holds: 'copies',
+      grantsAccess: false,
       move: 'derived',
       of: rowOwners.session,
       extraBytes: row => 8 * row.msgids.length,
@@ -32,6 +34,8 @@ export class LateAmendments {
     this.#sessions = new SlotTable<Row & { newest: number }>(catalog, {
       name: 'late-session',
       version: 1,
+      holds: 'copies',
+      grantsAccess: false,
       move: 'derived',
       of: rowOwners.session,
       blank: key => ({ key, dirty: false, newest: 0 }),

@@ -17,6 +17,8 @@ export class FileBytes {
     this.#table = new SetWideTable<Row & { sizeBytes: number }>(catalog, {
       name: 'file-bytes',
       version: 1,
+      holds: 'numbers',
+      grantsAccess: false,
       blank: key => ({ key, dirty: false, sizeBytes: 0 }),
       ...storedAs(struct({ sizeBytes: uint() }))
     })

@@ -26,6 +26,8 @@ export class RecordCounts {
     this.#table = new SlotTable<CountRow>(catalog, {
       name: 'record-count',
       version: 1,
+      holds: 'internal',
+      grantsAccess: false,
       move: 'copied',
       of: { nameOf: id => id.slice(collectionPrefixOf(id).length) },
       blank: key => ({ key, dirty: false, count: 0 }),

@@ -36,17 +36,24 @@ export const recordOwner = {
 export const recordRows = {
   name: 'record',
   version: 1,
+  holds: 'content',
+  grantsAccess: false,
   move: 'copied',
   of: recordOwner,
   codec: struct({ version: id48(), content: recordContent })
 } as const
 
 /** An index with one empty row per record that has a due time, ordered by that time. */
-const dueRows = { name: 'record-due', version: 1 } as const
+const dueRows = { name: 'record-due', version: 1, holds: 'internal', grantsAccess: false } as const
 export const duePrefix = `${groupPrefix}/${dueRows.name}/`
 
 /** One empty row for each record with `isLocalKey`, ordered by the key and then the owner. */
-const localRows = { name: 'record-local', version: 1 } as const
+const localRows = {
+  name: 'record-local',
+  version: 1,
+  holds: 'content',
+  grantsAccess: false
+} as const
 export const localPrefix = `${groupPrefix}/${localRows.name}/`
 
 export interface RecordOwner {
@@ -113,6 +120,8 @@ export class Records {
     this.#writes = new SlotTable<WritesRow>(catalog, {
       name: 'record-writes',
       version: 1,
+      holds: 'internal',
+      grantsAccess: false,
       move: 'copied',
       of: 'slot',
       inheritedId: String,

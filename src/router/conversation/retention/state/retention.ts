@@ -46,7 +46,7 @@ export interface BaseRow extends Row {
   state: OwnState
 }
 
-export const baseRows = { name: 'base', version: 1 } as const
+export const baseRows = { name: 'base', version: 1, holds: 'copies', grantsAccess: false } as const
 
 /** What a slot remembers about the archive. */
 interface ArchiveUseRow extends Row {
@@ -57,7 +57,7 @@ interface ArchiveUseRow extends Row {
 }
 
 /** The schedule has one empty row per session, ordered by due time. It does not move with slots. */
-const scheduleRows = { name: 'expiry', version: 1 } as const
+const scheduleRows = { name: 'expiry', version: 1, holds: 'internal', grantsAccess: false } as const
 export const schedulePrefix = `${groupPrefix}/${scheduleRows.name}/`
 
 export const scheduleKey = (dueMs: number, session: string): string =>
@@ -111,18 +111,24 @@ export class Retention {
     this.clock = new SetWideTable<Row & { wallMs: number }>(catalog, {
       name: 'clock',
       version: 1,
+      holds: 'internal',
+      grantsAccess: false,
       blank: key => ({ key, dirty: false, wallMs: 0 }),
       ...storedAs(struct({ wallMs: uint() }))
     })
     this.journalLimits = new SetWideTable<Row & { keepMs: number; backlogMs: number }>(catalog, {
       name: 'journal-limits',
       version: 1,
+      holds: 'internal',
+      grantsAccess: false,
       blank: key => ({ key, dirty: false, keepMs: 0, backlogMs: 0 }),
       ...storedAs(struct({ keepMs: uint(), backlogMs: uint() }))
     })
     this.slots = new SlotTable<SlotPolicyRow>(catalog, {
       name: 'slot-retention',
       version: 1,
+      holds: 'internal',
+      grantsAccess: false,
       move: 'copied',
       of: 'slot',
       inheritedId: slotPrefix,
@@ -139,6 +145,8 @@ export class Retention {
     this.sessions = new SlotTable<SessionPolicyRow>(catalog, {
       name: 'retention',
       version: 1,
+      holds: 'numbers',
+      grantsAccess: false,
       move: 'copied',
       of: rowOwners.session,
       blank: key => ({
@@ -157,6 +165,8 @@ export class Retention {
     this.archiveUses = new SlotTable<ArchiveUseRow>(catalog, {
       name: 'archive-use',
       version: 1,
+      holds: 'internal',
+      grantsAccess: false,
       move: 'copied',
       of: 'slot',
       inheritedId: slotPrefix,

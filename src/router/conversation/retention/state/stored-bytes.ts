@@ -44,6 +44,8 @@ export class StoredBytes {
     this.#usage = new SlotTable<UsageRow>(catalog, {
       name: 'stored-bytes',
       version: 1,
+      holds: 'numbers',
+      grantsAccess: false,
       move: 'copied',
       of: rowOwners.name,
       blank: key => ({ key, dirty: false, usedBytes: 0, sinceMs: 0 }),
@@ -52,6 +54,8 @@ export class StoredBytes {
     this.#switch = new SetWideTable<SwitchRow>(catalog, {
       name: 'counts-bytes',
       version: 1,
+      holds: 'internal',
+      grantsAccess: false,
       blank: key => ({ key, dirty: false, isCounting: false }),
       ...storedAs(struct({ isCounting: bool() }))
     })

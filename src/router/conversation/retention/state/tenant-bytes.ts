@@ -24,6 +24,8 @@ export class TenantBytes {
     this.#usage = new SlotTable<UsageRow>(catalog, {
       name: 'tenant-bytes',
       version: 1,
+      holds: 'numbers',
+      grantsAccess: false,
       move: 'copied',
       of: 'slot',
       blank: key => ({ key, dirty: false, usedBytes: 0, sinceMs: 0 }),
@@ -32,6 +34,8 @@ export class TenantBytes {
     this.#switch = new SetWideTable<Row & { isCounting: boolean }>(catalog, {
       name: 'counts-tenant-bytes',
       version: 1,
+      holds: 'numbers',
+      grantsAccess: false,
       blank: key => ({ key, dirty: false, isCounting: false }),
       ...storedAs(struct({ isCounting: bool() }))
     })

@@ -65,6 +65,8 @@ export class Timers {
     this.#timers = new SlotTable<Row & { timers: Timer[] }>(catalog, {
       name: 'timers',
       version: 1,
+      holds: 'numbers',
+      grantsAccess: true,
       move: 'copied',
       of: rowOwners.session,
       extraBytes: row => 100 * row.timers.length,
@@ -75,6 +77,8 @@ export class Timers {
     this.#stubs = new SlotTable<Row & { runs: ErasedRun[] }>(catalog, {
       name: 'stubs',
       version: 1,
+      holds: 'numbers',
+      grantsAccess: false,
       move: 'derived',
       of: rowOwners.session,
       extraBytes: row => 48 * row.runs.length,

@@ -14,6 +14,8 @@ import type { SessionRef } from '#kernel/state/sessions/timelines.ts'
 export const tombstoneRows: SlotRowKind = {
   name: 'tombstone',
   version: 1,
+  holds: 'numbers',
+  grantsAccess: false,
   move: 'copied',
   of: rowOwners.session
 }

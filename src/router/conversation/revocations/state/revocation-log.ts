@@ -78,6 +78,8 @@ export class RevocationLog {
     this.#rules = new SetWideTable<Rules>(catalog, {
       name: revocationLogRow,
       version: 1,
+      holds: 'internal',
+      grantsAccess: false,
       extraBytes: row => 128 * row.secrets.length,
       blank: key => ({ key, dirty: false, secrets: [], isBounded: false, logsEdits: false }),
       read: (row, reader) => {

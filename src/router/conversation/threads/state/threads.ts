@@ -77,12 +77,27 @@ export class Threads {
   readonly #omitted: ListTable<number>
 
   constructor(catalog: RowCatalog) {
-    this.replies = new ListTable(catalog, 'thread-replies', 'derived', reply, { isScanned: true })
-    this.involvements = new ListTable(catalog, 'thread-involvements', 'derived', involvement)
-    this.marks = new ListTable(catalog, 'thread-marks', 'copied', mark, { of: rowOwners.member })
-    this.mentions = new ListTable(catalog, 'group-mentions', 'derived', mention)
-    this.#blocks = new ListTable(catalog, 'thread-blocks', 'derived', block)
-    this.#omitted = new ListTable(catalog, 'thread-block', 'derived', uint())
+    const content = { holds: 'content', grantsAccess: false } as const
+    const copies = { holds: 'copies', grantsAccess: false } as const
+    this.replies = new ListTable(catalog, reply, {
+      name: 'thread-replies',
+      ...content,
+      isScanned: true
+    })
+    this.involvements = new ListTable(catalog, involvement, {
+      name: 'thread-involvements',
+      ...content
+    })
+    this.marks = new ListTable(catalog, mark, {
+      name: 'thread-marks',
+      holds: 'numbers',
+      grantsAccess: false,
+      move: 'copied',
+      of: rowOwners.member
+    })
+    this.mentions = new ListTable(catalog, mention, { name: 'group-mentions', ...content })
+    this.#blocks = new ListTable(catalog, block, { name: 'thread-blocks', ...copies })
+    this.#omitted = new ListTable(catalog, uint(), { name: 'thread-block', ...copies })
   }
 
   /** Whether a group has had any reply. If not, all other look-ups can be skipped. */

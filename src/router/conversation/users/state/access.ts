@@ -65,6 +65,8 @@ export class Access extends SlotTable<AccessRow> {
     super(catalog, {
       name: 'access',
       version: 1,
+      holds: 'numbers',
+      grantsAccess: true,
       move: 'copied',
       of: rowOwners.name,
       extraBytes: row => 8 * row.endedSignIns.length,

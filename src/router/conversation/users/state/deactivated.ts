@@ -21,6 +21,8 @@ export class Deactivated extends SetWideTable<ShardRow> {
     super(catalog, {
       name: 'deactivated',
       version: 1,
+      holds: 'numbers',
+      grantsAccess: true,
       extraBytes: row => 80 * row.uids.size,
       blank: key => ({ key, dirty: false, uids: new Set() }),
       read: ({ uids }, reader) => {

@@ -61,6 +61,8 @@ export class Presence extends SlotTable<PresenceRow> {
     super(catalog, {
       name: presenceRows,
       version: 1,
+      holds: 'content',
+      grantsAccess: false,
       // Routes do not move with their slot: the devices reconnect to a gateway of the new set.
       move: 'discarded',
       of: rowOwners.name,

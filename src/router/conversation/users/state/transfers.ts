@@ -48,6 +48,8 @@ export class Transfers extends SetWideTable<TransfersRow> {
     super(catalog, {
       name: 'transfers',
       version: 1,
+      holds: 'internal',
+      grantsAccess: false,
       blank: key => ({ key, dirty: false, instances: new Map() }),
       read: ({ instances }, reader) => {
         for (const instance of stored.read(reader)) {

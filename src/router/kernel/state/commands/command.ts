@@ -77,6 +77,11 @@ export type Constant<T> = T extends Buffer
 /** A command whose fields are decoded before it is applied. */
 export interface Command<T, Result = object, State = never> extends Handler<State, Result> {
   readonly layout: Field<T>
+  /**
+   * Fields that change a row of an empty set, which owns all slots in epoch 1. The format test
+   * records their bytes and those of the rows, and requires them of every new command.
+   */
+  readonly example?: NoInfer<T>
   /** Writes the command into a log entry: see `writeChecked`. */
   write(writer: ByteWriter, fields: Constant<T>): void
 }
@@ -85,7 +90,7 @@ export type FieldsOf<C> = C extends { layout: Field<infer T> } ? Constant<T> : n
 
 /** What declares a command. Its layout never changes after a release: logs keep the old bytes. */
 export interface Declaration<T, Result, State>
-  extends Pick<Command<T, Result, State>, 'number' | 'level' | 'layout' | 'plan'> {
+  extends Pick<Command<T, Result, State>, 'number' | 'level' | 'layout' | 'plan' | 'example'> {
   /**
    * Whether every history regenerates the command when needed, because it is derived from earlier
    * entries, the routing table, the clock or the open connections. A forked log with only such

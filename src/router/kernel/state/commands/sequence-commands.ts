@@ -21,6 +21,7 @@ export const sequenceCommands = {
     isHousekeeping: true,
     level: featureLevels.timeFloors,
     layout: struct({ floorMs: uint(), limitMs: uint() }),
+    example: { floorMs: 78, limitMs: 60_077 },
     apply({ timeFloor }, { floorMs, limitMs }, { rows }) {
       timeFloor.raise(rows, floorMs, limitMs)
       return {}

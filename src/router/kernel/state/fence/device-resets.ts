@@ -19,6 +19,8 @@ export class DeviceResets extends SlotTable<Row & Place> {
     super(catalog, {
       name: 'device-reset',
       version: 1,
+      holds: 'internal',
+      grantsAccess: false,
       move: 'copied',
       of: rowOwners.name,
       blank: key => ({ key, dirty: false, slotEpoch: 0, index: 0 }),

@@ -25,6 +25,8 @@ const fields = struct({
 export const divergedRows = {
   name: 'diverged',
   version: 1,
+  holds: 'copies',
+  grantsAccess: false,
   codec: struct({ slot: u16(), session, forkMsgid: uint(), message })
 } as const
 
@@ -43,6 +45,8 @@ export class ResumptionState extends SetWideTable<Row & ValueOf<typeof fields>> 
     super(catalog, {
       name: 'resumption',
       version: 1,
+      holds: 'internal',
+      grantsAccess: false,
       blank: key => ({
         key,
         dirty: false,

@@ -94,6 +94,8 @@ export class SetHistory {
     this.#own = new SetWideTable<HistoryRow>(catalog, {
       name: 'history',
       version: 1,
+      holds: 'internal',
+      grantsAccess: false,
       blank: key => ({
         key,
         dirty: false,
@@ -109,6 +111,8 @@ export class SetHistory {
     this.#counts = new SetWideTable<CountsRow>(catalog, {
       name: 'branch-counts',
       version: 1,
+      holds: 'internal',
+      grantsAccess: false,
       extraBytes: row => 64 * row.counts.length,
       blank: key => ({ key, dirty: false, counts: [] }),
       ...storedAs(branchCounts)
@@ -116,6 +120,8 @@ export class SetHistory {
     this.#others = new SetWideTable<Row & WitnessedMarks>(catalog, {
       name: 'witnessed',
       version: 1,
+      holds: 'internal',
+      grantsAccess: false,
       blank: key => ({ key, dirty: false, clusterId: '', marks: [] }),
       ...storedAs(witnessedMarks)
     })

@@ -41,6 +41,8 @@ export type ArrivalProgress = ValueOf<typeof fields>
 export const arrivalRows = {
   name: 'write-log-cursor',
   version: 1,
+  holds: 'internal',
+  grantsAccess: false,
   move: 'discarded',
   of: 'slot',
   codec: fields

@@ -55,6 +55,8 @@ const keysPerBlock = 64
 const trackedRow = {
   name: 'tracked-slots',
   version: 1,
+  holds: 'internal',
+  grantsAccess: false,
   codec: list(struct({ slot: u16(), move: uint() }))
 } as const
 const trackedKey = `${groupPrefix}/${trackedRow.name}`
@@ -82,6 +84,8 @@ export class WriteLog implements RowCache {
     this.#heads = new SlotTable<Row & WriteLogHead>(catalog, {
       ...common,
       name: headRows,
+      holds: 'internal',
+      grantsAccess: false,
       blank: key => ({ key, dirty: false, id: 0, move: 0, capacity: 0, end: 0, count: 0 }),
       ...storedAs(
         struct({ id: uint(), move: uint(), capacity: uint(), end: uint(), count: uint() })
@@ -90,6 +94,8 @@ export class WriteLog implements RowCache {
     this.#blocks = new SlotTable<Row & { keys: string[] }>(catalog, {
       ...common,
       name: blockRows,
+      holds: 'internal',
+      grantsAccess: false,
       extraBytes: row => 120 * row.keys.length,
       blank: key => ({ key, dirty: false, keys: [] }),
       ...storedAs(struct({ keys: list(text(hardLimits.rowKeyBytes)) }))

@@ -1,4 +1,5 @@
 import { type Field, list } from '@ringset/base/fields.ts'
+import type { DataClass } from '@ringset/protocol/records/declaration.ts'
 import type { SessionRef } from '../sessions/timelines.ts'
 import type { Row, RowCatalog } from './row-kind.ts'
 import { type RowOwner, rowOwners } from './row-owners.ts'
@@ -9,20 +10,25 @@ interface ListRow<T> extends Row {
   items: readonly T[]
 }
 
+interface ListKind extends DataClass {
+  readonly name: string
+  readonly move?: 'derived' | 'copied'
+  readonly of?: RowOwner
+  readonly isScanned?: boolean
+}
+
 /** A table whose rows each hold one list. An empty list has no row. */
 export class ListTable<T> {
   readonly #table: SlotTable<ListRow<T>>
 
   constructor(
     catalog: RowCatalog,
-    name: string,
-    move: 'derived' | 'copied',
     item: Field<T>,
-    { isScanned = false, of = rowOwners.session as RowOwner } = {}
+    { move = 'derived', isScanned = false, of = rowOwners.session, ...kind }: ListKind
   ) {
     const field = list(item)
     this.#table = new SlotTable<ListRow<T>>(catalog, {
-      name,
+      ...kind,
       version: 1,
       move,
       of,

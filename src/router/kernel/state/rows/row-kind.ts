@@ -2,9 +2,13 @@ import type { ByteReader, ByteWriter } from '@ringset/base/bytes.ts'
 import { Queue } from '@ringset/base/collections/queue.ts'
 import { assert } from '@ringset/base/errors.ts'
 import type { Codec } from '@ringset/base/fields.ts'
+import type { DataClass } from '@ringset/protocol/records/declaration.ts'
 import type { LiveRow, RowFormat, Rows } from '@ringset/raft'
 import type { RowOwner } from './row-owners.ts'
 import { RowWork } from './row-work.ts'
+
+/** What every kind of row declares. */
+export type RowKind = RowFormat & DataClass
 
 /** A table's bookkeeping for a cached row. */
 export interface CachedRow extends LiveRow {
@@ -45,7 +49,7 @@ export type MoveRule = Move['move']
 export const isCopied = (move: MoveRule): boolean => move === 'copied' || move === 'appended'
 
 /** A kind of row whose keys are `<slot>/<name>/<id>`. */
-export type SlotRowKind = RowFormat &
+export type SlotRowKind = RowKind &
   Move & {
     /**
      * The row's owner. A row owned by a name follows that name when the slot is split. A row owned
@@ -61,7 +65,7 @@ export type SlotRowKind = RowFormat &
   }
 
 /** A row kind that is cached in decoded form. Its `name` is a component of its row keys. */
-export type CachedRowKind<T extends Row> = RowFormat & {
+export type CachedRowKind<T extends Row> = RowKind & {
   /**
    * Estimates the memory of the objects, lists and strings that the row references. May be omitted
    * if the rows contain only a few numbers.
@@ -122,7 +126,7 @@ export class RowCatalog {
   readonly #caches: RowCache[] = []
   readonly #alwaysFlushed: RowCache[] = []
   readonly #changed = new Queue<RowCache>()
-  readonly #groupNames = new Set<string>()
+  readonly #groupRows = new Map<string, RowKind>()
   readonly #slotRows = new Map<string, DeclaredSlotRows>()
   #slotKinds: readonly SlotRowKind[] | undefined
 
@@ -137,9 +141,10 @@ export class RowCatalog {
   }
 
   /** Declares rows that belong to the whole group and stay in it when slots move. */
-  addGroupRows({ name }: RowFormat, cache?: RowCache): void {
-    assert(!this.#groupNames.has(name), 'a kind of row is declared once', { name })
-    this.#groupNames.add(name)
+  addGroupRows(kind: RowKind, cache?: RowCache): void {
+    const { name } = kind
+    assert(!this.#groupRows.has(name), 'a kind of row is declared once', { name })
+    this.#groupRows.set(name, kind)
     if (cache !== undefined) this.addCache(cache)
   }
 
@@ -172,9 +177,9 @@ export class RowCatalog {
     return declared
   }
 
-  /** The names of all kinds. */
-  names(): string[] {
-    return [...this.#groupNames, ...this.#slotRows.keys()]
+  /** All kinds. */
+  kinds(): RowKind[] {
+    return [...this.#groupRows.values(), ...this.slotKinds()]
   }
 
   /** Returns the slot-owned row kinds, in key order. */

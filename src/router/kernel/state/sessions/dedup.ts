@@ -73,6 +73,8 @@ export class Dedup extends SlotTable<DedupRow> {
     super(catalog, {
       name: 'dedup',
       version: 1,
+      holds: 'content',
+      grantsAccess: false,
       move: 'copied',
       of: rowOwners.session,
       extraBytes: row => 700 + 24 * row.msgids.length,

@@ -36,6 +36,8 @@ export class Gaps extends SetWideTable<GapsRow> {
     super(catalog, {
       name: 'gaps',
       version: 1,
+      holds: 'internal',
+      grantsAccess: false,
       blank: key => ({ key, dirty: false, gaps: new Map() }),
       read: ({ gaps }, reader) => {
         for (const gap of stored.read(reader)) gaps.set(gap.session, gap)

@@ -28,6 +28,8 @@ export interface ListingRow extends Row {
 export const slotGroupRows: SlotRowKind = {
   name: 'slot-group',
   version: 1,
+  holds: 'numbers',
+  grantsAccess: false,
   move: 'copied',
   of: 'slot'
 }
@@ -57,6 +59,8 @@ export class GroupCopies {
     this.#copies = new SlotTable<CopyRow>(catalog, {
       name: 'group-copy',
       version: 1,
+      holds: 'numbers',
+      grantsAccess: false,
       move: 'derived',
       of: rowOwners.session,
       extraBytes: row => 8 * row.slots.length,
@@ -71,6 +75,8 @@ export class GroupCopies {
     this.listings = new SlotTable<ListingRow>(catalog, {
       name: listingRows,
       version: 1,
+      holds: 'content',
+      grantsAccess: false,
       move: 'copied',
       of: rowOwners.member,
       blank: key => ({ key, dirty: false, listed: false, readTo: 0 }),

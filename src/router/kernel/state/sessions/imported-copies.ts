@@ -13,6 +13,8 @@ import type { SessionRef } from './timelines.ts'
 export const importedCopyRows = {
   name: 'imported-copy',
   version: 1,
+  holds: 'copies',
+  grantsAccess: false,
   move: 'discarded',
   of: 'slot',
   codec: uint()

@@ -40,8 +40,13 @@ const bucketFields = struct({
 type Bucket = ValueOf<typeof bucketFields>
 type KeptKey = Bucket['keys'][number]
 
-const bucketRows = { name: 'kept-keys', version: 1 } as const
-const indexRows = { name: 'key-expiry', version: 1 } as const
+const bucketRows = { name: 'kept-keys', version: 1, holds: 'numbers', grantsAccess: false } as const
+const indexRows = {
+  name: 'key-expiry',
+  version: 1,
+  holds: 'internal',
+  grantsAccess: false
+} as const
 const indexPrefix = `${groupPrefix}/${indexRows.name}/`
 
 /** The index rows of buckets whose oldest key is from before `atMs` sort below this key. */

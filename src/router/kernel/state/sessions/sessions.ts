@@ -89,6 +89,8 @@ export class Sessions extends SlotTable<SessionRow> {
     super(catalog, {
       name: kindName,
       version: 1,
+      holds: 'content',
+      grantsAccess: false,
       move: 'session',
       of: rowOwners.session,
       extraBytes: row => stateBytes + row.senders.length,

@@ -19,6 +19,8 @@ import { putVarint, varintBytes } from '../rows/varint.ts'
 export const timelineRows: SlotRowKind = {
   name: 'timeline',
   version: 1,
+  holds: 'content',
+  grantsAccess: true,
   move: 'message',
   of: rowOwners.session
 }

@@ -43,6 +43,8 @@ const runList = list(struct({ from: uint(), to: uint() }))
 const userPage = {
   name: 'user-page',
   version: 1,
+  holds: 'content',
+  grantsAccess: false,
   codec: struct({ sessions: list(session) })
 } as const
 
@@ -70,6 +72,8 @@ export class UserIndex {
     this.#users = new SlotTable<UserRow>(catalog, {
       name: userRows,
       version: 1,
+      holds: 'content',
+      grantsAccess: false,
       move: 'copied',
       of: rowOwners.name,
       counter: 'users',
@@ -100,6 +104,8 @@ export class UserIndex {
     this.#leftRuns = new SlotTable<LeftRunsRow>(catalog, {
       name: 'user-left-runs',
       version: 1,
+      holds: 'numbers',
+      grantsAccess: false,
       move: 'discarded',
       of: rowOwners.name,
       extraBytes: row => 48 * row.runs.length,
@@ -112,6 +118,8 @@ export class UserIndex {
     this.#leftGroups = new SlotTable<LeftGroupRow>(catalog, {
       name: 'user-left-group',
       version: 1,
+      holds: 'numbers',
+      grantsAccess: false,
       move: 'discarded',
       of: rowOwners.member,
       blank: key => ({ key, dirty: false, position: undefined }),

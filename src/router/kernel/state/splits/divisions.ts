@@ -34,6 +34,8 @@ export class Divisions {
     this.#table = new SetWideTable<Row & Division>(catalog, {
       name,
       version: 1,
+      holds: 'internal',
+      grantsAccess: false,
       blank: key => ({ key, dirty: false, parts: [], changedIndex: 0, hasGroups: false }),
       read: (row, reader) => Object.assign(row, fields.read(reader)),
       write: (row, writer) => row.parts.length > 0 && fields.write(writer, row)

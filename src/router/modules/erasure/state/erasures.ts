@@ -28,8 +28,20 @@ const postponed = struct({ uid, slots: list(u16()) })
 type Postponed = ValueOf<typeof postponed>
 const postponedList = list(postponed)
 
-const running = { name: 'erasures', version: 1, codec: erasureList } as const
-const finished = { name: 'erased-user', version: 1, codec: struct({ atMs: uint() }) } as const
+const running = {
+  name: 'erasures',
+  version: 1,
+  holds: 'internal',
+  grantsAccess: true,
+  codec: erasureList
+} as const
+const finished = {
+  name: 'erased-user',
+  version: 1,
+  holds: 'numbers',
+  grantsAccess: true,
+  codec: struct({ atMs: uint() })
+} as const
 
 /**
  * Returns the erased users recorded in a stored row of any kind, each with the erasure's end time.
@@ -62,6 +74,8 @@ export class Erasures {
     this.#postponed = new SlotTable<Row & { users: Postponed[] }>(catalog, {
       name: 'postponed-erasures',
       version: 1,
+      holds: 'internal',
+      grantsAccess: false,
       move: 'copied',
       of: 'slot',
       inheritedId: String,

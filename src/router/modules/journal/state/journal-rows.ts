@@ -31,6 +31,8 @@ export const blockOf = (position: number): number => Math.floor((position - 1) /
 export const blockRows: SlotRowKind = {
   name: 'journal-block',
   version: 1,
+  holds: 'content',
+  grantsAccess: false,
   move: 'appended',
   of: 'slot'
 }
@@ -90,6 +92,8 @@ export type HeadRow = Row & ValueOf<typeof headFields> & { tail: ByteWriter }
 export const headRows: CachedRowKind<HeadRow> & SlotRowKind = {
   name: 'journal',
   version: 1,
+  holds: 'content',
+  grantsAccess: false,
   move: 'copied',
   of: 'slot',
   extraBytes: row => 300 + 2 * row.tail.length + 150 * row.cursors.length,
@@ -127,6 +131,8 @@ export type JournalSettings = ValueOf<typeof journalSettings>
 export const settingsRows: CachedRowKind<Row & JournalSettings> = {
   name: 'journal-settings',
   version: 1,
+  holds: 'internal',
+  grantsAccess: false,
   blank: key => ({ key, dirty: false, enabled: false, sinks: [] }),
   ...storedAs(journalSettings)
 }
@@ -138,6 +144,8 @@ export type DeadLetterRow = Row & { events: ValueOf<typeof deadLetters> }
 export const deadLetterRows: CachedRowKind<DeadLetterRow> & SlotRowKind = {
   name: 'journal-aside',
   version: 1,
+  holds: 'internal',
+  grantsAccess: false,
   move: 'copied',
   of: 'slot',
   extraBytes: row => 600 * row.events.length,
@@ -160,6 +168,8 @@ export type ReportedRow = Row & { connections: ValueOf<typeof connections> }
 export const reportedRows: CachedRowKind<ReportedRow> & SlotRowKind = {
   name: 'journal-presence',
   version: 1,
+  holds: 'content',
+  grantsAccess: false,
   move: 'copied',
   of: rowOwners.name,
   extraBytes: row => 200 * row.connections.length,

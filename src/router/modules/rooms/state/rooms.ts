@@ -93,6 +93,8 @@ export class Rooms {
     this.#counters = new SlotTable<CounterRow>(catalog, {
       ...common,
       name: 'room-counter',
+      holds: 'numbers',
+      grantsAccess: false,
       of: 'slot',
       inheritedId: String,
       blank: key => ({ key, dirty: false, newestId: 0 }),
@@ -101,6 +103,8 @@ export class Rooms {
     this.#requests = new SlotTable<RequestsRow>(catalog, {
       ...common,
       name: 'room-requests',
+      holds: 'numbers',
+      grantsAccess: false,
       of: 'slot',
       extraBytes: row => 96 * row.requests.length,
       blank: key => ({ key, dirty: false, requests: [] }),
@@ -109,6 +113,8 @@ export class Rooms {
     this.#settings = new SlotTable<SettingsRow>(catalog, {
       ...common,
       name: 'room-settings',
+      holds: 'content',
+      grantsAccess: true,
       of: rowOwners.name,
       extraBytes: row => 96 * (1 + row.settings.banned.length),
       blank: key => ({ key, dirty: false, settings: defaultSettings }),
@@ -119,6 +125,8 @@ export class Rooms {
     this.#ranges = new SlotTable<RangeRow>(catalog, {
       ...common,
       name: keepingRoomRows,
+      holds: 'numbers',
+      grantsAccess: false,
       of: rowOwners.name,
       blank: key => ({ key, dirty: false, first: 0, end: 0 }),
       read: range.read,
@@ -127,6 +135,8 @@ export class Rooms {
     this.#messages = new SlotTable<MessageRow>(catalog, {
       ...common,
       name: 'room-message',
+      holds: 'content',
+      grantsAccess: false,
       of: rowOwners.beforeNumber,
       extraBytes: row => 256 + (row.message?.body.length ?? 0),
       blank: key => ({ key, dirty: false, message: undefined }),

@@ -48,12 +48,16 @@ export class DailyCounts {
     this.#switch = new SetWideTable<Row & { isOn: boolean }>(catalog, {
       name: 'counts-real-users',
       version: 1,
+      holds: 'numbers',
+      grantsAccess: false,
       blank: key => ({ key, dirty: false, isOn: false }),
       ...storedAs(struct({ isOn: bool() }))
     })
     this.#table = new SetWideTable<CountsRow>(catalog, {
       name: 'daily-counts',
       version: 1,
+      holds: 'numbers',
+      grantsAccess: false,
       extraBytes: row => 48 * row.days.length,
       blank: key => ({ key, dirty: false, days: [] }),
       ...storedAs(struct({ days: list(dayCounts, countedDays) }))
