@@ -17,8 +17,6 @@ function readme(): string {
     .map(page => readText(`docs/build/${page}.md`))
     .join('\n')
     .replaceAll(/\[([^\]]+)\]\((?!#|http)[^)]+\)/g, '$1')
-    .replace(/^Download `ringset-sdk.*?^```$/ms, '```sh\nnpm install ./ringset-sdk-*.tgz\n```')
-    .replaceAll(/'ringset(\/client|\/react-native|\/testing)?'/g, "'ringset-sdk$1'")
 }
 
 /** The package has the entry points of `ringset`, with the content of `dist/sdk` at its top. */

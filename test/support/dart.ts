@@ -21,8 +21,9 @@ const envIn = (folder: string) => ({
 
 async function runIn(folder: string, words: readonly string[], env = {}): Promise<string> {
   const options = { cwd: join(folder, 'ringset'), env: { ...envIn(folder), ...env } }
+  const dart = programPath('Dart')
   try {
-    return (await promisify(execFile)(programPath('Dart'), words, options)).stdout
+    return (await promisify(execFile)(dart, words, options)).stdout
   } catch (error) {
     const { stdout, stderr } = error as { stdout?: string; stderr?: string }
     throw new Error(`dart ${words.join(' ')} has failed:\n${stdout}${stderr}`, { cause: error })

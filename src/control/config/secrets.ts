@@ -95,7 +95,9 @@ export function readKeyFile(path: string): string {
   try {
     bytes = readFileSync(path)
   } catch (error) {
-    throw new RingsetError('CONFIG_INVALID', `${path} cannot be read`, { file: path }, error)
+    const text = `${path} cannot be read (${(error as NodeJS.ErrnoException).code})`
+    const remedy = 'Check the path of the file, and its permissions.'
+    throw new RingsetError('CONFIG_INVALID', text, { file: path, remedy }, error)
   }
   return fileText(bytes, path).trim()
 }

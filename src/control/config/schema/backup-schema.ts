@@ -14,7 +14,8 @@ const kept = (initial: number, period: string) =>
 const recipient = z
   .string()
   .refine(key => /^age1\w{58}$/.test(key) && bech32.decodeUnsafe(key) !== undefined, {
-    error: 'must be a valid age public key; check for typos'
+    error:
+      'must be an X25519 age public key, as `ringset backup keygen` prints it. Check for typos; SSH and post-quantum keys are not supported'
   })
 
 /** The settings for `ringset backup run`. */
@@ -40,7 +41,8 @@ export const backup = z.strictObject({
     tradeOff: 'The key needs permission to list, read, write and delete objects.'
   }),
   recipients: listOf(recipient, 16, {
-    about: 'A public key used to encrypt backups. `ringset backup keygen` generates one.',
+    about:
+      'An X25519 age public key used to encrypt backups. `ringset backup keygen` generates one.',
     tradeOff: 'Without one of the private keys, no backup can be restored.'
   }),
   keepLast: count({
