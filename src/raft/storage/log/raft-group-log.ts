@@ -1,9 +1,9 @@
-import { ByteArena } from '@ringset/base/byte-arena.ts'
 import { assert } from '@ringset/base/errors.ts'
 import type { LogEntry } from '../../types.ts'
 import type { RaftGroupKeys } from '../keys.ts'
 import type { LogStart } from '../rows/state-rows.ts'
 import type { WriteBatch } from '../write-batch.ts'
+import { ByteArena } from './byte-arena.ts'
 import { chainOf, encodeRecord, type LogRecord, packedBytes } from './log-record.ts'
 
 /** A log record that was submitted to the database. */
