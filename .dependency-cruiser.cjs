@@ -1,4 +1,5 @@
-const { readdirSync } = require('node:fs')
+const { globSync, readdirSync, readFileSync } = require('node:fs')
+const { join } = require('node:path/posix')
 
 const foldersIn = parent =>
   readdirSync(`${__dirname}/src/${parent}`, { withFileTypes: true })
@@ -573,13 +574,30 @@ const pure = [
   'verify/sim'
 ]
 
+/** The files that only re-export. They belong to no layer. */
+const entryPoints = '^src/[^/]+/exports/'
+
 /** A pattern for the files of these layers. It excludes other layers inside their folders. */
 function filesOf(folders) {
   const patterns = folders.map(folder => {
     const inner = Object.keys(layers).filter(other => other.startsWith(`${folder}/`))
     return `${inner.map(other => `(?!${other}/)`).join('')}${folder}/`
   })
-  return `^src/(${patterns.join('|')})`
+  return `(?!${entryPoints})^src/(${patterns.join('|')})`
+}
+
+const reexports = globSync('src/*/exports/*.ts', { cwd: __dirname }).map(path => {
+  const found = readFileSync(join(__dirname, path), 'utf8').matchAll(/ from '(.+)'/g)
+  return { path, files: [...found].map(([, file]) => join(path, '..', file)) }
+})
+
+/**
+ * Patterns for the files that match, and for the entry points of which `every` or `some` file
+ * matches. Importing an entry point thus counts as importing all files that it re-exports.
+ */
+function withEntryPoints(pattern, quantifier) {
+  const matching = reexports.filter(({ files }) => files[quantifier](file => file.match(pattern)))
+  return [pattern, ...matching.map(({ path }) => `^${path}$`)]
 }
 const tests = '\\.(test|fixture)\\.ts$'
 
@@ -604,7 +622,10 @@ module.exports = {
       comment: allowed.join(', '),
       severity: 'error',
       from: { path: filesOf([folder]), pathNot: tests },
-      to: { path: '^(src|cmd|test)/', pathNot: filesOf([folder, ...allowed]) }
+      to: {
+        path: '^(src|cmd|test)/',
+        pathNot: withEntryPoints(filesOf([folder, ...allowed]), 'every')
+      }
     })),
     {
       // Every replica runs the code in `state`, and only the leader that in `leader`.
@@ -675,13 +696,24 @@ module.exports = {
       name: 'pure-folders-do-not-wait',
       severity: 'error',
       from: { path: filesOf(pure), pathNot: tests },
-      to: { path: '^src/base/(wait|aligned-timers|pages)|^node_modules/p-(retry|map)/' }
+      to: {
+        path: withEntryPoints(
+          '^src/base/(wait|aligned-timers|pages)|^node_modules/p-(retry|map)/',
+          'some'
+        )
+      }
     },
     {
       name: 'clients-run-in-browsers',
       severity: 'error',
       from: { path: '^src/sdk/client/(?!node/)', pathNot: tests },
       to: { dependencyTypes: ['core'] }
+    },
+    {
+      name: 'only-tests-import-testing',
+      severity: 'error',
+      from: { pathNot: tests },
+      to: { path: `${entryPoints}testing\\.ts$` }
     },
     {
       name: 'cmd-is-not-imported',
@@ -698,7 +730,7 @@ module.exports = {
     {
       name: 'no-unknown-folder',
       severity: 'error',
-      from: { path: `^src/(?!(${Object.keys(layers).join('|')})/)` },
+      from: { path: `^src/(?!(${Object.keys(layers).join('|')})/)`, pathNot: entryPoints },
       to: {}
     }
   ],

@@ -3,18 +3,20 @@
  * both `import` and `require` can load that. With two trees, a class with private members would be
  * two incompatible types.
  */
+
 import { execFile } from 'node:child_process'
 import { mkdir, mkdtempDisposable, readFile, writeFile } from 'node:fs/promises'
 import { createRequire } from 'node:module'
-import { dirname, join, relative } from 'node:path'
+import { dirname, isAbsolute, join, relative } from 'node:path'
 import { promisify } from 'node:util'
+import { importRewriter } from './direct-imports.ts'
 import { sdkEntries } from './sdk-entries.ts'
 
 const root = join(import.meta.dirname, '../..')
 const { resolve } = createRequire(import.meta.url)
 
-/** Matches an import of a source file: by a relative path, a package name or a `#` subpath. */
-const ownImport = /(\bfrom |\bimport ?\()(["'])((?:\.\.?\/|#|@ringset\/)[\w/.-]+)\2/g
+/** Matches an import of a source file: by a path, a package name or a `#` subpath. */
+const ownImport = /(\bfrom |\bimport ?\()(["'])((?:\.{0,2}\/|#|@ringset\/)[^"'\n]+)\2/g
 /** The compiler keeps these imports, although they contribute no types. */
 const sideEffectImport = /^import ["'].*\n/gm
 
@@ -22,7 +24,7 @@ const sideEffectImport = /^import ["'].*\n/gm
 function sourceOf(specifier: string, importer: string): string {
   if (specifier.startsWith('.')) return join(dirname(importer), specifier)
   if (specifier.startsWith('#')) return join(...importer.split('/', 2), specifier.slice(1))
-  if (!specifier.endsWith('.ts')) return relative(root, resolve(specifier))
+  if (isAbsolute(specifier) || !specifier.endsWith('.ts')) return relative(root, resolve(specifier))
   return specifier.replace('@ringset', 'src')
 }
 
@@ -44,9 +46,10 @@ export async function buildDeclarations(folder: string): Promise<void> {
   await emitDeclarations(emitted.path)
   const { browser: _, ...entries } = sdkEntries
   const needed = new Set<string>(Object.values(entries))
+  const withDirectImports = importRewriter()
   for (const source of needed) {
     const code = await readFile(join(emitted.path, source.replace(/ts$/, 'd.ts')), 'utf8')
-    const changed = code
+    const changed = withDirectImports(code)
       .replace(sideEffectImport, '')
       .replace(ownImport, (_, keyword, __, name) => {
         const imported = sourceOf(name, source)

@@ -6,6 +6,7 @@ import { brotliCompressSync, gzipSync } from 'node:zlib'
 import type { InlineConfig } from 'vite'
 import { writeContents } from './contents/contents.ts'
 import { librariesOf, recordSources } from './contents/libraries.ts'
+import { directImports } from './direct-imports.ts'
 
 const root = join(import.meta.dirname, '../..')
 const page = join(root, 'src/web/chat')
@@ -71,7 +72,7 @@ async function bundleWorker(outDir: string, sources: Set<string>): Promise<void>
     configFile: false,
     root: page,
     publicDir: false,
-    plugins: [recordSources(sources, page)],
+    plugins: [directImports(), recordSources(sources, page)],
     logLevel: 'warn',
     define: { RELEASE: JSON.stringify({ id: hash.digest('hex').slice(0, 16), script, files }) },
     build: {
@@ -110,8 +111,8 @@ async function bundle(
   await build({
     ...viteOptions(source, alias),
     base: './',
-    plugins: [recordSources(sources, source)],
-    worker: { plugins: () => [recordSources(sources, source)] },
+    plugins: [directImports(), recordSources(sources, source)],
+    worker: { plugins: () => [directImports(), recordSources(sources, source)] },
     build: {
       outDir,
       emptyOutDir: true,

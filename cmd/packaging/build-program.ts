@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import type { Plugin } from 'rolldown'
 import { writeContents } from './contents/contents.ts'
 import { librariesOf, recordSources } from './contents/libraries.ts'
+import { directImports } from './direct-imports.ts'
 import { checkedSyntax, nodeCheck } from './node-check.ts'
 import { selfContained } from './self-contained.ts'
 import { shippedNode } from './shipped-node.ts'
@@ -93,6 +94,7 @@ export async function buildProgram(
       external,
       plugins: [
         ...plugins,
+        directImports(),
         plainExports,
         isNode && onlyNodeCommand,
         selfContained({ installed, unused, searching }),

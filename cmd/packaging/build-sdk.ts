@@ -5,7 +5,8 @@
  * Node and bundlers load the ES modules, for `require` too, so that a program has one copy of each
  * class. The CommonJS files serve loaders that cannot do this, such as Jest's.
  */
-import { mkdir, writeFile } from 'node:fs/promises'
+
+import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { isBuiltin } from 'node:module'
 import { join } from 'node:path'
 import { type BuildOptions, build, type Plugin } from 'esbuild'
@@ -13,6 +14,7 @@ import { buildDeclarations } from './build-declarations.ts'
 import { reactNativeBundle } from './build-react-native.ts'
 import { writeContents } from './contents/contents.ts'
 import { librariesOf, sourcesOf } from './contents/libraries.ts'
+import { importRewriter } from './direct-imports.ts'
 import { checkedSyntax, nodeCheck } from './node-check.ts'
 import { sdkEntries } from './sdk-entries.ts'
 import { withoutToolErrors } from './without-tool-errors.ts'
@@ -52,6 +54,18 @@ const builtinsAtRunTime: Plugin = {
   }
 }
 
+/** esbuild keeps all of an entry point that a module behind `import()` uses. */
+const withDirectImports: Plugin = {
+  name: 'with-direct-imports',
+  setup({ onLoad }) {
+    const rewrite = importRewriter()
+    onLoad({ filter: /\.ts$/ }, async ({ path }) => ({
+      contents: rewrite(await readFile(path, 'utf8')),
+      loader: 'ts'
+    }))
+  }
+}
+
 /** Writes a bundle, and returns the folders of its libraries. */
 async function bundle(options: BuildOptions): Promise<string[]> {
   const { metafile } = await build({
@@ -74,7 +88,7 @@ async function buildNodeModules(folder: string): Promise<string[]> {
     target: checkedSyntax,
     splitting: true,
     banner: { js: `import './${checkFile}';` },
-    plugins: [withoutAddOns, builtinsAtRunTime]
+    plugins: [withDirectImports, withoutAddOns, builtinsAtRunTime]
   })
 }
 
@@ -94,7 +108,7 @@ async function buildNodeCommonJs(folder: string): Promise<string[]> {
     format: 'cjs',
     target: checkedSyntax,
     supported: { 'dynamic-import': false },
-    plugins: [withoutAddOns]
+    plugins: [withDirectImports, withoutAddOns]
   })
 }
 

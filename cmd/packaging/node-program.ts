@@ -4,7 +4,8 @@
  * into one file instead, with a code cache that only nodes write.
  */
 import '@ringset/features/node-features.ts'
-import '@ringset/control/config/config.ts'
-import '@ringset/node/run-node.ts'
 import '../commands/nodes/node.ts'
 import '../ringset.ts'
+
+export { loadConfig } from '@ringset/control/config/config.ts'
+export { runNode } from '@ringset/node/run-node.ts'

@@ -10,6 +10,7 @@
  * arbiters use the `valid…` functions to refuse a bad change before it gets into a table.
  */
 
+import { platformBytes } from '@ringset/base/platform-bytes.ts'
 import { apiKeyLimits, validApiKey } from './api-keys.ts'
 import { tableLevels } from './feature-level.ts'
 import { ancestorsMax } from './lineage.ts'
@@ -128,7 +129,7 @@ function validText(text: string, limitBytes: number): boolean {
   return (
     text.length <= limitBytes &&
     printable.test(text) &&
-    Buffer.byteLength(text, 'utf8') <= limitBytes
+    platformBytes.encodedLength(text) <= limitBytes
   )
 }
 
@@ -490,7 +491,7 @@ export function validTransfer(entry: TransferEntry): boolean {
     validProcess(entry) &&
     clientAddresses.length <= tableLimits.clientAddresses &&
     clientAddresses.every(address => validText(address, tableLimits.addressBytes)) &&
-    Buffer.byteLength(texts.join(''), 'utf8') <= tableLimits.processBytes
+    platformBytes.encodedLength(texts.join('')) <= tableLimits.processBytes
   )
 }
 

@@ -3,10 +3,13 @@ import { buildProgram } from '../../cmd/packaging/build-program.ts'
 
 const folder = import.meta.dirname
 
-/** The end of an import specifier → the file in `folder` that replaces the module. */
+/**
+ * The end of a module's path → the file in `folder` that replaces it. The build has already
+ * rewritten imports of entry points to such paths.
+ */
 const replacements = Object.entries({
-  '@ringset/raft': 'replica.ts',
-  '@ringset/transfer': 'transfer.ts',
+  '/raft/replica/replica.ts': 'replica.ts',
+  '/transfer/transfer.ts': 'transfer.ts',
   '/create-table-keeper.ts': 'create-table-keeper.ts'
 })
 

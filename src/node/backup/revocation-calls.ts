@@ -50,11 +50,13 @@ export function revocationCalls(
       const changes = request.changes.map(json => decode(accessChange, json))
       const records = request.records.map(json => decode(revocationRecord, json))
       const isOfSlot = (change: AccessChange): boolean => !isOfTable(change)
-      const slots = await import('@ringset/services/foundation/users/revocations.ts')
+      const { copyRevocations, replayRevocations } = await import(
+        '@ringset/services/foundation/users/revocations.ts'
+      )
       for (const change of changes.filter(isOfTable)) await table.replay(change)
-      await slots.replayRevocations(await context(), changes.filter(isOfSlot))
+      await replayRevocations(await context(), changes.filter(isOfSlot))
       if (records.some(isOfTable)) await table.copyRevocations(records.filter(isOfTable))
-      await slots.copyRevocations(await context(), records.filter(isOfSlot))
+      await copyRevocations(await context(), records.filter(isOfSlot))
       return {}
     }
   }

@@ -1,4 +1,4 @@
-/** The declaration of the cluster's status. The console's page shares it, so it needs no Node.js. */
+/** The cluster's status. The console's page shares these types, so they need no Node.js. */
 
 import type { ClusterMode } from '@ringset/routing-table/table.ts'
 import type { ArchiveHealth, RouterStatus } from '../control-source.ts'
