@@ -1,11 +1,16 @@
 import { mkdirSync } from 'node:fs'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { ClusterStatus } from '@ringset/control/interface/views/cluster-views.ts'
-import { reportFailure } from '@ringset/operations/cli/failure.ts'
-import { cutLine } from '@ringset/operations/cli/live-view.ts'
-import { bytesText, clean, durationText, tableLines } from '@ringset/operations/cli/terminal.ts'
-import { fail, ok, warn } from '@ringset/operations/doctor/finding.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import { RingsetError } from '@ringset/base'
+import type { ClusterStatus } from '@ringset/control/status'
+import {
+  bytesText,
+  clean,
+  cutLine,
+  durationText,
+  reportFailure,
+  tableLines
+} from '@ringset/operations/cli'
+import { fail, ok, warn } from '@ringset/operations/doctor'
+import type { RoutingTable } from '@ringset/routing-table'
 import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { CommanderError } from 'commander'
 import { afterEach, describe, expect, it, vi } from 'vitest'

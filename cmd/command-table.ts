@@ -1,5 +1,5 @@
-import { toolFeatures } from '@ringset/features/tool-features.ts'
-import type { CommandEntry } from '@ringset/operations/cli/tool-feature.ts'
+import { toolFeatures } from '@ringset/features/tools'
+import type { CommandEntry } from '@ringset/operations/cli'
 
 interface ListedCommand extends CommandEntry {
   /** Starts a section of the help text. The following entries without a heading belong to it. */

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 
 /** Commands that do not exist but that users often guess, each with the ones that they mean. */
 export const guessedCommands: Readonly<Record<string, readonly string[]>> = {

@@ -1,4 +1,4 @@
-import { withExample } from '@ringset/operations/cli/options.ts'
+import { withExample } from '@ringset/operations/cli'
 import type { Argument, Command, Option } from 'commander'
 
 /**
@@ -103,11 +103,11 @@ async function candidatesOf(
 async function valuesOf(command: Command, argument: Argument): Promise<readonly string[]> {
   if (argument.argChoices !== undefined) return argument.argChoices
   if (command.name() === 'explain' && argument.name() === 'code') {
-    return Object.keys((await import('@ringset/base/error-codes/error-codes.ts')).errorCodes)
+    return Object.keys((await import('@ringset/base')).errorCodes)
   }
   if (command.parent?.name() !== 'config' || argument.name() !== 'field') return []
   if (command.name() !== 'explain')
-    return (await import('@ringset/control/config/settings.ts')).settableFields()
-  const { fieldDocs } = await import('@ringset/control/config/explain.ts')
+    return (await import('@ringset/control/config')).settableFields()
+  const { fieldDocs } = await import('@ringset/control/config')
   return [...new Set(fieldDocs().map(({ field }) => field.replaceAll(/\[[^\]]*\]/g, '')))]
 }

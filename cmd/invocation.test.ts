@@ -1,4 +1,4 @@
-import { withProgram } from '@ringset/operations/cli/invocation.ts'
+import { withProgram } from '@ringset/operations/cli'
 import { afterEach, expect, it, vi } from 'vitest'
 
 afterEach(() => {

@@ -1,20 +1,13 @@
-import { exitCodes } from '@ringset/operations/cli/failure.ts'
-import type { JsonOptions } from '@ringset/operations/cli/options.ts'
-import { note, print, printJson } from '@ringset/operations/cli/terminal.ts'
+import { exitCodes, type JsonOptions, note, print, printJson } from '@ringset/operations/cli'
+import { nodesOf, type RetiredSet, retireSet, type SetTarget } from '@ringset/operations/launch'
+import type { DeployedSets } from '@ringset/operations/machines'
 import {
-  nodesOf,
-  type RetiredSet,
-  retireSet,
-  type SetTarget
-} from '@ringset/operations/launch/set-change.ts'
-import type { DeployedSets } from '@ringset/operations/machines/deployed-sets.ts'
-import type {
-  CarriedSlots,
-  SetOperator,
-  SetWork
-} from '@ringset/operations/operators/set-operator.ts'
-import { slotsText } from '@ringset/operations/operators/slot-list.ts'
-import { secondsSince } from '@ringset/operations/operators/transfer-operator.ts'
+  type CarriedSlots,
+  type SetOperator,
+  type SetWork,
+  secondsSince,
+  slotsText
+} from '@ringset/operations/operators'
 import { pauseText } from './output/plan-lines.ts'
 
 /** Context of a command that changes sets. */

@@ -1,9 +1,7 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { Unreadable } from '@ringset/base/input/unreadable.ts'
-import { readUser, type TypedUser } from '@ringset/base/input/user.ts'
-import type { ApiCalls } from '@ringset/net/rpc/api-calls.ts'
-import { withoutSecrets } from '@ringset/operations/cli/input/secrets-in-text.ts'
-import { clean, note } from '@ringset/operations/cli/terminal.ts'
+import { RingsetError } from '@ringset/base'
+import { readUser, type TypedUser, Unreadable } from '@ringset/base/input'
+import type { ApiCalls } from '@ringset/net/rpc'
+import { clean, note, withoutSecrets } from '@ringset/operations/cli'
 import type { Argument, Command, Option } from 'commander'
 
 /** An argument or an option that names users. */
@@ -34,8 +32,8 @@ export async function resolveUsers(command: Command): Promise<void> {
   const hasHandles = typed.some(({ kind }) => kind === 'handle')
   const doubtful = values.flatMap(({ users, needsCheck }) => users.filter(needsCheck))
   if (!hasHandles && doubtful.length === 0) return
-  const { targetOf } = await import('@ringset/operations/cli/options.ts')
-  const { withApi } = await import('@ringset/operations/cli/target.ts')
+  const { targetOf } = await import('@ringset/operations/cli')
+  const { withApi } = await import('@ringset/operations/cli')
   const resolve = async (api: ApiCalls): Promise<void> => {
     let actor: string | undefined
     for (const { isActor, users, set } of values) {

@@ -1,10 +1,14 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { pagesOf } from '@ringset/base/pages.ts'
-import type { ApiCalls } from '@ringset/net/rpc/api-calls.ts'
-import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
-import { groupSession } from '@ringset/protocol/session.ts'
-import type { Group, GroupInfo, GroupMember } from '@ringset/sdk/client/groups/group-api.ts'
-import { sortedMembers } from '@ringset/sdk/client/groups/group-state.ts'
+import { RingsetError } from '@ringset/base'
+import { pagesOf } from '@ringset/base/async'
+import type { ApiCalls } from '@ringset/net/rpc'
+import { groupSession } from '@ringset/protocol'
+import { groupLimits } from '@ringset/protocol/packets'
+import {
+  type Group,
+  type GroupInfo,
+  type GroupMember,
+  sortedMembers
+} from '@ringset/sdk/internal/client'
 
 /**
  * Accesses a group through the server API, so that `ringset group` behaves the same with and

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { ServerApi } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
+import { ServerApi } from '@ringset/net/proto/api'
 import type { Command } from 'commander'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { beginsWith, guessedCommands, refuseGuessedCommand } from './command-words.ts'

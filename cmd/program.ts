@@ -1,9 +1,12 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { version } from '@ringset/base/version.ts'
-import { refusePastedSecrets } from '@ringset/operations/cli/input/secrets-in-text.ts'
-import { program as programName, registerCommandNames } from '@ringset/operations/cli/invocation.ts'
-import { print, tableLines } from '@ringset/operations/cli/terminal.ts'
-import { columnsOf } from '@ringset/operations/cli/wrap.ts'
+import { RingsetError, version } from '@ringset/base'
+import {
+  columnsOf,
+  print,
+  program as programName,
+  refusePastedSecrets,
+  registerCommandNames,
+  tableLines
+} from '@ringset/operations/cli'
 import { Command, Help } from 'commander'
 import { commandTable } from './command-table.ts'
 import { beginsWith, refuseGuessedCommand } from './command-words.ts'
@@ -83,8 +86,8 @@ async function listAll(): Promise<void> {
  * the version needs no schemas.
  */
 async function registerFeatureSettings(): Promise<void> {
-  const { nodeFeatures } = await import('@ringset/features/node-features.ts')
-  const { registerSettings } = await import('@ringset/control/config/feature-settings.ts')
+  const { nodeFeatures } = await import('@ringset/features/node')
+  const { registerSettings } = await import('@ringset/control/config')
   registerSettings(nodeFeatures)
 }
 

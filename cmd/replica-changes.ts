@@ -1,17 +1,23 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { weakenedByRemoval } from '@ringset/control/health/guarantee-checks.ts'
-import { destructive } from '@ringset/operations/cli/confirm.ts'
-import { inMaintenance } from '@ringset/operations/cli/maintenance.ts'
-import { type ClusterOptions, wholeNumber, withCluster } from '@ringset/operations/cli/options.ts'
-import { withControl } from '@ringset/operations/cli/target.ts'
-import { note, print, printJson } from '@ringset/operations/cli/terminal.ts'
+import { RingsetError } from '@ringset/base'
+import { weakenedByRemoval } from '@ringset/control/health'
+import {
+  type ClusterOptions,
+  destructive,
+  inMaintenance,
+  note,
+  print,
+  printJson,
+  wholeNumber,
+  withCluster,
+  withControl
+} from '@ringset/operations/cli'
 import {
   arbiterGroup,
   type ChangeReport,
   type HandOverReport,
   type PlacedReplica,
   ReplicaOperator
-} from '@ringset/operations/operators/replica-operator.ts'
+} from '@ringset/operations/operators'
 import type { Command } from 'commander'
 
 type ForcedOptions = ClusterOptions & { readonly force?: true; readonly acceptRisk?: true }

@@ -1,6 +1,4 @@
-import { reportFailure } from '@ringset/operations/cli/failure.ts'
-import { requireDecoded } from '@ringset/operations/cli/input/decoded-input.ts'
-import { outliveTerminal } from '@ringset/operations/cli/terminal.ts'
+import { outliveTerminal, reportFailure, requireDecoded } from '@ringset/operations/cli'
 import { refuseGuessedCommand } from './command-words.ts'
 import { createProgram } from './program.ts'
 

@@ -1,13 +1,13 @@
-import { hostPort } from '@ringset/base/host-port.ts'
-import { loadConfig } from '@ringset/control/config/config.ts'
-import { dataFolder } from '@ringset/control/config/data-folder.ts'
-import { readCredential } from '@ringset/control/config/secrets.ts'
-import { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
-import type { DataOptions } from '@ringset/operations/cli/options.ts'
-import { openCluster } from '@ringset/operations/launch/launch.ts'
-import { withFolderLock } from '@ringset/operations/launch/launch-lock.ts'
-import type { SetTarget } from '@ringset/operations/launch/set-change.ts'
-import { secretsFolder } from '@ringset/operations/launch/supervised.ts'
+import { hostPort } from '@ringset/base'
+import { dataFolder, loadConfig, readCredential } from '@ringset/control/config'
+import { ClusterControl } from '@ringset/control/interface'
+import type { DataOptions } from '@ringset/operations/cli'
+import {
+  openCluster,
+  type SetTarget,
+  secretsFolder,
+  withFolderLock
+} from '@ringset/operations/launch'
 
 export interface SetTargetOptions extends DataOptions {
   readonly config?: string

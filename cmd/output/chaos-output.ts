@@ -1,32 +1,38 @@
-import { counted, grouped } from '@ringset/base/counted.ts'
-import { cutLine } from '@ringset/operations/cli/live-view.ts'
+import { counted, grouped } from '@ringset/base'
 import {
   type Cells,
   canRedraw,
   clean,
+  columnsOf,
+  cutLine,
   noteText,
   paint,
   print,
   printText,
-  tableLines
-} from '@ringset/operations/cli/terminal.ts'
-import { columnsOf, widthOf, wrap } from '@ringset/operations/cli/wrap.ts'
-import type { ChaosProgress } from '@ringset/verify/chaos/chaos-options.ts'
-import { useText } from '@ringset/verify/chaos/observe/cpu-usage.ts'
-import { isFailure } from '@ringset/verify/chaos/report/checks/verdicts.ts'
-import type { ComparedMetric, Comparison } from '@ringset/verify/chaos/report/compare.ts'
-import { impactCells, impactColumns } from '@ringset/verify/chaos/report/impact.ts'
-import { duration } from '@ringset/verify/chaos/report/page/report-html.ts'
-import type { Percentiles, RecoveryTimes } from '@ringset/verify/chaos/report/recovery.ts'
-import type { ChaosReport } from '@ringset/verify/chaos/report/report.ts'
+  tableLines,
+  widthOf,
+  wrap
+} from '@ringset/operations/cli'
 import {
   adviceText,
+  type ChaosProgress,
+  type ChaosReport,
+  type ComparedMetric,
+  type Comparison,
+  duration,
+  impactCells,
+  impactColumns,
+  isFailure,
   longestWaitText,
+  type Percentiles,
+  pathCells,
+  pathColumns,
+  type RecoveryTimes,
+  type SuiteReport,
+  useText,
   verdictText
-} from '@ringset/verify/chaos/report/report-words.ts'
-import { pathCells, pathColumns } from '@ringset/verify/chaos/report/sites.ts'
-import type { SuiteReport } from '@ringset/verify/chaos/suite.ts'
-import { ledgerCells, ledgerColumns } from '@ringset/verify/traffic/ledger.ts'
+} from '@ringset/verify/chaos'
+import { ledgerCells, ledgerColumns } from '@ringset/verify/traffic'
 
 /** The documented fields of the JSON output: the report without its time series. */
 export function contractOf(report: ChaosReport): object {

@@ -1,7 +1,4 @@
-import type {
-  ClusterStatus,
-  RaftGroupView
-} from '@ringset/control/interface/views/cluster-views.ts'
+import type { ClusterStatus, RaftGroupView } from '@ringset/control/status'
 
 /** The differences between two states of a cluster, one sentence each. */
 export function clusterEvents(before: ClusterStatus, after: ClusterStatus): string[] {

@@ -1,6 +1,4 @@
-import type { ErrorCodeEntry } from '@ringset/base/error-codes/error-code-entry.ts'
-import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { toolErrors } from '@ringset/base/error-codes/tool-errors.ts'
+import { type ErrorCodeEntry, errorCodes, toolErrors } from '@ringset/base'
 
 type NamedError = [code: string, entry: ErrorCodeEntry]
 

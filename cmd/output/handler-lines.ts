@@ -1,8 +1,5 @@
-import type {
-  HandlerStatsView,
-  HandlerView
-} from '@ringset/control/interface/views/service-views.ts'
-import { clean, paint, tableLines } from '@ringset/operations/cli/terminal.ts'
+import type { HandlerStatsView, HandlerView } from '@ringset/control/status'
+import { clean, paint, tableLines } from '@ringset/operations/cli'
 
 const errorOutcomes = ['failed', 'timeout', 'lost', 'overloaded', 'unavailable']
 const busiestRows = 30

@@ -1,4 +1,4 @@
-import type { PlannedMove } from '@ringset/operations/operators/move-sizes.ts'
+import type { PlannedMove } from '@ringset/operations/operators'
 import { expect, it } from 'vitest'
 import { planLines } from './plan-lines.ts'
 

@@ -1,8 +1,13 @@
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import { bytesText, clean, tableLines } from '@ringset/operations/cli/terminal.ts'
-import { bytesOf, type PlannedMove, usualMs } from '@ringset/operations/operators/move-sizes.ts'
-import { slotsText } from '@ringset/operations/operators/slot-list.ts'
-import type { MoveProgress, MoveReport } from '@ringset/operations/operators/slot-operator.ts'
+import { getOrInsert } from '@ringset/base/collections'
+import { bytesText, clean, tableLines } from '@ringset/operations/cli'
+import {
+  bytesOf,
+  type MoveProgress,
+  type MoveReport,
+  type PlannedMove,
+  slotsText,
+  usualMs
+} from '@ringset/operations/operators'
 
 export const nothingToMove = 'nothing to move: every slot is in its target set'
 

@@ -1,9 +1,7 @@
-import { checksOf, type Health, healthOf } from '@ringset/control/health/health.ts'
-import type { ClusterSample } from '@ringset/control/interface/cluster-control.ts'
-import { clusterStatus } from '@ringset/control/interface/cluster-status.ts'
-import { messageRates } from '@ringset/control/interface/message-rates.ts'
-import type { ClusterStatus } from '@ringset/control/interface/views/cluster-views.ts'
-import { nodeFeatures } from '@ringset/features/node-features.ts'
+import { checksOf, type Health, healthOf } from '@ringset/control/health'
+import type { ClusterSample } from '@ringset/control/interface'
+import { type ClusterStatus, clusterStatus, messageRates } from '@ringset/control/status'
+import { nodeFeatures } from '@ringset/features/node'
 
 /** The state of a cluster with the rates since the previous state. */
 export interface Picture {

@@ -1,8 +1,7 @@
-import { counted, grouped } from '@ringset/base/counted.ts'
-import { LiveView } from '@ringset/operations/cli/live-view.ts'
-import { canRedraw, clean, durationText, note, paint } from '@ringset/operations/cli/terminal.ts'
-import type { RolledNode, RollProgress } from '@ringset/operations/roll/roll.ts'
-import type { Probe, Proof } from '@ringset/verify/traffic/probe.ts'
+import { counted, grouped } from '@ringset/base'
+import { canRedraw, clean, durationText, LiveView, note, paint } from '@ringset/operations/cli'
+import type { RolledNode, RollProgress } from '@ringset/operations/roll'
+import type { Probe, Proof } from '@ringset/verify/traffic'
 import { drainProgressText } from './drain-progress.ts'
 
 /**

@@ -1,7 +1,6 @@
-import { grouped } from '@ringset/base/counted.ts'
-import { canRedraw, clean, paint, print } from '@ringset/operations/cli/terminal.ts'
-import type { CoveragePoint } from '@ringset/verify/sim/coverage-points.ts'
-import { type SimOptions, type SimVerdict, simulate } from '@ringset/verify/sim/simulate.ts'
+import { grouped } from '@ringset/base'
+import { canRedraw, clean, paint, print } from '@ringset/operations/cli'
+import { type CoveragePoint, type SimOptions, type SimVerdict, simulate } from '@ringset/verify/sim'
 
 /** A seed that violated an invariant, and the command that reproduces it. */
 export interface SimFailureReport {

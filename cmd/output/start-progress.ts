@@ -1,6 +1,5 @@
-import { LiveView } from '@ringset/operations/cli/live-view.ts'
-import { canRedraw, note } from '@ringset/operations/cli/terminal.ts'
-import type { Readiness } from '@ringset/operations/launch/readiness.ts'
+import { canRedraw, LiveView, note } from '@ringset/operations/cli'
+import type { Readiness } from '@ringset/operations/launch'
 
 const barWidth = 30
 

@@ -1,5 +1,5 @@
-import type { ClusterStatus, SetView } from '@ringset/control/interface/views/cluster-views.ts'
-import { clusterVersionOf } from '@ringset/routing-table/feature-level.ts'
+import type { ClusterStatus, SetView } from '@ringset/control/status'
+import { clusterVersionOf } from '@ringset/routing-table'
 import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { describe, expect, it } from 'vitest'
 import { pictureOf } from './rates.ts'

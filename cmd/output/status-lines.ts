@@ -1,30 +1,30 @@
-import { grouped } from '@ringset/base/counted.ts'
-import { sentence } from '@ringset/control/health/check.ts'
-import type { Health } from '@ringset/control/health/health.ts'
-import { lagOf, nodeVersions, openUpgrade } from '@ringset/control/interface/cluster-status.ts'
-import type {
-  ClusterStatus,
-  RaftGroupView,
-  SetView
-} from '@ringset/control/interface/views/cluster-views.ts'
-import { comparedText } from '@ringset/control/interface/views/comparison-view.ts'
-import type { NodeView } from '@ringset/control/interface/views/node-views.ts'
-import type {
-  HandlerView,
-  RelayView,
-  SinkView
-} from '@ringset/control/interface/views/service-views.ts'
-import { withProgram } from '@ringset/operations/cli/invocation.ts'
+import { grouped } from '@ringset/base'
+import { type Health, sentence } from '@ringset/control/health'
+import {
+  type ClusterStatus,
+  comparedText,
+  type HandlerView,
+  lagOf,
+  type NodeView,
+  nodeVersions,
+  openUpgrade,
+  type RaftGroupView,
+  type RelayView,
+  type SetView,
+  type SinkView
+} from '@ringset/control/status'
 import {
   bytesText,
   type Colour,
   clean,
+  columnsOf,
   durationText,
   paint,
-  tableLines
-} from '@ringset/operations/cli/terminal.ts'
-import { columnsOf, wrapLines } from '@ringset/operations/cli/wrap.ts'
-import { slotsText } from '@ringset/operations/operators/slot-list.ts'
+  tableLines,
+  withProgram,
+  wrapLines
+} from '@ringset/operations/cli'
+import { slotsText } from '@ringset/operations/operators'
 import { busiestStatsLines, runningText } from './handler-lines.ts'
 import type { Picture, SetRates } from './rates.ts'
 

@@ -1,5 +1,5 @@
-import { durationText, paint } from '@ringset/operations/cli/terminal.ts'
-import type { StopReport } from '@ringset/operations/launch/running-cluster.ts'
+import { durationText, paint } from '@ringset/operations/cli'
+import type { StopReport } from '@ringset/operations/launch'
 
 /** How a node exited, as one line. */
 export function stopText({ id, pid, how, ms }: StopReport): string {

@@ -1,8 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
-import { grouped } from '@ringset/base/counted.ts'
-import type { TableArrival } from '@ringset/net/peers/hop-trace.ts'
-import { clusterVersionOf } from '@ringset/routing-table/feature-level.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import { grouped } from '@ringset/base'
+import type { TableArrival } from '@ringset/net'
+import { clusterVersionOf, type RoutingTable } from '@ringset/routing-table'
 
 /** The differences between two routing tables, one sentence each. */
 export function tableChanges(former: RoutingTable, latter: RoutingTable): string[] {

@@ -1,4 +1,4 @@
-import { grouped } from '@ringset/base/counted.ts'
+import { grouped } from '@ringset/base'
 import { type Picture, totalRates } from './rates.ts'
 import { connectionsOf } from './status-lines.ts'
 

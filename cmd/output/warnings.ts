@@ -1,5 +1,5 @@
-import { type ConfigProblem, describeProblem } from '@ringset/control/config/checked-yaml.ts'
-import { coloured, note, paint } from '@ringset/operations/cli/terminal.ts'
+import { type ConfigProblem, describeProblem } from '@ringset/control/config'
+import { coloured, note, paint } from '@ringset/operations/cli'
 
 /** Prints the warnings of a valid configuration on stderr. */
 export function noteWarnings(file: string, warnings: readonly ConfigProblem[]): void {

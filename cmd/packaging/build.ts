@@ -33,7 +33,7 @@ await updateDist({
   mayBeRunning,
   build: async folder => {
     const { requireGeneratedTables } = await import('./features/generated-tables.ts')
-    requireGeneratedTables((await import('@ringset/features/node-features.ts')).nodeFeatures)
+    requireGeneratedTables((await import('@ringset/features/node')).nodeFeatures)
     const parts = [
       buildSdk(join(folder, 'sdk')),
       buildProgram(join(folder, 'bin')),

@@ -3,9 +3,9 @@
  * hundreds of small files, and a node would load most of them. What this file imports is bundled
  * into one file instead, with a code cache that only nodes write.
  */
-import '@ringset/features/node-features.ts'
+import '@ringset/features/node'
 import '../commands/nodes/node.ts'
 import '../ringset.ts'
 
-export { loadConfig } from '@ringset/control/config/config.ts'
-export { runNode } from '@ringset/node/run-node.ts'
+export { loadConfig } from '@ringset/control/config'
+export { runNode } from '@ringset/node/run'

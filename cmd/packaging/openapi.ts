@@ -12,19 +12,10 @@ import {
   ScalarType
 } from '@bufbuild/protobuf'
 import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt'
-import { nodeFeatures } from '@ringset/features/node-features.ts'
-import {
-  deduplicated,
-  max_items,
-  required,
-  scope,
-  values
-} from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
-import { isStruct, isValue } from '@ringset/net/rpc/plain.ts'
-import { hasEffects, pathOf } from '@ringset/services/api/dispatcher.ts'
-import { eventsPath } from '@ringset/services/api/http-transport.ts'
-import { loadMethods } from '@ringset/services/api/methods/methods.ts'
-import { statusCodes } from '@ringset/services/api/problem.ts'
+import { nodeFeatures } from '@ringset/features/node'
+import { deduplicated, max_items, required, scope, values } from '@ringset/net/proto/api'
+import { isStruct, isValue } from '@ringset/net/rpc'
+import { eventsPath, hasEffects, loadMethods, pathOf, statusCodes } from '@ringset/services/api'
 
 const implemented = await loadMethods(nodeFeatures)
 

@@ -19,7 +19,7 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join, relative, resolve } from 'node:path'
-import { version } from '@ringset/base/version.ts'
+import { version } from '@ringset/base'
 import { type Component, nodeComponent } from './contents/components.ts'
 import { listedLibraries, writeContents } from './contents/contents.ts'
 import { neededGlibc } from './contents/glibc.ts'

@@ -7,16 +7,9 @@ import {
   uint,
   type ValueOf,
   variant
-} from '@ringset/base/fields.ts'
-import {
-  hasSlot,
-  isClosed,
-  slotSetOf,
-  suspendedTenant
-} from '@ringset/routing-table/access/access-rules.ts'
-import { modeOf } from '@ringset/routing-table/lineage.ts'
-import { ownersOf } from '@ringset/routing-table/runs.ts'
-import type { Cutoff, RoutingTable } from '@ringset/routing-table/table.ts'
+} from '@ringset/base/encoding'
+import { type Cutoff, modeOf, ownersOf, type RoutingTable } from '@ringset/routing-table'
+import { hasSlot, isClosed, slotSetOf, suspendedTenant } from '@ringset/routing-table/access'
 
 /** An operator command that closes or reopens slots, or adds a sign-out cutoff. */
 export const accessCommand = variant({

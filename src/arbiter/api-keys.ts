@@ -1,11 +1,13 @@
+import type { RoutingTable } from '@ringset/routing-table'
 import {
+  type ApiKey,
+  apiKeyLimits,
   isKeyId,
   keyIdOf,
   type LeakedKey,
-  leakedKeysMax
-} from '@ringset/routing-table/access/leaked-keys.ts'
-import { type ApiKey, apiKeyLimits, validApiKey } from '@ringset/routing-table/api-keys.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
+  leakedKeysMax,
+  validApiKey
+} from '@ringset/routing-table/access'
 
 export type KeyRefusal = 'malformed' | 'unknownTenant' | 'usedKey' | 'tooManyKeys'
 

@@ -1,6 +1,7 @@
-import { ByteReader, ByteWriter } from '@ringset/base/bytes.ts'
-import { assert, RingsetError } from '@ringset/base/errors.ts'
+import { assert, RingsetError } from '@ringset/base'
 import {
+  ByteReader,
+  ByteWriter,
   blob,
   bool,
   id48,
@@ -12,13 +13,11 @@ import {
   uint,
   type ValueOf,
   variant
-} from '@ringset/base/fields.ts'
-import { setMark } from '@ringset/protocol/set-marks.ts'
-import { leakedKeyField } from '@ringset/routing-table/access/leaked-keys.ts'
-import { apiKeyField, apiKeyLimits } from '@ringset/routing-table/api-keys.ts'
-import { featureLevels } from '@ringset/routing-table/feature-level.ts'
-import { stableChanges } from '@ringset/routing-table/handlers/stable-changes.ts'
-import { tableLimits } from '@ringset/routing-table/table-rules.ts'
+} from '@ringset/base/encoding'
+import { setMark } from '@ringset/protocol'
+import { featureLevels, tableLimits } from '@ringset/routing-table'
+import { apiKeyField, apiKeyLimits, leakedKeyField } from '@ringset/routing-table/access'
+import { stableChanges } from '@ringset/routing-table/handlers'
 import { accessCommand, suspension } from './access-commands.ts'
 import { leaseChange } from './maintenance-lease.ts'
 import { resumeCommand } from './resumptions.ts'

@@ -1,5 +1,5 @@
 import type { Rows } from '@ringset/raft'
-import { decodeTable, encodeTable } from '@ringset/routing-table/table-codec.ts'
+import { decodeTable, encodeTable } from '@ringset/routing-table/codec'
 import { MapRows } from '@ringset/test/support/map-rows.ts'
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'

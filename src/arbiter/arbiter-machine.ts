@@ -15,8 +15,8 @@
  * - A replica throws rather than encode a table with a feature level that it does not know.
  */
 
-import { assert } from '@ringset/base/errors.ts'
-import { id48, list, u8 } from '@ringset/base/fields.ts'
+import { assert } from '@ringset/base'
+import { id48, list, u8 } from '@ringset/base/encoding'
 import type { Rows, StateMachine } from '@ringset/raft'
 import { decodeRow, encodeRow, type RowFormat, rowContent, storedRow } from '@ringset/raft'
 import {
@@ -24,17 +24,14 @@ import {
   hasLevel,
   highestLevel,
   levelFault,
-  tableLevels
-} from '@ringset/routing-table/feature-level.ts'
-import { withRejection } from '@ringset/routing-table/handlers/rejected-versions.ts'
-import { withStableChanges } from '@ringset/routing-table/handlers/stable-versions.ts'
-import {
+  type RoutingTable,
+  tableLevels,
   withAncestorsReplaced,
   withReplacement,
   withTakeover
-} from '@ringset/routing-table/lineage.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
-import { decodeTable, encodeTable, hasSameContent } from '@ringset/routing-table/table-codec.ts'
+} from '@ringset/routing-table'
+import { decodeTable, encodeTable, hasSameContent } from '@ringset/routing-table/codec'
+import { withRejection, withStableChanges } from '@ringset/routing-table/handlers'
 import { closedForTakeover, withAccessCommand, withSuspension } from './access-commands.ts'
 import { type KeyRefusal, withKey, withLeak, withoutKey, withScopes } from './api-keys.ts'
 import {

@@ -1,7 +1,6 @@
-import { packet } from '@ringset/protocol/packets/packet.ts'
+import { packet } from '@ringset/protocol/packets'
 import { encodeRaftMessage } from '@ringset/raft'
-import { createTableKeeper } from '@ringset/routing-table/create-table-keeper.ts'
-import { encodeTable } from '@ringset/routing-table/table-codec.ts'
+import { createTableKeeper, encodeTable } from '@ringset/routing-table/codec'
 import {
   ArbiterNode,
   announceMs,

@@ -22,19 +22,24 @@
  *   `recover`, unless the two tables differ only in the state of processes.
  */
 
-import { assert, RingsetError } from '@ringset/base/errors.ts'
-import { Announcer, arbitersOf } from '@ringset/protocol/announcer.ts'
-import { arbiterEndpoint, type EndpointId } from '@ringset/protocol/endpoint.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import { assert, RingsetError } from '@ringset/base'
+import {
+  Announcer,
+  arbiterEndpoint,
+  arbitersOf,
+  covers,
+  type EndpointId,
+  type Role,
+  type RoleEnv
+} from '@ringset/protocol'
 import {
   answer,
   type Packet,
   type PacketHeader,
+  type PayloadOf,
   packet,
   priorities
-} from '@ringset/protocol/packets/packet.ts'
-import type { Role, RoleEnv } from '@ringset/protocol/role.ts'
-import { covers } from '@ringset/protocol/set-marks.ts'
+} from '@ringset/protocol/packets'
 import type { ProposeOutcome, RaftMessage, ReplicaApi, StateMachine } from '@ringset/raft'
 import { decodeRaftMessage, encodeRaftMessage, mayOvertake, refoundingIndex } from '@ringset/raft'
 import {
@@ -42,12 +47,13 @@ import {
   hasLevel,
   highestLevel,
   oldestLevel,
-  servingLevel
-} from '@ringset/routing-table/feature-level.ts'
-import { resumptionOf } from '@ringset/routing-table/lineage.ts'
-import type { ReplicaEntry, RoutingTable } from '@ringset/routing-table/table.ts'
-import { encodeTable } from '@ringset/routing-table/table-codec.ts'
-import type { TableKeeper } from '@ringset/routing-table/table-keeper.ts'
+  type ReplicaEntry,
+  type RoutingTable,
+  resumptionOf,
+  servingLevel,
+  type TableKeeper
+} from '@ringset/routing-table'
+import { encodeTable } from '@ringset/routing-table/codec'
 import {
   type AnnouncedProcess,
   commandLevels,

@@ -1,5 +1,9 @@
-import type { CanaryRule, RoutingTable } from '@ringset/routing-table/table.ts'
-import { tableLimits, validCanaryRule } from '@ringset/routing-table/table-rules.ts'
+import {
+  type CanaryRule,
+  type RoutingTable,
+  tableLimits,
+  validCanaryRule
+} from '@ringset/routing-table'
 
 /** Wildcard version that makes a removal command match all canary rules. */
 const allVersions = ''

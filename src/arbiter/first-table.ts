@@ -1,10 +1,13 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { highestLevel } from '@ringset/routing-table/feature-level.ts'
-import { targetOwners } from '@ringset/routing-table/ring.ts'
-import { runsOf } from '@ringset/routing-table/runs.ts'
-import { reserveSlots } from '@ringset/routing-table/slot-of.ts'
-import type { ReplicaEntry, RoutingTable } from '@ringset/routing-table/table.ts'
-import { tableFault } from '@ringset/routing-table/table-rules.ts'
+import { RingsetError } from '@ringset/base'
+import {
+  highestLevel,
+  type ReplicaEntry,
+  type RoutingTable,
+  reserveSlots,
+  runsOf,
+  tableFault
+} from '@ringset/routing-table'
+import { targetOwners } from '@ringset/routing-table/ring'
 
 /**
  * A set of a new cluster. Its gateways and logics enter the table when they announce themselves.

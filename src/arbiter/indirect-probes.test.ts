@@ -1,5 +1,5 @@
-import { answer, type Packet } from '@ringset/protocol/packets/packet.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import { answer, type Packet } from '@ringset/protocol/packets'
+import type { RoutingTable } from '@ringset/routing-table'
 import { type ArbiterNode, downAfterMs, leading } from '@ringset/test/support/arbiter-node.ts'
 import { FakeRoleEnv } from '@ringset/test/support/fake-role-env.ts'
 import { describe, expect, it } from 'vitest'

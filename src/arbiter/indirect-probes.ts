@@ -16,14 +16,16 @@
  * other machine has been heard during the suspicion. A refused connection always counts.
  */
 
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import { type EndpointId, observerEndpoint } from '@ringset/protocol/endpoint.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { hardLimits } from '@ringset/protocol/packets/layouts.ts'
-import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
-import { onOtherMachines, peerAddresses } from '@ringset/protocol/paths/machines.ts'
-import type { RoleEnv } from '@ringset/protocol/role.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import { getOrInsert } from '@ringset/base/collections'
+import {
+  type EndpointId,
+  observerEndpoint,
+  onOtherMachines,
+  peerAddresses,
+  type RoleEnv
+} from '@ringset/protocol'
+import { hardLimits, type Packet, type PayloadOf, packet } from '@ringset/protocol/packets'
+import type { RoutingTable } from '@ringset/routing-table'
 import { type KnownProcess, knownProcesses } from './processes.ts'
 
 /** Number of other nodes that are asked about one suspected node. */

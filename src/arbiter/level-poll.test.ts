@@ -1,5 +1,5 @@
-import { packet } from '@ringset/protocol/packets/packet.ts'
-import { highestLevel, servingLevel } from '@ringset/routing-table/feature-level.ts'
+import { packet } from '@ringset/protocol/packets'
+import { highestLevel, servingLevel } from '@ringset/routing-table'
 import { FakeRoleEnv } from '@ringset/test/support/fake-role-env.ts'
 import { expect, it } from 'vitest'
 import { firstTable } from './first-table.ts'

@@ -1,8 +1,6 @@
-import { type EndpointId, observerEndpoint } from '@ringset/protocol/endpoint.ts'
-import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
-import type { RoleEnv } from '@ringset/protocol/role.ts'
-import { servingLevel } from '@ringset/routing-table/feature-level.ts'
-import { nodesInUse, type RoutingTable } from '@ringset/routing-table/table.ts'
+import { type EndpointId, observerEndpoint, type RoleEnv } from '@ringset/protocol'
+import { type Packet, packet } from '@ringset/protocol/packets'
+import { nodesInUse, type RoutingTable, servingLevel } from '@ringset/routing-table'
 
 interface LevelPollOptions {
   /** The highest feature level that this process supports. */

@@ -1,4 +1,4 @@
-import type { RoleEnv } from '@ringset/protocol/role.ts'
+import type { RoleEnv } from '@ringset/protocol'
 
 /** Where an arbiter runs. */
 interface Place {

@@ -1,5 +1,5 @@
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
+import { getOrInsert } from '@ringset/base/collections'
+import type { EndpointId } from '@ringset/protocol'
 
 /** Indirect probes start after this fraction of `downAfterMs`, so they finish before it expires. */
 const suspectShare = 2 / 3

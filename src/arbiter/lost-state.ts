@@ -1,4 +1,4 @@
-import type { RoleEnv } from '@ringset/protocol/role.ts'
+import type { RoleEnv } from '@ringset/protocol'
 
 /**
  * Detects that the arbiters have lost data. Their leader should have applied every table that was

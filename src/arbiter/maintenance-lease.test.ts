@@ -1,4 +1,4 @@
-import { maintenanceLeaseMs } from '@ringset/routing-table/table-rules.ts'
+import { maintenanceLeaseMs } from '@ringset/routing-table'
 import { ArbiterNode } from '@ringset/test/support/arbiter-node.ts'
 import { FakeRaftGroup } from '@ringset/test/support/fake-replica.ts'
 import { expect, it } from 'vitest'

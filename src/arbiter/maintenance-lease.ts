@@ -8,10 +8,10 @@
  * A renewal never acquires the lease, so a lease that has expired stays lost.
  */
 
-import { bool, struct, text, type ValueOf } from '@ringset/base/fields.ts'
+import { bool, struct, text, type ValueOf } from '@ringset/base/encoding'
 import type { Rows } from '@ringset/raft'
 import { decodeRow, encodeRow } from '@ringset/raft'
-import { maintenanceLeaseMs } from '@ringset/routing-table/table-rules.ts'
+import { maintenanceLeaseMs } from '@ringset/routing-table'
 
 export const leaseTextBytesMax = 512
 

@@ -1,6 +1,5 @@
-import { highestLevel } from '@ringset/routing-table/feature-level.ts'
-import { modeOf } from '@ringset/routing-table/lineage.ts'
-import { decodeTable, encodeTable } from '@ringset/routing-table/table-codec.ts'
+import { highestLevel, modeOf } from '@ringset/routing-table'
+import { decodeTable, encodeTable } from '@ringset/routing-table/codec'
 import { ArbiterLog } from '@ringset/test/support/arbiter-log.ts'
 import { twoSetTable } from '@ringset/test/support/router-table.ts'
 import { expect, it } from 'vitest'

@@ -1,4 +1,4 @@
-import { ownersOf } from '@ringset/routing-table/runs.ts'
+import { ownersOf } from '@ringset/routing-table'
 import { ArbiterLog, end, move } from '@ringset/test/support/arbiter-log.ts'
 import { describe, expect, it } from 'vitest'
 import { firstTable } from './first-table.ts'

@@ -13,12 +13,16 @@
  * - No move may violate a pin or a tenant's placement, or target a draining or lost set.
  */
 
-import { pinnedSlots } from '@ringset/routing-table/pins.ts'
-import { placementAgainst } from '@ringset/routing-table/placements.ts'
-import { assignRuns, ownersOf } from '@ringset/routing-table/runs.ts'
-import { slotTotal } from '@ringset/routing-table/slot-of.ts'
-import type { RoutingTable, SlotMove } from '@ringset/routing-table/table.ts'
-import { movesMax } from '@ringset/routing-table/table-rules.ts'
+import {
+  assignRuns,
+  movesMax,
+  ownersOf,
+  pinnedSlots,
+  placementAgainst,
+  type RoutingTable,
+  type SlotMove,
+  slotTotal
+} from '@ringset/routing-table'
 
 /** Why a slot cannot move. */
 export type MoveRefusal =

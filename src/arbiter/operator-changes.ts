@@ -1,21 +1,22 @@
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
-import { isFrom } from '@ringset/protocol/endpoint.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
-import type { AccessChange, RevocationRecord } from '@ringset/protocol/revocations/revocations.ts'
-import type { LeakedKey } from '@ringset/routing-table/access/leaked-keys.ts'
-import type { ApiKey } from '@ringset/routing-table/api-keys.ts'
-import { type Rejection, withRejection } from '@ringset/routing-table/handlers/rejected-versions.ts'
-import type { StableChange } from '@ringset/routing-table/handlers/stable-changes.ts'
-import { withStableChanges } from '@ringset/routing-table/handlers/stable-versions.ts'
-import { withReplacement } from '@ringset/routing-table/lineage.ts'
-import { ownersOf } from '@ringset/routing-table/runs.ts'
+import type { ErrorCode } from '@ringset/base'
+import { type EndpointId, isFrom } from '@ringset/protocol'
+import type { Packet } from '@ringset/protocol/packets'
+import type { AccessChange, RevocationRecord } from '@ringset/protocol/records'
 import {
   noSettings,
+  ownersOf,
   type RoutingTable,
   type Settings,
-  type SlotMove
-} from '@ringset/routing-table/table.ts'
+  type SlotMove,
+  withReplacement
+} from '@ringset/routing-table'
+import type { ApiKey, LeakedKey } from '@ringset/routing-table/access'
+import {
+  type Rejection,
+  type StableChange,
+  withRejection,
+  withStableChanges
+} from '@ringset/routing-table/handlers'
 import {
   type AccessCommand,
   type Suspension,

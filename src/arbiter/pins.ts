@@ -1,6 +1,10 @@
-import { slotsOfPin } from '@ringset/routing-table/pins.ts'
-import type { Pin, RoutingTable } from '@ringset/routing-table/table.ts'
-import { tableLimits, validName } from '@ringset/routing-table/table-rules.ts'
+import {
+  type Pin,
+  type RoutingTable,
+  slotsOfPin,
+  tableLimits,
+  validName
+} from '@ringset/routing-table'
 import { type MoveRefusal, withMoves } from './moves.ts'
 
 /** Why a uid or a tenant cannot be pinned. `pinned`: one of its slots is pinned to another set. */

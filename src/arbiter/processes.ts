@@ -1,18 +1,16 @@
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
-import type {
-  ProcessEntry,
-  RouterEntry,
-  RoutingTable,
-  SetEntry,
-  TransferEntry
-} from '@ringset/routing-table/table.ts'
+import type { EndpointId } from '@ringset/protocol'
 import {
+  type ProcessEntry,
   processCount,
+  type RouterEntry,
+  type RoutingTable,
+  type SetEntry,
+  type TransferEntry,
   tableLimits,
   validProcess,
   validReplica,
   validTransfer
-} from '@ringset/routing-table/table-rules.ts'
+} from '@ringset/routing-table'
 import type { AnnouncedProcess } from './arbiter-commands.ts'
 
 /** Why a process announcement was rejected. */

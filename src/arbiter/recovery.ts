@@ -11,12 +11,16 @@
  * recovered table continues far above every known epoch.
  */
 
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import type { RaftStatus } from '@ringset/raft'
-import { isClosed } from '@ringset/routing-table/access/access-rules.ts'
-import type { ReplicaEntry, RoutingTable } from '@ringset/routing-table/table.ts'
-import { encodeTable, peekTable } from '@ringset/routing-table/table-codec.ts'
-import { tableFault, tableLimits } from '@ringset/routing-table/table-rules.ts'
+import {
+  type ReplicaEntry,
+  type RoutingTable,
+  tableFault,
+  tableLimits
+} from '@ringset/routing-table'
+import { isClosed } from '@ringset/routing-table/access'
+import { encodeTable, peekTable } from '@ringset/routing-table/codec'
 
 /**
  * The number of epochs that a recovery skips. The lost arbiters may have issued tables that no

@@ -1,4 +1,4 @@
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
+import type { ErrorCode } from '@ringset/base'
 import { ArbiterNode, bootstrap, peers } from '@ringset/test/support/arbiter-node.ts'
 import { FakeRaftGroup } from '@ringset/test/support/fake-replica.ts'
 import { describe, expect, it } from 'vitest'

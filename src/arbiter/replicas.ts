@@ -1,10 +1,12 @@
-import type {
-  ReplicaEntry,
-  RouterEntry,
-  RoutingTable,
-  SetEntry
-} from '@ringset/routing-table/table.ts'
-import { processCount, tableLimits, validReplica } from '@ringset/routing-table/table-rules.ts'
+import {
+  processCount,
+  type ReplicaEntry,
+  type RouterEntry,
+  type RoutingTable,
+  type SetEntry,
+  tableLimits,
+  validReplica
+} from '@ringset/routing-table'
 import type { PlacedReplica } from './arbiter-commands.ts'
 
 /** Why a replica cannot be placed in the table. */

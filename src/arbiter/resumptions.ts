@@ -1,7 +1,12 @@
-import { list, struct, uint, type ValueOf } from '@ringset/base/fields.ts'
-import { chosenHistory, resumptionOf } from '@ringset/routing-table/lineage.ts'
-import { ownersOf, runsOf, slotEpochsOf } from '@ringset/routing-table/runs.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import { list, struct, uint, type ValueOf } from '@ringset/base/encoding'
+import {
+  chosenHistory,
+  ownersOf,
+  type RoutingTable,
+  resumptionOf,
+  runsOf,
+  slotEpochsOf
+} from '@ringset/routing-table'
 
 /**
  * The sets that an operator resumes together. `slots` lists the slots that a set takes back from

@@ -1,9 +1,11 @@
-import { pinnedSlots } from '@ringset/routing-table/pins.ts'
-import { ownersOf } from '@ringset/routing-table/runs.ts'
-import { slotOfKey } from '@ringset/routing-table/slot-of.ts'
-import type { CanaryRule } from '@ringset/routing-table/table.ts'
-import { decodeTable, encodeTable } from '@ringset/routing-table/table-codec.ts'
-import { tableLimits } from '@ringset/routing-table/table-rules.ts'
+import {
+  type CanaryRule,
+  ownersOf,
+  pinnedSlots,
+  slotOfKey,
+  tableLimits
+} from '@ringset/routing-table'
+import { decodeTable, encodeTable } from '@ringset/routing-table/codec'
 import { ArbiterLog, end, move } from '@ringset/test/support/arbiter-log.ts'
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'

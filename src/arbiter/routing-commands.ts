@@ -8,9 +8,13 @@ import {
   text,
   uint,
   variant
-} from '@ringset/base/fields.ts'
-import type { CanaryRule, Placement, RoutingTable } from '@ringset/routing-table/table.ts'
-import { tableLimits } from '@ringset/routing-table/table-rules.ts'
+} from '@ringset/base/encoding'
+import {
+  type CanaryRule,
+  type Placement,
+  type RoutingTable,
+  tableLimits
+} from '@ringset/routing-table'
 import { type RuleRefusal, withoutRules, withRule } from './canary.ts'
 import { type Pinned, type PinRefusal, withoutPin, withPin } from './pins.ts'
 import {

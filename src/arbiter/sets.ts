@@ -14,23 +14,23 @@
  * - The id of a removed set cannot be added again. A *note*, a row beside the table, remembers it.
  */
 
-import { assert } from '@ringset/base/errors.ts'
+import { assert } from '@ringset/base'
 import type { Rows } from '@ringset/raft'
 import { type RowFormat, rowContent, storedRow } from '@ringset/raft'
-import { featureLevels, hasLevel, tableLevels } from '@ringset/routing-table/feature-level.ts'
-import { sharedSets } from '@ringset/routing-table/placements.ts'
-import type {
-  ReplicaEntry,
-  RouterEntry,
-  RoutingTable,
-  SetEntry
-} from '@ringset/routing-table/table.ts'
 import {
+  featureLevels,
+  hasLevel,
   processCount,
+  type ReplicaEntry,
+  type RouterEntry,
+  type RoutingTable,
+  type SetEntry,
+  sharedSets,
   tableFault,
+  tableLevels,
   tableLimits,
   validReplica
-} from '@ringset/routing-table/table-rules.ts'
+} from '@ringset/routing-table'
 import type { SetChange } from './arbiter-commands.ts'
 import { skippedEpochs } from './recovery.ts'
 import { nextRecovery } from './resumptions.ts'

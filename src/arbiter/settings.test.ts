@@ -1,4 +1,4 @@
-import { decodeTable, encodeTable } from '@ringset/routing-table/table-codec.ts'
+import { decodeTable, encodeTable } from '@ringset/routing-table/codec'
 import { ArbiterLog } from '@ringset/test/support/arbiter-log.ts'
 import { twoSetTable } from '@ringset/test/support/router-table.ts'
 import { describe, expect, it } from 'vitest'

@@ -1,9 +1,8 @@
-import { struct, text, uint, type ValueOf } from '@ringset/base/fields.ts'
+import { struct, text, uint, type ValueOf } from '@ringset/base/encoding'
 import type { Rows } from '@ringset/raft'
 import { decodeRow, encodeRow } from '@ringset/raft'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
-import { settingsField } from '@ringset/routing-table/table-codec.ts'
-import { validSettings } from '@ringset/routing-table/table-rules.ts'
+import { type RoutingTable, validSettings } from '@ringset/routing-table'
+import { settingsField } from '@ringset/routing-table/codec'
 
 export const commentBytes = 256
 /**

@@ -1,10 +1,6 @@
-import { type EndpointId, isFrom, transferEndpoint } from '@ringset/protocol/endpoint.ts'
-import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
-import type { RoleEnv } from '@ringset/protocol/role.ts'
-import {
-  noStableVersion,
-  type StableChange
-} from '@ringset/routing-table/handlers/stable-changes.ts'
+import { type EndpointId, isFrom, type RoleEnv, transferEndpoint } from '@ringset/protocol'
+import { type Packet, packet } from '@ringset/protocol/packets'
+import { noStableVersion, type StableChange } from '@ringset/routing-table/handlers'
 import type { OperatorChanges } from './operator-changes.ts'
 
 /** The poll timeout. Once it expires, the next report replaces the unfinished poll. */

@@ -1,7 +1,7 @@
 /* The arbiters' part of the revocation log (protocol/revocations/revocations.ts). */
 
-import { list, struct, text, uint, type ValueOf } from '@ringset/base/fields.ts'
-import { recordLimits } from '@ringset/protocol/packets/record-kinds.ts'
+import { list, struct, text, uint, type ValueOf } from '@ringset/base/encoding'
+import { recordLimits } from '@ringset/protocol/packets'
 import {
   type AccessChange,
   granted,
@@ -9,11 +9,11 @@ import {
   type RevocationRecord,
   revocationKeepMs,
   revoked
-} from '@ringset/protocol/revocations/revocations.ts'
+} from '@ringset/protocol/records'
 import type { Rows } from '@ringset/raft'
 import { decodeRow, encodeRow } from '@ringset/raft'
-import { keyIdOf, type LeakedKey } from '@ringset/routing-table/access/leaked-keys.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import type { RoutingTable } from '@ringset/routing-table'
+import { keyIdOf, type LeakedKey } from '@ringset/routing-table/access'
 import type { AccessCommand, Suspension } from './access-commands.ts'
 
 /** JSON-encoded revocation records, and the leader's wall clock when it proposed them. */

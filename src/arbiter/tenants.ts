@@ -1,11 +1,20 @@
-import { isSuspended } from '@ringset/routing-table/access/access-rules.ts'
-import { pinnedSlots } from '@ringset/routing-table/pins.ts'
-import { placementAgainst, sharedSets } from '@ringset/routing-table/placements.ts'
-import { appendRuns, runsWithin } from '@ringset/routing-table/runs.ts'
-import { parentSlot, slotTotal } from '@ringset/routing-table/slot-of.ts'
-import type { Placement, RoutingTable, TenantSplit } from '@ringset/routing-table/table.ts'
-import { tableLimits, validId, validPrefix } from '@ringset/routing-table/table-rules.ts'
-import { noTenant } from '@ringset/routing-table/tenants.ts'
+import {
+  appendRuns,
+  noTenant,
+  type Placement,
+  parentSlot,
+  pinnedSlots,
+  placementAgainst,
+  type RoutingTable,
+  runsWithin,
+  sharedSets,
+  slotTotal,
+  type TenantSplit,
+  tableLimits,
+  validId,
+  validPrefix
+} from '@ringset/routing-table'
+import { isSuspended } from '@ringset/routing-table/access'
 import type { PinRefusal } from './pins.ts'
 
 /** The `changedEpoch` of a split whose handles need no migration. */

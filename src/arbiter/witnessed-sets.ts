@@ -1,13 +1,7 @@
-import {
-  markScope,
-  marksIn,
-  type SetMark,
-  withMark,
-  witnessedMarks
-} from '@ringset/protocol/set-marks.ts'
+import { markScope, marksIn, type SetMark, withMark, witnessedMarks } from '@ringset/protocol'
 import type { Rows } from '@ringset/raft'
 import { decodeRow, encodeRow } from '@ringset/raft'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import type { RoutingTable } from '@ringset/routing-table'
 
 /*
  * A set whose disks are all rolled back cannot detect the rollback on its own. So it reports

@@ -1,5 +1,5 @@
-import { decodeTable, encodeTable } from '@ringset/routing-table/table-codec.ts'
-import { isDrained } from '@ringset/routing-table/zones.ts'
+import { isDrained } from '@ringset/routing-table'
+import { decodeTable, encodeTable } from '@ringset/routing-table/codec'
 import { ArbiterLog } from '@ringset/test/support/arbiter-log.ts'
 import { expect, it } from 'vitest'
 import type { ArbiterCommand } from './arbiter-commands.ts'

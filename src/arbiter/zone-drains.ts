@@ -1,7 +1,6 @@
-import { oneOf, struct, type ValueOf } from '@ringset/base/fields.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
-import { drainedZoneField } from '@ringset/routing-table/table-codec.ts'
-import { drainedZonesFault } from '@ringset/routing-table/table-rules.ts'
+import { oneOf, struct, type ValueOf } from '@ringset/base/encoding'
+import { drainedZonesFault, type RoutingTable } from '@ringset/routing-table'
+import { drainedZoneField } from '@ringset/routing-table/codec'
 
 /**
  * A change to a zone's drain state.

@@ -1,4 +1,4 @@
-import type { NodeFeature } from '@ringset/node/host/node-feature.ts'
+import type { NodeFeature } from '@ringset/node/host'
 import { bots } from './bots/node.ts'
 import { calls } from './calls/node.ts'
 import { clickHouseSink } from './clickhouse-sink/node.ts'

@@ -1,4 +1,4 @@
-import type { ToolFeature } from '@ringset/operations/cli/tool-feature.ts'
+import type { ToolFeature } from '@ringset/operations/cli'
 import { botTools } from './bots/tools.ts'
 import { callTools } from './calls/tools.ts'
 import { importTools } from './import/tools.ts'

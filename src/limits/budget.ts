@@ -18,9 +18,7 @@
  *   order of rank, except that a waiter which is not ready may be overtaken.
  */
 
-import type { RingsetError } from '@ringset/base/errors.ts'
-import type { LimitAction } from '@ringset/base/ports.ts'
-import { TokenBucket } from '@ringset/base/token-bucket.ts'
+import { type LimitAction, type RingsetError, TokenBucket } from '@ringset/base'
 import type { LimitRule } from './limit-table.ts'
 
 /**

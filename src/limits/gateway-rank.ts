@@ -1,5 +1,4 @@
-import type { RoutingTable, TransferEntry } from '@ringset/routing-table/table.ts'
-import { isDrained } from '@ringset/routing-table/zones.ts'
+import { isDrained, type RoutingTable, type TransferEntry } from '@ringset/routing-table'
 
 /**
  * Gateway ranks, best first. Stopped gateways are ranked too, because the table may be stale and

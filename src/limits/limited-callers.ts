@@ -1,5 +1,5 @@
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import type { LimitAction, LimitLabel } from '@ringset/base/ports.ts'
+import type { LimitAction, LimitLabel } from '@ringset/base'
+import { getOrInsert } from '@ringset/base/collections'
 
 /** The length of a period. A report covers the current and the previous period. */
 export const periodMs = 5 * 60_000

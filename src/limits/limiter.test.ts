@@ -1,4 +1,4 @@
-import { noMetrics } from '@ringset/base/ports.ts'
+import { noMetrics } from '@ringset/base'
 import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { LimitedCallers, periodMs } from './limited-callers.ts'

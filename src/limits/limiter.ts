@@ -19,9 +19,7 @@
  * docs/internals/rate-limiting.md shows where each limit applies.
  */
 
-import { RingsetError } from '@ringset/base/errors.ts'
-import { type Live, present } from '@ringset/base/live-options.ts'
-import type { Metrics } from '@ringset/base/ports.ts'
+import { type Live, type Metrics, present, RingsetError } from '@ringset/base'
 import { Budget, type BudgetOwner, type Pacing } from './budget.ts'
 import { type FeatureLimit, type LimitName, limitTable } from './limit-table.ts'
 import { hiddenCaller } from './limited-callers.ts'

@@ -1,7 +1,6 @@
-import { Tally } from '@ringset/base/collections/tally.ts'
-import { backoffMs } from '@ringset/base/retry/backoff.ts'
-import { RoundTrip } from '@ringset/base/retry/round-trip.ts'
-import { emptyHash, extendHash, hashValue } from '@ringset/base/text-hash.ts'
+import { backoffMs, RoundTrip } from '@ringset/base'
+import { Tally } from '@ringset/base/collections'
+import { emptyHash, extendHash, hashValue } from '@ringset/base/encoding'
 import { type ObservedQueue, OverloadDetector } from './overload-detector.ts'
 
 /** The queueing delays above which signals are dropped and reads are deferred, respectively. */

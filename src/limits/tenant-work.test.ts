@@ -1,4 +1,4 @@
-import { noMetrics } from '@ringset/base/ports.ts'
+import { noMetrics } from '@ringset/base'
 import { expect, it } from 'vitest'
 import { noTenant, TenantWork } from './tenant-work.ts'
 

@@ -19,7 +19,7 @@
  * `ClientPacer` throttles a gateway's connections, and `CallWork` throttles the steps of HTTP
  * calls.
  */
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import { getOrInsert } from '@ringset/base/collections'
 import { AdaptiveWindow, type WindowRule } from './adaptive-window.ts'
 import type { Budget } from './budget.ts'
 import { limitTable } from './limit-table.ts'

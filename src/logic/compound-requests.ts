@@ -1,8 +1,11 @@
-import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
-import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/protocol/packets/kinds.ts'
-import { checkUid, p2pSession, parseSession, peerOf } from '@ringset/protocol/session.ts'
+import { errorCodes, RingsetError } from '@ringset/base'
+import { checkUid, p2pSession, parseSession, peerOf } from '@ringset/protocol'
+import {
+  type AnswerKind,
+  groupLimits,
+  type PayloadOf,
+  type RequestKind
+} from '@ringset/protocol/packets'
 import type { RequestOptions, RouteClient, RouteEnv, RouteResult } from '@ringset/route-client'
 
 /** Maximum names listed in an error message. */

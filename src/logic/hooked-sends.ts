@@ -1,4 +1,6 @@
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
+import { checkUid, parseSession } from '@ringset/protocol'
+import { messageKinds, type PayloadOf, packet, plainHeader } from '@ringset/protocol/packets'
 import {
   type Hook,
   HookCalls,
@@ -6,11 +8,7 @@ import {
   type HookVerdict,
   messageOfField,
   type Rewrite
-} from '@ringset/protocol/hook.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { messageKinds, plainHeader } from '@ringset/protocol/packets/message-header.ts'
-import { packet } from '@ringset/protocol/packets/packet.ts'
-import { checkUid, parseSession } from '@ringset/protocol/session.ts'
+} from '@ringset/protocol/server'
 import type { RouteResult } from '@ringset/route-client'
 import { type CompoundRequest, changeGroup } from './compound-requests.ts'
 import type { LogicOptions } from './logic-options.ts'

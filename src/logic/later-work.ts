@@ -1,6 +1,5 @@
-import { workOfDecoding } from '@ringset/protocol/content/content.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
-import { prices } from '@ringset/protocol/work/work.ts'
+import { workOfDecoding } from '@ringset/protocol/content'
+import { type Packet, prices } from '@ringset/protocol/packets'
 
 /**
  * Estimates the work that a successful request causes after its response, or for other users. The

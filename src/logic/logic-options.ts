@@ -1,4 +1,4 @@
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
+import type { EndpointId } from '@ringset/protocol'
 
 export interface LogicOptions {
   readonly id: string

@@ -1,12 +1,18 @@
-import { type ErrorCode, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { encodeBody } from '@ringset/protocol/content/content.ts'
-import type { Hook } from '@ringset/protocol/hook.ts'
-import { blankChange } from '@ringset/protocol/packets/group-layouts.ts'
-import type { KindName, PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { answer, type Packet, packet, workOf } from '@ringset/protocol/packets/packet.ts'
-import { p2pSession, parseSession } from '@ringset/protocol/session.ts'
-import { prices } from '@ringset/protocol/work/work.ts'
-import { emptyTableView } from '@ringset/routing-table/compile-table.ts'
+import { type ErrorCode, errorCodes } from '@ringset/base'
+import { p2pSession, parseSession } from '@ringset/protocol'
+import { encodeBody } from '@ringset/protocol/content'
+import {
+  answer,
+  blankChange,
+  type KindName,
+  type Packet,
+  type PayloadOf,
+  packet,
+  prices,
+  workOf
+} from '@ringset/protocol/packets'
+import type { Hook } from '@ringset/protocol/server'
+import { emptyTableView } from '@ringset/routing-table/testing'
 import { imTable, uidIn } from '@ringset/test/support/fake-im-table.ts'
 import { FakeRoleEnv } from '@ringset/test/support/fake-role-env.ts'
 import { noChanges, position } from '@ringset/test/support/heartbeats.ts'

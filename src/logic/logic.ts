@@ -10,25 +10,34 @@
  *   a response before it tries another logic.
  */
 
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { Announcer, arbitersOf } from '@ringset/protocol/announcer.ts'
-import { checkMessage } from '@ringset/protocol/content/message-check.ts'
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
-import { isFrom } from '@ringset/protocol/endpoint.ts'
-import type { Hook } from '@ringset/protocol/hook.ts'
+import { type ErrorCode, RingsetError } from '@ringset/base'
 import {
+  Announcer,
+  arbitersOf,
+  type EndpointId,
+  isFrom,
+  isGroup,
+  memberIndexOf,
+  parseSession,
+  type Role,
+  type RoleEnv,
+  routingKeyOf
+} from '@ringset/protocol'
+import { checkMessage } from '@ringset/protocol/content'
+import {
+  answer,
+  errorPayload,
   hasRouting,
+  type Packet,
   type PayloadOf,
+  packet,
+  plainHeader,
   type RequestRouted,
   type RequestWith,
-  requestsWith
-} from '@ringset/protocol/packets/kinds.ts'
-import { plainHeader } from '@ringset/protocol/packets/message-header.ts'
-import { answer, errorPayload, type Packet, packet } from '@ringset/protocol/packets/packet.ts'
-import type { Role, RoleEnv } from '@ringset/protocol/role.ts'
-import { isGroup, memberIndexOf, parseSession, routingKeyOf } from '@ringset/protocol/session.ts'
-import type { WorkMeter } from '@ringset/protocol/work/work.ts'
+  requestsWith,
+  type WorkMeter
+} from '@ringset/protocol/packets'
+import type { Hook } from '@ringset/protocol/server'
 import type { RequestOptions } from '@ringset/route-client'
 import {
   findReaders,

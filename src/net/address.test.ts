@@ -1,6 +1,5 @@
 import { createServer } from 'node:net'
-import { hostPort } from '@ringset/base/host-port.ts'
-import { silentLog } from '@ringset/base/ports.ts'
+import { hostPort, silentLog } from '@ringset/base'
 import { describe, expect, it } from 'vitest'
 import { listenFailure, listenOn, parseAddress } from './address.ts'
 

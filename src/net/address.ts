@@ -1,7 +1,5 @@
 import type { Server } from 'node:net'
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { assert, lacksDescriptors, RingsetError } from '@ringset/base/errors.ts'
-import type { Log } from '@ringset/base/ports.ts'
+import { assert, type ErrorCode, type Log, lacksDescriptors, RingsetError } from '@ringset/base'
 
 export interface HostPort {
   readonly host: string

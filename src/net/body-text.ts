@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 
 const charsetParameter = /;\s*charset\s*=\s*"?([^\s;"]{1,40})/i
 /** Matches the charsets that can be decoded as UTF-8, which includes ASCII. */

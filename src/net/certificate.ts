@@ -1,8 +1,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { createSecureContext, type SecureContext, TLSSocket } from 'node:tls'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { type Log, type Metrics, noMetrics } from '@ringset/base/ports.ts'
+import { type Log, type Metrics, noMetrics, RingsetError } from '@ringset/base'
 import { keyExchangeGroups } from './key-exchange.ts'
 import { Reloaded } from './reloaded.ts'
 

@@ -1,5 +1,4 @@
-import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { errorCodes, RingsetError } from '@ringset/base'
 import type { PeerLink } from './peers/peer-link.ts'
 
 export interface DialFailure {

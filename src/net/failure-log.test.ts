@@ -1,4 +1,4 @@
-import { type LogFacts, silentLog } from '@ringset/base/ports.ts'
+import { type LogFacts, silentLog } from '@ringset/base'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { FailureLog } from './failure-log.ts'
 

@@ -1,4 +1,4 @@
-import type { Log, LogFacts } from '@ringset/base/ports.ts'
+import type { Log, LogFacts } from '@ringset/base'
 
 /** Interval between log lines about failed handshakes. At the limit: failures are counted. */
 const intervalMs = 60_000

@@ -1,4 +1,4 @@
-import type { ByteWriter } from '@ringset/base/bytes.ts'
+import type { ByteWriter } from '@ringset/base/encoding'
 
 /** Provides buffers for frames, and reuses them when the socket has sent the bytes. */
 export interface WriterPool {

@@ -3,7 +3,7 @@ import { Agent as HttpsAgent, request as httpsRequest, type RequestOptions } fro
 import { isIP, type Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { type ConnectionOptions, connect } from 'node:tls'
-import { hostPort, isLoopback } from '@ringset/base/host-port.ts'
+import { hostPort, isLoopback } from '@ringset/base'
 import { NetworkBlock } from './clients/network-block.ts'
 import { type Abortable, DialingAgent } from './dial/dialing-agent.ts'
 import { closeOnError } from './transports/socket-transport.ts'

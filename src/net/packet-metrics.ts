@@ -1,4 +1,4 @@
-import { type KindName, kinds } from '@ringset/protocol/packets/kinds.ts'
+import { type KindName, kinds } from '@ringset/protocol/packets'
 
 function namesOf(direction: string): Readonly<Record<KindName, string>> {
   const names = Object.keys(kinds).map(kind => [

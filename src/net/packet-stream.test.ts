@@ -1,7 +1,13 @@
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
-import { decodeFrame, type Frame, FrameReader } from '@ringset/protocol/packets/frame.ts'
-import { type Packet, packet, priorities } from '@ringset/protocol/packets/packet.ts'
+import {
+  decodeFrame,
+  type Frame,
+  FrameReader,
+  type Packet,
+  packet,
+  priorities
+} from '@ringset/protocol/packets'
 import { FakeTableKeeper } from '@ringset/test/support/fake-table-keeper.ts'
 import { frameOf } from '@ringset/test/support/raw-peer.ts'
 import { describe, expect, it } from 'vitest'

@@ -9,17 +9,19 @@
  * - The stream does not bound its backlog. Its owner must watch `backlogBytes`.
  */
 
-import { ByteWriter } from '@ringset/base/bytes.ts'
-import { Queue } from '@ringset/base/collections/queue.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
+import { Queue } from '@ringset/base/collections'
+import { ByteWriter } from '@ringset/base/encoding'
 import {
   decodeFrame,
   encodeFrame,
   type Frame,
-  FrameReader
-} from '@ringset/protocol/packets/frame.ts'
-import { isUrgent, mayWait, type Packet } from '@ringset/protocol/packets/packet.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
+  FrameReader,
+  isUrgent,
+  mayWait,
+  type Packet
+} from '@ringset/protocol/packets'
+import type { TableView } from '@ringset/routing-table'
 import { type FrameQueue, HeldFrames, pieceBytes, type WriterPool } from './frame-queue.ts'
 import type { Transport, TransportOwner } from './transports/transport.ts'
 

@@ -1,5 +1,5 @@
-import { everyAligned } from '@ringset/base/aligned-timers.ts'
-import { stallMs } from '@ringset/protocol/tick-plan.ts'
+import { everyAligned } from '@ringset/base/timers'
+import { stallMs } from '@ringset/protocol'
 
 /** How often a timer verifies that the host is still calling `tick`. */
 const hostedMs = 1_000

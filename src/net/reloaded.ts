@@ -1,7 +1,6 @@
 import { readFileSync } from 'node:fs'
-import { everyAligned } from '@ringset/base/aligned-timers.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { type Log, type Metrics, noMetrics } from '@ringset/base/ports.ts'
+import { type Log, type Metrics, noMetrics, RingsetError } from '@ringset/base'
+import { everyAligned } from '@ringset/base/timers'
 
 /** A value that may be replaced while the process runs. */
 export interface Current<T> {

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
 import { Readable } from 'node:stream'
-import { reasonOf } from '@ringset/base/errors.ts'
+import { reasonOf } from '@ringset/base'
 import { AwsV4Signer } from 'aws4fetch'
 import pRetry, { type Options as RetryOptions } from 'p-retry'
 import { type HttpAnswer, readBody } from './http-client.ts'

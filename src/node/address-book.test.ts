@@ -1,6 +1,5 @@
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
-import { createTableKeeper } from '@ringset/routing-table/create-table-keeper.ts'
-import { encodeTable } from '@ringset/routing-table/table-codec.ts'
+import type { ClusterConfig } from '@ringset/control/config'
+import { createTableKeeper, encodeTable } from '@ringset/routing-table/codec'
 import { sampleTable } from '@ringset/test/support/sample-table.ts'
 import { expect, it } from 'vitest'
 import { AddressBook } from './address-book.ts'

@@ -1,6 +1,6 @@
-import { hostPort } from '@ringset/base/host-port.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
-import type { PeerNetwork } from '@ringset/net/peers/peer-network.ts'
+import { hostPort } from '@ringset/base'
+import type { ClusterConfig } from '@ringset/control/config'
+import type { PeerNetwork } from '@ringset/net'
 import {
   arbiterEndpoint,
   type EndpointId,
@@ -10,10 +10,8 @@ import {
   pushEndpoint,
   routerEndpoint,
   transferEndpoint
-} from '@ringset/protocol/endpoint.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
-import type { TableKeeper } from '@ringset/routing-table/table-keeper.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
+} from '@ringset/protocol'
+import type { RoutingTable, TableKeeper, TableView } from '@ringset/routing-table'
 import type { Placement } from './placement.ts'
 
 type Network = Pick<PeerNetwork, 'learn' | 'forget' | 'interest'>

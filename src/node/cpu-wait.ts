@@ -1,4 +1,4 @@
-import { type RunTimes, runTimesOf } from '@ringset/control/config/machine/proc.ts'
+import { type RunTimes, runTimesOf } from '@ringset/control/machine'
 
 const readEveryMs = 100
 /** The time constant of the moving average. */

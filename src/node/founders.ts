@@ -1,6 +1,6 @@
 import type { BootstrapPlan } from '@ringset/arbiter'
-import { hostPort } from '@ringset/base/host-port.ts'
-import { setOfRole } from '@ringset/control/config/schema/schema.ts'
+import { hostPort } from '@ringset/base'
+import { setOfRole } from '@ringset/control/config'
 import type { Membership } from '@ringset/raft'
 import type { NodeParts } from './node-parts.ts'
 

@@ -1,8 +1,7 @@
 import { lookup } from 'node:dns/promises'
 import { isIP } from 'node:net'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { isLoopback } from '@ringset/base/host-port.ts'
-import type { NodeConfig } from '@ringset/control/config/schema/schema.ts'
+import { isLoopback, RingsetError } from '@ringset/base'
+import type { NodeConfig } from '@ringset/control/config'
 
 /**
  * Throws CONFIG_INVALID if the node would listen on loopback although its `host` is a name that

@@ -1,10 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
-import { reasonOf } from '@ringset/base/errors.ts'
-import type { Log, Metrics } from '@ringset/base/ports.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
-import { settableFields, withOverrides } from '@ringset/control/config/settings.ts'
-import type { Settings } from '@ringset/routing-table/table.ts'
-import type { TableKeeper } from '@ringset/routing-table/table-keeper.ts'
+import { type Log, type Metrics, reasonOf } from '@ringset/base'
+import { type ClusterConfig, settableFields, withOverrides } from '@ringset/control/config'
+import type { Settings, TableKeeper } from '@ringset/routing-table'
 
 type Fields = Record<string, unknown>
 

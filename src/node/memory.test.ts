@@ -1,4 +1,4 @@
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
+import type { ClusterConfig } from '@ringset/control/config'
 import { expect, it } from 'vitest'
 import { shareMemory } from './memory.ts'
 

@@ -1,6 +1,6 @@
 import { getHeapStatistics } from 'node:v8'
-import { isLoopback } from '@ringset/base/host-port.ts'
-import type { ClusterConfig, NodeConfig } from '@ringset/control/config/schema/schema.ts'
+import { isLoopback } from '@ringset/base'
+import type { ClusterConfig, NodeConfig } from '@ringset/control/config'
 import { readHost } from './observe/host-meter.ts'
 
 /** How a node divides `storage.cacheBytes`. */

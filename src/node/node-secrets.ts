@@ -1,16 +1,19 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { Log, Metrics } from '@ringset/base/ports.ts'
-import { dataFolder } from '@ringset/control/config/data-folder.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
-import { acceptedKeys, parseSecret, secretFingerprint } from '@ringset/control/config/secrets.ts'
-import { Certificate } from '@ringset/net/certificate.ts'
-import { Reloaded } from '@ringset/net/reloaded.ts'
+import { type Log, type Metrics, RingsetError } from '@ringset/base'
+import {
+  acceptedKeys,
+  type ClusterConfig,
+  dataFolder,
+  parseSecret,
+  secretFingerprint
+} from '@ringset/control/config'
 import {
   authorityId,
+  Certificate,
   type Credential,
   parseCredential,
+  Reloaded,
   refuseExpired
-} from '@ringset/net/tls/credential.ts'
+} from '@ringset/net'
 
 /** The node's credential and the cluster secret, reloaded when their files change. */
 export class NodeSecrets {

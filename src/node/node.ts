@@ -2,35 +2,43 @@ import { randomBytes } from 'node:crypto'
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { performance } from 'node:perf_hooks'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { hostPort } from '@ringset/base/host-port.ts'
-import type { Clock, Log } from '@ringset/base/ports.ts'
-import { Prng } from '@ringset/base/prng.ts'
-import { RecurringLag } from '@ringset/base/retry/recurring-lag.ts'
-import { version } from '@ringset/base/version.ts'
-import { dataFolder } from '@ringset/control/config/data-folder.ts'
-import { shareDescriptors } from '@ringset/control/config/machine/descriptors.ts'
-import { listenHostOf } from '@ringset/control/config/node-ports.ts'
-import { raftTickMs } from '@ringset/control/config/raft-timing.ts'
-import type { ClusterConfig, NodeConfig } from '@ringset/control/config/schema/schema.ts'
-import { textOf } from '@ringset/control/config/text-of.ts'
-import { replaceFile } from '@ringset/control/config/whole-file.ts'
 import {
-  type ControlServer,
-  startControlServer
-} from '@ringset/control/interface/control-server.ts'
+  type Clock,
+  hostPort,
+  type Log,
+  Prng,
+  RecurringLag,
+  RingsetError,
+  version
+} from '@ringset/base'
+import {
+  type ClusterConfig,
+  dataFolder,
+  listenHostOf,
+  type NodeConfig,
+  raftTickMs
+} from '@ringset/control/config'
+import { type ControlServer, startControlServer } from '@ringset/control/interface'
+import { replaceFile, shareDescriptors, textOf } from '@ringset/control/machine'
 import { limiterEnv, noTenant, TenantWork } from '@ringset/limits'
-import type { DialFailure } from '@ringset/net/dial-failure.ts'
-import { defaultPeerLimits, type PeerLimits } from '@ringset/net/peers/peer-limits.ts'
-import { PeerNetwork } from '@ringset/net/peers/peer-network.ts'
-import { Periodic } from '@ringset/net/periodic.ts'
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
+import {
+  type DialFailure,
+  defaultPeerLimits,
+  type PeerLimits,
+  PeerNetwork,
+  Periodic
+} from '@ringset/net'
+import type { EndpointId } from '@ringset/protocol'
+import type { Packet } from '@ringset/protocol/packets'
 import type { Database } from '@ringset/raft/storage'
-import { createTableKeeper } from '@ringset/routing-table/create-table-keeper.ts'
-import { hasLevel, highestLevel, oldestLevel } from '@ringset/routing-table/feature-level.ts'
-import { tenantOf } from '@ringset/routing-table/slot-of.ts'
-import type { TableKeeper } from '@ringset/routing-table/table-keeper.ts'
+import {
+  hasLevel,
+  highestLevel,
+  oldestLevel,
+  type TableKeeper,
+  tenantOf
+} from '@ringset/routing-table'
+import { createTableKeeper } from '@ringset/routing-table/codec'
 import { AddressBook } from './address-book.ts'
 import { BackupHandler } from './backup/backup-handler.ts'
 import { auditCalls } from './control/audited-calls.ts'

@@ -1,7 +1,7 @@
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import { hasBranch } from '@ringset/raft'
 import { type Database, inspectDatabase, openDatabase } from '@ringset/raft/storage'
-import type { TableKeeper } from '@ringset/routing-table/table-keeper.ts'
+import type { TableKeeper } from '@ringset/routing-table'
 
 /**
  * Opens a node's database, unless it is older than cluster version 3.0. Throws FORMAT_TOO_OLD

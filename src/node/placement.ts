@@ -1,18 +1,21 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { Log } from '@ringset/base/ports.ts'
+import { type Log, RingsetError } from '@ringset/base'
 import {
+  type ClusterConfig,
   configuredPlacement,
   type PlacementRecord,
   peerName,
   readPlacement,
   writePlacement
-} from '@ringset/control/config/placement-file.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
-import type { DialFailure } from '@ringset/net/dial-failure.ts'
-import type { PeerNetwork } from '@ringset/net/peers/peer-network.ts'
-import { type EndpointId, endpointOf } from '@ringset/protocol/endpoint.ts'
-import { listedRoles, type NodePlace, replacementOf } from '@ringset/protocol/paths/node-place.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
+} from '@ringset/control/config'
+import type { DialFailure, PeerNetwork } from '@ringset/net'
+import {
+  type EndpointId,
+  endpointOf,
+  listedRoles,
+  type NodePlace,
+  replacementOf
+} from '@ringset/protocol'
+import type { RoutingTable } from '@ringset/routing-table'
 
 interface PlacementOptions {
   readonly config: ClusterConfig

@@ -1,5 +1,4 @@
-import type { Fault } from '@ringset/base/error-codes/error-code-entry.ts'
-import type { LimitAction, LimitLabel, Metrics } from '@ringset/base/ports.ts'
+import type { Fault, LimitAction, LimitLabel, Metrics } from '@ringset/base'
 import type { MetricValues } from './observe/metrics.ts'
 
 /**

@@ -14,15 +14,12 @@
  * - An exception from a role stops all roles, because its state may be inconsistent.
  */
 
-import { Queue } from '@ringset/base/collections/queue.ts'
-import { TurnBudget } from '@ringset/base/collections/turn-budget.ts'
-import type { Log, Metrics } from '@ringset/base/ports.ts'
-import { pause } from '@ringset/base/wait.ts'
-import type { TurnEnd } from '@ringset/net/packet-stream.ts'
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
-import type { Role } from '@ringset/protocol/role.ts'
-import { TickPlan } from '@ringset/protocol/tick-plan.ts'
+import type { Log, Metrics } from '@ringset/base'
+import { pause } from '@ringset/base/async'
+import { Queue, TurnBudget } from '@ringset/base/collections'
+import type { TurnEnd } from '@ringset/net/portable'
+import { type EndpointId, type Role, TickPlan } from '@ringset/protocol'
+import type { Packet } from '@ringset/protocol/packets'
 import { LongTurns } from './observe/long-turns.ts'
 
 /** Transports the roles' packets. Links use `RoleRunner.turnEnd` for their writes. */

@@ -13,46 +13,58 @@ import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import type { Duplex } from 'node:stream'
 import type { Arbiter } from '@ringset/arbiter'
-import { type ClientScheme, hostPort, isTranslated, schemeOf } from '@ringset/base/host-port.ts'
-import { logWith, type Metrics } from '@ringset/base/ports.ts'
-import { Prng } from '@ringset/base/prng.ts'
-import { version } from '@ringset/base/version.ts'
-import { shareDescriptors } from '@ringset/control/config/machine/descriptors.ts'
+import {
+  type ClientScheme,
+  hostPort,
+  isTranslated,
+  logWith,
+  type Metrics,
+  Prng,
+  schemeOf,
+  version
+} from '@ringset/base'
 import {
   announcedAddresses,
+  archiveOf,
+  type ClusterConfig,
   clientPorts,
+  drillLimits,
+  homeNodesOf,
+  hookWants,
   listenHostOf,
+  policyOf,
+  type RoleConfigOf,
+  raftSettings,
+  raftTickMs,
+  refusesUnknownUsers,
+  sinksOf,
   standbyGateways
-} from '@ringset/control/config/node-ports.ts'
-import { raftSettings, raftTickMs } from '@ringset/control/config/raft-timing.ts'
-import { drillLimits } from '@ringset/control/config/rules/drill-limits.ts'
-import { homeNodesOf } from '@ringset/control/config/rules/zone-rules.ts'
-import { refusesUnknownUsers } from '@ringset/control/config/schema/directory-schema.ts'
-import { archiveOf, sinksOf } from '@ringset/control/config/schema/events-schema.ts'
-import { hookWants } from '@ringset/control/config/schema/hook-schema.ts'
-import { policyOf } from '@ringset/control/config/schema/permissions-schema.ts'
-import type { ClusterConfig, RoleConfigOf } from '@ringset/control/config/schema/schema.ts'
+} from '@ringset/control/config'
+import { shareDescriptors } from '@ringset/control/machine'
 import { defaultLogicLimits, type Logic } from '@ringset/logic'
-import type { ClientListener, ClientPort } from '@ringset/net/clients/client-listener.ts'
-import { readToken } from '@ringset/net/clients/cluster-tokens.ts'
-import { hashOfApiKey } from '@ringset/net/clients/token.ts'
-import type { RelayPort } from '@ringset/net/relay/relay-port.ts'
-import { StreamTransport } from '@ringset/net/transports/socket-transport.ts'
-import type { ClientEvents } from '@ringset/protocol/client-links.ts'
+import { hashOfApiKey, StreamTransport } from '@ringset/net'
+import {
+  type ClientListener,
+  type ClientPort,
+  type RelayPort,
+  readToken
+} from '@ringset/net/server'
 import {
   arbiterEndpoint,
   balancerEndpoint,
+  type ClientEvents,
   directoryEndpoint,
   type EndpointId,
   logicEndpoint,
+  Observer,
   observerEndpoint,
+  type Role,
+  type RoleEnv,
   routerEndpoint,
   transferEndpoint
-} from '@ringset/protocol/endpoint.ts'
-import type { Hook } from '@ringset/protocol/hook.ts'
-import { Observer } from '@ringset/protocol/observer.ts'
-import type { LeaderHint } from '@ringset/protocol/packets/layouts.ts'
-import type { Role, RoleEnv } from '@ringset/protocol/role.ts'
+} from '@ringset/protocol'
+import type { LeaderHint } from '@ringset/protocol/packets'
+import type { Hook } from '@ringset/protocol/server'
 import {
   createReplica,
   fittest,
@@ -64,14 +76,10 @@ import {
 } from '@ringset/raft'
 import type { Database, MeasuredStore } from '@ringset/raft/storage'
 import type { Router } from '@ringset/router'
-import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
-import { isDrainedReplica } from '@ringset/routing-table/zones.ts'
-import type { HookService } from '@ringset/services/adapters/hooks/hooks.ts'
-import { GatewayLoads } from '@ringset/services/entry/gateway-loads.ts'
-import {
-  type ForwardedProtocol,
-  Forwarder
-} from '@ringset/services/foundation/devices/forwarder.ts'
+import { featureLevels, hasLevel, isDrainedReplica } from '@ringset/routing-table'
+import type { HookService } from '@ringset/services/adapters'
+import { GatewayLoads } from '@ringset/services/entry'
+import { type ForwardedProtocol, Forwarder } from '@ringset/services/foundation'
 import {
   defaultTransferLimits,
   defaultTransferTimes,
@@ -303,7 +311,7 @@ class RoleBuilder implements NodeRoles {
     const sink = archiveOf(this.#parts.config)
     if (sink === undefined) return undefined
     // Import lazily, so that a node without an archive does not load the driver.
-    const { RouterArchive } = await import('@ringset/services/adapters/archive/router-archive.ts')
+    const { RouterArchive } = await import('@ringset/services/adapters')
     const onReplaced = (knownEpoch: number): void => reportTakeover(this.#parts, knownEpoch)
     const archive = new RouterArchive(sink, { log, view, run, onReplaced })
     this.#archives.push(archive)
@@ -401,7 +409,7 @@ class RoleBuilder implements NodeRoles {
 
   async transfer(config: RoleConfigOf<'transfer'>): Promise<void> {
     const { Transfer } = await import('@ringset/transfer')
-    const { ClientListener } = await import('@ringset/net/clients/client-listener.ts')
+    const { ClientListener } = await import('@ringset/net/server')
     const { node, secrets, clock, keeper, log, metrics, runner, faults, settings } = this.#parts
     const { cluster, limits, presence, arbiter, nodes } = this.#parts.config
     const descriptors = shareDescriptors(nodes.length)
@@ -503,7 +511,7 @@ class RoleBuilder implements NodeRoles {
   async hookService(): Promise<HookService | undefined> {
     const { config, log, metrics } = this.#parts
     if ((config.hook.url ?? config.hook.module) === undefined) return undefined
-    const { HookService } = await import('@ringset/services/adapters/hooks/hooks.ts')
+    const { HookService } = await import('@ringset/services/adapters')
     this.#hookService ??= await HookService.start(config.hook, log, metrics)
     return this.#hookService
   }

@@ -2,7 +2,7 @@ import { readSync } from 'node:fs'
 import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
-import { openFile } from '@ringset/control/config/open-file.ts'
+import { openFile } from '@ringset/control/machine'
 import type { SearchFile, SearchFiles } from '@ringset/router'
 
 /** The unit that is read and verified. */

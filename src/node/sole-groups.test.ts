@@ -1,4 +1,4 @@
-import { parseConfig } from '@ringset/control/config/config.ts'
+import { parseConfig } from '@ringset/control/config'
 import { describe, expect, it } from 'vitest'
 import { soleGroups } from './sole-groups.ts'
 

@@ -1,7 +1,6 @@
 import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { DataFolder } from '@ringset/control/config/data-folder.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
+import type { ClusterConfig, DataFolder } from '@ringset/control/config'
 import { refuseGoneDirectory } from '@ringset/raft/storage'
 import { tableFileName } from './table-cache.ts'
 

@@ -3,13 +3,15 @@ import { readFileSync } from 'node:fs'
 import { open, rename } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import type { Log } from '@ringset/base/ports.ts'
-import type { Current } from '@ringset/net/reloaded.ts'
-import { oldestLevel } from '@ringset/routing-table/feature-level.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
-import { decodeTable } from '@ringset/routing-table/table-codec.ts'
-import type { TableKeeper } from '@ringset/routing-table/table-keeper.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
+import type { Log } from '@ringset/base'
+import type { Current } from '@ringset/net'
+import {
+  oldestLevel,
+  type RoutingTable,
+  type TableKeeper,
+  type TableView
+} from '@ringset/routing-table'
+import { decodeTable } from '@ringset/routing-table/codec'
 
 /**
  * Minimum interval between writes. Slot moves create many tables per second, and each replaced file

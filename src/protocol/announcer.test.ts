@@ -1,4 +1,4 @@
-import { type ErrorCode, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
+import { type ErrorCode, errorCodes } from '@ringset/base'
 import { FakeRoleEnv } from '@ringset/test/support/fake-role-env.ts'
 import { describe, expect, it } from 'vitest'
 import { Announcer } from './announcer.ts'

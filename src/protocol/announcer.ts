@@ -1,6 +1,5 @@
-import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { backoffMs } from '@ringset/base/retry/backoff.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
+import { backoffMs, errorCodes } from '@ringset/base'
+import type { TableView } from '@ringset/routing-table'
 import { arbiterEndpoint, type EndpointId } from './endpoint.ts'
 import type { PayloadOf } from './packets/kinds.ts'
 import { type Packet, packet } from './packets/packet.ts'

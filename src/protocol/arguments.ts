@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { platformBytes } from '@ringset/base/platform-bytes.ts'
+import { RingsetError } from '@ringset/base'
+import { platformBytes } from '@ringset/base/encoding'
 import { hardLimits } from './packets/layouts.ts'
 import { checkUid, parseSession } from './session.ts'
 

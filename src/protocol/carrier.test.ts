@@ -1,4 +1,4 @@
-import { emptyTableView } from '@ringset/routing-table/compile-table.ts'
+import { emptyTableView } from '@ringset/routing-table/testing'
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { TableCarrier } from './carrier.ts'

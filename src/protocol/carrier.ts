@@ -7,8 +7,7 @@
  * Invariant: in the mode `stamp`, a link carries each epoch at most once unless the peer asks.
  */
 
-import type { TableKeeper } from '@ringset/routing-table/table-keeper.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
+import type { TableKeeper, TableView } from '@ringset/routing-table'
 
 /**
  * When the routing table is attached to packets. With `stamp`, it is attached once a receiver

@@ -1,5 +1,4 @@
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import type { ClientScheme } from '@ringset/base/host-port.ts'
+import type { ClientScheme, ErrorCode } from '@ringset/base'
 import type { Packet } from './packets/packet.ts'
 import type { Role } from './role.ts'
 

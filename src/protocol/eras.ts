@@ -1,4 +1,4 @@
-import { platformBytes } from '@ringset/base/platform-bytes.ts'
+import { platformBytes } from '@ringset/base/encoding'
 import type { Message } from './packets/layouts.ts'
 import { isSummary, messageKinds, plainHeader } from './packets/message-header.ts'
 

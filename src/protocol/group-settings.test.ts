@@ -1,5 +1,4 @@
-import { ByteReader, ByteWriter } from '@ringset/base/bytes.ts'
-import type { Field } from '@ringset/base/fields.ts'
+import { ByteReader, ByteWriter, type Field } from '@ringset/base/encoding'
 import { expect, it } from 'vitest'
 import { defaultGroupSettings } from './group-settings.ts'
 import { blankChange, groupChange, groupSettings } from './packets/group-layouts.ts'

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import { messageTypes } from './content/message-check.ts'
 
 /** What a user wants to send. Hooks see only the kinds that carry user-written content. */

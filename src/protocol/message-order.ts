@@ -1,5 +1,12 @@
-import type { ByteWriter } from '@ringset/base/bytes.ts'
-import { id48, optional, record, uint, uintTo, type ValueOf } from '@ringset/base/fields.ts'
+import {
+  type ByteWriter,
+  id48,
+  optional,
+  record,
+  uint,
+  uintTo,
+  type ValueOf
+} from '@ringset/base/encoding'
 
 /**
  * Deduplication window per device and session, for messages without a `MessageOrder`.

@@ -1,4 +1,4 @@
-import { errorCodeOf } from '@ringset/base/error-codes/error-codes.ts'
+import { errorCodeOf } from '@ringset/base'
 import { FakeRoleEnv } from '@ringset/test/support/fake-role-env.ts'
 import { position } from '@ringset/test/support/heartbeats.ts'
 import { describe, expect, it } from 'vitest'

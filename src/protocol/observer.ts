@@ -1,6 +1,5 @@
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { highestLevel } from '@ringset/routing-table/feature-level.ts'
-import { isDrainedService } from '@ringset/routing-table/zones.ts'
+import type { ErrorCode } from '@ringset/base'
+import { highestLevel, isDrainedService } from '@ringset/routing-table'
 import { arbitersOf } from './announcer.ts'
 import { type EndpointId, observerEndpoint } from './endpoint.ts'
 import { answer, errorPayload, type Packet, packet } from './packets/packet.ts'

@@ -6,10 +6,9 @@
  * set is down. What depends on data, such as membership and roles, is decided by the routers.
  */
 
-import { RingsetError } from '@ringset/base/errors.ts'
-import { type Action, actionRefusal, type Policy } from '@ringset/routing-table/access/policy.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
-import { sameTenant } from '@ringset/routing-table/tenants.ts'
+import { RingsetError } from '@ringset/base'
+import { type RoutingTable, sameTenant } from '@ringset/routing-table'
+import { type Action, actionRefusal, type Policy } from '@ringset/routing-table/access'
 import type { PayloadOf, RequestWith } from './packets/kinds.ts'
 import { type MessageHeader, messageKinds } from './packets/message-header.ts'
 import type { Packet } from './packets/packet.ts'

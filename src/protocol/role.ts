@@ -1,6 +1,6 @@
-import type { Background } from '@ringset/base/collections/turn-budget.ts'
-import type { Clock, Log, Metrics, Random } from '@ringset/base/ports.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
+import type { Clock, Log, Metrics, Random } from '@ringset/base'
+import type { Background } from '@ringset/base/collections'
+import type { TableView } from '@ringset/routing-table'
 import type { EndpointId } from './endpoint.ts'
 import type { Packet } from './packets/packet.ts'
 

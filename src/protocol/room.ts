@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import { checkContent } from './content/message-check.ts'
 import { type RoomMessage, roomLimits } from './packets/room-kinds.ts'
 import { isUid } from './session.ts'

@@ -1,6 +1,5 @@
-import { crc32OfString } from '@ringset/base/crc32.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { platformBytes } from '@ringset/base/platform-bytes.ts'
+import { RingsetError } from '@ringset/base'
+import { crc32OfString, platformBytes } from '@ringset/base/encoding'
 import { hardLimits } from './packets/layouts.ts'
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: refusing control characters is the point.

@@ -1,6 +1,5 @@
-import { id48, list, optional, struct, text, uint, type ValueOf } from '@ringset/base/fields.ts'
-import { incarnationOf } from '@ringset/routing-table/lineage.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import { id48, list, optional, struct, text, uint, type ValueOf } from '@ringset/base/encoding'
+import { incarnationOf, type RoutingTable } from '@ringset/routing-table'
 import { kind } from './packets/kind.ts'
 
 /** The number of branches per set for which a witness keeps marks. Part of the storage format. */

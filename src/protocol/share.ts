@@ -1,4 +1,4 @@
-import { crc32OfString } from '@ringset/base/crc32.ts'
+import { crc32OfString } from '@ringset/base/encoding'
 
 /**
  * A *share* identifies the sessions that a cursor list covers. Share 0 is only the listed sessions,

@@ -1,4 +1,4 @@
-import { exactDuration } from '@ringset/base/units.ts'
+import { exactDuration } from '@ringset/base'
 import type { RetentionPolicy } from './packets/retention-kinds.ts'
 
 /** The cluster's retention policy, with per-tenant overrides. */

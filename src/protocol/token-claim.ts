@@ -1,4 +1,4 @@
-import { platformBytes } from '@ringset/base/platform-bytes.ts'
+import { platformBytes } from '@ringset/base/encoding'
 import { isUid } from './session.ts'
 
 /**

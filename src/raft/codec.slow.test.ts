@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { decodeRaftMessage, encodeRaftMessage } from './codec.ts'

@@ -1,15 +1,16 @@
-import { ByteReader, ByteWriter } from '@ringset/base/bytes.ts'
 import {
+  ByteReader,
+  ByteWriter,
   bool,
   type Codec,
   type Field,
   list,
   oneOf,
   optional,
+  platformBytes,
   struct,
   uint
-} from '@ringset/base/fields.ts'
-import { platformBytes } from '@ringset/base/platform-bytes.ts'
+} from '@ringset/base/encoding'
 import { rowKeyField } from './comparison/comparison-codec.ts'
 import { lineageField } from './lineage/lineage.ts'
 import { badRaftBytes, membershipField, replicaId } from './membership-codec.ts'

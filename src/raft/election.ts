@@ -18,7 +18,7 @@
  * continues in replication.ts.
  */
 
-import { assert } from '@ringset/base/errors.ts'
+import { assert } from '@ringset/base'
 import { jointVote } from './quorum.ts'
 import { appendOwn, countOwnDisk } from './replication.ts'
 import type { RaftState } from './state.ts'

@@ -1,4 +1,4 @@
-import { backoffMs } from '@ringset/base/retry/backoff.ts'
+import { backoffMs } from '@ringset/base'
 import { canTakeOver, fittest } from './operator-rules.ts'
 import type { RaftCore, RaftStatus } from './raft-api.ts'
 import type { RaftMessage, ReplicaId } from './types.ts'

@@ -12,7 +12,7 @@
  * - The commit index advances only over entries that are known to match the leader's log.
  */
 
-import { assert } from '@ringset/base/errors.ts'
+import { assert } from '@ringset/base'
 import type { RaftState } from './state.ts'
 import type { MessageOf, ReplicaId } from './types.ts'
 

@@ -1,4 +1,4 @@
-import { assert } from '@ringset/base/errors.ts'
+import { assert } from '@ringset/base'
 import type { AppendAck, LogReader } from './raft-api.ts'
 import type { LogEntry } from './types.ts'
 

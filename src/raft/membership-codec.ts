@@ -1,6 +1,13 @@
-import { ByteReader, ByteWriter } from '@ringset/base/bytes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { type Codec, type Field, list, struct, u8 } from '@ringset/base/fields.ts'
+import { RingsetError } from '@ringset/base'
+import {
+  ByteReader,
+  ByteWriter,
+  type Codec,
+  type Field,
+  list,
+  struct,
+  u8
+} from '@ringset/base/encoding'
 import type { Membership, ReplicaId } from './types.ts'
 
 export const replicaId: Field<ReplicaId> = {

@@ -1,4 +1,4 @@
-import { assert } from '@ringset/base/errors.ts'
+import { assert } from '@ringset/base'
 import { bestSuccessor, sendTimeoutNow } from './hand-over.ts'
 import { encodeMembership } from './membership-codec.ts'
 import type { Refusal } from './raft-api.ts'

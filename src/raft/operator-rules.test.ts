@@ -1,4 +1,4 @@
-import type { RingsetError } from '@ringset/base/errors.ts'
+import type { RingsetError } from '@ringset/base'
 import { describe, expect, it } from 'vitest'
 import {
   behindEntriesMax,

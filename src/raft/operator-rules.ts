@@ -6,8 +6,7 @@
  * explains why. They change nothing: the caller passes their result to the replica.
  */
 
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { type ErrorCode, RingsetError } from '@ringset/base'
 import { bestOf } from './hand-over.ts'
 import type { RaftStatus } from './raft-api.ts'
 import type { MembershipTarget, ReplicaId } from './types.ts'

@@ -1,4 +1,4 @@
-import { Prng } from '@ringset/base/prng.ts'
+import { Prng } from '@ringset/base'
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import type { RaftConfig, RaftStatus } from './raft-api.ts'

@@ -24,8 +24,7 @@
  * follower's side), membership.ts and hand-over.ts. raft-api.ts documents the methods.
  */
 
-import { assert } from '@ringset/base/errors.ts'
-import type { Random } from '@ringset/base/ports.ts'
+import { assert, type Random } from '@ringset/base'
 import {
   campaign,
   forgetLeader,

@@ -18,7 +18,7 @@
  * - The unanswered appends to each follower are bounded in number and in bytes.
  */
 
-import { assert } from '@ringset/base/errors.ts'
+import { assert } from '@ringset/base'
 import { continueHandOver } from './hand-over.ts'
 import { entryBytes } from './log.ts'
 import type { Progress } from './progress.ts'

@@ -1,6 +1,4 @@
-import { assert } from '@ringset/base/errors.ts'
-import type { Random } from '@ringset/base/ports.ts'
-import { backoffMs } from '@ringset/base/retry/backoff.ts'
+import { assert, backoffMs, type Random } from '@ringset/base'
 import { RaftLog } from './log.ts'
 import { Progress } from './progress.ts'
 import type { LogReader, RaftConfig } from './raft-api.ts'

@@ -1,7 +1,6 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { parseSession } from '@ringset/protocol/session.ts'
+import { RingsetError } from '@ringset/base'
+import { parseSession } from '@ringset/protocol'
+import { groupLimits, type PayloadOf } from '@ringset/protocol/packets'
 import type { RouteClient } from './route-client.ts'
 import type { RequestOptions, RouteEnv } from './route-types.ts'
 

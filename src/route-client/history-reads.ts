@@ -1,7 +1,6 @@
-import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { parseSession } from '@ringset/protocol/session.ts'
+import { errorCodes, RingsetError } from '@ringset/base'
+import { parseSession } from '@ringset/protocol'
+import type { PayloadOf } from '@ringset/protocol/packets'
 import type { RouteClient } from './route-client.ts'
 import type { RequestOptions, RouteEnv, RouteResult } from './route-types.ts'
 

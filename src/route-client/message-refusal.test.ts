@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import { expect, it } from 'vitest'
 import { forwardedRefusal } from './message-refusal.ts'
 

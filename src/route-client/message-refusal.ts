@@ -1,7 +1,5 @@
-import { type ErrorCode, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { KindName } from '@ringset/protocol/packets/kinds.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
+import { type ErrorCode, errorCodes, RingsetError } from '@ringset/base'
+import type { KindName, Packet } from '@ringset/protocol/packets'
 
 /** The errors for a slot that is moving or has moved. */
 export const slotRefusals: ReadonlySet<ErrorCode> = new Set(['MOVED', 'STALE_SLOT', 'SLOT_SEALED'])

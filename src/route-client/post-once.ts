@@ -1,8 +1,5 @@
-import { routerEndpoint } from '@ringset/protocol/endpoint.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
-import { packet, priorities } from '@ringset/protocol/packets/packet.ts'
-import { peerOf, readSession } from '@ringset/protocol/session.ts'
+import { peerOf, readSession, routerEndpoint } from '@ringset/protocol'
+import { type Packet, type PayloadOf, packet, priorities } from '@ringset/protocol/packets'
 import type { RouteClient } from './route-client.ts'
 import type { RouteEnv } from './route-types.ts'
 

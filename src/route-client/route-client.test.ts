@@ -1,4 +1,4 @@
-import { answer, packet } from '@ringset/protocol/packets/packet.ts'
+import { answer, packet } from '@ringset/protocol/packets'
 import { hint, RouteHarness } from '@ringset/test/support/route-harness.ts'
 import { oneSetTable, twoSetTable } from '@ringset/test/support/router-table.ts'
 import { describe, expect, it } from 'vitest'

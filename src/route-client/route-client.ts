@@ -22,23 +22,28 @@
  * `tick` about every 10 ms, as route-role.ts does.
  */
 
-import { type ErrorCode, errorCodeOf, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { PendingTable } from '@ringset/base/pending-table.ts'
-import { backoffMs, withJitter } from '@ringset/base/retry/backoff.ts'
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
-import { isFrom } from '@ringset/protocol/endpoint.ts'
+import {
+  backoffMs,
+  type ErrorCode,
+  errorCodeOf,
+  errorCodes,
+  RingsetError,
+  withJitter
+} from '@ringset/base'
+import { PendingTable } from '@ringset/base/collections'
+import { type EndpointId, isFrom } from '@ringset/protocol'
 import {
   answerTo,
   type KeyedRequest,
+  type LeaderHint,
+  noteEffect,
+  type Packet,
   type PayloadOf,
+  prices,
   type RequestKind,
-  routingKeyFor
-} from '@ringset/protocol/packets/kinds.ts'
-import type { LeaderHint } from '@ringset/protocol/packets/layouts.ts'
-import { type Packet, workOf } from '@ringset/protocol/packets/packet.ts'
-import { noteEffect } from '@ringset/protocol/work/effects.ts'
-import { prices } from '@ringset/protocol/work/work.ts'
+  routingKeyFor,
+  workOf
+} from '@ringset/protocol/packets'
 import {
   answerAfterRetries,
   carriesMessage,

@@ -1,6 +1,5 @@
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
-import type { Role } from '@ringset/protocol/role.ts'
+import type { EndpointId, Role } from '@ringset/protocol'
+import type { Packet } from '@ringset/protocol/packets'
 import { RouteClient } from './route-client.ts'
 import type { RouteEnv } from './route-types.ts'
 

@@ -1,10 +1,7 @@
-import type { RingsetError } from '@ringset/base/errors.ts'
-import type { Metrics, Random } from '@ringset/base/ports.ts'
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
-import type { AnswerKind, RequestKind } from '@ringset/protocol/packets/kinds.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
-import type { WorkMeter } from '@ringset/protocol/work/work.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
+import type { Metrics, Random, RingsetError } from '@ringset/base'
+import type { EndpointId } from '@ringset/protocol'
+import type { AnswerKind, Packet, RequestKind, WorkMeter } from '@ringset/protocol/packets'
+import type { TableView } from '@ringset/routing-table'
 import type { RetryBudgetOptions } from './set-quotas.ts'
 
 /** The services that a route client needs; every `RoleEnv` provides them. */

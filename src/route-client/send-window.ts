@@ -16,8 +16,7 @@
  * - The open messages span at most `windowMax` positions, so the router can deduplicate them all.
  */
 
-import { firstKeyId } from '@ringset/protocol/message-key.ts'
-import { type MessageOrder, windowMax } from '@ringset/protocol/message-order.ts'
+import { firstKeyId, type MessageOrder, windowMax } from '@ringset/protocol'
 
 /** Size of the window after a failure. It then grows by one with each stored message. */
 const restartWindow = 8

@@ -1,4 +1,4 @@
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
+import type { Packet } from '@ringset/protocol/packets'
 import { hint, RouteHarness } from '@ringset/test/support/route-harness.ts'
 import { describe, expect, it } from 'vitest'
 

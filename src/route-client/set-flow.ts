@@ -17,18 +17,20 @@
  * - Retries leave the queue before first attempts. Among first attempts, users take turns.
  */
 
-import { FairQueue, type Queued } from '@ringset/base/collections/fair-queue.ts'
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import type { PendingEntry } from '@ringset/base/pending-table.ts'
-import { RoundTrip } from '@ringset/base/retry/round-trip.ts'
-import { unscheduled } from '@ringset/base/timer-wheel.ts'
+import { type ErrorCode, RoundTrip } from '@ringset/base'
+import { FairQueue, type PendingEntry, type Queued, unscheduled } from '@ringset/base/collections'
 import { AdaptiveWindow } from '@ringset/limits'
-import { type EndpointId, routerEndpoint } from '@ringset/protocol/endpoint.ts'
-import type { PayloadOf, RequestKind } from '@ringset/protocol/packets/kinds.ts'
-import type { LeaderHint } from '@ringset/protocol/packets/layouts.ts'
-import { noSlot, type Packet, packet } from '@ringset/protocol/packets/packet.ts'
-import type { WorkMeter } from '@ringset/protocol/work/work.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
+import { type EndpointId, routerEndpoint } from '@ringset/protocol'
+import {
+  type LeaderHint,
+  noSlot,
+  type Packet,
+  type PayloadOf,
+  packet,
+  type RequestKind,
+  type WorkMeter
+} from '@ringset/protocol/packets'
+import type { TableView } from '@ringset/routing-table'
 import type { RequestOptions, RouteOptions, RouteResult } from './route-types.ts'
 import type { SetQuota } from './set-quotas.ts'
 

@@ -1,6 +1,10 @@
-import { runsWithin } from '@ringset/routing-table/runs.ts'
-import { declaredTenants, slotOfKey } from '@ringset/routing-table/slot-of.ts'
-import type { RoutingTable, SlotRun } from '@ringset/routing-table/table.ts'
+import {
+  declaredTenants,
+  type RoutingTable,
+  runsWithin,
+  type SlotRun,
+  slotOfKey
+} from '@ringset/routing-table'
 
 /**
  * Returns the sets that own a tenant's slots. An empty prefix selects users without a tenant, and

@@ -1,6 +1,6 @@
-import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { routerEndpoint } from '@ringset/protocol/endpoint.ts'
-import { answer } from '@ringset/protocol/packets/packet.ts'
+import { errorCodes } from '@ringset/base'
+import { routerEndpoint } from '@ringset/protocol'
+import { answer } from '@ringset/protocol/packets'
 import { hint, RouteHarness } from '@ringset/test/support/route-harness.ts'
 import { expect, it } from 'vitest'
 

@@ -1,8 +1,6 @@
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import type { RoutingTable, SetEntry } from '@ringset/routing-table/table.ts'
-import { lacksMajority } from '@ringset/routing-table/table.ts'
+import { type ErrorCode, RingsetError } from '@ringset/base'
+import type { PayloadOf } from '@ringset/protocol/packets'
+import { lacksMajority, type RoutingTable, type SetEntry } from '@ringset/routing-table'
 import type { RequestOptions, RouteEnv } from './route-types.ts'
 import { keyInSet } from './set-keys.ts'
 

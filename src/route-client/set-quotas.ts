@@ -1,5 +1,4 @@
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { TokenBucket } from '@ringset/base/token-bucket.ts'
+import { type ErrorCode, TokenBucket } from '@ringset/base'
 
 /**
  * The tokens earned per successful retry. With two, a backlog's retry rate doubles every round trip

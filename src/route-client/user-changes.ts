@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { AnyUserChange } from '@ringset/protocol/packets/layouts.ts'
+import { RingsetError } from '@ringset/base'
+import type { AnyUserChange } from '@ringset/protocol/packets'
 import type { RouteClient } from './route-client.ts'
 import type { RequestOptions, RouteEnv } from './route-types.ts'
 

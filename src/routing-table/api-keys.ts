@@ -1,4 +1,4 @@
-import { list, struct, text, uint } from '@ringset/base/fields.ts'
+import { list, struct, text, uint } from '@ringset/base/encoding'
 
 /** A server API key. The cluster stores only its hash. */
 export interface ApiKey {

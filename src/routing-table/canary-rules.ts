@@ -1,4 +1,4 @@
-import { emptyHash, extendHash, hashValue } from '@ringset/base/text-hash.ts'
+import { emptyHash, extendHash, hashValue } from '@ringset/base/encoding'
 import type { CanaryRule } from './table.ts'
 
 /** The rule that matches a user: requests go to logic services of `version`. */

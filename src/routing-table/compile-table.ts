@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import { slotOfKey, slotTotal } from './slot-of.ts'
 import type { RoutingTable, SetEntry, SlotMove } from './table.ts'
 import { encodeTable, peekTable } from './table-codec.ts'

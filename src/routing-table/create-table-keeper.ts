@@ -13,8 +13,8 @@
  * - Listeners run before `adopt` returns, and never see an older table after a newer one.
  */
 
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import { assert, RingsetError } from '@ringset/base/errors.ts'
+import { assert, RingsetError } from '@ringset/base'
+import { getOrInsert } from '@ringset/base/collections'
 import { compileTable, emptyTableView } from './compile-table.ts'
 import { decodeTable, peekTable, type TableLabel } from './table-codec.ts'
 import { applyDelta, isDelta, makeDelta, peekDelta } from './table-delta.ts'

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import { type CanaryMatch, CanaryRules } from './canary-rules.ts'
 import { pinName, pinnedSlots, pinnersOf, pinsOf } from './pins.ts'
 import { slotTotal, tenantOf } from './slot-of.ts'

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import type { RoutingTable } from './table.ts'
 
 /** The feature level of a finalized 3.0.0 cluster, the oldest whose data this program opens. */

@@ -11,8 +11,8 @@
  * its disks were rolled back. The lineage of a Raft log is a different thing: see raft/lineage/.
  */
 
-import { RingsetError } from '@ringset/base/errors.ts'
-import { id48, list, oneOf, optional, struct, text, u8, uint } from '@ringset/base/fields.ts'
+import { RingsetError } from '@ringset/base'
+import { id48, list, oneOf, optional, struct, text, u8, uint } from '@ringset/base/encoding'
 import { isClosed } from './access/access-rules.ts'
 import type { ClusterMode, Resumption, RoutingTable } from './table.ts'
 

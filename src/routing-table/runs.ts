@@ -1,4 +1,4 @@
-import { assert } from '@ringset/base/errors.ts'
+import { assert } from '@ringset/base'
 import type { SlotRun } from './table.ts'
 
 /** Run-length encodes the slots' owners and ownership epochs. Both arrays are indexed by slot. */

@@ -15,8 +15,8 @@
  * to rewrite the rows of its users.
  */
 
-import { firstWhere } from '@ringset/base/collections/lookup.ts'
-import { crc32OfString } from '@ringset/base/crc32.ts'
+import { firstWhere } from '@ringset/base/collections'
+import { crc32OfString } from '@ringset/base/encoding'
 import type { RoutingTable, SlotRange, Split } from './table.ts'
 
 /** The parameters that determine the slot of a key. Only a new split changes the result. */

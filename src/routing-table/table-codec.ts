@@ -17,9 +17,10 @@
  * Successive tables differ little, so the decoder reuses the unchanged parts of the previous one.
  */
 
-import { ByteReader, ByteWriter } from '@ringset/base/bytes.ts'
-import { assert, RingsetError } from '@ringset/base/errors.ts'
+import { assert, RingsetError } from '@ringset/base'
 import {
+  ByteReader,
+  ByteWriter,
   bool,
   type Field,
   hundredths,
@@ -32,7 +33,7 @@ import {
   u8,
   uint,
   type ValueOf
-} from '@ringset/base/fields.ts'
+} from '@ringset/base/encoding'
 import { closureField, cutoffsField, suspendedField } from './access/access-rules.ts'
 import { leakedKeysField } from './access/leaked-keys.ts'
 import { apiKeyField, apiKeyLimits } from './api-keys.ts'

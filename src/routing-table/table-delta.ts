@@ -1,5 +1,5 @@
-import { ByteReader, ByteWriter } from '@ringset/base/bytes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
+import { ByteReader, ByteWriter } from '@ringset/base/encoding'
 import { tableLimits } from './table-rules.ts'
 
 /**

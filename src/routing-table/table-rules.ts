@@ -10,7 +10,7 @@
  * arbiters use the `valid…` functions to refuse a bad change before it gets into a table.
  */
 
-import { platformBytes } from '@ringset/base/platform-bytes.ts'
+import { platformBytes } from '@ringset/base/encoding'
 import { apiKeyLimits, validApiKey } from './api-keys.ts'
 import { tableLevels } from './feature-level.ts'
 import { ancestorsMax } from './lineage.ts'

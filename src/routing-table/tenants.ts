@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import { tenantOf } from './slot-of.ts'
 import type { RoutingTable, Tenant } from './table.ts'
 import { tableLimits } from './table-rules.ts'

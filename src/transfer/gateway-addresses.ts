@@ -1,7 +1,6 @@
-import { type ClientScheme, hasScheme } from '@ringset/base/host-port.ts'
+import { type ClientScheme, hasScheme } from '@ringset/base'
 import { gatewayRank, gatewayRanks } from '@ringset/limits'
-import type { TransferEntry } from '@ringset/routing-table/table.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
+import type { TableView, TransferEntry } from '@ringset/routing-table'
 
 /** The maximum number of addresses that the packet field can hold. */
 const maxAddresses = 64

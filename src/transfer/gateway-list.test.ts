@@ -1,4 +1,4 @@
-import { packet } from '@ringset/protocol/packets/packet.ts'
+import { packet } from '@ringset/protocol/packets'
 import { position } from '@ringset/test/support/heartbeats.ts'
 import { otherAddress, PairHarness } from '@ringset/test/support/transfer-harness.ts'
 import { describe, expect, it } from 'vitest'

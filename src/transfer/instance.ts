@@ -1,10 +1,6 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import {
-  type LogMark,
-  type LogPosition,
-  registrationsKept
-} from '@ringset/protocol/packets/layouts.ts'
-import type { RoleEnv } from '@ringset/protocol/role.ts'
+import { RingsetError } from '@ringset/base'
+import type { RoleEnv } from '@ringset/protocol'
+import { type LogMark, type LogPosition, registrationsKept } from '@ringset/protocol/packets'
 import type { RouteClient } from '@ringset/route-client'
 import type { ConnectionTable } from './connections/connection-table.ts'
 

@@ -1,6 +1,5 @@
-import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { errorPayload, packet } from '@ringset/protocol/packets/packet.ts'
-import { prices } from '@ringset/protocol/work/work.ts'
+import { errorCodes } from '@ringset/base'
+import { errorPayload, packet, prices } from '@ringset/protocol/packets'
 import { position } from '@ringset/test/support/heartbeats.ts'
 import { page, TransferHarness } from '@ringset/test/support/transfer-harness.ts'
 import { describe, expect, it } from 'vitest'

@@ -1,8 +1,7 @@
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
-import type { RecordRequest } from '@ringset/protocol/handlers/request-record.ts'
-import type { UserCredential } from '@ringset/routing-table/access/credentials.ts'
-import { openPolicy, type Policy } from '@ringset/routing-table/access/policy.ts'
+import type { ErrorCode } from '@ringset/base'
+import type { EndpointId } from '@ringset/protocol'
+import type { RecordRequest } from '@ringset/protocol/features'
+import { openPolicy, type Policy, type UserCredential } from '@ringset/routing-table/access'
 import type { GatewayTraits, ZonePreferences } from './connections/balance-plan.ts'
 
 /** The user and the expiry of a valid connect token. */

@@ -1,5 +1,5 @@
-import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
+import { errorCodes } from '@ringset/base'
+import { type Packet, packet } from '@ringset/protocol/packets'
 import { noChanges, position } from '@ringset/test/support/heartbeats.ts'
 import { page, TransferHarness } from '@ringset/test/support/transfer-harness.ts'
 import { describe, expect, it } from 'vitest'

@@ -17,26 +17,39 @@
  * - Nothing is durable: reconnects and heartbeats repair the loss of the gateway's memory.
  */
 
-import { restMs, TickList } from '@ringset/base/collections/tick-list.ts'
-import { type ErrorCode, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { type ClientScheme, isTranslated } from '@ringset/base/host-port.ts'
-import { TimerWheel, unscheduled } from '@ringset/base/timer-wheel.ts'
-import { Announcer, arbitersOf } from '@ringset/protocol/announcer.ts'
-import type { ClientLinks, TransferRole } from '@ringset/protocol/client-links.ts'
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
-import { isFrom, isRouterOf } from '@ringset/protocol/endpoint.ts'
-import { clientError } from '@ringset/protocol/packets/client-errors.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import type { Device, KickReason, Route } from '@ringset/protocol/packets/layouts.ts'
-import { answer, type Packet, packet } from '@ringset/protocol/packets/packet.ts'
-import { authorize } from '@ringset/protocol/permissions.ts'
-import type { RoleEnv } from '@ringset/protocol/role.ts'
-import { isGroup } from '@ringset/protocol/session.ts'
+import {
+  type ClientScheme,
+  type ErrorCode,
+  errorCodes,
+  isTranslated,
+  RingsetError
+} from '@ringset/base'
+import { restMs, TickList, TimerWheel, unscheduled } from '@ringset/base/collections'
+import {
+  Announcer,
+  arbitersOf,
+  type ClientLinks,
+  type EndpointId,
+  isFrom,
+  isGroup,
+  isRouterOf,
+  type RoleEnv,
+  type TransferRole
+} from '@ringset/protocol'
+import {
+  answer,
+  clientError,
+  type Device,
+  type KickReason,
+  type Packet,
+  type PayloadOf,
+  packet,
+  type Route
+} from '@ringset/protocol/packets'
+import { authorize } from '@ringset/protocol/server'
 import { RouteClient } from '@ringset/route-client'
-import { credentialRefusal, refusalError } from '@ringset/routing-table/access/credentials.ts'
-import { allows, type Policy } from '@ringset/routing-table/access/policy.ts'
-import { resumptionOf } from '@ringset/routing-table/lineage.ts'
+import { resumptionOf } from '@ringset/routing-table'
+import { allows, credentialRefusal, type Policy, refusalError } from '@ringset/routing-table/access'
 import { AccessChecks } from './connections/access-checks.ts'
 import { Connection } from './connections/connection.ts'
 import { ConnectionTable } from './connections/connection-table.ts'

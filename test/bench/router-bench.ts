@@ -1,13 +1,8 @@
-import { p2pSession } from '@ringset/protocol/session.ts'
-import {
-  type BenchOptions,
-  type BenchReport,
-  type BenchRun,
-  describeEnvironment,
-  measured
-} from '@ringset/verify/bench/bench.ts'
-import { logicClientOf, routersOnly } from '@ringset/verify/bench/bench-cluster.ts'
-import { closedLoop, type Operation } from '@ringset/verify/bench/load.ts'
+import { p2pSession } from '@ringset/protocol'
+import type { BenchOptions, BenchReport, BenchRun } from '@ringset/verify/bench'
+import { describeEnvironment, measured } from '../../src/verify/bench/bench.ts'
+import { logicClientOf, routersOnly } from '../../src/verify/bench/bench-cluster.ts'
+import { closedLoop, type Operation } from '../../src/verify/bench/load.ts'
 
 const body = Buffer.alloc(128, 'x')
 const peersPerWorker = 16

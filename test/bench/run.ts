@@ -1,12 +1,10 @@
 /* Benchmarks of individual mechanisms, for maintainers: `npm run bench -- NAME`. */
 
 import { fileURLToPath } from 'node:url'
-import { registerSettings } from '@ringset/control/config/feature-settings.ts'
-import { nodeFeatures } from '@ringset/features/node-features.ts'
-import { reportFailure } from '@ringset/operations/cli/failure.ts'
-import { seconds, wholeNumber, withExample } from '@ringset/operations/cli/options.ts'
-import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
-import { useProgram } from '@ringset/verify/bench/bench-cluster.ts'
+import { registerSettings } from '@ringset/control/config'
+import { nodeFeatures } from '@ringset/features/node'
+import { reportFailure, seconds, wholeNumber, withExample } from '@ringset/operations/cli'
+import { groupLimits } from '@ringset/protocol/packets'
 import { Command } from 'commander'
 import {
   addSuite,
@@ -15,6 +13,7 @@ import {
   onlineMax,
   transportOption
 } from '../../cmd/commands/testing/bench.ts'
+import { useProgram } from '../../src/verify/bench/bench-cluster.ts'
 import { benchConnections } from './connections/connections-bench.ts'
 import { serveIfGenerator } from './connections/generator.ts'
 import { benchGroupSizes } from './fan-out/group-sizes-bench.ts'

@@ -1,4 +1,4 @@
-import { judgeNames } from '../../src/verify/check/check.ts'
+import { judgeNames } from '@ringset/verify/check'
 import type { Tampering } from '../../src/verify/sim/tampering.ts'
 import type { World } from '../../src/verify/sim/world.ts'
 import { withMethods } from '../mutants/mutant.ts'

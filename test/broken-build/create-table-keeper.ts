@@ -1,5 +1,5 @@
-import { createTableKeeper as createWhole } from '@ringset/routing-table/create-table-keeper.ts'
-import type { TableKeeper } from '@ringset/routing-table/table-keeper.ts'
+import type { TableKeeper } from '@ringset/routing-table'
+import { createTableKeeper as createWhole } from '@ringset/routing-table/codec'
 import type { TableKeeperOptions } from '../../src/routing-table/create-table-keeper.ts'
 import { logHook, siteOf, tampering } from './tampering.ts'
 

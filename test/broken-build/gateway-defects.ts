@@ -1,4 +1,4 @@
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
+import type { Packet } from '@ringset/protocol/packets'
 import type { Tampering } from '../../src/verify/sim/tampering.ts'
 import { withMethods } from '../mutants/mutant.ts'
 

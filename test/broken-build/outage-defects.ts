@@ -1,5 +1,5 @@
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
-import type { Role } from '@ringset/protocol/role.ts'
+import type { Role } from '@ringset/protocol'
+import type { Packet } from '@ringset/protocol/packets'
 import { Router } from '@ringset/router'
 import { Transfer } from '@ringset/transfer'
 import { Leases } from '../../src/router/conversation/users/leader/leases.ts'

@@ -1,4 +1,4 @@
-import { PeerNetwork } from '@ringset/net/peers/peer-network.ts'
+import { PeerNetwork } from '@ringset/net'
 import type { PacketRoute, Site, Tampering } from '../../src/verify/sim/tampering.ts'
 import { buildNamed } from './builds.ts'
 

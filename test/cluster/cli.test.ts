@@ -1,5 +1,5 @@
 import { writeFileSync } from 'node:fs'
-import { wholeClusterConfig } from '@ringset/operations/launch/whole-cluster.ts'
+import { wholeClusterConfig } from '@ringset/operations/launch'
 import { expect, it } from 'vitest'
 import { cliFolder } from '../support/cli-folder.ts'
 import { threeNodes } from '../support/test-cluster.ts'

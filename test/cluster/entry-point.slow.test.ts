@@ -1,5 +1,5 @@
 import { connect } from '@ringset/sdk/client'
-import { MemoryStore } from '@ringset/sdk/client/store/store.ts'
+import { MemoryStore } from '@ringset/sdk/internal/client'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { post } from '../support/entry-harness.ts'
 import { eventually } from '../support/eventually.ts'

@@ -1,4 +1,4 @@
-import { inviteAdministrator } from '@ringset/operations/machines/first-administrator.ts'
+import { inviteAdministrator } from '@ringset/operations/machines'
 import { expect, it, onTestFinished } from 'vitest'
 import { startApiCluster } from '../support/api-cluster.ts'
 

@@ -2,7 +2,7 @@
 
 import { createECDH, randomBytes } from 'node:crypto'
 import { readFileSync } from 'node:fs'
-import { dataFolder } from '@ringset/control/config/data-folder.ts'
+import { dataFolder } from '@ringset/control/config'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { CommandLine } from '../support/command-line.ts'
 import { type OneNode, startOneNode } from '../support/one-node.ts'

@@ -1,6 +1,6 @@
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { wholeClusterConfig } from '@ringset/operations/launch/whole-cluster.ts'
+import { wholeClusterConfig } from '@ringset/operations/launch'
 import { expect, it } from 'vitest'
 import { cliFolder } from '../support/cli-folder.ts'
 import { threeNodes } from '../support/test-cluster.ts'

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
-import { dataFolder } from '@ringset/control/config/data-folder.ts'
-import { freePorts } from '@ringset/operations/launch/free-ports.ts'
+import { dataFolder } from '@ringset/control/config'
+import { freePorts } from '@ringset/operations/launch'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { layoutConfig } from '../../src/verify/bench/bench-cluster.ts'
 import { eventually } from '../support/eventually.ts'

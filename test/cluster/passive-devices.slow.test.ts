@@ -1,6 +1,6 @@
-import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
-import { groupSession } from '@ringset/protocol/session.ts'
-import type { Conversation } from '@ringset/sdk/client/api.ts'
+import { groupSession } from '@ringset/protocol'
+import { groupLimits } from '@ringset/protocol/packets'
+import type { Conversation } from '@ringset/sdk/internal/client'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { TestCluster } from '../support/test-cluster.ts'
 

@@ -1,10 +1,10 @@
 /* Tries every HTTP route that a user can call, at both ports, under the denial of each action. */
 
-import { SettingsOperator } from '@ringset/operations/operators/settings-operator.ts'
-import { rolledCluster } from '@ringset/operations/roll/roll.ts'
-import { type Action, allActions } from '@ringset/routing-table/access/policy.ts'
-import { type ApiClient, createApiClient } from '@ringset/sdk/backend/backend.ts'
-import { Probe } from '@ringset/verify/traffic/probe.ts'
+import { SettingsOperator } from '@ringset/operations/operators'
+import { rolledCluster } from '@ringset/operations/roll'
+import { type Action, allActions } from '@ringset/routing-table/access'
+import { type ApiClient, createApiClient } from '@ringset/sdk/backend'
+import { Probe } from '@ringset/verify/traffic'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { CommandLine } from '../support/command-line.ts'
 import { type OneNode, startOneNode } from '../support/one-node.ts'

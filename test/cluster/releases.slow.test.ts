@@ -1,12 +1,8 @@
 import { readFileSync } from 'node:fs'
-import { finalizeUpgrade } from '@ringset/operations/roll/upgrade.ts'
-import { decodeFrame } from '@ringset/protocol/packets/frame.ts'
-import {
-  clusterVersionOf,
-  highestLevel,
-  servingLevel
-} from '@ringset/routing-table/feature-level.ts'
-import { decodeTable } from '@ringset/routing-table/table-codec.ts'
+import { finalizeUpgrade } from '@ringset/operations/roll'
+import { decodeFrame } from '@ringset/protocol/packets'
+import { clusterVersionOf, highestLevel, servingLevel } from '@ringset/routing-table'
+import { decodeTable } from '@ringset/routing-table/codec'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import {
   fileOf,

@@ -1,5 +1,5 @@
-import { compileTable } from '@ringset/routing-table/compile-table.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
+import type { TableView } from '@ringset/routing-table'
+import { compileTable } from '@ringset/routing-table/codec'
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest'
 import { Ledger } from '../../src/verify/traffic/ledger.ts'
 import { ServiceCheck } from '../../src/verify/traffic/service-check/service-check.ts'

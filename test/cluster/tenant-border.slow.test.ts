@@ -1,6 +1,6 @@
 /* Creates and isolates a tenant when groups, admins, requests and webhooks already exist. */
 
-import { Bots } from '@ringset/sdk/client/bots/bots.ts'
+import { Bots } from '@ringset/sdk/internal/client'
 import { afterAll, beforeAll, expect, it, vi } from 'vitest'
 import { CommandLine } from '../support/command-line.ts'
 import { type OneNode, startOneNode } from '../support/one-node.ts'

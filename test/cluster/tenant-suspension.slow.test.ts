@@ -3,7 +3,7 @@
  * other operations.
  */
 
-import { Bots } from '@ringset/sdk/client/bots/bots.ts'
+import { Bots } from '@ringset/sdk/internal/client'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { CommandLine } from '../support/command-line.ts'
 import { type OneNode, startOneNode } from '../support/one-node.ts'

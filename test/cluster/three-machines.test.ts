@@ -1,5 +1,5 @@
-import { healthOf } from '@ringset/control/health/health.ts'
-import { ZoneOperator } from '@ringset/operations/zones/zone-operator.ts'
+import { healthOf } from '@ringset/control/health'
+import { ZoneOperator } from '@ringset/operations/operators'
 import { expect, it, onTestFinished } from 'vitest'
 import { planDrain } from '../../src/operations/zones/drain-plan.ts'
 import { layoutConfig } from '../../src/verify/bench/bench-cluster.ts'

@@ -1,5 +1,5 @@
 import { cpus } from 'node:os'
-import { allPids, machineTicks, statOf } from '@ringset/control/config/machine/proc.ts'
+import { allPids, machineTicks, statOf } from '@ringset/control/machine'
 
 /** CPU usage, where 100 is one core. */
 export interface CpuUsage {

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { chownSync, existsSync, readFileSync, realpathSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { freePorts } from '@ringset/operations/launch/free-ports.ts'
+import { freePorts } from '@ringset/operations/launch'
 import pg from 'pg'
 import { stringify } from 'yaml'
 import { programPath } from '../support/programs.ts'

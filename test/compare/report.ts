@@ -1,4 +1,4 @@
-import { counted, grouped } from '@ringset/base/counted.ts'
+import { counted, grouped } from '@ringset/base'
 import type { Contender } from './contender.ts'
 import { messageBytes } from './ledger.ts'
 import { medianOf } from './median.ts'

@@ -2,7 +2,7 @@ import { type SpawnOptions, spawn } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { within } from '@ringset/base/wait.ts'
+import { within } from '@ringset/base/async'
 
 interface ServerOptions extends SpawnOptions {
   /** The server prints this when it accepts connections. */

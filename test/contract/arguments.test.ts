@@ -1,8 +1,8 @@
-import { parseAddress } from '@ringset/net/address.ts'
-import { logRule } from '@ringset/sdk/client/safe-log.ts'
+import { parseAddress } from '@ringset/net'
+import { hardLimits } from '@ringset/protocol/packets'
 import { describe, expect, it } from 'vitest'
 import * as rules from '../../src/protocol/arguments.ts'
-import { hardLimits } from '../../src/protocol/packets/layouts.ts'
+import { logRule } from '../../src/sdk/client/safe-log.ts'
 
 const argument = { code: 'INVALID_ARGUMENT', outcome: 'not-done' }
 

@@ -1,4 +1,4 @@
-import type { RingsetError } from '@ringset/base/errors.ts'
+import type { RingsetError } from '@ringset/base'
 import { afterAll, describe, expect, it } from 'vitest'
 import { DiskFaults } from '../../src/raft/storage/disk-faults.ts'
 import { until } from '../support/until.ts'

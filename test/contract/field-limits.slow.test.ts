@@ -1,10 +1,22 @@
 import { isDeepStrictEqual } from 'node:util'
-import { ByteReader, ByteWriter } from '@ringset/base/bytes.ts'
-import { type Field, list, optional, struct, u16, uint } from '@ringset/base/fields.ts'
-import { decodeFrame, encodeFrame } from '@ringset/protocol/packets/frame.ts'
-import { type KindName, kinds, type PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { name } from '@ringset/protocol/packets/layouts.ts'
-import { packet } from '@ringset/protocol/packets/packet.ts'
+import {
+  ByteReader,
+  ByteWriter,
+  type Field,
+  list,
+  optional,
+  struct,
+  u16,
+  uint
+} from '@ringset/base/encoding'
+import {
+  decodeFrame,
+  encodeFrame,
+  type KindName,
+  kinds,
+  type PayloadOf,
+  packet
+} from '@ringset/protocol/packets'
 import { describe, expect, it } from 'vitest'
 import {
   type ArbiterCommand,
@@ -13,6 +25,7 @@ import {
   encodeCommands,
   fitsEntry
 } from '../../src/arbiter/arbiter-commands.ts'
+import { name } from '../../src/protocol/packets/layouts.ts'
 import { writeAppend } from '../../src/router/kernel/state/commands/append.ts'
 import { decoded, readAppend } from '../../src/router/kernel/state/commands/append-layout.ts'
 import {

@@ -1,4 +1,4 @@
-import type { GroupChange } from '@ringset/protocol/packets/group-layouts.ts'
+import type { GroupChange } from '@ringset/protocol/packets'
 import { it } from 'vitest'
 import { far, GroupWorld, near } from '../support/group-world.ts'
 import { expectRecorded } from './recorded.ts'

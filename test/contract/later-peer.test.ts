@@ -1,15 +1,28 @@
-import { ByteReader, ByteWriter } from '@ringset/base/bytes.ts'
-import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { decodeFrame, encodeFrame, headerBytes } from '@ringset/protocol/packets/frame.ts'
-import { type KindName, kinds } from '@ringset/protocol/packets/kinds.ts'
-import { packet } from '@ringset/protocol/packets/packet.ts'
-import { claimedUid } from '@ringset/protocol/token-claim.ts'
+import { errorCodes } from '@ringset/base'
+import {
+  added,
+  ByteReader,
+  ByteWriter,
+  blob,
+  type Field,
+  list,
+  record,
+  struct,
+  uint
+} from '@ringset/base/encoding'
+import { claimedUid } from '@ringset/protocol'
+import {
+  decodeFrame,
+  encodeFrame,
+  headerBytes,
+  type KindName,
+  kinds,
+  packet
+} from '@ringset/protocol/packets'
 import type { RaftMessage } from '@ringset/raft'
-import { createTableKeeper } from '@ringset/routing-table/create-table-keeper.ts'
-import { highestLevel } from '@ringset/routing-table/feature-level.ts'
-import { encodeTable } from '@ringset/routing-table/table-codec.ts'
+import { highestLevel } from '@ringset/routing-table'
+import { createTableKeeper, encodeTable } from '@ringset/routing-table/codec'
 import { describe, expect, it } from 'vitest'
-import { added, blob, type Field, list, record, struct, uint } from '../../src/base/fields.ts'
 import * as layouts from '../../src/protocol/packets/layouts.ts'
 import { decodeRaftMessage, encodeRaftMessage } from '../../src/raft/codec.ts'
 import { contentHash } from '../../src/routing-table/table-codec.ts'

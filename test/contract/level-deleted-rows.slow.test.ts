@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { Prng } from '@ringset/base/prng.ts'
+import { Prng } from '@ringset/base'
 import type { ReplicaStore } from '@ringset/raft'
 import { afterAll, describe, expect, it, vi } from 'vitest'
 import type { RowPage } from '../../src/raft/replica/store.ts'

@@ -1,5 +1,4 @@
-import type { Frame } from '@ringset/protocol/packets/frame.ts'
-import { packet } from '@ringset/protocol/packets/packet.ts'
+import { type Frame, packet } from '@ringset/protocol/packets'
 import { afterEach, describe, expect, it } from 'vitest'
 import { type NetworkUnderTest, startNetwork } from '../support/peer-network-harness.ts'
 import { greetRaw, SilentNode } from '../support/raw-node.ts'

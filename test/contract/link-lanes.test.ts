@@ -1,4 +1,4 @@
-import { packet, priorities } from '@ringset/protocol/packets/packet.ts'
+import { packet, priorities } from '@ringset/protocol/packets'
 import { afterEach, describe, expect, it } from 'vitest'
 import {
   type NetworkTestOptions,

@@ -1,4 +1,4 @@
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import type { RoutingTable } from '@ringset/routing-table'
 import { describe, expect, it } from 'vitest'
 import { numbered, start } from '../support/linked-networks.ts'
 import type { NetworkUnderTest } from '../support/peer-network-harness.ts'

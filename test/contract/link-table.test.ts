@@ -1,4 +1,4 @@
-import { packet } from '@ringset/protocol/packets/packet.ts'
+import { packet } from '@ringset/protocol/packets'
 import { describe, expect, it, vi } from 'vitest'
 import { fakeTable } from '../support/fake-table-keeper.ts'
 import { numbered, pair, portOf, start, upTo } from '../support/linked-networks.ts'

@@ -1,4 +1,4 @@
-import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
+import { type Packet, packet } from '@ringset/protocol/packets'
 import { describe, expect, it } from 'vitest'
 import { fakeTable } from '../support/fake-table-keeper.ts'
 import { numbered, pair, portOf, start, upTo } from '../support/linked-networks.ts'

@@ -1,25 +1,26 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { type ClientScheme, frameSchemes } from '@ringset/base/host-port.ts'
-import { noMetrics, silentLog } from '@ringset/base/ports.ts'
-import { loadConfig } from '@ringset/control/config/config.ts'
-import { startControlServer } from '@ringset/control/interface/control-server.ts'
-import { nodeFeatures } from '@ringset/features/node-features.ts'
-import { Certificate } from '@ringset/net/certificate.ts'
-import type { ClientLimits } from '@ringset/net/clients/client-limits.ts'
-import { createToken, hashOfApiKey } from '@ringset/net/clients/token.ts'
-import { constant } from '@ringset/net/reloaded.ts'
-import { dialOptions, forwardProtocol } from '@ringset/net/tls/tls-dial.ts'
-import { packet } from '@ringset/protocol/packets/packet.ts'
-import { loadMethods } from '@ringset/services/api/methods/methods.ts'
+import { type ClientScheme, noMetrics, silentLog } from '@ringset/base'
+import { loadConfig } from '@ringset/control/config'
+import { forEachCall, startControlServer } from '@ringset/control/interface'
+import { nodeFeatures } from '@ringset/features/node'
+import {
+  Certificate,
+  constant,
+  createToken,
+  dialOptions,
+  forwardProtocol,
+  hashOfApiKey
+} from '@ringset/net'
+import { packet } from '@ringset/protocol/packets'
+import { Dispatcher, loadMethods, startApiServer } from '@ringset/services/api'
+import { Budgets } from '@ringset/services/foundation'
 import { generate } from 'mqtt-packet'
-import { forEachCall } from '../../src/control/interface/control-source.ts'
+import { frameSchemes } from '../../src/base/host-port.ts'
+import type { ClientLimits } from '../../src/net/clients/client-limits.ts'
 import { encodeClient } from '../../src/net/relay/link-protocol.ts'
 import { type PortKind, protocols } from '../../src/net/tls/tls-dial.ts'
 import { openMonitorPort } from '../../src/node/monitor/monitor-port.ts'
-import { startApiServer } from '../../src/services/api/api.ts'
-import { Dispatcher } from '../../src/services/api/dispatcher.ts'
-import { Budgets } from '../../src/services/foundation/budgets/budgets.ts'
 import { certificateFiles } from '../support/certificates.ts'
 import { startListener } from '../support/client-listener-harness.ts'
 import { observationWith } from '../support/control-messages.ts'

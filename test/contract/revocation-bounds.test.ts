@@ -1,13 +1,14 @@
-import { missedRevocations } from '@ringset/operations/backup/revocations/missed-revocations.ts'
-import { planOf } from '@ringset/operations/backup/revocations/replay-plan.ts'
 import {
   type AccessChange,
+  exactChangesMax,
+  exactWindowMs,
   newestKeyOf,
   type RevocationRecord
-} from '@ringset/protocol/revocations/revocations.ts'
-import { exactChangesMax, exactWindowMs } from '@ringset/protocol/revocations/summaries.ts'
+} from '@ringset/protocol/records'
 import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
+import { missedRevocations } from '../../src/operations/backup/revocations/missed-revocations.ts'
+import { planOf } from '../../src/operations/backup/revocations/replay-plan.ts'
 import { floods, LoggedSet } from '../support/revocations/logged-set.ts'
 import { twoSetTable } from '../support/router-table.ts'
 

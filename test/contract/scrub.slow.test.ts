@@ -1,7 +1,6 @@
 import { readFileSync, statSync, truncateSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import type { RingsetError } from '@ringset/base/errors.ts'
-import { type Metrics, noMetrics } from '@ringset/base/ports.ts'
+import { type Metrics, noMetrics, type RingsetError } from '@ringset/base'
 import type { Database } from '@ringset/raft/storage'
 import { afterAll, describe, expect, it } from 'vitest'
 import { eventually } from '../support/eventually.ts'

@@ -1,5 +1,5 @@
 import { appendFileSync, writeSync } from 'node:fs'
-import type { RingsetError } from '@ringset/base/errors.ts'
+import type { RingsetError } from '@ringset/base'
 import { openAt } from './level-harness.ts'
 import { liesOf, runAsync, Workload, workloadGroups } from './store-workload.ts'
 

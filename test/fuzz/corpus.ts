@@ -1,4 +1,4 @@
-import type { Prng } from '@ringset/base/prng.ts'
+import type { Prng } from '@ringset/base'
 import type { Exchange, Exchanges, Facts, Message } from './exchange.ts'
 import {
   controlExchanges,

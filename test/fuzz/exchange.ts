@@ -1,5 +1,5 @@
-import { createToken } from '@ringset/net/clients/token.ts'
-import { secretBytes } from '../../src/net/transports/polling-protocol.ts'
+import { createToken } from '@ringset/net'
+import { secretBytes } from '@ringset/net/portable'
 import type { TlsStart } from './fuzz-case.ts'
 import type { Mutator } from './mutator.ts'
 import type { Operation } from './openapi-requests.ts'

@@ -1,20 +1,19 @@
 import { type DescMethod, fromJson, type JsonValue, toBinary } from '@bufbuild/protobuf'
-import { ServerApi } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
-import { NodeControl } from '@ringset/net/rpc/gen/ringset/control/v1/control_pb.ts'
-import { grpcPathOf } from '@ringset/net/rpc/plain.ts'
-import { forwardProtocol } from '@ringset/net/tls/tls-dial.ts'
-import { type KindName, kinds, requestsWith } from '@ringset/protocol/packets/kinds.ts'
-import { packet } from '@ringset/protocol/packets/packet.ts'
-import { generate, type Packet as MqttPacket } from 'mqtt-packet'
-import { linkCodes, linkFrame } from '../../src/net/clients/polling-links.ts'
-import { encodeClient } from '../../src/net/relay/link-protocol.ts'
-import { keyProtocol, protocols } from '../../src/net/tls/tls-dial.ts'
+import { forwardProtocol } from '@ringset/net'
 import {
   encodePollingRequest,
   exchangeFields,
   pollingHeader,
   pollingOperations
-} from '../../src/net/transports/polling-protocol.ts'
+} from '@ringset/net/portable'
+import { ServerApi } from '@ringset/net/proto/api'
+import { NodeControl } from '@ringset/net/proto/control'
+import { grpcPathOf } from '@ringset/net/rpc'
+import { type KindName, kinds, packet, requestsWith } from '@ringset/protocol/packets'
+import { generate, type Packet as MqttPacket } from 'mqtt-packet'
+import { linkCodes, linkFrame } from '../../src/net/clients/polling-links.ts'
+import { encodeClient } from '../../src/net/relay/link-protocol.ts'
+import { keyProtocol, protocols } from '../../src/net/tls/tls-dial.ts'
 import { frameVersion } from '../../src/protocol/packets/frame.ts'
 import { packetSamples } from '../support/packet-samples.ts'
 import { frameOf } from '../support/raw-peer.ts'

@@ -1,4 +1,4 @@
-import type { Reads } from '@ringset/operations/console/api/console-api.ts'
+import type { Reads } from '@ringset/operations/console-api'
 import { upgradeHeaders } from '../support/wire-bytes.ts'
 import { type Exchange, type Exchanges, placeholders, type Scene } from './exchange.ts'
 import type { Mutator } from './mutator.ts'

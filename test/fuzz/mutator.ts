@@ -1,4 +1,4 @@
-import type { Prng } from '@ringset/base/prng.ts'
+import type { Prng } from '@ringset/base'
 
 const oddNumbers = [
   ...[0, 1, -1, 0.5, 127, 128, 255, 256, 65_535, 65_536],

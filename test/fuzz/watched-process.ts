@@ -1,6 +1,6 @@
 import { existsSync, readdirSync, readFileSync, readlinkSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { statOf } from '@ringset/control/config/machine/proc.ts'
+import { statOf } from '@ringset/control/machine'
 import { eventually } from '../support/eventually.ts'
 
 export interface Memory {

@@ -1,5 +1,5 @@
-import { Database } from '@ringset/services/adapters/archive/database.ts'
 import { expect, it, onTestFinished } from 'vitest'
+import { Database } from '../../src/services/adapters/archive/database.ts'
 import { certificateFiles } from '../support/certificates.ts'
 import { Postgres } from '../support/receivers.ts'
 

@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { freePorts } from '@ringset/operations/launch/free-ports.ts'
+import { freePorts } from '@ringset/operations/launch'
 import { expect, it, onTestFinished } from 'vitest'
 import { launchBrowser } from '../support/browser.ts'
 import { visit } from '../support/page-person.ts'

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { readFileSync } from 'node:fs'
-import { storedFilePath } from '@ringset/control/config/data-folder.ts'
+import { storedFilePath } from '@ringset/control/config'
 import type { Browser, Route } from '@ringset/tools/playwright.ts'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import { launchBrowser } from '../support/browser.ts'

@@ -1,4 +1,4 @@
-import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
+import type { LogicClient } from '@ringset/sdk/internal/backend'
 import type { Browser } from '@ringset/tools/playwright.ts'
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
 import { launchBrowser } from '../support/browser.ts'

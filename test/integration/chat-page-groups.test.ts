@@ -1,5 +1,5 @@
-import { SettingsOperator } from '@ringset/operations/operators/settings-operator.ts'
-import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
+import { SettingsOperator } from '@ringset/operations/operators'
+import { groupLimits } from '@ringset/protocol/packets'
 import type { Browser } from '@ringset/tools/playwright.ts'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import { launchBrowser } from '../support/browser.ts'

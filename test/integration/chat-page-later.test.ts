@@ -1,5 +1,5 @@
 import { Schedule } from '@ringset/sdk/client'
-import type { BasicClient } from '@ringset/sdk/client/api.ts'
+import type { BasicClient } from '@ringset/sdk/internal/client'
 import type { Browser } from '@ringset/tools/playwright.ts'
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
 import { launchBrowser } from '../support/browser.ts'

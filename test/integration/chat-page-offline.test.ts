@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { createServer, request } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
+import type { LogicClient } from '@ringset/sdk/internal/backend'
 import type { Browser, BrowserContext } from '@ringset/tools/playwright.ts'
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
 import { launchBrowser, storedTexts } from '../support/browser.ts'

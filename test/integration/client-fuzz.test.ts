@@ -1,5 +1,4 @@
-import { type ErrorCode, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { Prng } from '@ringset/base/prng.ts'
+import { type ErrorCode, errorCodes, Prng } from '@ringset/base'
 import pMap from 'p-map'
 import { expect, it } from 'vitest'
 import { inBrowser, inDart, inNode, inPython, type StartDriver } from '../fuzz/clients/drivers.ts'

@@ -4,11 +4,10 @@
  */
 
 import { isDeepStrictEqual } from 'node:util'
-import { timeUnits } from '@ringset/base/units.ts'
-import { SettingsOperator } from '@ringset/operations/operators/settings-operator.ts'
-import { TenantOperator } from '@ringset/operations/operators/tenant-operator.ts'
-import { p2pSession } from '@ringset/protocol/session.ts'
-import { hasEffects } from '@ringset/services/api/dispatcher.ts'
+import { timeUnits } from '@ringset/base'
+import { SettingsOperator, TenantOperator } from '@ringset/operations/operators'
+import { p2pSession } from '@ringset/protocol'
+import { hasEffects } from '@ringset/services/api'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { groupChoices } from '../../src/protocol/group-settings.ts'
 import { unansweredKinds } from '../support/access-probes.ts'

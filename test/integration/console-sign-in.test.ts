@@ -1,4 +1,4 @@
-import { SettingsOperator } from '@ringset/operations/operators/settings-operator.ts'
+import { SettingsOperator } from '@ringset/operations/operators'
 import type { Browser, Page } from '@ringset/tools/playwright.ts'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { launchBrowser } from '../support/browser.ts'

@@ -6,12 +6,14 @@ import { request } from 'node:https'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text as readAll } from 'node:stream/consumers'
-import { checkConfigText, loadConfig } from '@ringset/control/config/config.ts'
-import { initDeployment } from '@ringset/operations/deploy/deploy.ts'
-import { chooseProcesses } from '@ringset/operations/deploy/processes.ts'
-import { writeRelayFolder } from '@ringset/operations/deploy/relay-folder.ts'
-import { clusterFile } from '@ringset/operations/deploy/templates.ts'
-import { freePorts } from '@ringset/operations/launch/free-ports.ts'
+import { checkConfigText, loadConfig } from '@ringset/control/config'
+import {
+  chooseProcesses,
+  clusterFile,
+  initDeployment,
+  writeRelayFolder
+} from '@ringset/operations/deploy'
+import { freePorts } from '@ringset/operations/launch'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { parseAllDocuments } from 'yaml'
 import { relay } from '../../src/control/config/schema/relay-schema.ts'

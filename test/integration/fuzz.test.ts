@@ -1,5 +1,5 @@
 import { resolve } from 'node:path'
-import { Prng } from '@ringset/base/prng.ts'
+import { Prng } from '@ringset/base'
 import { expect, it } from 'vitest'
 import { corpus, forwardingPort, randomCase } from '../fuzz/corpus.ts'
 import { FuzzTarget } from '../fuzz/fuzz-target.ts'

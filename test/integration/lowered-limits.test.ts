@@ -3,11 +3,9 @@
  * limits, restarts with all of them lowered below that data, and is then read in every way.
  */
 
-import { fieldDocs } from '@ringset/control/config/explain.ts'
-import type { ClusterConfigInput } from '@ringset/control/config/schema/schema.ts'
-import { KeyOperator } from '@ringset/operations/operators/key-operator.ts'
-import type { ClientOptions } from '@ringset/sdk/client/api.ts'
-import { Files } from '@ringset/sdk/client/files/files.ts'
+import { type ClusterConfigInput, fieldDocs } from '@ringset/control/config'
+import { KeyOperator } from '@ringset/operations/operators'
+import { type ClientOptions, Files } from '@ringset/sdk/internal/client'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { eventually } from '../support/eventually.ts'
 import { RawMqtt } from '../support/mqtt.ts'

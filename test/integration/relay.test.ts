@@ -1,7 +1,7 @@
 import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { freePorts } from '@ringset/operations/launch/free-ports.ts'
+import { freePorts } from '@ringset/operations/launch'
 import { expect, it, onTestFinished } from 'vitest'
 import { launchBrowser } from '../support/browser.ts'
 import { CommandLine } from '../support/command-line.ts'

@@ -1,9 +1,9 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
-import { restoreBackup } from '@ringset/operations/backup/restore-backup.ts'
 import { connect, SecondFactor } from '@ringset/sdk/client'
 import { describe, expect, it, onTestFinished } from 'vitest'
+import { restoreBackup } from '../../src/operations/backup/restore-backup.ts'
 import {
   fileOf,
   observeServices,

@@ -1,4 +1,4 @@
-import type { BasicClient, Message } from '@ringset/sdk/client/api.ts'
+import type { BasicClient, Message } from '@ringset/sdk/internal/client'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { CommandLine } from '../support/command-line.ts'
 import { Postgres } from '../support/receivers.ts'

@@ -1,6 +1,6 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { wholeClusterConfig } from '@ringset/operations/launch/whole-cluster.ts'
+import { wholeClusterConfig } from '@ringset/operations/launch'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { ReportCheck } from '../../src/verify/chaos/report/report-checks.ts'
 import { benchmark } from '../support/benchmark.ts'

@@ -1,4 +1,4 @@
-import { packagePath } from '@ringset/control/config/package-path.ts'
+import { packagePath } from '@ringset/control/machine'
 import { describe, expect, it } from 'vitest'
 import { scenarios, usersCheck } from '../support/client-drill.ts'
 

@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process'
 import { chmodSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { promisify } from 'node:util'
-import { textOf } from '@ringset/control/config/text-of.ts'
+import { textOf } from '@ringset/control/machine'
 import { expect, it, onTestFinished } from 'vitest'
 import { root } from '../tidy/files.ts'
 

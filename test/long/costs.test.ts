@@ -1,4 +1,4 @@
-import { packagePath } from '@ringset/control/config/package-path.ts'
+import { packagePath } from '@ringset/control/machine'
 import { expect, it } from 'vitest'
 import { searchIndirectCosts } from '../support/costs/indirect.ts'
 import { type Finding, searchCosts, worstOf } from '../support/costs/search.ts'

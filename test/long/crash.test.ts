@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { allAnswered } from '@ringset/sdk/backend/calls/batches.ts'
+import { allAnswered } from '@ringset/sdk/internal/backend'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { FileStore } from '../../src/sdk/client/node/file-store.ts'
 import { judgementText, onlyMessages } from '../../src/verify/traffic/history-recorder.ts'

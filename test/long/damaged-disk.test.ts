@@ -1,6 +1,6 @@
 import { join } from 'node:path'
-import { dataFolder } from '@ringset/control/config/data-folder.ts'
-import { wholeClusterConfig } from '@ringset/operations/launch/whole-cluster.ts'
+import { dataFolder } from '@ringset/control/config'
+import { wholeClusterConfig } from '@ringset/operations/launch'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { flipBit, levelFiles } from '../contract/level-damage.ts'
 import { eventually } from '../support/eventually.ts'

@@ -1,7 +1,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { ChaosReport } from '@ringset/verify/chaos/report/report.ts'
+import type { ChaosReport } from '@ringset/verify/chaos'
 import { expect, it, onTestFinished } from 'vitest'
 import { hangTimeoutMs } from '../support/hang-timeout.ts'
 import { runOnMachines } from '../support/machines.ts'

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { groupSession, p2pSession } from '@ringset/protocol/session.ts'
-import type { PublicEvent } from '@ringset/services/foundation/events/event-format.ts'
+import { groupSession, p2pSession } from '@ringset/protocol'
+import type { PublicEvent } from '@ringset/services/foundation'
 import { expect, it, onTestFinished } from 'vitest'
 import { CommandLine } from '../support/command-line.ts'
 import { eventually } from '../support/eventually.ts'

@@ -8,10 +8,9 @@
 
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { dataFolder } from '@ringset/control/config/data-folder.ts'
-import type { NodeInput } from '@ringset/control/config/schema/schema.ts'
-import { freePorts } from '@ringset/operations/launch/free-ports.ts'
-import { arbiterGroup, ReplicaOperator } from '@ringset/operations/operators/replica-operator.ts'
+import { dataFolder, type NodeInput } from '@ringset/control/config'
+import { freePorts } from '@ringset/operations/launch'
+import { arbiterGroup, ReplicaOperator } from '@ringset/operations/operators'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { SpawnOptions } from '../../src/operations/launch/running-cluster.ts'
 import { judgementText, onlyMessages } from '../../src/verify/traffic/history-recorder.ts'

@@ -5,7 +5,7 @@ import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } f
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
-import { nodeFeatures } from '@ringset/features/node-features.ts'
+import { nodeFeatures } from '@ringset/features/node'
 import { toolModules } from '@ringset/tools/installed.ts'
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
 import { withCluster } from '../support/tour.ts'

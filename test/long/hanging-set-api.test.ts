@@ -1,8 +1,8 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { freePorts } from '@ringset/operations/launch/free-ports.ts'
-import { KeyOperator } from '@ringset/operations/operators/key-operator.ts'
-import { userCallsPerSecond } from '@ringset/services/api/callers.ts'
+import { freePorts } from '@ringset/operations/launch'
+import { KeyOperator } from '@ringset/operations/operators'
 import { afterEach, beforeEach, expect, it } from 'vitest'
+import { userCallsPerSecond } from '../../src/services/api/callers.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
 /** More than the 256 concurrent calls that a key may have. */

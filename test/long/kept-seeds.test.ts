@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { packagePath } from '@ringset/control/config/package-path.ts'
+import { packagePath } from '@ringset/control/machine'
 import { expect, it, onTestFinished } from 'vitest'
 
 it('a failing seed is kept with its reduced world and its trace', {

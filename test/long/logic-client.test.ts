@@ -1,5 +1,5 @@
-import { p2pSession } from '@ringset/protocol/session.ts'
-import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
+import { p2pSession } from '@ringset/protocol'
+import type { LogicClient } from '@ringset/sdk/internal/backend'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { defaultRouteOptions } from '../../src/route-client/route-types.ts'
 import { benchmark } from '../support/benchmark.ts'

@@ -1,11 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
-import { dataFolder } from '@ringset/control/config/data-folder.ts'
-import type { ClusterConfigInput } from '@ringset/control/config/schema/schema.ts'
-import { freePorts } from '@ringset/operations/launch/free-ports.ts'
-import type {
-  ChangeReport,
-  HandOverReport
-} from '@ringset/operations/operators/replica-operator.ts'
+import { type ClusterConfigInput, dataFolder } from '@ringset/control/config'
+import { freePorts } from '@ringset/operations/launch'
+import type { ChangeReport, HandOverReport } from '@ringset/operations/operators'
 import { describe, expect, it } from 'vitest'
 import { judgementText, onlyMessages } from '../../src/verify/traffic/history-recorder.ts'
 import { ChatWorkload, conversations } from '../support/chat-workload.ts'

@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { p2pSession, parseSession } from '@ringset/protocol/session.ts'
+import { p2pSession, parseSession } from '@ringset/protocol'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { ClusterWatch } from '../../src/verify/chaos/observe/cluster-watch.ts'
 import { judgementText, onlyMessages } from '../../src/verify/traffic/history-recorder.ts'

@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { silentLog } from '@ringset/base/ports.ts'
+import { silentLog } from '@ringset/base'
 import { IncomingWebhook } from '@ringset/tools/slack.ts'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { CountryDatabase } from '../../src/services/entry/countries.ts'

@@ -1,6 +1,6 @@
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { eraMessages } from '@ringset/protocol/eras.ts'
+import { eraMessages } from '@ringset/protocol'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { CommandLine } from '../support/command-line.ts'
 import { eventually } from '../support/eventually.ts'

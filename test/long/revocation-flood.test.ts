@@ -1,12 +1,12 @@
 import { mkdtempSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { BoundedLog, exactRecordsMax } from '@ringset/operations/backup/revocations/bounded-log.ts'
-import type { History } from '@ringset/operations/backup/revocations/history.ts'
-import { missedRevocations } from '@ringset/operations/backup/revocations/missed-revocations.ts'
-import { saveReplay } from '@ringset/operations/backup/revocations/saved-replay.ts'
-import { exactChangesMax } from '@ringset/protocol/revocations/summaries.ts'
+import { exactChangesMax } from '@ringset/protocol/records'
 import { expect, it, onTestFinished } from 'vitest'
+import { BoundedLog, exactRecordsMax } from '../../src/operations/backup/revocations/bounded-log.ts'
+import type { History } from '../../src/operations/backup/revocations/history.ts'
+import { missedRevocations } from '../../src/operations/backup/revocations/missed-revocations.ts'
+import { saveReplay } from '../../src/operations/backup/revocations/saved-replay.ts'
 import { floods, LoggedSet } from '../support/revocations/logged-set.ts'
 
 /** An odd number, so that the last change is a block. */

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
-import type { DrainReport } from '@ringset/operations/operators/transfer-operator.ts'
-import { compileTable } from '@ringset/routing-table/compile-table.ts'
+import type { DrainReport } from '@ringset/operations/operators'
+import { compileTable } from '@ringset/routing-table/codec'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import {
   HistoryRecorder,

@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { pathCells } from '@ringset/verify/chaos/report/sites.ts'
+import { pathCells } from '@ringset/verify/chaos'
 import { expect, it, onTestFinished } from 'vitest'
 import { percentiles } from '../../src/verify/chaos/report/recovery.ts'
 import { pathRows } from '../../src/verify/chaos/report/sites.ts'

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { runSoak } from '@ringset/verify/soak/soak.ts'
+import { runSoak } from '@ringset/verify/bench'
 import { expect, it, onTestFinished, vi } from 'vitest'
 
 // The soak itself takes an hour, and has its own nightly job.

@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { dataFolder } from '@ringset/control/config/data-folder.ts'
-import { logTail } from '@ringset/operations/launch/node-process.ts'
+import { dataFolder } from '@ringset/control/config'
+import { logTail } from '@ringset/operations/launch'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { eventually } from '../support/eventually.ts'
 import { TestCluster } from '../support/test-cluster.ts'

@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
-import { packagePath } from '@ringset/control/config/package-path.ts'
+import { packagePath } from '@ringset/control/machine'
 import { describe, expect, it } from 'vitest'
 import { readWorkCounts } from '../support/work-counts.ts'
 

@@ -1,10 +1,10 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { Janus } from '@ringset/features/calls/media/janus.ts'
-import type { PhoneProgress } from '@ringset/features/calls/media/media-server.ts'
-import { HttpClient } from '@ringset/net/http-client.ts'
+import { HttpClient } from '@ringset/net/http'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
+import { Janus } from '../../src/features/calls/media/janus.ts'
+import type { PhoneProgress } from '../../src/features/calls/media/media-server.ts'
 import { startJanus } from '../support/calls/janus.ts'
 import { startTrunk, tones } from '../support/calls/telephones.ts'
 

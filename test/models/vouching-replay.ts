@@ -1,5 +1,4 @@
-import { silentLog } from '@ringset/base/ports.ts'
-import { Prng } from '@ringset/base/prng.ts'
+import { Prng, silentLog } from '@ringset/base'
 import type { RaftMessage, ReplicaStore, StandingRecord } from '@ringset/raft'
 import { expect } from 'vitest'
 import { Vouching } from '../../src/raft/replica/vouching.ts'

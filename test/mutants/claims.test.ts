@@ -1,5 +1,4 @@
-import { claimsOf, livenessClaim } from '@ringset/verify/chaos/claims.ts'
-import { shippedScenarios } from '@ringset/verify/chaos/scenario-files.ts'
+import { claimsOf, livenessClaim, shippedScenarios } from '@ringset/verify/chaos'
 import { expect, it } from 'vitest'
 import { brokenBuilds } from '../broken-build/builds.ts'
 import { mutantNamed } from './registry.ts'

@@ -1,4 +1,4 @@
-import { isFrom } from '@ringset/protocol/endpoint.ts'
+import { isFrom } from '@ringset/protocol'
 import type { Mutant } from './mutant.ts'
 import { calm } from './pushed-messages.ts'
 

@@ -1,4 +1,4 @@
-import type { SimVerdict } from '@ringset/verify/sim/simulate.ts'
+import type { SimVerdict } from '@ringset/verify/sim'
 import type { Variant } from '../../src/verify/sim/tampering.ts'
 import type { Mutant } from './mutant.ts'
 

@@ -1,6 +1,5 @@
-import type { Message, Page } from '@ringset/protocol/packets/layouts.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
-import { parseSession } from '@ringset/protocol/session.ts'
+import { parseSession } from '@ringset/protocol'
+import type { Message, Packet, Page } from '@ringset/protocol/packets'
 import type { Tampering } from '../../src/verify/sim/tampering.ts'
 import { type Mutant, withMethods } from './mutant.ts'
 

@@ -1,4 +1,4 @@
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
+import type { Packet } from '@ringset/protocol/packets'
 import { relationOf } from '@ringset/raft'
 import { slotPrefix } from '../../src/router/kernel/state/rows/row-keys.ts'
 import { RouterMachine } from '../../src/router/router-machine.ts'

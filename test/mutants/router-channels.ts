@@ -1,4 +1,4 @@
-import { decodeMessage, encodeMessage } from '@ringset/protocol/content/stored-message.ts'
+import { decodeMessage, encodeMessage } from '@ringset/protocol/content'
 import type { Channels } from '../../src/router/kernel/state/channels.ts'
 import { isState } from '../../src/router/kernel/state/sessions/session-state.ts'
 import { RouterMachine } from '../../src/router/router-machine.ts'

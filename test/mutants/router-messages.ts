@@ -1,4 +1,4 @@
-import { Prng } from '@ringset/base/prng.ts'
+import { Prng } from '@ringset/base'
 import type { Rows, StateMachine } from '@ringset/raft'
 import { RouterMachine } from '../../src/router/router-machine.ts'
 import type { Tampering } from '../../src/verify/sim/tampering.ts'

@@ -1,4 +1,4 @@
-import { simulate } from '@ringset/verify/sim/simulate.ts'
+import { simulate } from '@ringset/verify/sim'
 import { judge } from './judge.ts'
 import { mutants } from './registry.ts'
 

@@ -1,4 +1,4 @@
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import type { PayloadOf } from '@ringset/protocol/packets'
 import type { Ownership } from '../../src/router/kernel/state/ownership.ts'
 import { RouterMachine } from '../../src/router/router-machine.ts'
 import type { Tampering } from '../../src/verify/sim/tampering.ts'

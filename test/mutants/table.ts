@@ -1,10 +1,13 @@
 import { storedTable, tableFormat, tableRow } from '@ringset/arbiter'
 import { type ReplicaApi, rowContent, storedRow } from '@ringset/raft'
-import { createTableKeeper } from '@ringset/routing-table/create-table-keeper.ts'
-import { decodeTable, encodeTable, peekTable } from '@ringset/routing-table/table-codec.ts'
-import { isDelta } from '@ringset/routing-table/table-delta.ts'
-import type { TableKeeper } from '@ringset/routing-table/table-keeper.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
+import type { TableKeeper, TableView } from '@ringset/routing-table'
+import {
+  createTableKeeper,
+  decodeTable,
+  encodeTable,
+  isDelta,
+  peekTable
+} from '@ringset/routing-table/codec'
 import { ArbiterMachine } from '../../src/arbiter/arbiter-machine.ts'
 import { peekDelta } from '../../src/routing-table/table-delta.ts'
 import type { SimProcess } from '../../src/verify/sim/cluster/sim-process.ts'

@@ -1,4 +1,4 @@
-import { answer } from '@ringset/protocol/packets/packet.ts'
+import { answer } from '@ringset/protocol/packets'
 import type { Mutant } from './mutant.ts'
 
 const losses = {

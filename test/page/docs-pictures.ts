@@ -4,7 +4,7 @@
  */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { Files } from '@ringset/sdk/client/files/files.ts'
+import { Files } from '@ringset/sdk/internal/client'
 import type { Browser } from '@ringset/tools/playwright.ts'
 import { launchBrowser } from '../support/browser.ts'
 import { colleagues, fillTeam, teamDirectory } from '../support/lived-in-team.ts'

@@ -1,23 +1,17 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { groupSession, p2pSession } from '@ringset/protocol/session.ts'
-import type { MessageItem } from '@ringset/sdk/client/sdk.ts'
+import { RingsetError } from '@ringset/base'
+import { groupSession, p2pSession } from '@ringset/protocol'
 import type {
   BasicClient,
   ClientEvents,
   Conversation,
-  Privacy,
-  Profile,
-  RoomSnapshot
-} from '../../src/sdk/client/sdk.ts'
+  MessageItem
+} from '@ringset/sdk/internal/client'
+import type { Privacy, Profile, RoomSnapshot } from '../../src/sdk/client/sdk.ts'
 import { FakeConversation } from './fake-conversation.ts'
 import { addSamples } from './samples.ts'
 
-export { notifyLevels } from '@ringset/protocol/push/notify-level.ts'
-export { Account, Onboarding } from '@ringset/sdk/client/accounts/accounts.ts'
-export { Team } from '@ringset/sdk/client/directory/team.ts'
-export { Files } from '@ringset/sdk/client/files/files.ts'
-export { Push } from '@ringset/sdk/client/push/push.ts'
-export { MemoryStore } from '@ringset/sdk/client/store/store.ts'
+export { notifyLevels } from '@ringset/protocol/features'
+export { Account, Files, MemoryStore, Onboarding, Push, Team } from '@ringset/sdk/internal/client'
 export { notifiedCount, notifiedReplies } from '../../src/protocol/push/notify-level.ts'
 export { Directory } from '../../src/sdk/client/directory/directory.ts'
 export { groupSession, p2pSession, RingsetError }

@@ -1,14 +1,14 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { MessageItem } from '@ringset/sdk/client/sdk.ts'
+import { RingsetError } from '@ringset/base'
 import type {
   BasicClient,
   ClientEvents,
   Content,
   Conversation,
-  ConversationSnapshot,
   GroupEvent,
-  Message
-} from '../../src/sdk/client/sdk.ts'
+  Message,
+  MessageItem
+} from '@ringset/sdk/internal/client'
+import type { ConversationSnapshot } from '../../src/sdk/client/sdk.ts'
 
 interface Host extends Pick<BasicClient, 'uid' | 'status'> {
   /** New messages fail. */

@@ -1,6 +1,6 @@
-import { defaultGroupSettings } from '@ringset/protocol/group-settings.ts'
-import { groupSession, p2pSession } from '@ringset/protocol/session.ts'
-import type { ConversationSettings, GroupInfo } from '../../src/sdk/client/sdk.ts'
+import { defaultGroupSettings, groupSession, p2pSession } from '@ringset/protocol'
+import type { GroupInfo } from '@ringset/sdk/internal/client'
+import type { ConversationSettings } from '../../src/sdk/client/sdk.ts'
 import type { FakeConversation } from './fake-conversation.ts'
 
 const ago = (hours: number) => ({ atMs: Date.now() - hours * 3_600_000 })

@@ -10,12 +10,18 @@ import {
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
-import { parseConfig } from '@ringset/control/config/config.ts'
-import type { ClusterConfigInput } from '@ringset/control/config/schema/schema.ts'
-import { prepareSecrets } from '@ringset/control/pki/prepare-secrets.ts'
-import { freePorts } from '@ringset/operations/launch/free-ports.ts'
-import type { BasicClient } from '@ringset/sdk/client/api.ts'
-import { Account, Bots, Directory, Files, Personal, Push } from '../../src/sdk/client/sdk.ts'
+import { type ClusterConfigInput, parseConfig } from '@ringset/control/config'
+import { prepareSecrets } from '@ringset/control/pki'
+import { freePorts } from '@ringset/operations/launch'
+import {
+  Account,
+  type BasicClient,
+  Bots,
+  Files,
+  Personal,
+  Push
+} from '@ringset/sdk/internal/client'
+import { Directory } from '../../src/sdk/client/sdk.ts'
 import { CommandLine } from '../support/command-line.ts'
 import type { TestCluster } from '../support/test-cluster.ts'
 

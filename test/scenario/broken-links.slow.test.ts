@@ -1,5 +1,5 @@
-import { Prng } from '@ringset/base/prng.ts'
-import type { Swarm } from '@ringset/verify/sim/swarm.ts'
+import { Prng } from '@ringset/base'
+import type { Swarm } from '@ringset/verify/sim'
 import { expect, it } from 'vitest'
 import { checkLiveness } from '../../src/verify/sim/invariants/liveness-check.ts'
 import { Trace } from '../../src/verify/sim/trace.ts'

@@ -1,5 +1,4 @@
-import { type SimVerdict, simulate } from '@ringset/verify/sim/simulate.ts'
-import type { Swarm } from '@ringset/verify/sim/swarm.ts'
+import { type SimVerdict, type Swarm, simulate } from '@ringset/verify/sim'
 import { describe, expect, it } from 'vitest'
 import type { FaultKind } from '../../src/verify/sim/swarm.ts'
 import { sample } from '../support/sample.ts'

@@ -1,4 +1,4 @@
-import { highestLevel } from '@ringset/routing-table/feature-level.ts'
+import { highestLevel } from '@ringset/routing-table'
 import { describe, expect, it } from 'vitest'
 import type { World } from '../../src/verify/sim/world.ts'
 import { sample } from '../support/sample.ts'

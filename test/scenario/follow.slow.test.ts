@@ -1,7 +1,5 @@
-import { follow } from '@ringset/verify/follow/follow.ts'
-import { traceHeader } from '@ringset/verify/sim/explain.ts'
-import { recordRun, simulate } from '@ringset/verify/sim/simulate.ts'
-import { drawSwarm } from '@ringset/verify/sim/swarm.ts'
+import { follow } from '@ringset/verify/check'
+import { drawSwarm, recordRun, simulate, traceHeader } from '@ringset/verify/sim'
 import { expect, it } from 'vitest'
 
 const off = {

@@ -1,5 +1,4 @@
-import { simulate } from '@ringset/verify/sim/simulate.ts'
-import type { Swarm } from '@ringset/verify/sim/swarm.ts'
+import { type Swarm, simulate } from '@ringset/verify/sim'
 import { describe, expect, it } from 'vitest'
 import { moveSteps, stepVictims } from '../../src/verify/sim/faults/move-steps.ts'
 import { sample } from '../support/sample.ts'

@@ -1,5 +1,5 @@
+import { simulate } from '@ringset/verify/sim'
 import { describe, expect, it } from 'vitest'
-import { simulate } from '../../src/verify/sim/simulate.ts'
 import { mutantNamed } from '../mutants/registry.ts'
 import { someSeeds } from '../support/seed.ts'
 

@@ -1,15 +1,16 @@
-import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
+import { errorCodes } from '@ringset/base'
 import { defaultLogicLimits, Logic } from '@ringset/logic'
+import { groupSession } from '@ringset/protocol'
 import {
+  answer,
   answerTo,
   hasRouting,
+  type Packet,
   type PayloadOf,
   requestsWith,
   routingKeyFor,
   rulesOfRequest
-} from '@ringset/protocol/packets/kinds.ts'
-import { answer, type Packet } from '@ringset/protocol/packets/packet.ts'
-import { groupSession } from '@ringset/protocol/session.ts'
+} from '@ringset/protocol/packets'
 import { LogicCaller, type LogicRequest } from '@ringset/transfer'
 import { describe, expect, it } from 'vitest'
 import { imTable, uidIn } from '../support/fake-im-table.ts'

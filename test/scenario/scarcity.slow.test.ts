@@ -1,4 +1,4 @@
-import type { Swarm } from '@ringset/verify/sim/swarm.ts'
+import type { Swarm } from '@ringset/verify/sim'
 import { describe, expect, it } from 'vitest'
 import type { SimProcess } from '../../src/verify/sim/cluster/sim-process.ts'
 import { narrow } from '../../src/verify/sim/faults/network-faults.ts'

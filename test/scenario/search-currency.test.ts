@@ -1,8 +1,8 @@
 /* A search finds each acknowledged message, or says that it could not look everywhere. */
 
-import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { answer } from '@ringset/protocol/packets/packet.ts'
-import { p2pSession } from '@ringset/protocol/session.ts'
+import { errorCodes } from '@ringset/base'
+import { p2pSession } from '@ringset/protocol'
+import { answer } from '@ringset/protocol/packets'
 import { afterEach, expect, test, vi } from 'vitest'
 import { SlotSettler } from '../../src/router/kernel/moves/slot-settler.ts'
 import type { SentPacket } from '../support/fake-role-env.ts'

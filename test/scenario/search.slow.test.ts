@@ -1,4 +1,4 @@
-import { simulate } from '@ringset/verify/sim/simulate.ts'
+import { simulate } from '@ringset/verify/sim'
 import { expect, it } from 'vitest'
 import { mutantNamed } from '../mutants/registry.ts'
 import { calm } from '../support/scripted-world.ts'

@@ -1,10 +1,8 @@
-import { blankChange } from '@ringset/protocol/packets/group-layouts.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { messageKinds, plainHeader } from '@ringset/protocol/packets/message-header.ts'
-import { groupSession, p2pSession } from '@ringset/protocol/session.ts'
-import type { Call } from '@ringset/sdk/client/calls.ts'
-import { searchMessages, withOpenGroups } from '@ringset/sdk/client/conversations/search.ts'
+import { groupSession, p2pSession } from '@ringset/protocol'
+import { blankChange, messageKinds, type PayloadOf, plainHeader } from '@ringset/protocol/packets'
+import { searchMessages, withOpenGroups } from '@ringset/sdk/internal/client'
 import { expect, test } from 'vitest'
+import type { Call } from '../../src/sdk/client/calls.ts'
 import { far, GroupWorld, near } from '../support/group-world.ts'
 
 const [ann, cid] = near

@@ -1,4 +1,4 @@
-import { Prng } from '@ringset/base/prng.ts'
+import { Prng } from '@ringset/base'
 import { expect, it } from 'vitest'
 import type { SimDevice } from '../../src/verify/sim/users/sim-device.ts'
 import type { World } from '../../src/verify/sim/world.ts'

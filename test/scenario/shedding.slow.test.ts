@@ -1,5 +1,5 @@
 import type { Transfer } from '@ringset/transfer'
-import type { Swarm } from '@ringset/verify/sim/swarm.ts'
+import type { Swarm } from '@ringset/verify/sim'
 import { describe, expect, it } from 'vitest'
 import { knownProcesses } from '../../src/arbiter/processes.ts'
 import { Trace } from '../../src/verify/sim/trace.ts'

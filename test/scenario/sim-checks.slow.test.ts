@@ -1,4 +1,4 @@
-import { simulate } from '@ringset/verify/sim/simulate.ts'
+import { simulate } from '@ringset/verify/sim'
 import { expect, it } from 'vitest'
 import type { World } from '../../src/verify/sim/world.ts'
 import { mutantNamed } from '../mutants/registry.ts'

@@ -1,5 +1,4 @@
-import { Coverage } from '@ringset/verify/sim/coverage-points.ts'
-import { simulate } from '@ringset/verify/sim/simulate.ts'
+import { Coverage, simulate } from '@ringset/verify/sim'
 import { describe, expect, it } from 'vitest'
 import { judge } from '../mutants/judge.ts'
 import { mutantNamed, mutants } from '../mutants/registry.ts'

@@ -1,4 +1,4 @@
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import type { RoutingTable } from '@ringset/routing-table'
 import { describe, expect, it } from 'vitest'
 import type { SimProcess } from '../../src/verify/sim/cluster/sim-process.ts'
 import { Trace } from '../../src/verify/sim/trace.ts'

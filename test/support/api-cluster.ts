@@ -1,8 +1,8 @@
 import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { ClusterConfigInput } from '@ringset/control/config/schema/schema.ts'
-import { freePorts } from '@ringset/operations/launch/free-ports.ts'
+import type { ClusterConfigInput } from '@ringset/control/config'
+import { freePorts } from '@ringset/operations/launch'
 import { TestCluster } from './test-cluster.ts'
 
 export interface ApiCluster {

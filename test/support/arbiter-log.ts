@@ -1,9 +1,7 @@
-import { ownersOf } from '@ringset/routing-table/runs.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
-import { encodeTable } from '@ringset/routing-table/table-codec.ts'
+import { ownersOf, type RoutingTable, slotEpochsOf } from '@ringset/routing-table'
+import { encodeTable } from '@ringset/routing-table/codec'
 import { type ArbiterCommand, encodeCommands } from '../../src/arbiter/arbiter-commands.ts'
 import { ArbiterMachine, type ArbiterResult } from '../../src/arbiter/arbiter-machine.ts'
-import { slotEpochsOf } from '../../src/routing-table/runs.ts'
 import { MapRows } from './map-rows.ts'
 
 /** The state machine of the arbiter with its own log, which begins with a table. */

@@ -1,6 +1,12 @@
-import { ownersOf, runsOf } from '@ringset/routing-table/runs.ts'
-import { reserveSlots } from '@ringset/routing-table/slot-of.ts'
-import type { Pin, RoutingTable, SetEntry, Tenant } from '@ringset/routing-table/table.ts'
+import {
+  ownersOf,
+  type Pin,
+  type RoutingTable,
+  reserveSlots,
+  runsOf,
+  type SetEntry,
+  type Tenant
+} from '@ringset/routing-table'
 import * as fc from 'fast-check'
 
 const bootId = fc.integer({ min: 0, max: 2 ** 48 - 1 })

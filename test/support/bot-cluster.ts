@@ -1,5 +1,5 @@
-import type { ClusterConfigInput } from '@ringset/control/config/schema/schema.ts'
-import { freePorts } from '@ringset/operations/launch/free-ports.ts'
+import type { ClusterConfigInput } from '@ringset/control/config'
+import { freePorts } from '@ringset/operations/launch'
 import { TestCluster, type threeNodes, withEntryPoint } from './test-cluster.ts'
 
 /** Two sets on the nodes of `layout`. The entry point and the API server are in `front`. */

@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { json } from 'node:stream/consumers'
-import type { PublicEvent } from '@ringset/services/foundation/events/event-format.ts'
+import type { PublicEvent } from '@ringset/services/foundation'
 
 /** The program behind the webhook of a bot. */
 export class BotReceiver {

@@ -1,5 +1,5 @@
-import type { Group } from '@ringset/sdk/client/groups/group-api.ts'
-import type { CallOptions } from '@ringset/sdk/client/message-api.ts'
+import type { Group } from '@ringset/sdk/internal/client'
+import type { CallOptions } from '../../src/sdk/client/message-api.ts'
 
 type Waiting = (...given: never[]) => Promise<unknown> | AsyncIterable<unknown>
 

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
-import type { CertificateFiles } from '@ringset/net/certificate.ts'
+import type { CertificateFiles } from '@ringset/net'
 
 /** A certificate and its key: self-signed for loopback, or issued by `first`, as by a public CA. */
 export function certificateFiles(name: 'first' | 'second' | 'issued'): CertificateFiles {

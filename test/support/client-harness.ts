@@ -1,14 +1,22 @@
-import { type ErrorCode, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import type { RingsetError } from '@ringset/base/errors.ts'
-import { Prng } from '@ringset/base/prng.ts'
-import type { KindName } from '@ringset/protocol/packets/kinds.ts'
-import type { HistoryPage, Message, Page } from '@ringset/protocol/packets/layouts.ts'
-import { answer, type Packet, packet } from '@ringset/protocol/packets/packet.ts'
-import { ClientCore } from '@ringset/sdk/client/client-core.ts'
-import { AddressBook } from '@ringset/sdk/client/connection/address-book.ts'
-import type { ClientState, DialEvents } from '@ringset/sdk/client/core-env.ts'
-import { Inbox } from '@ringset/sdk/client/receiving/inbox.ts'
-import { defaultOutboxOptions, Outbox } from '@ringset/sdk/client/sending/outbox.ts'
+import { type ErrorCode, errorCodes, Prng, type RingsetError } from '@ringset/base'
+import {
+  answer,
+  type HistoryPage,
+  type KindName,
+  type Message,
+  type Packet,
+  type Page,
+  packet
+} from '@ringset/protocol/packets'
+import {
+  AddressBook,
+  ClientCore,
+  type ClientState,
+  type DialEvents,
+  defaultOutboxOptions,
+  Inbox,
+  Outbox
+} from '@ringset/sdk/internal/client'
 import { pongWith, position } from './heartbeats.ts'
 
 export interface Dialed {

@@ -1,12 +1,14 @@
-import { type ClientScheme, frameSchemes } from '@ringset/base/host-port.ts'
-import { type Clock, noMetrics, silentLog } from '@ringset/base/ports.ts'
-import { Certificate } from '@ringset/net/certificate.ts'
-import type { AllowedPages } from '@ringset/net/clients/allowed-pages.ts'
-import type { ClientLimits } from '@ringset/net/clients/client-limits.ts'
-import { ClientListener, type Translate } from '@ringset/net/clients/client-listener.ts'
-import type { PollingPeers } from '@ringset/net/clients/polling-links.ts'
-import type { LinkFaults } from '@ringset/net/faults/link-faults.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
+import { type ClientScheme, type Clock, noMetrics, silentLog } from '@ringset/base'
+import { Certificate, type LinkFaults } from '@ringset/net'
+import {
+  type AllowedPages,
+  ClientListener,
+  type PollingPeers,
+  type Translate
+} from '@ringset/net/server'
+import type { Packet } from '@ringset/protocol/packets'
+import { frameSchemes } from '../../src/base/host-port.ts'
+import type { ClientLimits } from '../../src/net/clients/client-limits.ts'
 import { certificateFiles } from './certificates.ts'
 import { realClock } from './peer-network-harness.ts'
 

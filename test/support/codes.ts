@@ -1,6 +1,5 @@
-import { type ErrorCode, errorCodeOf } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
+import { type ErrorCode, errorCodeOf, RingsetError } from '@ringset/base'
+import type { Packet } from '@ringset/protocol/packets'
 
 /** The code of a response. */
 export function codeOf(answer: Packet): ErrorCode | 'OK' {

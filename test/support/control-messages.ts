@@ -1,9 +1,6 @@
-import type { NodeObservation, NodeStatus } from '@ringset/control/interface/control-source.ts'
-import {
-  StatusResponseSchema,
-  WatchResponseSchema
-} from '@ringset/net/rpc/gen/ringset/control/v1/control_pb.ts'
-import { decodePlain, encodePlain } from '@ringset/net/rpc/plain.ts'
+import type { NodeObservation, NodeStatus } from '@ringset/control/interface'
+import { StatusResponseSchema, WatchResponseSchema } from '@ringset/net/proto/control'
+import { decodePlain, encodePlain } from '@ringset/net/rpc'
 
 type Part<T> = T extends readonly (infer Item)[]
   ? readonly Part<Item>[]

@@ -1,4 +1,4 @@
-import { statOf } from '@ringset/control/config/machine/proc.ts'
+import { statOf } from '@ringset/control/machine'
 
 /** The CPU time that all threads of a process have used. It needs Linux. */
 export function cpuMsOf(pid: number): number {

@@ -1,9 +1,5 @@
-import { createAuthority, issueCertificate } from '@ringset/control/pki/authority.ts'
-import {
-  type Credential,
-  type CredentialRole,
-  parseCredential
-} from '@ringset/net/tls/credential.ts'
+import { createAuthority, issueCertificate } from '@ringset/control/authority'
+import { type Credential, type CredentialRole, parseCredential } from '@ringset/net'
 
 const authority = await createAuthority()
 const otherAuthority = await createAuthority()

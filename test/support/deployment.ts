@@ -1,9 +1,8 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { createAuthority, issueCertificate } from '@ringset/control/pki/authority.ts'
-import { initDeployment } from '@ringset/operations/deploy/deploy.ts'
-import { pathsOf } from '@ringset/operations/deploy/deploy-folder.ts'
+import { createAuthority, issueCertificate } from '@ringset/control/authority'
+import { initDeployment, pathsOf } from '@ringset/operations/deploy'
 import { onTestFinished } from 'vitest'
 import type { InitOptions } from '../../src/operations/deploy/deploy.ts'
 

@@ -10,7 +10,7 @@ import {
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { allPids, commandLineOf } from '@ringset/control/config/machine/proc.ts'
+import { allPids, commandLineOf } from '@ringset/control/machine'
 import { testSeed } from './seed.ts'
 import { builtProgram } from './test-cluster.ts'
 

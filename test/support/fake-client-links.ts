@@ -1,7 +1,6 @@
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import type { ClientLinks } from '@ringset/protocol/client-links.ts'
-import type { KindName } from '@ringset/protocol/packets/kinds.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
+import type { ErrorCode } from '@ringset/base'
+import type { ClientLinks } from '@ringset/protocol'
+import type { KindName, Packet } from '@ringset/protocol/packets'
 
 /** Client connections that only record their calls. */
 export class FakeClientLinks implements ClientLinks {

@@ -1,10 +1,7 @@
-import type { ClientScheme } from '@ringset/base/host-port.ts'
-import { noMetrics, silentLog } from '@ringset/base/ports.ts'
-import { ClientListener } from '@ringset/net/clients/client-listener.ts'
-import type { ClientEvents } from '@ringset/protocol/client-links.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { answer, type Packet, packet } from '@ringset/protocol/packets/packet.ts'
-import { p2pSession } from '@ringset/protocol/session.ts'
+import { type ClientScheme, noMetrics, silentLog } from '@ringset/base'
+import { ClientListener } from '@ringset/net/server'
+import { type ClientEvents, p2pSession } from '@ringset/protocol'
+import { answer, type Message, type Packet, packet } from '@ringset/protocol/packets'
 import { pongWith, position } from './heartbeats.ts'
 
 const session = p2pSession('ann', 'bob')

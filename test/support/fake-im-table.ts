@@ -1,6 +1,5 @@
-import { compileTable } from '@ringset/routing-table/compile-table.ts'
-import type { ProcessEntry, SetEntry } from '@ringset/routing-table/table.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
+import type { ProcessEntry, SetEntry, TableView } from '@ringset/routing-table'
+import { compileTable } from '@ringset/routing-table/codec'
 
 const slotCount = 64
 

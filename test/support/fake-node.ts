@@ -1,15 +1,15 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { silentLog } from '@ringset/base/ports.ts'
-import { loadConfig } from '@ringset/control/config/config.ts'
-import { dataFolder } from '@ringset/control/config/data-folder.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
-import { startControlServer } from '@ringset/control/interface/control-server.ts'
-import type { NodeStatus } from '@ringset/control/interface/control-source.ts'
-import { loadCredential } from '@ringset/control/pki/pki.ts'
-import { constant } from '@ringset/net/reloaded.ts'
-import type { RoleConfigOf } from '../../src/control/config/schema/schema.ts'
-import { forEachCall } from '../../src/control/interface/control-source.ts'
+import { silentLog } from '@ringset/base'
+import {
+  type ClusterConfig,
+  dataFolder,
+  loadConfig,
+  type RoleConfigOf
+} from '@ringset/control/config'
+import { forEachCall, type NodeStatus, startControlServer } from '@ringset/control/interface'
+import { loadCredential } from '@ringset/control/pki'
+import { constant } from '@ringset/net'
 import { observationWith, statusWith } from './control-messages.ts'
 
 /**

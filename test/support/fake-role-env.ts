@@ -1,10 +1,8 @@
-import type { Log, LogFacts, Metrics } from '@ringset/base/ports.ts'
-import { Prng } from '@ringset/base/prng.ts'
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
-import type { RoleEnv } from '@ringset/protocol/role.ts'
-import { emptyTableView } from '@ringset/routing-table/compile-table.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
+import { type Log, type LogFacts, type Metrics, Prng } from '@ringset/base'
+import type { EndpointId, RoleEnv } from '@ringset/protocol'
+import type { Packet } from '@ringset/protocol/packets'
+import type { TableView } from '@ringset/routing-table'
+import { emptyTableView } from '../../src/routing-table/compile-table.ts'
 
 export interface SentPacket {
   readonly to: EndpointId

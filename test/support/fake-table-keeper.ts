@@ -1,5 +1,4 @@
-import type { TableKeeper } from '@ringset/routing-table/table-keeper.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
+import type { TableKeeper, TableView } from '@ringset/routing-table'
 import type { Adoption } from '../../src/routing-table/table-keeper.ts'
 
 /** Encodes a table for `FakeTableKeeper`: tag, epoch, and any content. */

@@ -1,6 +1,6 @@
 import { getHeapStatistics } from 'node:v8'
 import { threadId } from 'node:worker_threads'
-import { serveParsers } from '../../src/services/foundation/parsing/serve-parsers.ts'
+import { serveParsers } from '@ringset/services/parsing'
 
 /** A program for `ParserThread`. */
 export const faultyParsers = {

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
-import { packagePath } from '@ringset/control/config/package-path.ts'
-import { nodeFeatures } from '@ringset/features/node-features.ts'
+import { packagePath } from '@ringset/control/machine'
+import { nodeFeatures } from '@ringset/features/node'
 import type { Values } from './confidentiality/scene.ts'
 import type { Survivors } from './isolation-calls.ts'
 

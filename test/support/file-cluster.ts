@@ -1,12 +1,11 @@
 import { existsSync, mkdtempSync, readdirSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
-import type { ClusterConfigInput } from '@ringset/control/config/schema/schema.ts'
-import { restoreBackup } from '@ringset/operations/backup/restore-backup.ts'
-import { freePorts } from '@ringset/operations/launch/free-ports.ts'
-import { isFileId } from '@ringset/protocol/files.ts'
-import type { BasicClient } from '@ringset/sdk/client/api.ts'
-import { Files } from '@ringset/sdk/client/files/files.ts'
+import type { ClusterConfigInput } from '@ringset/control/config'
+import { freePorts } from '@ringset/operations/launch'
+import { isFileId } from '@ringset/protocol'
+import { type BasicClient, Files } from '@ringset/sdk/internal/client'
+import { restoreBackup } from '../../src/operations/backup/restore-backup.ts'
 import { TestCluster } from './test-cluster.ts'
 
 export interface FileUser {

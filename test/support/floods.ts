@@ -1,8 +1,6 @@
 import { connect, type Socket } from 'node:net'
-import { FrameReader } from '@ringset/protocol/packets/frame.ts'
-import { kinds } from '@ringset/protocol/packets/kinds.ts'
-import { packet } from '@ringset/protocol/packets/packet.ts'
-import { p2pSession } from '@ringset/protocol/session.ts'
+import { p2pSession } from '@ringset/protocol'
+import { FrameReader, kinds, packet } from '@ringset/protocol/packets'
 import { frameOf } from './raw-peer.ts'
 
 /** The behaviour of one connection of a heavy or hostile user. */

@@ -1,5 +1,5 @@
 import { createClient } from '@ringset/sdk/client'
-import type { BasicClient, ClientSettings, TokenSource } from '@ringset/sdk/client/api.ts'
+import type { BasicClient, ClientSettings, TokenSource } from '@ringset/sdk/internal/client'
 import { afterEach, beforeEach } from 'vitest'
 import { FakeGateway } from './fake-gateway.ts'
 import { AppState, loadReactNative, MemoryStorage } from './react-native.ts'

@@ -1,12 +1,15 @@
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
-import { blankChange, type GroupChange } from '@ringset/protocol/packets/group-layouts.ts'
-import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/protocol/packets/kinds.ts'
-import type { Page } from '@ringset/protocol/packets/layouts.ts'
-import type { MessageHeader } from '@ringset/protocol/packets/message-header.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
-import { groupSession, parseSession } from '@ringset/protocol/session.ts'
-import { wholeShare } from '@ringset/protocol/share.ts'
-import type { Interest } from '../../src/protocol/packets/group-layouts.ts'
+import { type EndpointId, groupSession, parseSession, wholeShare } from '@ringset/protocol'
+import {
+  type AnswerKind,
+  blankChange,
+  type GroupChange,
+  type Interest,
+  type MessageHeader,
+  type Packet,
+  type Page,
+  type PayloadOf,
+  type RequestKind
+} from '@ringset/protocol/packets'
 import { codeOf } from './codes.ts'
 import { route } from './router-entries.ts'
 import { routerTable, twoSetTable, uidsOf } from './router-table.ts'

@@ -1,4 +1,4 @@
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import type { PayloadOf } from '@ringset/protocol/packets'
 
 export const position = { slotEpoch: 1, index: 5 }
 

@@ -1,5 +1,4 @@
-import type { Judgement, JudgeName } from '@ringset/verify/check/check.ts'
-import type { HistoryLine } from '@ringset/verify/check/history.ts'
+import type { HistoryLine, Judgement, JudgeName } from '@ringset/verify/check'
 
 /** The checks that failed. */
 export function red(judgement: Judgement): JudgeName[] {

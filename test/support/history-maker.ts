@@ -1,5 +1,5 @@
-import { Prng } from '@ringset/base/prng.ts'
-import type { HistoryLine } from '@ringset/verify/check/history.ts'
+import { Prng } from '@ringset/base'
+import type { HistoryLine } from '@ringset/verify/check'
 import type { LineType } from '../../src/verify/check/history.ts'
 import { contentOf } from '../../src/verify/check/message-content.ts'
 

@@ -1,4 +1,4 @@
-import { p2pSession } from '@ringset/protocol/session.ts'
+import { p2pSession } from '@ringset/protocol'
 import { TOTP } from 'otpauth'
 import { expect } from 'vitest'
 

@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import { freePorts } from '@ringset/operations/launch/free-ports.ts'
+import { freePorts } from '@ringset/operations/launch'
 import { vi } from 'vitest'
 import { programPath } from './programs.ts'
 

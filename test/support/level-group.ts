@@ -1,8 +1,6 @@
 import { cpSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import type { RingsetError } from '@ringset/base/errors.ts'
-import { noMetrics, silentLog } from '@ringset/base/ports.ts'
-import { Prng } from '@ringset/base/prng.ts'
+import { noMetrics, Prng, type RingsetError, silentLog } from '@ringset/base'
 import {
   createReplica,
   type RaftMessage,

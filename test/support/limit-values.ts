@@ -1,7 +1,6 @@
-import { ByteReader, ByteWriter } from '@ringset/base/bytes.ts'
-import type { Field } from '@ringset/base/fields.ts'
-import { encodeMessage } from '@ringset/protocol/content/stored-message.ts'
-import { groupData } from '@ringset/protocol/packets/group-layouts.ts'
+import { ByteReader, ByteWriter, type Field } from '@ringset/base/encoding'
+import { encodeMessage } from '@ringset/protocol/content'
+import { groupData } from '../../src/protocol/packets/group-layouts.ts'
 import { storedMessageCodec } from '../../src/protocol/packets/message-codecs.ts'
 
 /** A value in which one field is at its limit, or one past it. */

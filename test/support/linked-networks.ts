@@ -1,4 +1,4 @@
-import { packet } from '@ringset/protocol/packets/packet.ts'
+import { packet } from '@ringset/protocol/packets'
 import { onTestFinished } from 'vitest'
 import {
   type NetworkTestOptions,

@@ -1,7 +1,8 @@
 import { randomBytes } from 'node:crypto'
-import { type ClientScheme, frameSchemes } from '@ringset/base/host-port.ts'
-import { packet } from '@ringset/protocol/packets/packet.ts'
+import type { ClientScheme } from '@ringset/base'
+import { packet } from '@ringset/protocol/packets'
 import { beforeAll, describe, onTestFinished } from 'vitest'
+import { frameSchemes } from '../../src/base/host-port.ts'
 import {
   type ListenerTestOptions,
   type ListenerUnderTest,

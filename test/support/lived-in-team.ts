@@ -1,4 +1,4 @@
-import type { ApiCalls } from '@ringset/net/rpc/api-calls.ts'
+import type { ApiCalls } from '@ringset/net/rpc'
 import pMap from 'p-map'
 import pRetry from 'p-retry'
 import type { TestCluster } from './test-cluster.ts'

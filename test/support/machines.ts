@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { createAuthority, issueCertificate } from '@ringset/control/pki/authority.ts'
+import { createAuthority, issueCertificate } from '@ringset/control/authority'
 import { root } from '../tidy/files.ts'
 import { programPath } from './programs.ts'
 

@@ -3,20 +3,20 @@
  * real arbiter, and each node has a real `MaintenanceGuard`. Raft and the gateways are modelled.
  */
 
-import { RingsetError } from '@ringset/base/errors.ts'
-import { pause } from '@ringset/base/wait.ts'
-import { parseConfig } from '@ringset/control/config/config.ts'
-import type { ClusterControl, ClusterSample } from '@ringset/control/interface/cluster-control.ts'
+import { RingsetError } from '@ringset/base'
+import { pause } from '@ringset/base/async'
+import { parseConfig } from '@ringset/control/config'
 import {
+  type ClusterControl,
+  type ClusterSample,
   type ControlCalls,
   forEachCall,
   type NodeStatus
-} from '@ringset/control/interface/control-source.ts'
-import { tokenFor } from '@ringset/control/interface/fencing.ts'
-import { DrainClaims } from '@ringset/node/control/drain-handler.ts'
-import { MaintenanceGuard } from '@ringset/node/control/maintenance-guard.ts'
-import { servingLevel } from '@ringset/routing-table/feature-level.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
+} from '@ringset/control/interface'
+import { type RoutingTable, servingLevel } from '@ringset/routing-table'
+import { tokenFor } from '../../src/control/interface/fencing.ts'
+import { DrainClaims } from '../../src/node/control/drain-handler.ts'
+import { MaintenanceGuard } from '../../src/node/control/maintenance-guard.ts'
 import { leading } from './arbiter-node.ts'
 import { statusWith } from './control-messages.ts'
 

@@ -3,7 +3,7 @@
  * `node test/support/measure-table-size.ts`.
  */
 
-import { encodeTable } from '@ringset/routing-table/table-codec.ts'
+import { encodeTable } from '@ringset/routing-table/codec'
 import { compileEncoded } from '../../src/routing-table/create-table-keeper.ts'
 import { sampleTable } from './sample-table.ts'
 

@@ -6,8 +6,8 @@
 import { once } from 'node:events'
 import * as net from 'node:net'
 import * as tls from 'node:tls'
-import { processCpuMicros } from '@ringset/control/config/machine/cpu.ts'
-import { dialOptions } from '@ringset/net/tls/tls-dial.ts'
+import { processCpuMicros } from '@ringset/control/machine'
+import { dialOptions } from '@ringset/net'
 import { testCredential } from './credentials.ts'
 
 const frameBytes = 200

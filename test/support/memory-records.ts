@@ -1,10 +1,8 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { erasureTask, type StoredRecord } from '@ringset/protocol/packets/record-kinds.ts'
-import { Records } from '@ringset/services/foundation/records/records.ts'
+import { RingsetError } from '@ringset/base'
+import { erasureTask, type PayloadOf, type StoredRecord } from '@ringset/protocol/packets'
+import { Records, type Sets } from '@ringset/services/records'
 import { recordKey } from '../../src/protocol/packets/record-kinds.ts'
 import type { RecordPort } from '../../src/services/foundation/records/collection.ts'
-import type { Sets } from '../../src/services/foundation/records/sets.ts'
 
 /**
  * Records without a cluster, for the tests of services. `records.test.ts` compares it with a real

@@ -1,14 +1,14 @@
-import { type ErrorCode, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { silentLog } from '@ringset/base/ports.ts'
-import { Prng } from '@ringset/base/prng.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import type { Message, ReadState } from '@ringset/protocol/packets/layouts.ts'
-import { answer, type Packet, packet } from '@ringset/protocol/packets/packet.ts'
-import { p2pSession } from '@ringset/protocol/session.ts'
-import { isInShare } from '@ringset/protocol/share.ts'
-import type { ClientSettings } from '@ringset/sdk/client/api.ts'
-import type { DialEvents } from '@ringset/sdk/client/core-env.ts'
+import { type ErrorCode, errorCodes, Prng, RingsetError, silentLog } from '@ringset/base'
+import { isInShare, p2pSession } from '@ringset/protocol'
+import {
+  answer,
+  type Message,
+  type Packet,
+  type PayloadOf,
+  packet,
+  type ReadState
+} from '@ringset/protocol/packets'
+import type { ClientSettings, DialEvents } from '@ringset/sdk/internal/client'
 import { MessengerClient } from '../../src/sdk/client/client.ts'
 import { amended } from '../../src/sdk/client/conversations/amendments.ts'
 import { nodePlatform } from '../../src/sdk/client/node/node-platform.ts'

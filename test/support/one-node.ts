@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { request as httpRequest } from 'node:http'
-import type { ClusterConfigInput } from '@ringset/control/config/schema/schema.ts'
-import { freePorts } from '@ringset/operations/launch/free-ports.ts'
+import type { ClusterConfigInput } from '@ringset/control/config'
+import { freePorts } from '@ringset/operations/launch'
 import { TestCluster } from './test-cluster.ts'
 
 const host = '127.0.0.1'

@@ -1,4 +1,4 @@
-import { wholeClusterConfig } from '@ringset/operations/launch/whole-cluster.ts'
+import { wholeClusterConfig } from '@ringset/operations/launch'
 import { afterAll, beforeAll } from 'vitest'
 import { CommandLine } from './command-line.ts'
 import { TestCluster, withOneArbiter } from './test-cluster.ts'

@@ -1,12 +1,17 @@
-import { encodeMessage } from '@ringset/protocol/content/stored-message.ts'
-import { breakMessage } from '@ringset/protocol/eras.ts'
-import { defaultGroupSettings } from '@ringset/protocol/group-settings.ts'
-import { blankChange } from '@ringset/protocol/packets/group-layouts.ts'
-import type { KindName, PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import type { Message, Page, Route } from '@ringset/protocol/packets/layouts.ts'
-import { messageKinds, plainHeader } from '@ringset/protocol/packets/message-header.ts'
-import { wholeShare } from '@ringset/protocol/share.ts'
-import { defaultConversationSettings } from '../../src/protocol/packets/conversation-layouts.ts'
+import { defaultGroupSettings, wholeShare } from '@ringset/protocol'
+import { encodeMessage } from '@ringset/protocol/content'
+import {
+  blankChange,
+  defaultConversationSettings,
+  type KindName,
+  type Message,
+  messageKinds,
+  type Page,
+  type PayloadOf,
+  plainHeader,
+  type Route
+} from '@ringset/protocol/packets'
+import { breakMessage } from '../../src/protocol/eras.ts'
 
 const setMark = { branch: 0xa1b2c3d4e5f6, index: 812, messages: 700, uncopied: 350 }
 const session = 'p2p/ann/bob'

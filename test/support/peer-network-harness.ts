@@ -1,13 +1,14 @@
-import { type Clock, noMetrics, silentLog } from '@ringset/base/ports.ts'
-import { Prng } from '@ringset/base/prng.ts'
-import type { LinkFaults } from '@ringset/net/faults/link-faults.ts'
-import type { PeerLimits } from '@ringset/net/peers/peer-limits.ts'
-import { PeerNetwork } from '@ringset/net/peers/peer-network.ts'
-import { type Current, constant } from '@ringset/net/reloaded.ts'
-import type { Credential } from '@ringset/net/tls/credential.ts'
-import type { CarryMode } from '@ringset/protocol/carrier.ts'
-import type { LeaderHint } from '@ringset/protocol/packets/layouts.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
+import { type Clock, noMetrics, Prng, silentLog } from '@ringset/base'
+import {
+  type Credential,
+  type Current,
+  constant,
+  type LinkFaults,
+  type PeerLimits,
+  PeerNetwork
+} from '@ringset/net'
+import type { CarryMode } from '@ringset/protocol'
+import type { LeaderHint, Packet } from '@ringset/protocol/packets'
 import type { LinkPurpose } from '../../src/net/peers/peer-link.ts'
 import { testCredential } from './credentials.ts'
 import { FakeTableKeeper } from './fake-table-keeper.ts'

@@ -1,7 +1,7 @@
 import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { ClusterConfigInput } from '@ringset/control/config/schema/schema.ts'
+import type { ClusterConfigInput } from '@ringset/control/config'
 import type { Page } from '@ringset/tools/playwright.ts'
 import { TestProvider } from './oidc-provider.ts'
 import { TestCluster } from './test-cluster.ts'

@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { createServer, type IncomingHttpHeaders, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { buffer } from 'node:stream/consumers'
-import type { PushPayload } from '@ringset/protocol/push/payload.ts'
+import type { PushPayload } from '@ringset/protocol/features'
 import { importJWK, jwtVerify } from 'jose'
 
 /** The part of a configuration with which a cluster can reach a `PushEndpoint`. */

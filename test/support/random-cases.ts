@@ -1,4 +1,4 @@
-import type { Prng } from '@ringset/base/prng.ts'
+import type { Prng } from '@ringset/base'
 import { expect } from 'vitest'
 import type { Attempt } from './brute-force.ts'
 

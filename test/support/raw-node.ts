@@ -1,10 +1,13 @@
 import type { Socket } from 'node:net'
 import { connect, createServer, type Server } from 'node:tls'
-import type { Credential } from '@ringset/net/tls/credential.ts'
-import { dialOptions } from '@ringset/net/tls/tls-dial.ts'
-import { decodeFrame, type Frame, FrameReader } from '@ringset/protocol/packets/frame.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { packet } from '@ringset/protocol/packets/packet.ts'
+import { type Credential, dialOptions } from '@ringset/net'
+import {
+  decodeFrame,
+  type Frame,
+  FrameReader,
+  type PayloadOf,
+  packet
+} from '@ringset/protocol/packets'
 import type { LinkPurpose } from '../../src/net/peers/peer-link.ts'
 import { protocols } from '../../src/net/tls/tls-dial.ts'
 import { testCredential } from './credentials.ts'

@@ -1,16 +1,16 @@
 import { connect, type Socket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
 import { inflateSync } from 'node:zlib'
-import { ByteWriter } from '@ringset/base/bytes.ts'
-import type { ClientScheme } from '@ringset/base/host-port.ts'
+import type { ClientScheme } from '@ringset/base'
+import { ByteWriter } from '@ringset/base/encoding'
 import {
   decodeFrame,
   encodeFrame,
   type Frame,
-  FrameReader
-} from '@ringset/protocol/packets/frame.ts'
-import type { KindName } from '@ringset/protocol/packets/kinds.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
+  FrameReader,
+  type KindName,
+  type Packet
+} from '@ringset/protocol/packets'
 import { type ClientOptions, WebSocket } from 'ws'
 import { testAuthorities } from './certificates.ts'
 import { until } from './until.ts'

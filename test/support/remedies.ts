@@ -1,4 +1,4 @@
-import type { Finding } from '@ringset/control/health/finding.ts'
+import type { Finding } from '@ringset/control/health'
 import type { CommandLine, Finished } from './command-line.ts'
 import { eventually } from './eventually.ts'
 

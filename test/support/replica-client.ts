@@ -1,16 +1,15 @@
-import { errorCodeOf } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { noMetrics, silentLog } from '@ringset/base/ports.ts'
-import { Prng } from '@ringset/base/prng.ts'
-import { PeerNetwork } from '@ringset/net/peers/peer-network.ts'
-import { constant } from '@ringset/net/reloaded.ts'
-import { parseCredential } from '@ringset/net/tls/credential.ts'
-import { routerEndpoint } from '@ringset/protocol/endpoint.ts'
-import type { KindName, PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
-import { createTableKeeper } from '@ringset/routing-table/create-table-keeper.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
-import type { PacketHeader } from '../../src/protocol/packets/packet.ts'
+import { errorCodeOf, noMetrics, Prng, RingsetError, silentLog } from '@ringset/base'
+import { constant, PeerNetwork, parseCredential } from '@ringset/net'
+import { routerEndpoint } from '@ringset/protocol'
+import {
+  type KindName,
+  type Packet,
+  type PacketHeader,
+  type PayloadOf,
+  packet
+} from '@ringset/protocol/packets'
+import type { TableView } from '@ringset/routing-table'
+import { createTableKeeper } from '@ringset/routing-table/codec'
 import { eventually } from './eventually.ts'
 import type { TestCluster } from './test-cluster.ts'
 

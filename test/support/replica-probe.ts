@@ -1,4 +1,4 @@
-import { p2pSession, parseSession } from '@ringset/protocol/session.ts'
+import { p2pSession, parseSession } from '@ringset/protocol'
 import type { ChatWorkload } from './chat-workload.ts'
 import { ReplicaClient } from './replica-client.ts'
 import type { TestCluster } from './test-cluster.ts'

@@ -1,7 +1,5 @@
-import { compileTable } from '@ringset/routing-table/compile-table.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
-import type { SlotRun } from '../../src/routing-table/table.ts'
+import type { RoutingTable, SlotRun, TableView } from '@ringset/routing-table'
+import { compileTable } from '@ringset/routing-table/codec'
 
 const slotCount = 64
 

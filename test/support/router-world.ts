@@ -1,15 +1,25 @@
-import { ByteWriter } from '@ringset/base/bytes.ts'
-import { type EndpointId, routerEndpoint } from '@ringset/protocol/endpoint.ts'
-import type { KindName, PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { answer, type Packet, packet } from '@ringset/protocol/packets/packet.ts'
-import { p2pSession, parseSession } from '@ringset/protocol/session.ts'
+import { ByteWriter } from '@ringset/base/encoding'
+import {
+  type EndpointId,
+  p2pSession,
+  parseSession,
+  routerEndpoint,
+  type SetMark,
+  withMark
+} from '@ringset/protocol'
+import {
+  answer,
+  type KindName,
+  type Packet,
+  type PacketHeader,
+  type PayloadOf,
+  packet
+} from '@ringset/protocol/packets'
 import { type EventOptions, Router, type SearchFiles } from '@ringset/router'
 import { encodeEra, eraKey } from '@ringset/router/rows'
-import { compileTable } from '@ringset/routing-table/compile-table.ts'
-import { assignRuns } from '@ringset/routing-table/runs.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
-import type { PacketHeader } from '../../src/protocol/packets/packet.ts'
-import { type SetMark, type WitnessedMarks, withMark } from '../../src/protocol/set-marks.ts'
+import { assignRuns, type TableView } from '@ringset/routing-table'
+import { compileTable } from '@ringset/routing-table/codec'
+import type { WitnessedMarks } from '../../src/protocol/set-marks.ts'
 import type { Archive } from '../../src/router/conversation/retention/leader/archive.ts'
 import type { RouterLimits } from '../../src/router/kernel/limits.ts'
 import type { SlotState } from '../../src/router/kernel/state/ownership.ts'

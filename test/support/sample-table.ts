@@ -1,6 +1,5 @@
-import { targetOwners } from '@ringset/routing-table/ring.ts'
-import { runsOf } from '@ringset/routing-table/runs.ts'
-import type { RoutingTable, SetEntry } from '@ringset/routing-table/table.ts'
+import { type RoutingTable, runsOf, type SetEntry } from '@ringset/routing-table'
+import { targetOwners } from '@ringset/routing-table/ring'
 
 /**
  * A table with three gateways, three logics and three routers per set. The ring distributes the

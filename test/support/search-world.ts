@@ -1,11 +1,15 @@
-import type { Prng } from '@ringset/base/prng.ts'
-import { blankChange, type GroupChange } from '@ringset/protocol/packets/group-layouts.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { isContent, messageKinds, plainHeader } from '@ringset/protocol/packets/message-header.ts'
-import { compare } from '@ringset/protocol/search/position.ts'
-import { SearchQuery } from '@ringset/protocol/search/words.ts'
-import { groupSession, p2pSession } from '@ringset/protocol/session.ts'
+import type { Prng } from '@ringset/base'
+import { groupSession, p2pSession } from '@ringset/protocol'
+import { compare, SearchQuery } from '@ringset/protocol/features'
+import {
+  blankChange,
+  type GroupChange,
+  isContent,
+  type Message,
+  messageKinds,
+  type PayloadOf,
+  plainHeader
+} from '@ringset/protocol/packets'
 import { defaultRouterLimits, type SearchFile, type SearchFiles } from '@ringset/router'
 import type { RouterLimits } from '../../src/router/kernel/limits.ts'
 import { far, GroupWorld, near } from './group-world.ts'

@@ -1,5 +1,5 @@
 import { monitorEventLoopDelay } from 'node:perf_hooks'
-import { runTimesOf } from '@ringset/control/config/machine/proc.ts'
+import { runTimesOf } from '@ringset/control/machine'
 import type { Rows, StateMachine } from '@ringset/raft'
 import { LevelGroup } from './level-group.ts'
 

@@ -1,8 +1,8 @@
 /* Compares the verdict of `ringset node drain` with what users can do after the stop. */
 
 import { join } from 'node:path'
-import { ArbiterCalls } from '@ringset/control/interface/arbiter-calls.ts'
-import { onFreePorts } from '@ringset/operations/launch/whole-cluster.ts'
+import { ArbiterCalls } from '@ringset/control/interface'
+import { onFreePorts } from '@ringset/operations/launch'
 import { expect, onTestFinished } from 'vitest'
 import { root } from '../tidy/files.ts'
 import { CommandLine } from './command-line.ts'

@@ -1,4 +1,4 @@
-import type { ClusterConfigInput } from '@ringset/control/config/schema/schema.ts'
+import type { ClusterConfigInput } from '@ringset/control/config'
 import { type smallNodes, TestCluster, withEntryPoint } from './test-cluster.ts'
 
 export const teamPassword = 'nine quiet herons wade'

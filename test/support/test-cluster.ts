@@ -1,28 +1,31 @@
-import { planTakeover } from '@ringset/operations/backup/takeover.ts'
+import { planTakeover, RevocationReplay } from '@ringset/operations/backup'
 import './registered-features.ts'
 import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { isWebSocket } from '@ringset/base/host-port.ts'
-import { dataFolder } from '@ringset/control/config/data-folder.ts'
-import { clientAddresses } from '@ringset/control/config/node-ports.ts'
-import type { ClusterConfigInput } from '@ringset/control/config/schema/schema.ts'
-import { readSecrets } from '@ringset/control/config/secrets.ts'
-import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
-import type { ClusterStatus } from '@ringset/control/interface/views/cluster-views.ts'
-import { createToken } from '@ringset/net/clients/token.ts'
-import { RevocationReplay } from '@ringset/operations/backup/revocations/revocations.ts'
-import { freePorts } from '@ringset/operations/launch/free-ports.ts'
-import { startCluster } from '@ringset/operations/launch/launch.ts'
-import { logTail } from '@ringset/operations/launch/node-process.ts'
-import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
-import { wholeClusterConfig } from '@ringset/operations/launch/whole-cluster.ts'
-import { p2pSession, parseSession } from '@ringset/protocol/session.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
-import { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
+import { isWebSocket } from '@ringset/base'
+import {
+  type ClusterConfigInput,
+  clientAddresses,
+  dataFolder,
+  readSecrets
+} from '@ringset/control/config'
+import type { ClusterControl } from '@ringset/control/interface'
+import type { ClusterStatus } from '@ringset/control/status'
+import { createToken } from '@ringset/net'
+import {
+  freePorts,
+  logTail,
+  type RunningCluster,
+  startCluster,
+  wholeClusterConfig
+} from '@ringset/operations/launch'
+import { p2pSession, parseSession } from '@ringset/protocol'
+import type { RoutingTable } from '@ringset/routing-table'
 import { createClient } from '@ringset/sdk/client'
-import type { BasicClient, ClientSettings, TokenSource } from '@ringset/sdk/client/api.ts'
+import { LogicClient } from '@ringset/sdk/internal/backend'
+import type { BasicClient, ClientSettings, TokenSource } from '@ringset/sdk/internal/client'
 import type { SpawnOptions } from '../../src/operations/launch/running-cluster.ts'
 import type { LogicClientOptions } from '../../src/sdk/backend/node-links.ts'
 import { eventually } from './eventually.ts'

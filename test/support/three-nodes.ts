@@ -1,4 +1,4 @@
-import { parseConfig } from '@ringset/control/config/config.ts'
+import { parseConfig } from '@ringset/control/config'
 
 /** A set on the nodes n1, n2 and n3, each with all roles. */
 export const threeNodes = parseConfig({

@@ -1,10 +1,15 @@
-import { type ErrorCode, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import type { ClientScheme } from '@ringset/base/host-port.ts'
-import type { KindName, PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import type { HistoryPage, Page } from '@ringset/protocol/packets/layouts.ts'
-import { answer, type Packet, packet } from '@ringset/protocol/packets/packet.ts'
-import { compileTable } from '@ringset/routing-table/compile-table.ts'
-import type { ProcessEntry } from '@ringset/routing-table/table.ts'
+import { type ClientScheme, type ErrorCode, errorCodes } from '@ringset/base'
+import {
+  answer,
+  type HistoryPage,
+  type KindName,
+  type Packet,
+  type Page,
+  type PayloadOf,
+  packet
+} from '@ringset/protocol/packets'
+import type { ProcessEntry } from '@ringset/routing-table'
+import { compileTable } from '@ringset/routing-table/codec'
 import {
   defaultBalanceSettings,
   defaultTransferLimits,

@@ -1,14 +1,22 @@
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
+import type { ErrorCode } from '@ringset/base'
 import { defaultLogicLimits, Logic } from '@ringset/logic'
-import { blankChange, type GroupChange } from '@ringset/protocol/packets/group-layouts.ts'
-import type { AnswerKind, PayloadOf, RequestWith } from '@ringset/protocol/packets/kinds.ts'
-import type { Message, ReadState } from '@ringset/protocol/packets/layouts.ts'
-import { messageKinds, plainHeader } from '@ringset/protocol/packets/message-header.ts'
-import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
-import { p2pSession, parseSession } from '@ringset/protocol/session.ts'
-import { compileTable } from '@ringset/routing-table/compile-table.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
-import type { ConversationPatch } from '../../src/protocol/packets/conversation-layouts.ts'
+import { p2pSession, parseSession } from '@ringset/protocol'
+import {
+  type AnswerKind,
+  blankChange,
+  type ConversationPatch,
+  type GroupChange,
+  type Message,
+  messageKinds,
+  type Packet,
+  type PayloadOf,
+  packet,
+  plainHeader,
+  type ReadState,
+  type RequestWith
+} from '@ringset/protocol/packets'
+import type { TableView } from '@ringset/routing-table'
+import { compileTable } from '@ringset/routing-table/codec'
 import type { RouterLimits } from '../../src/router/kernel/limits.ts'
 import { codeOf } from './codes.ts'
 import { FakeRoleEnv } from './fake-role-env.ts'

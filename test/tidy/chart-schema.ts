@@ -1,4 +1,4 @@
-import { configSchema } from '@ringset/control/config/feature-settings.ts'
+import { configSchema } from '@ringset/control/config'
 import { parse } from 'yaml'
 import { z } from 'zod'
 import { readText } from './files.ts'

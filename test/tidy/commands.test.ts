@@ -1,8 +1,8 @@
-import { checksOf } from '@ringset/control/health/health.ts'
-import { nodeFeatures } from '@ringset/features/node-features.ts'
-import { readingCommands } from '@ringset/operations/cli/reading-commands.ts'
+import { checksOf } from '@ringset/control/health'
+import { nodeFeatures } from '@ringset/features/node'
 import { describe, expect, it } from 'vitest'
 import { createProgram, leavesOf } from '../../cmd/program.ts'
+import { readingCommands } from '../../src/operations/cli/reading-commands.ts'
 import { blocks, prose, readText, writtenFiles } from './files.ts'
 
 const program = await createProgram()

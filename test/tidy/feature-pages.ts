@@ -1,7 +1,7 @@
 /** The tables in the documentation whose rows come from the READMEs of the features. */
 
 import { dirname, join, relative } from 'node:path'
-import { nodeFeatures } from '@ringset/features/node-features.ts'
+import { nodeFeatures } from '@ringset/features/node'
 import { readText } from './files.ts'
 
 const folderOf = (feature: string): string => `src/features/${feature}`

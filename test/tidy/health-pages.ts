@@ -1,6 +1,5 @@
-import { alertSeverity, sentence } from '@ringset/control/health/check.ts'
-import { checksOf } from '@ringset/control/health/health.ts'
-import { nodeFeatures } from '@ringset/features/node-features.ts'
+import { alertSeverity, checksOf, sentence } from '@ringset/control/health'
+import { nodeFeatures } from '@ringset/features/node'
 
 const checks = checksOf(nodeFeatures)
 

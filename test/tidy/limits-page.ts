@@ -3,8 +3,7 @@
  * with the tag `@limit SECTION: WHAT → WHEN REACHED`. `WHAT` names its unit as `(ms)` or `(bytes)`.
  */
 
-import { grouped } from '@ringset/base/counted.ts'
-import { exactDuration } from '@ringset/base/units.ts'
+import { exactDuration, grouped } from '@ringset/base'
 import { readText, writtenFiles } from './files.ts'
 
 const head = `# Limits

@@ -1,6 +1,6 @@
-import { type ErrorCode, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { fieldDocs } from '@ringset/control/config/explain.ts'
-import { kinds } from '@ringset/protocol/packets/kinds.ts'
+import { type ErrorCode, errorCodes } from '@ringset/base'
+import { fieldDocs } from '@ringset/control/config'
+import { kinds } from '@ringset/protocol/packets'
 import { describe, expect, it } from 'vitest'
 import { prose, readText, writtenFiles } from './files.ts'
 

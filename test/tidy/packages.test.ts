@@ -69,14 +69,25 @@ describe('the workspace packages', () => {
 
   it.each(shipped)('%s does not import its own entry points', folder => {
     const own = imports.filter(found => found.folder === folder)
-    expect(own.filter(({ specifier }) => /^[.#].*\/index\.ts$/.test(specifier))).toEqual([])
+    expect(
+      own.filter(({ specifier }) => /^[.#](.*\/index|(.*\/)?exports\/.*)\.ts$/.test(specifier))
+    ).toEqual([])
   })
 
   it('have entry points that only re-export, by name', () => {
-    const entries = files.filter(path => /^src\/(.*\/index|router\/rows)\.ts$/.test(path))
+    const entries = files.filter(path =>
+      /^src\/(.*\/index|.*\/exports\/.*|router\/rows)\.ts$/.test(path)
+    )
     const allowed = /\/\*\*[\s\S]*?\*\/|export (type )?\{[\w\s,]*\} from '\.\S+'|\s+/g
     expect(entries).not.toEqual([])
     expect(entries.filter(path => readText(path).replace(allowed, '') !== '')).toEqual([])
+  })
+
+  it.each(shipped)('%s has a README that names each of its entry points', folder => {
+    const { name, exports = {} } = manifestOf(folder)
+    const readme = readText(join(folder, 'README.md'))
+    const subpaths = Object.keys(exports).filter(entry => /^\.\/[\w/-]+$/.test(entry))
+    expect(subpaths.filter(entry => !readme.includes(`${name}${entry.slice(1)}`))).toEqual([])
   })
 
   it('agree on the version of each library', () => {

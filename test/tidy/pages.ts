@@ -1,7 +1,6 @@
 import { createRequire } from 'node:module'
-import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { toolErrors } from '@ringset/base/error-codes/tool-errors.ts'
-import { type KindName, kinds } from '@ringset/protocol/packets/kinds.ts'
+import { errorCodes, toolErrors } from '@ringset/base'
+import { conversation, type KindName, kinds, message } from '@ringset/protocol/packets'
 import { summary } from '../../src/protocol/content/summary.ts'
 import {
   conversationPatch,
@@ -26,13 +25,11 @@ import {
   settingsPatch
 } from '../../src/protocol/packets/group-layouts.ts'
 import {
-  conversation,
   cursor,
   device,
   groupReceipt,
   historyPage,
   leaderHint,
-  message,
   messageHeader,
   notice,
   page,

@@ -1,13 +1,17 @@
 import { readFileSync } from 'node:fs'
-import { ByteWriter } from '@ringset/base/bytes.ts'
-import { crc32OfString } from '@ringset/base/crc32.ts'
-import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { createToken } from '@ringset/net/clients/token.ts'
-import { clientErrorCodes } from '@ringset/protocol/packets/client-errors.ts'
-import { decodeFrame, encodeFrame, linkIndex } from '@ringset/protocol/packets/frame.ts'
-import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
-import { p2pSession, parseSession } from '@ringset/protocol/session.ts'
-import { decodeTable, encodeTable } from '@ringset/routing-table/table-codec.ts'
+import { errorCodes } from '@ringset/base'
+import { ByteWriter, crc32OfString } from '@ringset/base/encoding'
+import { createToken } from '@ringset/net'
+import { p2pSession, parseSession } from '@ringset/protocol'
+import {
+  clientErrorCodes,
+  decodeFrame,
+  encodeFrame,
+  linkIndex,
+  type Packet,
+  packet
+} from '@ringset/protocol/packets'
+import { decodeTable, encodeTable } from '@ringset/routing-table/codec'
 import { describe, expect, it } from 'vitest'
 import { exampleSecret, exampleTable, protocolVectors } from '../support/protocol-vectors.ts'
 import { withKinds } from './pages.ts'

@@ -1,7 +1,6 @@
-import { nodeFeatures } from '@ringset/features/node-features.ts'
-import { ServerApi } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
-import { hasEffects } from '@ringset/services/api/dispatcher.ts'
-import { loadMethods } from '@ringset/services/api/methods/methods.ts'
+import { nodeFeatures } from '@ringset/features/node'
+import { ServerApi } from '@ringset/net/proto/api'
+import { hasEffects, loadMethods } from '@ringset/services/api'
 import { expect, it } from 'vitest'
 
 const methods = await loadMethods(nodeFeatures)

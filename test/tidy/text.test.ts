@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
+import { errorCodes } from '@ringset/base'
 import { describe, expect, it } from 'vitest'
 import { prose, readText, root, writtenFiles } from './files.ts'
 import { pythonErrorCodes, withLayers } from './pages.ts'

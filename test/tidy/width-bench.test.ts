@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { methodNames } from '@ringset/net/rpc/api-calls.ts'
+import { methodNames } from '@ringset/net/rpc'
 import { describe, expect, it } from 'vitest'
 import { apiMethods } from '../bench/width/api-methods.ts'
 import { backendMethods, pythonMethods, sdkMethods } from '../bench/width/client-methods.ts'

@@ -2,7 +2,7 @@
 import { featurePages } from './feature-pages.ts'
 import '../support/registered-features.ts'
 import { readFileSync, writeFileSync } from 'node:fs'
-import { configurationPage } from '@ringset/control/config/explain.ts'
+import { configurationPage } from '@ringset/control/config'
 import { errorPage } from '../../cmd/output/error-page.ts'
 import { withComparison, withRanking } from '../compare/pages.ts'
 import { protocolVectors } from '../support/protocol-vectors.ts'

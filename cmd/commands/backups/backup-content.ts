@@ -1,11 +1,14 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { healthOf } from '@ringset/control/health/health.ts'
-import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
-import type { BackupOptions } from '@ringset/operations/backup/create-backup.ts'
-import { type ClusterOptions, wholeNumber } from '@ringset/operations/cli/options.ts'
-import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
-import { withControl } from '@ringset/operations/cli/target.ts'
-import { note } from '@ringset/operations/cli/terminal.ts'
+import { RingsetError } from '@ringset/base'
+import { healthOf } from '@ringset/control/health'
+import type { ClusterControl } from '@ringset/control/interface'
+import type { BackupOptions } from '@ringset/operations/backup'
+import {
+  type ClusterOptions,
+  note,
+  StopSignals,
+  wholeNumber,
+  withControl
+} from '@ringset/operations/cli'
 import type { Command } from 'commander'
 
 /** The code that `backup create` and `backup run` share. */

@@ -1,12 +1,10 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { counted } from '@ringset/base/counted.ts'
-import type { DataFolder } from '@ringset/control/config/data-folder.ts'
-import type { Manifest } from '@ringset/operations/backup/backup-folder.ts'
-import { exclusionsOf } from '@ringset/operations/backup/verify-backup.ts'
-import type { TargetOptions } from '@ringset/operations/cli/options.ts'
-import { print, printText, tableLines } from '@ringset/operations/cli/terminal.ts'
-import { secretsFolder } from '@ringset/operations/launch/supervised.ts'
+import { counted } from '@ringset/base'
+import type { DataFolder } from '@ringset/control/config'
+import { exclusionsOf, type Manifest } from '@ringset/operations/backup'
+import { print, printText, type TargetOptions, tableLines } from '@ringset/operations/cli'
+import { secretsFolder } from '@ringset/operations/launch'
 
 const mebibyte = 1024 * 1024
 

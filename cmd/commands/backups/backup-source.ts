@@ -1,20 +1,17 @@
 import { existsSync } from 'node:fs'
-import { openObjectStore } from '@ringset/operations/backup/repository/object-store.ts'
-import { Repository } from '@ringset/operations/backup/repository/repository.ts'
-import { scratchFolder } from '@ringset/operations/backup/repository/run-backup.ts'
-import { clean, note } from '@ringset/operations/cli/terminal.ts'
-import { pathsOf } from '@ringset/operations/deploy/deploy-folder.ts'
-import { deriveSigningKeys } from '@ringset/operations/deploy/signing-keys.ts'
-import { removeAtExit } from '@ringset/operations/launch/at-exit.ts'
-import { repositoryOnMachines } from '@ringset/operations/machines/repositories.ts'
+import { openObjectStore, Repository, scratchFolder } from '@ringset/operations/backup'
+import { clean, note } from '@ringset/operations/cli'
+import { deriveSigningKeys, pathsOf } from '@ringset/operations/deploy'
+import { removeAtExit } from '@ringset/operations/launch'
 import {
   type BackupSource,
   backupFolder,
   isBackupName,
   type ObtainedBackup,
   obtainBackup,
+  repositoryOnMachines,
   signatureWarnings
-} from '@ringset/operations/restore/backup-source.ts'
+} from '@ringset/operations/machines'
 import type { Command } from 'commander'
 import { accessTo, withSsh } from '../machines/site-options.ts'
 import {

@@ -1,13 +1,13 @@
-import { createBackup } from '@ringset/operations/backup/create-backup.ts'
-import { exclusionsOf, verifyBackup } from '@ringset/operations/backup/verify-backup.ts'
+import { createBackup, exclusionsOf, verifyBackup } from '@ringset/operations/backup'
 import {
+  note,
+  printJson,
   withCluster,
   withExample,
   withFoundData,
   withJson
-} from '@ringset/operations/cli/options.ts'
-import { note, printJson } from '@ringset/operations/cli/terminal.ts'
-import { isBackupName } from '@ringset/operations/restore/backup-source.ts'
+} from '@ringset/operations/cli'
+import { isBackupName } from '@ringset/operations/machines'
 import type { Command } from 'commander'
 import { type CreateOptions, withBackup, withContent } from './backup-content.ts'
 import { clusterFolderOf, printBackup, printContent, reportOf } from './backup-lines.ts'

@@ -1,22 +1,27 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import {
   type JsonOptions,
+  note,
+  print,
+  printJson,
+  printText,
   withExample,
   withFoundData,
   withJson
-} from '@ringset/operations/cli/options.ts'
-import { note, print, printJson, printText } from '@ringset/operations/cli/terminal.ts'
-import { addRecoveryKey, bundleName, keepKeyText } from '@ringset/operations/deploy/recovery-key.ts'
+} from '@ringset/operations/cli'
 import {
+  addRecoveryKey,
+  bundleName,
   deriveSigningKeys,
   installedSigningKeys,
   installSigningKeys,
+  keepKeyText,
   signingKeysFile
-} from '@ringset/operations/deploy/signing-keys.ts'
-import { secretsFolder } from '@ringset/operations/launch/supervised.ts'
-import { isDeployment } from '@ringset/operations/restore/draft.ts'
+} from '@ringset/operations/deploy'
+import { secretsFolder } from '@ringset/operations/launch'
+import { isDeployment } from '@ringset/operations/machines'
 import type { Command } from 'commander'
 import { type RepositoryOptions, readRecoveryKey, settingsOf } from './repository.ts'
 

@@ -1,16 +1,9 @@
-import { counted } from '@ringset/base/counted.ts'
-import {
-  type Copy,
-  isEmpty,
-  messagesOf,
-  stoppedText
-} from '@ringset/control/interface/histories.ts'
-import { tableLines } from '@ringset/operations/cli/terminal.ts'
-import { slotsText } from '@ringset/operations/operators/slot-list.ts'
-import type { ArbiterRecoveryPlan } from '@ringset/operations/recovery/arbiter-recovery.ts'
-import { isDamaged } from '@ringset/operations/recovery/diagnosis.ts'
-import type { RepairPlan } from '@ringset/operations/recovery/recovery.ts'
-import type { ResumePlan } from '@ringset/operations/recovery/resume-plan.ts'
+import { counted } from '@ringset/base'
+import { type Copy, isEmpty, messagesOf, stoppedText } from '@ringset/control/status'
+import { tableLines } from '@ringset/operations/cli'
+import { slotsText } from '@ringset/operations/operators'
+import { type ArbiterRecoveryPlan, isDamaged, type RepairPlan } from '@ringset/operations/recovery'
+import type { ResumePlan } from '@ringset/operations/repair-steps'
 
 const notExported = 'Recalled, erased and disappearing messages are not exported.'
 

@@ -1,27 +1,36 @@
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { dataFolder } from '@ringset/control/config/data-folder.ts'
-import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
-import { savedReplayIn } from '@ringset/operations/backup/revocations/saved-replay.ts'
-import { isConfirmed, withYes } from '@ringset/operations/cli/confirm.ts'
-import { wordList } from '@ringset/operations/cli/input/typed-values.ts'
-import { targetWords, withCluster, withPace } from '@ringset/operations/cli/options.ts'
-import { ProgressLine } from '@ringset/operations/cli/progress-line.ts'
-import { sampleOf, withControl } from '@ringset/operations/cli/target.ts'
-import { note, print, printJson } from '@ringset/operations/cli/terminal.ts'
-import { retireSet } from '@ringset/operations/launch/set-change.ts'
-import type { MovePace } from '@ringset/operations/operators/slot-operator.ts'
+import { RingsetError } from '@ringset/base'
+import { dataFolder } from '@ringset/control/config'
+import type { ClusterControl } from '@ringset/control/interface'
+import { savedReplayIn } from '@ringset/operations/backup'
+import {
+  isConfirmed,
+  note,
+  ProgressLine,
+  print,
+  printJson,
+  sampleOf,
+  targetWords,
+  withCluster,
+  withControl,
+  withPace,
+  withYes,
+  wordList
+} from '@ringset/operations/cli'
+import { retireSet } from '@ringset/operations/launch'
+import { readJournal } from '@ringset/operations/machines'
+import type { MovePace } from '@ringset/operations/operators'
 import {
   type Choices,
   closedGroupsOf,
   groupName,
   isDamaged,
+  Recovery,
+  type RepairPlan,
   survivorsOf
-} from '@ringset/operations/recovery/diagnosis.ts'
-import { exportDropped } from '@ringset/operations/recovery/dropped-messages.ts'
-import { Recovery, type RepairPlan } from '@ringset/operations/recovery/recovery.ts'
-import { readJournal } from '@ringset/operations/restore/journal.ts'
+} from '@ringset/operations/recovery'
+import { exportDropped } from '@ringset/operations/repair-steps'
 import type { Command } from 'commander'
 import { withSetTarget } from '../../set-target.ts'
 import { planLines, planReport } from './recover-plan.ts'

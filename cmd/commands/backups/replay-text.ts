@@ -1,16 +1,19 @@
 /* The part of a restore's or a recovery's plan that concerns revocations. */
 
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import { isDeletion } from '@ringset/operations/backup/revocations/missed-revocations.ts'
-import { holderOf, ruleOf } from '@ringset/operations/backup/revocations/remaining-access.ts'
-import type { ReplayPlan } from '@ringset/operations/backup/revocations/replay-plan.ts'
-import type { RevocationReplay } from '@ringset/operations/backup/revocations/revocations.ts'
-import { userRoles } from '@ringset/protocol/records/account-records.ts'
+import { getOrInsert } from '@ringset/base/collections'
+import {
+  holderOf,
+  isDeletion,
+  type ReplayPlan,
+  type RevocationReplay,
+  ruleOf
+} from '@ringset/operations/backup'
 import {
   type AccessChange,
   type RevocationKind,
-  standings
-} from '@ringset/protocol/revocations/revocations.ts'
+  standings,
+  userRoles
+} from '@ringset/protocol/records'
 
 type Lists = Readonly<Record<string, readonly string[]>>
 

@@ -1,26 +1,30 @@
 import { appendFileSync, chmodSync, existsSync, statSync } from 'node:fs'
-import { ignoring, RingsetError } from '@ringset/base/errors.ts'
-import { textOf } from '@ringset/control/config/text-of.ts'
-import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
-import { cachedTableIn } from '@ringset/node/table-cache.ts'
-import { isDeletion } from '@ringset/operations/backup/revocations/missed-revocations.ts'
-import type {
-  ReplayChoices,
-  ReplayPlan
-} from '@ringset/operations/backup/revocations/replay-plan.ts'
+import { ignoring, RingsetError } from '@ringset/base'
+import type { ClusterControl } from '@ringset/control/interface'
+import { textOf } from '@ringset/control/machine'
+import { cachedTableIn } from '@ringset/node'
 import {
   type ChosenHistory,
+  isDeletion,
+  nodeFoldersIn,
+  type ReplayChoices,
+  type ReplayPlan,
   RevocationReplay,
   type Source
-} from '@ringset/operations/backup/revocations/revocations.ts'
-import { nodeFoldersIn } from '@ringset/operations/backup/revocations/sources.ts'
-import { askYesOrNo, isInteractive } from '@ringset/operations/cli/confirm.ts'
-import { endTimeMs } from '@ringset/operations/cli/input/typed-values.ts'
-import type { ClusterOptions } from '@ringset/operations/cli/options.ts'
-import { openTarget } from '@ringset/operations/cli/target.ts'
-import { clean, note, noteJson, printText } from '@ringset/operations/cli/terminal.ts'
-import { refuseStoredBackup } from '@ringset/operations/restore/backup-source.ts'
-import { type AccessChange, permissionOf } from '@ringset/protocol/revocations/revocations.ts'
+} from '@ringset/operations/backup'
+import {
+  askYesOrNo,
+  type ClusterOptions,
+  clean,
+  endTimeMs,
+  isInteractive,
+  note,
+  noteJson,
+  openTarget,
+  printText
+} from '@ringset/operations/cli'
+import { refuseStoredBackup } from '@ringset/operations/machines'
+import { type AccessChange, permissionOf } from '@ringset/protocol/records'
 import { type Command, Option } from 'commander'
 import { pageOf } from '../users/user-accounts.ts'
 import {

@@ -1,66 +1,70 @@
 import { existsSync, mkdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { counted } from '@ringset/base/counted.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { pause } from '@ringset/base/wait.ts'
-import { loadConfig } from '@ringset/control/config/config.ts'
-import { dataFolder } from '@ringset/control/config/data-folder.ts'
-import { ageMaxMs } from '@ringset/control/config/guarantees/backups.ts'
-import { backup as backupSchema } from '@ringset/control/config/schema/backup-schema.ts'
-import { readKeyFile } from '@ringset/control/config/secrets.ts'
-import { editedTextOf } from '@ringset/control/config/text-of.ts'
+import { counted, RingsetError } from '@ringset/base'
+import { pause } from '@ringset/base/async'
+import {
+  ageMaxMs,
+  backup as backupSchema,
+  dataFolder,
+  loadConfig,
+  readKeyFile
+} from '@ringset/control/config'
+import { editedTextOf } from '@ringset/control/machine'
 import {
   type CheckOptions,
-  checkBackup
-} from '@ringset/operations/backup/repository/check-backup.ts'
-import { replacementWarning } from '@ringset/operations/backup/repository/fetch-backup.ts'
-import { openObjectStore } from '@ringset/operations/backup/repository/object-store.ts'
-import { downgradeBackupOf, levelOf } from '@ringset/operations/backup/repository/prune.ts'
-import { Repository } from '@ringset/operations/backup/repository/repository.ts'
-import { runBackup } from '@ringset/operations/backup/repository/run-backup.ts'
-import { isSigned } from '@ringset/operations/backup/repository/signatures.ts'
-import { exclusionsOf } from '@ringset/operations/backup/verify-backup.ts'
-import { exitCodeOf, exitCodes, reportFailure } from '@ringset/operations/cli/failure.ts'
-import { inputText } from '@ringset/operations/cli/input/decoded-input.ts'
-import {
-  type DataOptions,
-  durationMs,
-  type JsonOptions,
-  wholeNumber,
-  withCluster,
-  withExample,
-  withFoundData,
-  withJson
-} from '@ringset/operations/cli/options.ts'
-import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
-import { credentialFileOf, withControl } from '@ringset/operations/cli/target.ts'
+  checkBackup,
+  downgradeBackupOf,
+  exclusionsOf,
+  isSigned,
+  levelOf,
+  openObjectStore,
+  Repository,
+  replacementWarning,
+  runBackup
+} from '@ringset/operations/backup'
 import {
   bytesText,
   clean,
+  credentialFileOf,
+  type DataOptions,
+  durationMs,
+  exitCodeOf,
+  exitCodes,
+  inputText,
+  type JsonOptions,
   note,
   print,
   printJson,
   printText,
-  tableLines
-} from '@ringset/operations/cli/terminal.ts'
-import { pathsOf } from '@ringset/operations/deploy/deploy-folder.ts'
-import { encryptBundle, missingKeyAdvice } from '@ringset/operations/deploy/recovery-key.ts'
+  reportFailure,
+  StopSignals,
+  tableLines,
+  wholeNumber,
+  withCluster,
+  withControl,
+  withExample,
+  withFoundData,
+  withJson
+} from '@ringset/operations/cli'
 import {
   deriveSigningKeys,
+  encryptBundle,
   identitiesIn,
   installedSigningKeys,
+  missingKeyAdvice,
+  pathsOf,
   type SigningKey,
   signingKeysFile,
   unsignedAdvice
-} from '@ringset/operations/deploy/signing-keys.ts'
-import { secretsFolder, supervisedNodes } from '@ringset/operations/launch/supervised.ts'
+} from '@ringset/operations/deploy'
+import { secretsFolder, supervisedNodes } from '@ringset/operations/launch'
 import {
   checkOnMachines,
   deployedSettings,
   listOnMachines,
   runOnMachine
-} from '@ringset/operations/machines/repositories.ts'
-import { clusterVersionOf } from '@ringset/routing-table/feature-level.ts'
+} from '@ringset/operations/machines'
+import { clusterVersionOf } from '@ringset/routing-table'
 import type { Command } from 'commander'
 import { accessTo, withSsh } from '../machines/site-options.ts'
 import { type CreateOptions, withBackup, withContent } from './backup-content.ts'

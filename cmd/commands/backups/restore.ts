@@ -1,44 +1,48 @@
 import { existsSync, mkdirSync, readdirSync, rmdirSync } from 'node:fs'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import {
   dataFolder,
   defaultDeployDirectory,
   foundDataDirectories,
   installed
-} from '@ringset/control/config/data-folder.ts'
-import { planTakeover } from '@ringset/operations/backup/takeover.ts'
-import { isConfirmed, withPlanOptions } from '@ringset/operations/cli/confirm.ts'
-import { matching, seconds, withCluster, withSecrets } from '@ringset/operations/cli/options.ts'
-import { sampleOf, withControl } from '@ringset/operations/cli/target.ts'
+} from '@ringset/control/config'
+import { planTakeover } from '@ringset/operations/backup'
 import {
   clean,
+  isConfirmed,
+  matching,
   note,
   paint,
   print,
   printJson,
-  printText
-} from '@ringset/operations/cli/terminal.ts'
-import { keepKeyText } from '@ringset/operations/deploy/recovery-key.ts'
-import { atExit } from '@ringset/operations/launch/at-exit.ts'
-import { secretsFolder } from '@ringset/operations/launch/supervised.ts'
-import { isDeployment } from '@ringset/operations/restore/draft.ts'
-import { type Journal, readJournal, removeUnusedWork } from '@ringset/operations/restore/journal.ts'
+  printText,
+  sampleOf,
+  seconds,
+  withCluster,
+  withControl,
+  withPlanOptions,
+  withSecrets
+} from '@ringset/operations/cli'
+import { keepKeyText } from '@ringset/operations/deploy'
+import { atExit, secretsFolder } from '@ringset/operations/launch'
 import {
   finishRestore,
+  installedRestore,
   installRestore,
+  isDeployment,
+  type Journal,
+  planMachineRestore,
   planRestore,
   type Restore,
   type RestoreRun,
+  readJournal,
+  removeUnusedWork,
+  type SupervisedMachine,
   trialRefusal,
   withSurvivors
-} from '@ringset/operations/restore/restore.ts'
-import {
-  installedRestore,
-  planMachineRestore,
-  type SupervisedMachine
-} from '@ringset/operations/restore/supervised.ts'
-import { isClosed } from '@ringset/routing-table/access/access-rules.ts'
-import { modeOf } from '@ringset/routing-table/lineage.ts'
+} from '@ringset/operations/machines'
+import { modeOf } from '@ringset/routing-table'
+import { isClosed } from '@ringset/routing-table/access'
 import { type Command, Option } from 'commander'
 import { hostList, type SiteOptions, withLockedSite } from '../machines/site-options.ts'
 import {

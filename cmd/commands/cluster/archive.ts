@@ -1,25 +1,28 @@
-import { counted } from '@ringset/base/counted.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
-import { clusterStatus } from '@ringset/control/interface/cluster-status.ts'
+import { counted, RingsetError } from '@ringset/base'
+import type { ClusterControl } from '@ringset/control/interface'
+import { clusterStatus } from '@ringset/control/status'
 import {
   ArchiveOperator,
   type ArchiveState,
   isInPast,
-  sizeOf
-} from '@ringset/operations/backup/archive-operator.ts'
-import { verifyBackup } from '@ringset/operations/backup/verify-backup.ts'
-import { isConfirmed, withPlanOptions } from '@ringset/operations/cli/confirm.ts'
-import { type ClusterOptions, withCluster, withExample } from '@ringset/operations/cli/options.ts'
-import { sampleOf, withControl } from '@ringset/operations/cli/target.ts'
+  sizeOf,
+  verifyBackup
+} from '@ringset/operations/backup'
 import {
+  type ClusterOptions,
   clean,
+  isConfirmed,
   note,
   print,
   printJson,
   printText,
-  tableLines
-} from '@ringset/operations/cli/terminal.ts'
+  sampleOf,
+  tableLines,
+  withCluster,
+  withControl,
+  withExample,
+  withPlanOptions
+} from '@ringset/operations/cli'
 import type { Command } from 'commander'
 import { backupArgument, withBackupFolder, withBackupSource } from '../backups/backup-source.ts'
 

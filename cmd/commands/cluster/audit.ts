@@ -1,11 +1,18 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
-import type { ResponseOf } from '@ringset/control/interface/control-source.ts'
-import { startTimeMs } from '@ringset/operations/cli/input/typed-values.ts'
-import { notePartial } from '@ringset/operations/cli/list-pages.ts'
-import { type ClusterOptions, wholeNumber, withCluster } from '@ringset/operations/cli/options.ts'
-import { withControl } from '@ringset/operations/cli/target.ts'
-import { clean, note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
+import { RingsetError } from '@ringset/base'
+import type { ClusterControl, ResponseOf } from '@ringset/control/interface'
+import {
+  type ClusterOptions,
+  clean,
+  note,
+  notePartial,
+  print,
+  printJson,
+  startTimeMs,
+  tableLines,
+  wholeNumber,
+  withCluster,
+  withControl
+} from '@ringset/operations/cli'
 import type { Command } from 'commander'
 
 interface AuditOptions extends ClusterOptions {

@@ -1,16 +1,18 @@
-import { counted } from '@ringset/base/counted.ts'
-import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
-import { findingText } from '@ringset/control/interface/views/comparison-view.ts'
-import { exitCodes } from '@ringset/operations/cli/failure.ts'
-import { type ClusterOptions, withCluster } from '@ringset/operations/cli/options.ts'
-import { withProgress } from '@ringset/operations/cli/progress-line.ts'
-import { sampleOf, withControl } from '@ringset/operations/cli/target.ts'
-import { note, print, printJson } from '@ringset/operations/cli/terminal.ts'
+import { counted } from '@ringset/base'
+import type { ClusterControl } from '@ringset/control/interface'
+import { findingText } from '@ringset/control/status'
 import {
-  arbiterGroup,
-  type ComparisonReport,
-  ReplicaOperator
-} from '@ringset/operations/operators/replica-operator.ts'
+  type ClusterOptions,
+  exitCodes,
+  note,
+  print,
+  printJson,
+  sampleOf,
+  withCluster,
+  withControl,
+  withProgress
+} from '@ringset/operations/cli'
+import { arbiterGroup, type ComparisonReport, ReplicaOperator } from '@ringset/operations/operators'
 import type { Command } from 'commander'
 
 type Options = ClusterOptions & { readonly arbiters?: true }

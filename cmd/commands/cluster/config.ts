@@ -1,23 +1,25 @@
-import { counted } from '@ringset/base/counted.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { describeProblem, readYaml } from '@ringset/control/config/checked-yaml.ts'
-import { checkConfigText } from '@ringset/control/config/config.ts'
+import { counted, RingsetError } from '@ringset/base'
 import {
+  checkConfigText,
   configurationPage,
+  describeProblem,
   explainField,
   type FieldDoc,
-  fieldDocs
-} from '@ringset/control/config/explain.ts'
-import { exitCodes } from '@ringset/operations/cli/failure.ts'
-import { type JsonOptions, withExample, withJson } from '@ringset/operations/cli/options.ts'
+  fieldDocs,
+  readYaml
+} from '@ringset/control/config'
 import {
+  exitCodes,
+  type JsonOptions,
   note,
   paint,
   print,
   printJson,
   printText,
-  tableLines
-} from '@ringset/operations/cli/terminal.ts'
+  tableLines,
+  withExample,
+  withJson
+} from '@ringset/operations/cli'
 import type { Command } from 'commander'
 import { noteWarnings } from '../../output/warnings.ts'
 import { addSettingsCommands } from './settings.ts'

@@ -1,43 +1,41 @@
 import { existsSync } from 'node:fs'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { defaultDeployDirectory, installed } from '@ringset/control/config/data-folder.ts'
-import { wordList } from '@ringset/operations/cli/input/typed-values.ts'
-import { withProgram } from '@ringset/operations/cli/invocation.ts'
+import { RingsetError } from '@ringset/base'
+import { defaultDeployDirectory, installed } from '@ringset/control/config'
 import {
   type JsonOptions,
   matching,
-  wholeNumber,
-  withExample,
-  withJson
-} from '@ringset/operations/cli/options.ts'
-import {
   note,
   paint,
   print,
   printJson,
   printText,
-  tableLines
-} from '@ringset/operations/cli/terminal.ts'
-import { letsEncrypt } from '@ringset/operations/deploy/certificates/acme.ts'
-import {
-  type Deployment,
-  initDeployment,
-  updateDeployment
-} from '@ringset/operations/deploy/deploy.ts'
-import { pathsOf, type Setup, webServers } from '@ringset/operations/deploy/deploy-folder.ts'
-import { webServerBlock } from '@ringset/operations/deploy/nginx.ts'
+  tableLines,
+  wholeNumber,
+  withExample,
+  withJson,
+  withProgram,
+  wordList
+} from '@ringset/operations/cli'
 import {
   chooseProcesses,
+  type DataCentre,
+  type Deployment,
   furtherPortsNote,
+  generatedSources,
+  initDeployment,
+  interleaved,
+  keepKeyText,
+  letsEncrypt,
   type ProcessOptions,
+  pathsOf,
   processLayouts,
-  setsMax
-} from '@ringset/operations/deploy/processes.ts'
-import { keepKeyText } from '@ringset/operations/deploy/recovery-key.ts'
-import { generatedSources } from '@ringset/operations/deploy/revisions.ts'
-import { type DataCentre, interleaved } from '@ringset/operations/deploy/sites.ts'
-import { mustKeepGuarantees } from '@ringset/operations/machines/consent.ts'
-import { isThisMachine } from '@ringset/operations/machines/shell.ts'
+  type Setup,
+  setsMax,
+  updateDeployment,
+  webServerBlock,
+  webServers
+} from '@ringset/operations/deploy'
+import { isThisMachine, mustKeepGuarantees } from '@ringset/operations/machines'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { guaranteeLines } from '../machines/guarantee-lines.ts'
 import { addInstallCommands } from '../machines/install.ts'

@@ -1,26 +1,23 @@
-import { counted } from '@ringset/base/counted.ts'
-import type { Finding, Level } from '@ringset/control/health/finding.ts'
-import { checksOf } from '@ringset/control/health/health.ts'
-import { nodeFeatures } from '@ringset/features/node-features.ts'
-import { toolFeatures } from '@ringset/features/tool-features.ts'
-import { exitCodes } from '@ringset/operations/cli/failure.ts'
-import { withProgram } from '@ringset/operations/cli/invocation.ts'
+import { counted } from '@ringset/base'
+import { checksOf, type Finding, type Level } from '@ringset/control/health'
+import { nodeFeatures } from '@ringset/features/node'
+import { toolFeatures } from '@ringset/features/tools'
 import {
   type ClusterOptions,
-  targetWords,
-  withCluster,
-  withSecrets
-} from '@ringset/operations/cli/options.ts'
-import {
   type Colour,
+  exitCodes,
   paint,
   print,
   printJson,
-  tableRows
-} from '@ringset/operations/cli/terminal.ts'
-import { wrapLines } from '@ringset/operations/cli/wrap.ts'
-import { diagnose } from '@ringset/operations/doctor/doctor.ts'
-import { defaultSsh, openShell } from '@ringset/operations/machines/shell.ts'
+  tableRows,
+  targetWords,
+  withCluster,
+  withProgram,
+  withSecrets,
+  wrapLines
+} from '@ringset/operations/cli'
+import { diagnose } from '@ringset/operations/doctor'
+import { defaultSsh, openShell } from '@ringset/operations/machines'
 import type { Command } from 'commander'
 import { withSsh } from '../machines/site-options.ts'
 

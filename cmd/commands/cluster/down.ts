@@ -1,14 +1,15 @@
-import { exitCodes } from '@ringset/operations/cli/failure.ts'
 import {
   type DataOptions,
+  exitCodes,
   type JsonOptions,
+  print,
+  printJson,
+  StopSignals,
   withExample,
   withFoundData,
   withJson
-} from '@ringset/operations/cli/options.ts'
-import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
-import { print, printJson } from '@ringset/operations/cli/terminal.ts'
-import { openCluster } from '@ringset/operations/launch/launch.ts'
+} from '@ringset/operations/cli'
+import { openCluster } from '@ringset/operations/launch'
 import type { Command } from 'commander'
 import { stopText } from '../../output/stop-text.ts'
 

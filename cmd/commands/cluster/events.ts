@@ -1,29 +1,28 @@
-import { counted } from '@ringset/base/counted.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { pause } from '@ringset/base/wait.ts'
-import { eventTypes, matchesType } from '@ringset/control/config/schema/events-schema.ts'
-import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
-import { clusterStatus } from '@ringset/control/interface/cluster-status.ts'
-import { destructive } from '@ringset/operations/cli/confirm.ts'
-import { startTimeMs, wordList } from '@ringset/operations/cli/input/typed-values.ts'
+import { counted, RingsetError } from '@ringset/base'
+import { pause } from '@ringset/base/async'
+import { eventTypes, matchesType } from '@ringset/control/config'
+import type { ClusterControl } from '@ringset/control/interface'
+import { clusterStatus } from '@ringset/control/status'
 import {
   type ClusterOptions,
-  wholeNumber,
-  withCluster,
-  withExample
-} from '@ringset/operations/cli/options.ts'
-import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
-import { sampleOf, withControl } from '@ringset/operations/cli/target.ts'
-import {
   clean,
+  destructive,
   note,
   print,
   printJson,
   printJsonLine,
-  tableLines
-} from '@ringset/operations/cli/terminal.ts'
-import { SettingsOperator } from '@ringset/operations/operators/settings-operator.ts'
-import type { PublicEvent } from '@ringset/services/foundation/events/event-format.ts'
+  StopSignals,
+  sampleOf,
+  startTimeMs,
+  tableLines,
+  wholeNumber,
+  withCluster,
+  withControl,
+  withExample,
+  wordList
+} from '@ringset/operations/cli'
+import { SettingsOperator } from '@ringset/operations/operators'
+import type { PublicEvent } from '@ringset/services/foundation'
 import { type Command, InvalidArgumentError } from 'commander'
 import { sinkLines } from '../../output/status-lines.ts'
 

@@ -1,8 +1,15 @@
-import { type ErrorCode, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { nearest } from '@ringset/control/config/nearest.ts'
-import { type JsonOptions, withExample, withJson } from '@ringset/operations/cli/options.ts'
-import { paint, print, printJson, printText, tableLines } from '@ringset/operations/cli/terminal.ts'
+import { type ErrorCode, errorCodes, RingsetError } from '@ringset/base'
+import { nearest } from '@ringset/control/config'
+import {
+  type JsonOptions,
+  paint,
+  print,
+  printJson,
+  printText,
+  tableLines,
+  withExample,
+  withJson
+} from '@ringset/operations/cli'
 import type { Command } from 'commander'
 import { errorPage } from '../../output/error-page.ts'
 

@@ -1,23 +1,28 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { mustConfirm, withYes } from '@ringset/operations/cli/confirm.ts'
-import { startTimeMs, wordList } from '@ringset/operations/cli/input/typed-values.ts'
+import { RingsetError } from '@ringset/base'
 import {
   type ClusterOptions,
   durationMs,
+  mustConfirm,
+  note,
+  print,
+  printJson,
+  startTimeMs,
+  tableLines,
   wholeNumber,
-  withCluster
-} from '@ringset/operations/cli/options.ts'
-import { withControl } from '@ringset/operations/cli/target.ts'
-import { note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
-import { type KeyChange, KeyOperator } from '@ringset/operations/operators/key-operator.ts'
-import { keyIdOf } from '@ringset/routing-table/access/leaked-keys.ts'
+  withCluster,
+  withControl,
+  withYes,
+  wordList
+} from '@ringset/operations/cli'
+import { type KeyChange, KeyOperator } from '@ringset/operations/operators'
 import {
   type ApiKey,
   apiScopes,
   isScope,
+  keyIdOf,
   rolesScope,
   usualScopes
-} from '@ringset/routing-table/api-keys.ts'
+} from '@ringset/routing-table/access'
 import { type Command, InvalidArgumentError } from 'commander'
 import type { LeakOptions } from './leaked-key.ts'
 

@@ -1,15 +1,18 @@
 /* `ringset app key revoke --leaked`. */
 
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
+import { LeakOperator, type LeakReport } from '@ringset/operations/backup'
 import {
-  LeakOperator,
-  type LeakReport
-} from '@ringset/operations/backup/revocations/leak-operator.ts'
-import { type ConfirmOptions, mustConfirm } from '@ringset/operations/cli/confirm.ts'
-import { exitCodes } from '@ringset/operations/cli/failure.ts'
-import type { ClusterOptions } from '@ringset/operations/cli/options.ts'
-import { withControl } from '@ringset/operations/cli/target.ts'
-import { clean, note, printJson, printText } from '@ringset/operations/cli/terminal.ts'
+  type ClusterOptions,
+  type ConfirmOptions,
+  clean,
+  exitCodes,
+  mustConfirm,
+  note,
+  printJson,
+  printText,
+  withControl
+} from '@ringset/operations/cli'
 import { section } from '../backups/replay-text.ts'
 
 export interface LeakOptions extends ClusterOptions, Omit<ConfirmOptions, 'json'> {

@@ -1,44 +1,43 @@
 import { X509Certificate } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { relative } from 'node:path'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { pause } from '@ringset/base/wait.ts'
-import { loadConfig } from '@ringset/control/config/config.ts'
-import { entry } from '@ringset/control/config/schema/entry-schema.ts'
-import { acceptedKeys, readSecret } from '@ringset/control/config/secrets.ts'
+import { RingsetError } from '@ringset/base'
+import { pause } from '@ringset/base/async'
+import { acceptedKeys, entry, loadConfig, readSecret } from '@ringset/control/config'
 import {
   defaultDays,
-  hostsOf,
-  loadCredential,
-  Pki,
-  type StoredCredential
-} from '@ringset/control/pki/pki.ts'
-import {
   hasKeys,
+  hostsOf,
   keyIds,
+  loadCredential,
   nextStep,
+  Pki,
   type RotatedKey,
   type RotationStep,
   rotate,
   rotatedKeys,
-  rotationSteps
-} from '@ringset/control/pki/rotation.ts'
-import { authorityId, type CredentialRole, credentialRoles } from '@ringset/net/tls/credential.ts'
-import { withProgram } from '@ringset/operations/cli/invocation.ts'
+  rotationSteps,
+  type StoredCredential
+} from '@ringset/control/pki'
+import { authorityId, type CredentialRole, credentialRoles } from '@ringset/net'
 import {
   type ClusterOptions,
   type DataOptions,
   type JsonOptions,
   matching,
+  note,
+  print,
+  printJson,
+  tableLines,
   wholeTime,
   withCluster,
+  withControl,
   withData,
   withExample,
   withFoundData,
-  withJson
-} from '@ringset/operations/cli/options.ts'
-import { withControl } from '@ringset/operations/cli/target.ts'
-import { note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
+  withJson,
+  withProgram
+} from '@ringset/operations/cli'
 import { Argument, type Command, InvalidArgumentError } from 'commander'
 
 type PkiOptions = DataOptions & JsonOptions

@@ -1,19 +1,21 @@
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { loadConfig } from '@ringset/control/config/config.ts'
-import { dataFolder } from '@ringset/control/config/data-folder.ts'
-import { withProgram } from '@ringset/operations/cli/invocation.ts'
+import { RingsetError } from '@ringset/base'
+import { dataFolder, loadConfig } from '@ringset/control/config'
 import {
   type DataOptions,
   type JsonOptions,
+  note,
+  paint,
+  print,
+  printJson,
+  StopSignals,
   withExample,
   withFoundData,
-  withJson
-} from '@ringset/operations/cli/options.ts'
-import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
-import { note, paint, print, printJson } from '@ringset/operations/cli/terminal.ts'
+  withJson,
+  withProgram
+} from '@ringset/operations/cli'
 import type { Command } from 'commander'
 
 interface InitOptions extends DataOptions, JsonOptions {
@@ -52,7 +54,7 @@ async function writeFolder(id: string, options: InitOptions): Promise<void> {
   const deployed = join(data, 'cluster.yaml')
   const path = options.config ?? (existsSync(deployed) ? deployed : dataFolder(data).configFile)
   const files = certificate === undefined || key === undefined ? undefined : { certificate, key }
-  const { writeRelayFolder } = await import('@ringset/operations/deploy/relay-folder.ts')
+  const { writeRelayFolder } = await import('@ringset/operations/deploy')
   const config = loadConfig(path)
   const warnings = await writeRelayFolder({ config, id, data, folder, certificate: files })
   if (options.json) {
@@ -65,7 +67,7 @@ async function writeFolder(id: string, options: InitOptions): Promise<void> {
 }
 
 async function runHere(folder: string): Promise<void> {
-  const { runRelay } = await import('@ringset/node/relay/run-relay.ts')
+  const { runRelay } = await import('@ringset/node/relay')
   const relay = await runRelay(folder)
   await once(new StopSignals().stop, 'abort')
   await relay.stop().finally(() => process.exit(0))

@@ -1,5 +1,5 @@
-import { type ClusterOptions, withCluster, withExample } from '@ringset/operations/cli/options.ts'
-import { arbiterGroup } from '@ringset/operations/operators/replica-operator.ts'
+import { type ClusterOptions, withCluster, withExample } from '@ringset/operations/cli'
+import { arbiterGroup } from '@ringset/operations/operators'
 import type { Command } from 'commander'
 import {
   addMemberCommands,

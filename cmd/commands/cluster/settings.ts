@@ -1,25 +1,27 @@
 import { isDeepStrictEqual } from 'node:util'
-import { counted } from '@ringset/base/counted.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { checkSettable, typedValue } from '@ringset/control/config/settings.ts'
-import { confirmingDeletion, withYes } from '@ringset/operations/cli/confirm.ts'
-import { exitCodes } from '@ringset/operations/cli/failure.ts'
-import { type ClusterOptions, wholeNumber, withCluster } from '@ringset/operations/cli/options.ts'
-import { withControl } from '@ringset/operations/cli/target.ts'
+import { counted, RingsetError } from '@ringset/base'
+import { checkSettable, typedValue } from '@ringset/control/config'
 import {
+  type ClusterOptions,
   clean,
+  confirmingDeletion,
+  exitCodes,
   note,
   paint,
   print,
   printJson,
   printText,
-  tableLines
-} from '@ringset/operations/cli/terminal.ts'
+  tableLines,
+  wholeNumber,
+  withCluster,
+  withControl,
+  withYes
+} from '@ringset/operations/cli'
 import {
   type SettingsChange,
   SettingsOperator,
   type SettingsVersion
-} from '@ringset/operations/operators/settings-operator.ts'
+} from '@ringset/operations/operators'
 import type { Command } from 'commander'
 import { stringify } from 'yaml'
 

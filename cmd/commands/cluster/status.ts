@@ -1,18 +1,20 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { pause } from '@ringset/base/wait.ts'
-import { dataFolder } from '@ringset/control/config/data-folder.ts'
-import { sentence } from '@ringset/control/health/check.ts'
-import { checksOf, clusterChecks, healthOf } from '@ringset/control/health/health.ts'
-import type { ClusterControl, ClusterSample } from '@ringset/control/interface/cluster-control.ts'
-import { nodeFeatures } from '@ringset/features/node-features.ts'
-import { toolFeatures } from '@ringset/features/tool-features.ts'
-import { exitCodes } from '@ringset/operations/cli/failure.ts'
-import { type ClusterOptions, withCluster } from '@ringset/operations/cli/options.ts'
-import { sampleOf, withControl } from '@ringset/operations/cli/target.ts'
-import { print, printJson } from '@ringset/operations/cli/terminal.ts'
-import { deploymentChecks } from '@ringset/operations/doctor/deployment-checks.ts'
-import { machineFaults } from '@ringset/operations/doctor/machine-checks.ts'
-import { publicReach } from '@ringset/operations/doctor/public-checks.ts'
+import { RingsetError } from '@ringset/base'
+import { pause } from '@ringset/base/async'
+import { dataFolder } from '@ringset/control/config'
+import { checksOf, clusterChecks, healthOf, sentence } from '@ringset/control/health'
+import type { ClusterControl, ClusterSample } from '@ringset/control/interface'
+import { nodeFeatures } from '@ringset/features/node'
+import { toolFeatures } from '@ringset/features/tools'
+import {
+  type ClusterOptions,
+  exitCodes,
+  print,
+  printJson,
+  sampleOf,
+  withCluster,
+  withControl
+} from '@ringset/operations/cli'
+import { deploymentChecks, machineFaults, publicReach } from '@ringset/operations/doctor'
 import type { Command } from 'commander'
 import { pictureOf } from '../../output/rates.ts'
 import { statusLines } from '../../output/status-lines.ts'

@@ -1,46 +1,45 @@
 import { existsSync } from 'node:fs'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { hostPort } from '@ringset/base/host-port.ts'
-import { parseJson } from '@ringset/base/parse-json.ts'
-import { pause } from '@ringset/base/wait.ts'
-import { readYaml } from '@ringset/control/config/checked-yaml.ts'
-import { checkConfigText } from '@ringset/control/config/config.ts'
+import { hostPort, RingsetError } from '@ringset/base'
+import { pause } from '@ringset/base/async'
+import { parseJson } from '@ringset/base/input'
 import {
+  apiUrls,
+  type ClusterConfigInput,
+  checkConfigText,
+  clientAddresses,
   dataFolder,
   defaultDataDirectory,
   foundDeployment,
-  installed
-} from '@ringset/control/config/data-folder.ts'
-import { apiUrls, clientAddresses } from '@ringset/control/config/node-ports.ts'
-import { packagePath } from '@ringset/control/config/package-path.ts'
-import type { ClusterConfigInput } from '@ringset/control/config/schema/schema.ts'
-import { fencedRaftGroups } from '@ringset/control/health/data-checks.ts'
-import { clusterStatus } from '@ringset/control/interface/cluster-status.ts'
-import type { ClusterStatus } from '@ringset/control/interface/views/cluster-views.ts'
-import { exitCodes } from '@ringset/operations/cli/failure.ts'
-import { program } from '@ringset/operations/cli/invocation.ts'
-import { LiveView } from '@ringset/operations/cli/live-view.ts'
-import {
-  type DataOptions,
-  type JsonOptions,
-  withData,
-  withExample,
-  withJson
-} from '@ringset/operations/cli/options.ts'
-import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
+  installed,
+  readYaml
+} from '@ringset/control/config'
+import { fencedRaftGroups } from '@ringset/control/health'
+import { packagePath } from '@ringset/control/machine'
+import { type ClusterStatus, clusterStatus } from '@ringset/control/status'
 import {
   canRedraw,
+  type DataOptions,
   durationText,
+  exitCodes,
+  type JsonOptions,
+  LiveView,
   note,
   paint,
   print,
   printJson,
-  printText
-} from '@ringset/operations/cli/terminal.ts'
-import { startCluster } from '@ringset/operations/launch/launch.ts'
-import { unlistedSets } from '@ringset/operations/launch/readiness.ts'
-import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
-import { onFreePorts } from '@ringset/operations/launch/whole-cluster.ts'
+  printText,
+  program,
+  StopSignals,
+  withData,
+  withExample,
+  withJson
+} from '@ringset/operations/cli'
+import {
+  onFreePorts,
+  type RunningCluster,
+  startCluster,
+  unlistedSets
+} from '@ringset/operations/launch'
 import type { Command } from 'commander'
 import { clusterEvents } from '../../output/cluster-events.ts'
 import { type Picture, pictureOf } from '../../output/rates.ts'

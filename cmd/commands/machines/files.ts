@@ -1,11 +1,14 @@
-import { counted } from '@ringset/base/counted.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { loadConfig } from '@ringset/control/config/config.ts'
-import { type ClusterOptions, withCluster, withExample } from '@ringset/operations/cli/options.ts'
-import { withControl } from '@ringset/operations/cli/target.ts'
-import { print, printJson } from '@ringset/operations/cli/terminal.ts'
-import { openRequest } from '@ringset/operations/machines/machines.ts'
-import { FileMove } from '@ringset/operations/machines/move-files.ts'
+import { counted, RingsetError } from '@ringset/base'
+import { loadConfig } from '@ringset/control/config'
+import {
+  type ClusterOptions,
+  print,
+  printJson,
+  withCluster,
+  withControl,
+  withExample
+} from '@ringset/operations/cli'
+import { FileMove, openRequest } from '@ringset/operations/machines'
 import type { Command } from 'commander'
 import { type ChangeOptions, change, withChange } from './machine.ts'
 import { storeOf, withStore } from './site-options.ts'

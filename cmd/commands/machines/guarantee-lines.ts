@@ -1,6 +1,5 @@
-import type { Verdict } from '@ringset/control/config/guarantees/guarantees.ts'
-import { withProgram } from '@ringset/operations/cli/invocation.ts'
-import { paint } from '@ringset/operations/cli/terminal.ts'
+import type { Verdict } from '@ringset/control/config'
+import { paint, withProgram } from '@ringset/operations/cli'
 
 /** What a deployment guarantees, and how to obtain the missing guarantees. */
 export function guaranteeLines(verdicts: readonly Verdict[]): string[] {

@@ -1,21 +1,26 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { defaultDeployDirectory } from '@ringset/control/config/data-folder.ts'
-import { type JsonOptions, withExample, withJson } from '@ringset/operations/cli/options.ts'
-import { print, printJson, printText } from '@ringset/operations/cli/terminal.ts'
-import { renewCertificate } from '@ringset/operations/deploy/certificates/acme.ts'
-import { readDeployment } from '@ringset/operations/deploy/deploy.ts'
-import { hostsOf } from '@ringset/operations/deploy/deploy-folder.ts'
-import { publicReach } from '@ringset/operations/doctor/public-checks.ts'
-import { inviteAdministrator } from '@ringset/operations/machines/first-administrator.ts'
+import { RingsetError } from '@ringset/base'
+import { defaultDeployDirectory } from '@ringset/control/config'
+import {
+  type JsonOptions,
+  print,
+  printJson,
+  printText,
+  withExample,
+  withJson
+} from '@ringset/operations/cli'
+import { hostsOf, readDeployment, renewCertificate } from '@ringset/operations/deploy'
+import { publicReach } from '@ringset/operations/doctor'
 import {
   awaitNodes,
+  changeLines,
   installAll,
+  inviteAdministrator,
   mustBeSafe,
-  prepareInstall
-} from '@ringset/operations/machines/install.ts'
-import { type Site, withNodes } from '@ringset/operations/machines/site.ts'
-import { replicate } from '@ringset/operations/machines/store.ts'
-import { changeLines } from '@ringset/operations/machines/survey.ts'
+  prepareInstall,
+  replicate,
+  type Site,
+  withNodes
+} from '@ringset/operations/machines'
 import type { Command } from 'commander'
 import { guaranteeLines } from './guarantee-lines.ts'
 import { atSite, hostList, type SiteOptions, withSite } from './site-options.ts'

@@ -1,14 +1,21 @@
-import { defaultDeployDirectory } from '@ringset/control/config/data-folder.ts'
-import { isConfirmed } from '@ringset/operations/cli/confirm.ts'
-import { withExample, withJson } from '@ringset/operations/cli/options.ts'
-import { print, printJson, printText } from '@ringset/operations/cli/terminal.ts'
-import { readDeployment } from '@ringset/operations/deploy/deploy.ts'
-import { hostsOf } from '@ringset/operations/deploy/deploy-folder.ts'
-import { leftovers, uninstall } from '@ringset/operations/machines/install.ts'
-import { pullDeployment } from '@ringset/operations/machines/pull.ts'
-import { isThisMachine } from '@ringset/operations/machines/shell.ts'
-import type { Site } from '@ringset/operations/machines/site.ts'
-import { surveyOwn } from '@ringset/operations/machines/survey.ts'
+import { defaultDeployDirectory } from '@ringset/control/config'
+import {
+  isConfirmed,
+  print,
+  printJson,
+  printText,
+  withExample,
+  withJson
+} from '@ringset/operations/cli'
+import { hostsOf, readDeployment } from '@ringset/operations/deploy'
+import {
+  isThisMachine,
+  leftovers,
+  pullDeployment,
+  type Site,
+  surveyOwn,
+  uninstall
+} from '@ringset/operations/machines'
 import type { Command } from 'commander'
 import { type ChangeOptions, change, withChange, withPlan } from './machine.ts'
 import {

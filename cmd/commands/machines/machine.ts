@@ -1,21 +1,25 @@
-import { defaultDeployDirectory } from '@ringset/control/config/data-folder.ts'
-import { isConfirmed, withPlanOptions } from '@ringset/operations/cli/confirm.ts'
+import { defaultDeployDirectory } from '@ringset/control/config'
 import {
   inMaintenance,
+  isConfirmed,
   type MaintenanceOptions,
-  withLeaseOverride
-} from '@ringset/operations/cli/maintenance.ts'
-import { withExample } from '@ringset/operations/cli/options.ts'
-import { note, paint, print, printJson } from '@ringset/operations/cli/terminal.ts'
+  note,
+  paint,
+  print,
+  printJson,
+  withExample,
+  withLeaseOverride,
+  withPlanOptions
+} from '@ringset/operations/cli'
 import {
   type Change,
   mustBeCurrent,
   openChange,
+  type Request,
   removedReplicas,
-  runChange
-} from '@ringset/operations/machines/machines.ts'
-import type { Request } from '@ringset/operations/machines/plan.ts'
-import { withNodes } from '@ringset/operations/machines/site.ts'
+  runChange,
+  withNodes
+} from '@ringset/operations/machines'
 import { type Command, Option } from 'commander'
 import {
   atSite,

@@ -1,28 +1,40 @@
 /* What `roll` and `upgrade` share: restarts under test traffic, with their plan and report. */
 
-import { counted } from '@ringset/base/counted.ts'
-import { dataFolder } from '@ringset/control/config/data-folder.ts'
-import type { ClusterControl, ClusterSample } from '@ringset/control/interface/cluster-control.ts'
-import { clusterStatus } from '@ringset/control/interface/cluster-status.ts'
-import { isInteractive, mustConfirm, withYes } from '@ringset/operations/cli/confirm.ts'
-import { exitCodes } from '@ringset/operations/cli/failure.ts'
-import { withLeaseOverride } from '@ringset/operations/cli/maintenance.ts'
-import { type ClusterOptions, seconds, withRate } from '@ringset/operations/cli/options.ts'
-import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
-import { withControl } from '@ringset/operations/cli/target.ts'
-import { clean, note, print, printJson } from '@ringset/operations/cli/terminal.ts'
-import { isLaunched, openCluster } from '@ringset/operations/launch/launch.ts'
-import { withFolderLock } from '@ringset/operations/launch/launch-lock.ts'
-import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
-import { restartTimeoutMs } from '@ringset/operations/roll/restarts.ts'
+import { counted } from '@ringset/base'
+import { dataFolder } from '@ringset/control/config'
+import type { ClusterControl, ClusterSample } from '@ringset/control/interface'
+import { clusterStatus } from '@ringset/control/status'
+import {
+  type ClusterOptions,
+  clean,
+  exitCodes,
+  isInteractive,
+  mustConfirm,
+  note,
+  print,
+  printJson,
+  StopSignals,
+  seconds,
+  withControl,
+  withLeaseOverride,
+  withRate,
+  withYes
+} from '@ringset/operations/cli'
+import {
+  isLaunched,
+  openCluster,
+  type RunningCluster,
+  withFolderLock
+} from '@ringset/operations/launch'
 import {
   Roll,
   type RolledCluster,
   type RolledNode,
   type RollOptions,
+  restartTimeoutMs,
   rolledCluster
-} from '@ringset/operations/roll/roll.ts'
-import { Probe } from '@ringset/verify/traffic/probe.ts'
+} from '@ringset/operations/roll'
+import { Probe } from '@ringset/verify/traffic'
 import type { Command } from 'commander'
 import { RollView, rollLines, rollReport } from '../../output/roll-view.ts'
 import { upgradeLines } from '../../output/status-lines.ts'

@@ -1,17 +1,20 @@
 import { existsSync, statSync } from 'node:fs'
 import { posix, resolve } from 'node:path'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { dataFolder } from '@ringset/control/config/data-folder.ts'
-import { wordList } from '@ringset/operations/cli/input/typed-values.ts'
-import { type JsonOptions, seconds, withJson } from '@ringset/operations/cli/options.ts'
-import { clean, note, noteJson, paint } from '@ringset/operations/cli/terminal.ts'
-import { readDeployment } from '@ringset/operations/deploy/deploy.ts'
-import { isHost, pathsOf } from '@ringset/operations/deploy/deploy-folder.ts'
-import type { StoreChoice } from '@ringset/operations/deploy/store-choice.ts'
-import { withFolderLock } from '@ringset/operations/launch/launch-lock.ts'
-import { withArchive } from '@ringset/operations/machines/archive.ts'
-import { defaultSsh, openShell } from '@ringset/operations/machines/shell.ts'
-import type { Site } from '@ringset/operations/machines/site.ts'
+import { RingsetError } from '@ringset/base'
+import { dataFolder } from '@ringset/control/config'
+import {
+  clean,
+  type JsonOptions,
+  note,
+  noteJson,
+  paint,
+  seconds,
+  withJson,
+  wordList
+} from '@ringset/operations/cli'
+import { isHost, pathsOf, readDeployment, type StoreChoice } from '@ringset/operations/deploy'
+import { withFolderLock } from '@ringset/operations/launch'
+import { defaultSsh, openShell, type Site, withArchive } from '@ringset/operations/machines'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 
 export interface SiteOptions extends JsonOptions {

@@ -1,40 +1,41 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { version } from '@ringset/base/version.ts'
-import { installed } from '@ringset/control/config/data-folder.ts'
-import { stopFault } from '@ringset/control/health/stop-safety.ts'
-import { clusterStatus } from '@ringset/control/interface/cluster-status.ts'
-import type { ClusterStatus } from '@ringset/control/interface/views/cluster-views.ts'
-import { mustConfirm } from '@ringset/operations/cli/confirm.ts'
-import { inMaintenance } from '@ringset/operations/cli/maintenance.ts'
-import { withCluster } from '@ringset/operations/cli/options.ts'
-import { sampleOf } from '@ringset/operations/cli/target.ts'
-import { clean, note, print, printJson } from '@ringset/operations/cli/terminal.ts'
-import { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
-import { PreviousProgram } from '@ringset/operations/machines/previous-program.ts'
-import type { Site } from '@ringset/operations/machines/site.ts'
+import { RingsetError, version } from '@ringset/base'
+import { installed } from '@ringset/control/config'
+import { stopFault } from '@ringset/control/health'
+import { type ClusterStatus, clusterStatus } from '@ringset/control/status'
+import {
+  clean,
+  inMaintenance,
+  mustConfirm,
+  note,
+  print,
+  printJson,
+  sampleOf,
+  withCluster
+} from '@ringset/operations/cli'
+import { RunningCluster } from '@ringset/operations/launch'
 import {
   backUpForUpgrade,
   hasBackups,
   mustHaveInstalled,
+  PreviousProgram,
   planInstallation,
+  type Site,
   unreachableHosts
-} from '@ringset/operations/machines/upgrade-machines.ts'
-import {
-  forceRollback,
-  mustBeUnfinalized,
-  permanentDamage
-} from '@ringset/operations/roll/forced-rollback.ts'
-import { planOfflineUpgrade } from '@ringset/operations/roll/offline-upgrade.ts'
+} from '@ringset/operations/machines'
 import {
   finalizeUpgrade,
   finalLevel,
+  forceRollback,
   mustAllowRollback,
   mustAllowUpgrade,
+  mustBeUnfinalized,
   mustHaveUpgraded,
+  permanentDamage,
+  planOfflineUpgrade,
   runsRelease,
   runsThisProgram
-} from '@ringset/operations/roll/upgrade.ts'
-import { clusterVersionOf, servingLevel } from '@ringset/routing-table/feature-level.ts'
+} from '@ringset/operations/roll'
+import { clusterVersionOf, servingLevel } from '@ringset/routing-table'
 import { type Command, Option } from 'commander'
 import { upgradeLines } from '../../output/status-lines.ts'
 import {

@@ -1,20 +1,21 @@
-import { counted } from '@ringset/base/counted.ts'
-import { startTimeMs } from '@ringset/operations/cli/input/typed-values.ts'
+import { counted } from '@ringset/base'
 import {
+  type ConversationOptions,
   changeLine,
   inOrder,
   messageJson,
   messageLine,
-  staleNote
-} from '@ringset/operations/cli/message-text.ts'
-import { wholeNumber, withCluster } from '@ringset/operations/cli/options.ts'
-import { note, print, printJson } from '@ringset/operations/cli/terminal.ts'
-import {
-  type ConversationOptions,
+  note,
+  print,
+  printJson,
   sessionOf,
+  staleNote,
+  startTimeMs,
+  wholeNumber,
   withClient,
+  withCluster,
   withConversation
-} from '@ringset/operations/cli/user-options.ts'
+} from '@ringset/operations/cli'
 import { type Command, Option } from 'commander'
 
 interface HistoryOptions extends ConversationOptions {

@@ -1,19 +1,21 @@
-import { waitUntil } from '@ringset/base/wait.ts'
-import { readCredential } from '@ringset/control/config/secrets.ts'
-import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
-import { type Hop, HopTrace, preciseWallMs } from '@ringset/net/peers/hop-trace.ts'
-import type { TargetOptions } from '@ringset/operations/cli/options.ts'
-import { credentialFileOf, sampleOf } from '@ringset/operations/cli/target.ts'
-import { clean, note, print } from '@ringset/operations/cli/terminal.ts'
-import { formerTable } from '@ringset/operations/operators/table-history.ts'
-import { parseSession } from '@ringset/protocol/session.ts'
-import { compileTable } from '@ringset/routing-table/compile-table.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
-import { encodeTable } from '@ringset/routing-table/table-codec.ts'
-import type { AppendOptions } from '@ringset/sdk/backend/append.ts'
-import { BackendCalls } from '@ringset/sdk/backend/logic-client.ts'
-import { NodeLinks } from '@ringset/sdk/backend/node-links.ts'
-import type { Sent } from '@ringset/sdk/client/api.ts'
+import { waitUntil } from '@ringset/base/async'
+import { readCredential } from '@ringset/control/config'
+import type { ClusterControl } from '@ringset/control/interface'
+import { type Hop, HopTrace, preciseWallMs } from '@ringset/net'
+import {
+  clean,
+  credentialFileOf,
+  note,
+  print,
+  sampleOf,
+  type TargetOptions
+} from '@ringset/operations/cli'
+import { formerTable } from '@ringset/operations/operators'
+import { parseSession } from '@ringset/protocol'
+import type { RoutingTable } from '@ringset/routing-table'
+import { compileTable, encodeTable } from '@ringset/routing-table/codec'
+import { type AppendOptions, BackendCalls, NodeLinks } from '@ringset/sdk/internal/backend'
+import type { Sent } from '@ringset/sdk/internal/client'
 import { arrivalText } from '../../output/table-changes.ts'
 
 const traceMs = 60_000

@@ -1,20 +1,29 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { Hop } from '@ringset/net/peers/hop-trace.ts'
-import { withCluster } from '@ringset/operations/cli/options.ts'
-import { withControl } from '@ringset/operations/cli/target.ts'
-import { clean, durationText, note, print, printJson } from '@ringset/operations/cli/terminal.ts'
+import { RingsetError } from '@ringset/base'
+import type { Hop } from '@ringset/net'
 import {
   bodyOf,
   type ContentOptions,
   type ConversationOptions,
+  clean,
+  durationText,
   msgidArgument,
+  note,
+  print,
+  printJson,
   sessionOf,
   withClient,
+  withCluster,
   withContent,
+  withControl,
   withConversation
-} from '@ringset/operations/cli/user-options.ts'
-import type { Attachment, BasicClient, Content, Sent } from '@ringset/sdk/client/api.ts'
-import { Personal } from '@ringset/sdk/client/conversations/personal.ts'
+} from '@ringset/operations/cli'
+import {
+  type Attachment,
+  type BasicClient,
+  type Content,
+  Personal,
+  type Sent
+} from '@ringset/sdk/internal/client'
 import { type Command, Option } from 'commander'
 
 type SendOptions = ConversationOptions &

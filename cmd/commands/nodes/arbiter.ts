@@ -1,8 +1,16 @@
-import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
-import { clusterStatus } from '@ringset/control/interface/cluster-status.ts'
-import { type ClusterOptions, withCluster, withExample } from '@ringset/operations/cli/options.ts'
-import { sampleOf, withControl } from '@ringset/operations/cli/target.ts'
-import { note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
+import type { ClusterControl } from '@ringset/control/interface'
+import { clusterStatus } from '@ringset/control/status'
+import {
+  type ClusterOptions,
+  note,
+  print,
+  printJson,
+  sampleOf,
+  tableLines,
+  withCluster,
+  withControl,
+  withExample
+} from '@ringset/operations/cli'
 import type { Command } from 'commander'
 import { addMemberCommands } from '../../replica-changes.ts'
 

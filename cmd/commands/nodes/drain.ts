@@ -1,13 +1,19 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { stopFault } from '@ringset/control/health/stop-safety.ts'
-import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
-import { exitCodes } from '@ringset/operations/cli/failure.ts'
-import { type ClusterOptions, withCluster } from '@ringset/operations/cli/options.ts'
-import { withControl } from '@ringset/operations/cli/target.ts'
-import { clean, note, print, printJson } from '@ringset/operations/cli/terminal.ts'
-import { Stops } from '@ringset/operations/roll/stops.ts'
-import { neededError, ZoneOperator } from '@ringset/operations/zones/zone-operator.ts'
-import { isDrained, zoneOfNode } from '@ringset/routing-table/zones.ts'
+import { RingsetError } from '@ringset/base'
+import { stopFault } from '@ringset/control/health'
+import type { ClusterControl } from '@ringset/control/interface'
+import {
+  type ClusterOptions,
+  clean,
+  exitCodes,
+  note,
+  print,
+  printJson,
+  withCluster,
+  withControl
+} from '@ringset/operations/cli'
+import { neededError, ZoneOperator } from '@ringset/operations/operators'
+import { Stops } from '@ringset/operations/roll'
+import { isDrained, zoneOfNode } from '@ringset/routing-table'
 import type { Command } from 'commander'
 import { type DrainOptions, runPlan, showDrain } from './zone.ts'
 

@@ -1,9 +1,16 @@
 /* `ringset node list` and `ringset set list`: one table of `ringset status` each. */
 
-import { clusterStatus } from '@ringset/control/interface/cluster-status.ts'
-import { type ClusterOptions, withCluster } from '@ringset/operations/cli/options.ts'
-import { sampleOf, withControl } from '@ringset/operations/cli/target.ts'
-import { durationText, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
+import { clusterStatus } from '@ringset/control/status'
+import {
+  type ClusterOptions,
+  durationText,
+  print,
+  printJson,
+  sampleOf,
+  tableLines,
+  withCluster,
+  withControl
+} from '@ringset/operations/cli'
 import type { Command } from 'commander'
 
 export function configureNodeList(command: Command): void {

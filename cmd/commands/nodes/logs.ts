@@ -1,20 +1,18 @@
 import { existsSync, statSync } from 'node:fs'
 import { open } from 'node:fs/promises'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { pause } from '@ringset/base/wait.ts'
-import { loadConfig } from '@ringset/control/config/config.ts'
-import { dataFolder, installed } from '@ringset/control/config/data-folder.ts'
+import { RingsetError } from '@ringset/base'
+import { pause } from '@ringset/base/async'
+import { dataFolder, installed, loadConfig } from '@ringset/control/config'
 import {
+  clean,
   type DataOptions,
+  StopSignals,
   wholeNumber,
   withExample,
-  withFoundData
-} from '@ringset/operations/cli/options.ts'
-import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
-import { clean, writeOut } from '@ringset/operations/cli/terminal.ts'
-import { pathsOf } from '@ringset/operations/deploy/deploy-folder.ts'
-import { quoted } from '@ringset/operations/deploy/templates.ts'
-import { unitOf } from '@ringset/operations/deploy/units.ts'
+  withFoundData,
+  writeOut
+} from '@ringset/operations/cli'
+import { pathsOf, quoted, unitOf } from '@ringset/operations/deploy'
 import type { Command } from 'commander'
 import { accessTo, withSsh } from '../machines/site-options.ts'
 

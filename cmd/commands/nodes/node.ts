@@ -1,31 +1,36 @@
 import { channel } from 'node:diagnostics_channel'
 import { resolve } from 'node:path'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { dataFolder } from '@ringset/control/config/data-folder.ts'
-import type { ClusterConfig, NodeConfig } from '@ringset/control/config/schema/schema.ts'
-import { nodeFeatures } from '@ringset/features/node-features.ts'
-import { toolFeatures } from '@ringset/features/tool-features.ts'
-import { exitCodes, reportFailure, withDiskFault } from '@ringset/operations/cli/failure.ts'
+import { RingsetError } from '@ringset/base'
+import { type ClusterConfig, dataFolder, type NodeConfig } from '@ringset/control/config'
+import { nodeFeatures } from '@ringset/features/node'
+import { toolFeatures } from '@ringset/features/tools'
 import {
+  clean,
   type DataOptions,
+  exitCodes,
   type JsonOptions,
+  note,
+  print,
+  printJson,
+  reportFailure,
+  StopSignals,
   withData,
+  withDiskFault,
   withExample,
   withFoundData,
   withJson,
   withSecrets
-} from '@ringset/operations/cli/options.ts'
-import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
-import { clean, note, print, printJson } from '@ringset/operations/cli/terminal.ts'
-import { refuseOtherOwner } from '@ringset/operations/launch/node-process.ts'
-import { checkRepository } from '@ringset/operations/launch/repository-check.ts'
-import type { RunningCluster, StopReport } from '@ringset/operations/launch/running-cluster.ts'
+} from '@ringset/operations/cli'
 import {
+  checkRepository,
   isSupervised,
+  type RunningCluster,
   recordStart,
+  refuseOtherOwner,
   restartExitCode,
-  restartsAfterFailure
-} from '@ringset/operations/launch/supervised.ts'
+  restartsAfterFailure,
+  type StopReport
+} from '@ringset/operations/launch'
 import type { Command } from 'commander'
 import { interruptionLine, stopText } from '../../output/stop-text.ts'
 
@@ -102,7 +107,7 @@ type Work = (cluster: RunningCluster, id: string) => Promise<Outcome>
 /** Adds what stops working to the outcome. These commands are never refused, like signals. */
 function interrupting(work: Work): Work {
   return async (cluster, id) => {
-    const { interruptionsOf } = await import('@ringset/control/health/stop-safety.ts')
+    const { interruptionsOf } = await import('@ringset/control/health')
     const sample = await cluster.control.sample({ isBrief: true })
     const interruptions = interruptionsOf(sample, [id]).map(({ text }) => text)
     const { text, report } = await work(cluster, id)
@@ -115,7 +120,7 @@ function add(parent: Command, verb: string, summary: string, work: Work): void {
   const command = parent.command(`${verb} <id>`).description(summary)
   withExample(withJson(withFoundData(command)), `ringset node ${verb} s1-a`)
   command.action(async (id: string, { data, json }: NodeOptions) => {
-    const { openCluster } = await import('@ringset/operations/launch/launch.ts')
+    const { openCluster } = await import('@ringset/operations/launch')
     using cluster = openCluster(data)
     const { text, report, notes = [] } = await work(cluster, id)
     const pid = cluster.processes().find(node => node.id === id)?.pid ?? 0
@@ -142,7 +147,7 @@ function leaveWorkingFolder({ data, config, secrets }: RunOptions): RunOptions {
 }
 
 async function runHere(id: string, options: RunOptions): Promise<void> {
-  const { loadConfig } = await import('@ringset/control/config/config.ts')
+  const { loadConfig } = await import('@ringset/control/config')
   const config = loadConfig(options.config)
   const own = config.nodes.find(node => node.id === id)
   if (own === undefined) {
@@ -155,8 +160,8 @@ async function runHere(id: string, options: RunOptions): Promise<void> {
   // Check only under sudo, because a supervisor may run the node as root on purpose, for example on
   // a container's volume.
   if (process.env.SUDO_UID !== undefined) refuseOtherOwner(dataFolder(options.data))
-  const { tuneV8 } = await import('@ringset/node/v8-flags.ts')
-  const { runNode } = await import('@ringset/node/run-node.ts')
+  const { tuneV8 } = await import('@ringset/node/v8-flags')
+  const { runNode } = await import('@ringset/node/run')
   let exitCode = 0
   const restart = (): void => {
     exitCode = restartExitCode
@@ -172,7 +177,7 @@ async function runHere(id: string, options: RunOptions): Promise<void> {
     secretsDirectory: options.secrets,
     onRestart,
     startConsole: async (parts, routes, directory, administration) => {
-      const { startConsole } = await import('@ringset/operations/console/console.ts')
+      const { startConsole } = await import('@ringset/operations/console')
       const places = { dataDirectory: options.data, configFile: options.config }
       return startConsole({
         parts,
@@ -213,7 +218,7 @@ async function failToStart(
   const failure = withDiskFault(error, folder)
   if (failure.facts.fault === undefined || !restartsAfterFailure()) throw failure
   const exitCode = reportFailure(failure, false)
-  const { awaitDisk } = await import('@ringset/node/guards/await-disk.ts')
+  const { awaitDisk } = await import('@ringset/node/run')
   const { stop: signal } = new StopSignals()
   await awaitDisk({ config, node, folder, secretsDirectory: secrets, signal }).catch(() =>
     process.exit(exitCode)

@@ -1,10 +1,7 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { version } from '@ringset/base/version.ts'
-import { clusterStatus } from '@ringset/control/interface/cluster-status.ts'
-import { inMaintenance } from '@ringset/operations/cli/maintenance.ts'
-import { withCluster } from '@ringset/operations/cli/options.ts'
-import { sampleOf } from '@ringset/operations/cli/target.ts'
-import { runsThisProgram } from '@ringset/operations/roll/upgrade.ts'
+import { RingsetError, version } from '@ringset/base'
+import { clusterStatus } from '@ringset/control/status'
+import { inMaintenance, sampleOf, withCluster } from '@ringset/operations/cli'
+import { runsThisProgram } from '@ringset/operations/roll'
 import type { Command } from 'commander'
 import {
   atTarget,

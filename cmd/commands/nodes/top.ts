@@ -1,16 +1,19 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { pause } from '@ringset/base/wait.ts'
-import type { ClusterControl, ClusterSample } from '@ringset/control/interface/cluster-control.ts'
-import { LiveView } from '@ringset/operations/cli/live-view.ts'
+import { RingsetError } from '@ringset/base'
+import { pause } from '@ringset/base/async'
+import type { ClusterControl, ClusterSample } from '@ringset/control/interface'
 import {
   type ClusterOptions,
+  canRedraw,
+  LiveView,
+  paint,
+  print,
+  printJsonLine,
+  StopSignals,
   seconds,
   wholeNumber,
-  withCluster
-} from '@ringset/operations/cli/options.ts'
-import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
-import { withControl } from '@ringset/operations/cli/target.ts'
-import { canRedraw, paint, print, printJsonLine } from '@ringset/operations/cli/terminal.ts'
+  withCluster,
+  withControl
+} from '@ringset/operations/cli'
 import type { Command } from 'commander'
 import { type Picture, pictureOf } from '../../output/rates.ts'
 import { statusLines } from '../../output/status-lines.ts'

@@ -1,18 +1,17 @@
 import {
   type ClusterOptions,
   type JsonOptions,
+  note,
+  ProgressLine,
+  print,
+  printJson,
   seconds,
   wholeNumber,
   withCluster,
+  withControl,
   withExample
-} from '@ringset/operations/cli/options.ts'
-import { ProgressLine } from '@ringset/operations/cli/progress-line.ts'
-import { withControl } from '@ringset/operations/cli/target.ts'
-import { note, print, printJson } from '@ringset/operations/cli/terminal.ts'
-import {
-  type DrainReport,
-  TransferOperator
-} from '@ringset/operations/operators/transfer-operator.ts'
+} from '@ringset/operations/cli'
+import { type DrainReport, TransferOperator } from '@ringset/operations/operators'
 import { type Command, InvalidArgumentError } from 'commander'
 import { drainProgressText } from '../../output/drain-progress.ts'
 

@@ -1,16 +1,22 @@
-import { counted } from '@ringset/base/counted.ts'
-import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
-import { type ClusterOptions, withCluster, withExample } from '@ringset/operations/cli/options.ts'
-import { ProgressLine } from '@ringset/operations/cli/progress-line.ts'
-import { withControl } from '@ringset/operations/cli/target.ts'
-import { note, print, printJson } from '@ringset/operations/cli/terminal.ts'
-import type { DrainPlan } from '@ringset/operations/zones/drain-plan.ts'
+import { counted } from '@ringset/base'
+import type { ClusterControl } from '@ringset/control/interface'
 import {
+  type ClusterOptions,
+  note,
+  ProgressLine,
+  print,
+  printJson,
+  withCluster,
+  withControl,
+  withExample
+} from '@ringset/operations/cli'
+import {
+  type DrainPlan,
   neededError,
   ZoneOperator,
   type ZoneReport
-} from '@ringset/operations/zones/zone-operator.ts'
-import { nodeOfZone } from '@ringset/routing-table/zones.ts'
+} from '@ringset/operations/operators'
+import { nodeOfZone } from '@ringset/routing-table'
 import type { Command } from 'commander'
 
 export interface DrainOptions extends ClusterOptions {

@@ -1,27 +1,32 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { pause } from '@ringset/base/wait.ts'
-import { installed } from '@ringset/control/config/data-folder.ts'
-import { autoscale, watermarks } from '@ringset/control/config/schema/tuning-schema.ts'
-import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
-import { ClusterHistory, historyStepMs } from '@ringset/control/interface/history.ts'
-import type { Advice, ScaleSettings } from '@ringset/operations/autoscale/advice.ts'
-import { applyStep, needsCommand } from '@ringset/operations/autoscale/apply-step.ts'
-import { advise } from '@ringset/operations/autoscale/measured-load.ts'
-import { inMaintenance } from '@ringset/operations/cli/maintenance.ts'
+import { RingsetError } from '@ringset/base'
+import { pause } from '@ringset/base/async'
+import { autoscale, installed, watermarks } from '@ringset/control/config'
+import type { ClusterControl } from '@ringset/control/interface'
+import { ClusterHistory, historyStepMs } from '@ringset/control/status'
 import {
+  type Advice,
+  advise,
+  applyStep,
+  needsCommand,
+  type ScaleSettings
+} from '@ringset/operations/autoscale'
+import {
+  clean,
+  inMaintenance,
   type JsonOptions,
+  note,
+  print,
+  StopSignals,
+  sampleOf,
   withExample,
   withFoundData,
   withJson
-} from '@ringset/operations/cli/options.ts'
-import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
-import { sampleOf } from '@ringset/operations/cli/target.ts'
-import { clean, note, print } from '@ringset/operations/cli/terminal.ts'
-import type { SetTarget } from '@ringset/operations/launch/set-change.ts'
-import { SettingsOperator } from '@ringset/operations/operators/settings-operator.ts'
-import { failureText } from '@ringset/services/foundation/audit/audit-log.ts'
+} from '@ringset/operations/cli'
+import type { SetTarget } from '@ringset/operations/launch'
+import { SettingsOperator } from '@ringset/operations/operators'
+import { failureText } from '@ringset/services/records'
 import type { Command } from 'commander'
 import { type SetTargetOptions, withSetTarget } from '../../set-target.ts'
 

@@ -1,23 +1,32 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
-import { handlerStatsViews, handlerViews } from '@ringset/control/interface/views/handler-views.ts'
-import type {
-  HandlerStatsView,
-  HandlerView
-} from '@ringset/control/interface/views/service-views.ts'
-import { uidList, wordList } from '@ringset/operations/cli/input/typed-values.ts'
-import { type ClusterOptions, withCluster, withExample } from '@ringset/operations/cli/options.ts'
-import { withControl } from '@ringset/operations/cli/target.ts'
-import { clean, note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
+import { RingsetError } from '@ringset/base'
+import type { ClusterControl } from '@ringset/control/interface'
+import {
+  type HandlerStatsView,
+  type HandlerView,
+  handlerStatsViews,
+  handlerViews
+} from '@ringset/control/status'
+import {
+  type ClusterOptions,
+  clean,
+  note,
+  print,
+  printJson,
+  tableLines,
+  uidList,
+  withCluster,
+  withControl,
+  withExample,
+  wordList
+} from '@ringset/operations/cli'
 import {
   type CanaryLogic,
   CanaryOperator,
   type CanaryReport,
   type RuleView
-} from '@ringset/operations/operators/canary-operator.ts'
-import { serviceOfHandler } from '@ringset/routing-table/handlers/rejected-versions.ts'
-import { tableLimits } from '@ringset/routing-table/table-rules.ts'
-import { tenantNamed } from '@ringset/routing-table/tenants.ts'
+} from '@ringset/operations/operators'
+import { tableLimits, tenantNamed } from '@ringset/routing-table'
+import { serviceOfHandler } from '@ringset/routing-table/handlers'
 import { type Command, InvalidArgumentError } from 'commander'
 import { runningText, statsLines } from '../../output/handler-lines.ts'
 

@@ -1,9 +1,16 @@
 import { isIP } from 'node:net'
-import type { ChosenGateway, ResponseOf } from '@ringset/control/interface/control-source.ts'
-import { wordList } from '@ringset/operations/cli/input/typed-values.ts'
-import { type ClusterOptions, matching, withCluster } from '@ringset/operations/cli/options.ts'
-import { withControl } from '@ringset/operations/cli/target.ts'
-import { paint, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
+import type { ChosenGateway, ResponseOf } from '@ringset/control/interface'
+import {
+  type ClusterOptions,
+  matching,
+  paint,
+  print,
+  printJson,
+  tableLines,
+  withCluster,
+  withControl,
+  wordList
+} from '@ringset/operations/cli'
 import { type Command, InvalidArgumentError } from 'commander'
 
 interface ExplainOptions extends ClusterOptions {

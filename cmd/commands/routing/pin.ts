@@ -1,17 +1,26 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { exitCodes } from '@ringset/operations/cli/failure.ts'
-import { type ClusterOptions, withCluster, withExample } from '@ringset/operations/cli/options.ts'
-import { withProgress } from '@ringset/operations/cli/progress-line.ts'
-import { withControl } from '@ringset/operations/cli/target.ts'
-import { note, paint, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
+import { RingsetError } from '@ringset/base'
 import {
+  type ClusterOptions,
+  exitCodes,
+  note,
+  paint,
+  print,
+  printJson,
+  tableLines,
+  withCluster,
+  withControl,
+  withExample,
+  withProgress
+} from '@ringset/operations/cli'
+import {
+  type CarryOptions,
   type Pinned,
   PinOperator,
   type PinReport,
-  type PinView
-} from '@ringset/operations/operators/pin-operator.ts'
-import { slotsText } from '@ringset/operations/operators/slot-list.ts'
-import { type CarryOptions, SlotOperator } from '@ringset/operations/operators/slot-operator.ts'
+  type PinView,
+  SlotOperator,
+  slotsText
+} from '@ringset/operations/operators'
 import type { Command } from 'commander'
 import { pauseText, planLines, progressText } from '../../output/plan-lines.ts'
 

@@ -1,14 +1,17 @@
-import type { ResponseOf } from '@ringset/control/interface/control-source.ts'
+import type { ResponseOf } from '@ringset/control/interface'
+import { type HandlerRoute, handlerRoutes, handlerViews } from '@ringset/control/status'
 import {
-  type HandlerRoute,
-  handlerRoutes,
-  handlerViews
-} from '@ringset/control/interface/views/handler-views.ts'
-import { exitCodes } from '@ringset/operations/cli/failure.ts'
-import { type ClusterOptions, withCluster } from '@ringset/operations/cli/options.ts'
-import { withControl } from '@ringset/operations/cli/target.ts'
-import { clean, paint, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
-import { CanaryOperator } from '@ringset/operations/operators/canary-operator.ts'
+  type ClusterOptions,
+  clean,
+  exitCodes,
+  paint,
+  print,
+  printJson,
+  tableLines,
+  withCluster,
+  withControl
+} from '@ringset/operations/cli'
+import { CanaryOperator } from '@ringset/operations/operators'
 import type { Command } from 'commander'
 
 export function configureRoute(command: Command): void {

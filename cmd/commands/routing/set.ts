@@ -1,36 +1,38 @@
 import { existsSync } from 'node:fs'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { dataFolder } from '@ringset/control/config/data-folder.ts'
-import { clientPorts } from '@ringset/control/config/node-ports.ts'
-import { mustConfirm, withPlanOptions } from '@ringset/operations/cli/confirm.ts'
-import { inMaintenance } from '@ringset/operations/cli/maintenance.ts'
+import { RingsetError } from '@ringset/base'
+import { clientPorts, dataFolder } from '@ringset/control/config'
 import {
+  clean,
+  inMaintenance,
   type JsonOptions,
   matching,
+  mustConfirm,
+  print,
+  printJson,
   wholeNumber,
   withExample,
   withFoundData,
-  withPace
-} from '@ringset/operations/cli/options.ts'
-import { withProgress } from '@ringset/operations/cli/progress-line.ts'
-import { clean, print, printJson } from '@ringset/operations/cli/terminal.ts'
-import { pathsOf } from '@ringset/operations/deploy/deploy-folder.ts'
-import { type ProcessLayout, processLayouts } from '@ringset/operations/deploy/processes.ts'
+  withPace,
+  withPlanOptions,
+  withProgress
+} from '@ringset/operations/cli'
+import { type ProcessLayout, pathsOf, processLayouts } from '@ringset/operations/deploy'
 import {
   bringSet,
   chooseSetId,
   forgetSetId,
   newSetOf,
   planSet,
+  type SetLayout,
   type SetTarget
-} from '@ringset/operations/launch/set-change.ts'
-import type { SetLayout } from '@ringset/operations/launch/set-layout.ts'
-import type { DeployedSets } from '@ringset/operations/machines/deployed-sets.ts'
-import type { Change as MachineChange } from '@ringset/operations/machines/machines.ts'
-import type { PlannedMove } from '@ringset/operations/operators/move-sizes.ts'
-import { SetOperator } from '@ringset/operations/operators/set-operator.ts'
-import type { MovePace } from '@ringset/operations/operators/slot-operator.ts'
-import { secondsSince } from '@ringset/operations/operators/transfer-operator.ts'
+} from '@ringset/operations/launch'
+import type { DeployedSets, Change as MachineChange } from '@ringset/operations/machines'
+import {
+  type MovePace,
+  type PlannedMove,
+  SetOperator,
+  secondsSince
+} from '@ringset/operations/operators'
 import { type Command, Option } from 'commander'
 import {
   leaveCluster,
@@ -125,7 +127,7 @@ async function run(
       withSetTarget(options, target => leased(target, () => work(target)))
     return await runScene(options, reach, undefined, change)
   }
-  const { DeployedSets } = await import('@ringset/operations/machines/deployed-sets.ts')
+  const { DeployedSets } = await import('@ringset/operations/machines')
   await atSite(data, options, async site => {
     const deployed = new DeployedSets(site)
     // Each connection uses the nodes listed in the file at that time.

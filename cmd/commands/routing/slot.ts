@@ -1,25 +1,28 @@
-import { exitCodes } from '@ringset/operations/cli/failure.ts'
-import { parsed } from '@ringset/operations/cli/input/typed-values.ts'
 import {
   type ClusterOptions,
+  exitCodes,
   type JsonOptions,
+  note,
+  parsed,
+  print,
+  printJson,
   withCluster,
+  withControl,
   withExample,
-  withPace
-} from '@ringset/operations/cli/options.ts'
-import { withProgress } from '@ringset/operations/cli/progress-line.ts'
-import { withControl } from '@ringset/operations/cli/target.ts'
-import { note, print, printJson } from '@ringset/operations/cli/terminal.ts'
-import type { PlannedMove } from '@ringset/operations/operators/move-sizes.ts'
-import { readSlots, slotsText } from '@ringset/operations/operators/slot-list.ts'
+  withPace,
+  withProgress
+} from '@ringset/operations/cli'
 import {
   type AbortReport,
   batchesAtOnce,
   type CarryOptions,
   type MovePace,
   type MoveReport,
-  SlotOperator
-} from '@ringset/operations/operators/slot-operator.ts'
+  type PlannedMove,
+  readSlots,
+  SlotOperator,
+  slotsText
+} from '@ringset/operations/operators'
 import type { Command } from 'commander'
 import { nothingToMove, pauseText, planLines, progressText } from '../../output/plan-lines.ts'
 

@@ -1,32 +1,23 @@
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import { counted } from '@ringset/base/counted.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { signalWithTimeout } from '@ringset/base/wait.ts'
-import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
+import { counted, RingsetError } from '@ringset/base'
+import { signalWithTimeout } from '@ringset/base/async'
+import { getOrInsert } from '@ringset/base/collections'
+import type { ClusterControl } from '@ringset/control/interface'
 import {
   type ClusterOptions,
-  wholeNumber,
-  wholeTime,
-  withCluster
-} from '@ringset/operations/cli/options.ts'
-import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
-import { withControl } from '@ringset/operations/cli/target.ts'
-import {
   clean,
   note,
   paint,
   print,
   printJson,
-  tableLines
-} from '@ringset/operations/cli/terminal.ts'
-import {
-  type Adoption,
-  formerTable,
-  watchAdoptions
-} from '@ringset/operations/operators/table-history.ts'
-import { placementText } from '@ringset/routing-table/placements.ts'
-import { slotTotal } from '@ringset/routing-table/slot-of.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
+  StopSignals,
+  tableLines,
+  wholeNumber,
+  wholeTime,
+  withCluster,
+  withControl
+} from '@ringset/operations/cli'
+import { type Adoption, formerTable, watchAdoptions } from '@ringset/operations/operators'
+import { placementText, type RoutingTable, slotTotal } from '@ringset/routing-table'
 import { type Command, Option } from 'commander'
 import { arrivalText, tableChanges } from '../../output/table-changes.ts'
 

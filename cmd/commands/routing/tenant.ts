@@ -1,25 +1,29 @@
-import { counted } from '@ringset/base/counted.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { confirmingDeletion } from '@ringset/operations/cli/confirm.ts'
-import { exitCodes } from '@ringset/operations/cli/failure.ts'
-import { wordList } from '@ringset/operations/cli/input/typed-values.ts'
+import { counted, RingsetError } from '@ringset/base'
 import {
   type ClusterOptions,
+  clean,
+  confirmingDeletion,
+  exitCodes,
+  note,
+  print,
+  printJson,
+  tableLines,
   withCluster,
+  withControl,
   withExample,
-  withPace
-} from '@ringset/operations/cli/options.ts'
-import { withProgress } from '@ringset/operations/cli/progress-line.ts'
-import { withControl } from '@ringset/operations/cli/target.ts'
-import { clean, note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
-import { slotsText } from '@ringset/operations/operators/slot-list.ts'
-import { type MovePace, SlotOperator } from '@ringset/operations/operators/slot-operator.ts'
+  withPace,
+  withProgress,
+  wordList
+} from '@ringset/operations/cli'
 import {
+  type MovePace,
+  SlotOperator,
+  slotsText,
   TenantOperator,
   type TenantPlace,
   type TenantPlan,
   type TenantReport
-} from '@ringset/operations/operators/tenant-operator.ts'
+} from '@ringset/operations/operators'
 import type { Command } from 'commander'
 import { pauseText, planLines, progressText } from '../../output/plan-lines.ts'
 

@@ -1,32 +1,32 @@
-import { grouped } from '@ringset/base/counted.ts'
-import { exitCodes } from '@ringset/operations/cli/failure.ts'
-import { wordList } from '@ringset/operations/cli/input/typed-values.ts'
-import {
-  type JsonOptions,
-  seconds,
-  wholeNumber,
-  withExample,
-  withJson
-} from '@ringset/operations/cli/options.ts'
-import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
+import { grouped } from '@ringset/base'
 import {
   coloured,
+  exitCodes,
+  type JsonOptions,
   note,
   paint,
   print,
   printJson,
-  tableLines
-} from '@ringset/operations/cli/terminal.ts'
-import { processLayouts, setsMax } from '@ringset/operations/deploy/processes.ts'
-import type { BenchOptions, BenchReport, BenchRun } from '@ringset/verify/bench/bench.ts'
-import { closeBenchClusters } from '@ringset/verify/bench/bench-cluster.ts'
+  StopSignals,
+  seconds,
+  tableLines,
+  wholeNumber,
+  withExample,
+  withJson,
+  wordList
+} from '@ringset/operations/cli'
+import { processLayouts, setsMax } from '@ringset/operations/deploy'
 import {
+  type BenchOptions,
+  type BenchReport,
+  type BenchRun,
   benchMessages,
   benchPopulation,
+  closeBenchClusters,
   type Phase,
   type PopulationOptions,
   phaseNames
-} from '@ringset/verify/bench/messages-bench.ts'
+} from '@ringset/verify/bench'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 
 interface PopulationFlags extends Omit<PopulationOptions, 'shape'> {

@@ -1,5 +1,4 @@
-import { failureText } from '@ringset/verify/chaos/failure-text.ts'
-import { writeError } from '@ringset/verify/chaos/report/report-folder.ts'
+import { failureText, writeError } from '@ringset/verify/chaos'
 import { makeReportFolder } from '../../report-folder.ts'
 
 /**

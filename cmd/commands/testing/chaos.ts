@@ -1,59 +1,62 @@
 import { join } from 'node:path'
-import { counted } from '@ringset/base/counted.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { loadConfig } from '@ringset/control/config/config.ts'
-import { exitCodes } from '@ringset/operations/cli/failure.ts'
-import { wordList } from '@ringset/operations/cli/input/typed-values.ts'
-import {
-  type DataOptions,
-  type JsonOptions,
-  minutes,
-  seconds,
-  type TargetOptions,
-  wholeNumber,
-  withCluster,
-  withExample,
-  withFoundData,
-  withJson,
-  withRate
-} from '@ringset/operations/cli/options.ts'
-import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
+import { counted, RingsetError } from '@ringset/base'
+import { loadConfig } from '@ringset/control/config'
 import {
   clean,
+  type DataOptions,
+  exitCodes,
+  type JsonOptions,
+  minutes,
   note,
   noteText,
   print,
   printJson,
   printText,
-  tableLines
-} from '@ringset/operations/cli/terminal.ts'
-import { changesText } from '@ringset/operations/launch/open-changes.ts'
-import { restartTimeoutMs } from '@ringset/operations/roll/restarts.ts'
-import { Roll } from '@ringset/operations/roll/roll.ts'
-import type { ChaosOptions } from '@ringset/verify/chaos/chaos-options.ts'
-import { claimsOf, livenessClaim } from '@ringset/verify/chaos/claims.ts'
-import { type AttachOptions, blockersOn } from '@ringset/verify/chaos/cluster/attach.ts'
-import { undoDrill } from '@ringset/verify/chaos/cluster/undo.ts'
-import type { RollWork } from '@ringset/verify/chaos/faults/operations.ts'
-import { scenarioText, withRandomFaults } from '@ringset/verify/chaos/faults/random-faults.ts'
-import { setsOn } from '@ringset/verify/chaos/faults/targets.ts'
-import { type ProgramFault, programFaults } from '@ringset/verify/chaos/program/program-faults.ts'
-import { serveIfSampleInstance } from '@ringset/verify/chaos/program/sample-instance.ts'
-import { decisiveVerdict } from '@ringset/verify/chaos/report/checks/verdicts.ts'
-import { compareReports } from '@ringset/verify/chaos/report/compare.ts'
-import { readReports } from '@ringset/verify/chaos/report/read-reports.ts'
-import type { ChaosReport } from '@ringset/verify/chaos/report/report.ts'
-import { recordingOf } from '@ringset/verify/chaos/report/report-recording.ts'
-import { runChaos } from '@ringset/verify/chaos/run.ts'
-import { roundTripMaxMs, type Scenario, topics } from '@ringset/verify/chaos/scenario.ts'
+  StopSignals,
+  seconds,
+  type TargetOptions,
+  tableLines,
+  wholeNumber,
+  withCluster,
+  withExample,
+  withFoundData,
+  withJson,
+  withRate,
+  wordList
+} from '@ringset/operations/cli'
+import { changesText } from '@ringset/operations/launch'
+import { Roll, restartTimeoutMs } from '@ringset/operations/roll'
 import {
+  type AttachOptions,
+  blockersOn,
+  type ChaosOptions,
+  type ChaosReport,
+  claimsOf,
+  compareReports,
+  decisiveVerdict,
   findScenario,
+  livenessClaim,
+  type ProgramFault,
+  programFaults,
+  type RollWork,
+  readReports,
+  recordingOf,
+  roundTripMaxMs,
+  runChaos,
+  runSuite,
+  type Scenario,
+  scenarioText,
+  seedMax,
+  serveIfSampleInstance,
+  setsOn,
   shippedScenarios,
-  suiteScenarios
-} from '@ringset/verify/chaos/scenario-files.ts'
-import { withDuration } from '@ringset/verify/chaos/scenario-length.ts'
-import { shrinkDrill } from '@ringset/verify/chaos/shrink-drill.ts'
-import { runSuite, seedMax } from '@ringset/verify/chaos/suite.ts'
+  shrinkDrill,
+  suiteScenarios,
+  topics,
+  undoDrill,
+  withDuration,
+  withRandomFaults
+} from '@ringset/verify/chaos'
 import type { Command } from 'commander'
 import { InvalidArgumentError, Option } from 'commander'
 import {

@@ -1,18 +1,24 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
-import { grouped } from '@ringset/base/counted.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { exitCodes } from '@ringset/operations/cli/failure.ts'
-import { type JsonOptions, withExample, withJson } from '@ringset/operations/cli/options.ts'
+import { grouped, RingsetError } from '@ringset/base'
 import {
   type Colour,
   canRedraw,
   clean,
+  exitCodes,
+  type JsonOptions,
   paint,
   print,
-  printJson
-} from '@ringset/operations/cli/terminal.ts'
-import { type Judgement, type JudgeName, judge, judgeNames } from '@ringset/verify/check/check.ts'
-import { parseHistory } from '@ringset/verify/check/history.ts'
+  printJson,
+  withExample,
+  withJson
+} from '@ringset/operations/cli'
+import {
+  type Judgement,
+  type JudgeName,
+  judge,
+  judgeNames,
+  parseHistory
+} from '@ringset/verify/check'
 import { type Command, InvalidArgumentError } from 'commander'
 
 interface CheckOptions extends JsonOptions {

@@ -1,6 +1,5 @@
-import { type DataOptions, withExample, withFoundData } from '@ringset/operations/cli/options.ts'
-import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
-import { runLab } from '@ringset/verify/lab/lab.ts'
+import { type DataOptions, StopSignals, withExample, withFoundData } from '@ringset/operations/cli'
+import { runLab } from '@ringset/verify/chaos'
 import type { Command } from 'commander'
 
 export function configureLab(command: Command): void {

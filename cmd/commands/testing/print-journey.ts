@@ -1,8 +1,6 @@
-import { counted } from '@ringset/base/counted.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { type Colour, clean, paint, print, printJson } from '@ringset/operations/cli/terminal.ts'
-import { follow } from '@ringset/verify/follow/follow.ts'
-import type { Recording, Step } from '@ringset/verify/follow/journey.ts'
+import { counted, RingsetError } from '@ringset/base'
+import { type Colour, clean, paint, print, printJson } from '@ringset/operations/cli'
+import { follow, type Recording, type Step } from '@ringset/verify/check'
 
 export const messageHelp = 'its number, SESSION#MSGID, or the text of a violation that names it'
 

@@ -1,30 +1,32 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { setImmediate as breath } from 'node:timers/promises'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { parseJson } from '@ringset/base/parse-json.ts'
-import { exitCodes } from '@ringset/operations/cli/failure.ts'
-import { wordList } from '@ringset/operations/cli/input/typed-values.ts'
+import { RingsetError } from '@ringset/base'
+import { parseJson } from '@ringset/base/input'
 import {
+  exitCodes,
   type JsonOptions,
   minutes,
+  print,
+  printJson,
   seconds,
   wholeNumber,
   withExample,
-  withJson
-} from '@ringset/operations/cli/options.ts'
-import { print, printJson } from '@ringset/operations/cli/terminal.ts'
-import type { HistoryLine } from '@ringset/verify/check/history.ts'
-import { Coverage } from '@ringset/verify/sim/coverage-points.ts'
-import { traceHeader } from '@ringset/verify/sim/explain.ts'
-import { shrink } from '@ringset/verify/sim/shrink.ts'
+  withJson,
+  wordList
+} from '@ringset/operations/cli'
+import type { HistoryLine } from '@ringset/verify/check'
 import {
+  Coverage,
+  drawSwarm,
   recordRun,
   type SimOptions,
   type SimVerdict,
-  simulate
-} from '@ringset/verify/sim/simulate.ts'
-import { drawSwarm, type Swarm } from '@ringset/verify/sim/swarm.ts'
+  type Swarm,
+  shrink,
+  simulate,
+  traceHeader
+} from '@ringset/verify/sim'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import {
   printCoverage,

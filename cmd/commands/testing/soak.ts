@@ -1,13 +1,15 @@
-import { exitCodes } from '@ringset/operations/cli/failure.ts'
 import {
+  exitCodes,
   type JsonOptions,
+  print,
+  printJson,
+  tableRows,
   wholeNumber,
   withExample,
-  withJson
-} from '@ringset/operations/cli/options.ts'
-import { withProgress } from '@ringset/operations/cli/progress-line.ts'
-import { print, printJson, tableRows } from '@ringset/operations/cli/terminal.ts'
-import type { SoakReport } from '@ringset/verify/soak/soak.ts'
+  withJson,
+  withProgress
+} from '@ringset/operations/cli'
+import type { SoakReport } from '@ringset/verify/bench'
 import type { Command } from 'commander'
 import { makeReportFolder } from '../../report-folder.ts'
 
@@ -40,7 +42,7 @@ export function configureSoak(command: Command): void {
     .option('--report <dir>', 'folder for soak.json, logs and heap snapshots')
   withExample(withJson(command), 'ringset chaos soak', 'ringset chaos soak --report ./soak')
   command.action(async ({ minutes, report: reportDirectory, json }: SoakCommandOptions) => {
-    const { runSoak } = await import('@ringset/verify/soak/soak.ts')
+    const { runSoak } = await import('@ringset/verify/bench')
     if (reportDirectory !== undefined) makeReportFolder(reportDirectory)
     const report = await withProgress('Ctrl-C cancels', (line, signal) => {
       const startMs = performance.now()

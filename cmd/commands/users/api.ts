@@ -1,14 +1,19 @@
 import { type DescField, type DescMessage, type DescMethod, ScalarType } from '@bufbuild/protobuf'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { MethodName } from '@ringset/net/rpc/api-calls.ts'
-import { ServerApi } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
-import { isStruct } from '@ringset/net/rpc/plain.ts'
-import { mustConfirm, withYes } from '@ringset/operations/cli/confirm.ts'
-import { inputText } from '@ringset/operations/cli/input/decoded-input.ts'
-import { type ClusterOptions, withCluster } from '@ringset/operations/cli/options.ts'
-import { withApi } from '@ringset/operations/cli/target.ts'
-import { print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
-import { jsonOf, requestOfJson } from '@ringset/services/api/wire.ts'
+import { RingsetError } from '@ringset/base'
+import { ServerApi } from '@ringset/net/proto/api'
+import { isStruct, type MethodName } from '@ringset/net/rpc'
+import {
+  type ClusterOptions,
+  inputText,
+  mustConfirm,
+  print,
+  printJson,
+  tableLines,
+  withApi,
+  withCluster,
+  withYes
+} from '@ringset/operations/cli'
+import { jsonOf, requestOfJson } from '@ringset/services/api'
 import type { Command } from 'commander'
 
 interface ApiOptions extends ClusterOptions {

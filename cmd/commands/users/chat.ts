@@ -1,24 +1,31 @@
 import { createInterface, type Interface } from 'node:readline'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { asUser } from '@ringset/operations/cli/im-session.ts'
-import { requireDecoded } from '@ringset/operations/cli/input/decoded-input.ts'
+import { RingsetError } from '@ringset/base'
 import {
+  asUser,
+  type ConversationOptions,
+  canRedraw,
   changeLine,
   inOrder,
   messageLine,
-  staleNote
-} from '@ringset/operations/cli/message-text.ts'
-import { withExample, withTarget } from '@ringset/operations/cli/options.ts'
-import { canRedraw, note, paint, print } from '@ringset/operations/cli/terminal.ts'
-import {
-  type ConversationOptions,
+  note,
+  paint,
+  print,
+  requireDecoded,
   sessionOf,
-  withConversation
-} from '@ringset/operations/cli/user-options.ts'
-import type { BasicClient, Message, MessageUpdate } from '@ringset/sdk/client/api.ts'
-import { Bots, slashCommandIn } from '@ringset/sdk/client/bots/bots.ts'
-import { isArchiveFailure } from '@ringset/sdk/client/conversations/page-before.ts'
-import type { GroupEvent } from '@ringset/sdk/client/groups/group-api.ts'
+  staleNote,
+  withConversation,
+  withExample,
+  withTarget
+} from '@ringset/operations/cli'
+import {
+  type BasicClient,
+  Bots,
+  type GroupEvent,
+  isArchiveFailure,
+  type Message,
+  type MessageUpdate,
+  slashCommandIn
+} from '@ringset/sdk/internal/client'
 import type { Command } from 'commander'
 
 const shownAtStart = 20

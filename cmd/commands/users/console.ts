@@ -1,13 +1,16 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { readSecrets } from '@ringset/control/config/secrets.ts'
-import { clusterStatus } from '@ringset/control/interface/cluster-status.ts'
-import type { ClusterStatus } from '@ringset/control/interface/views/cluster-views.ts'
-import { consoleSecret } from '@ringset/net/clients/token.ts'
-import { type ClusterOptions, withCluster } from '@ringset/operations/cli/options.ts'
-import { sampleOf, withControl } from '@ringset/operations/cli/target.ts'
-import { print, printJson } from '@ringset/operations/cli/terminal.ts'
-import { isLaunched, openCluster } from '@ringset/operations/launch/launch.ts'
-import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
+import { RingsetError } from '@ringset/base'
+import { readSecrets } from '@ringset/control/config'
+import { type ClusterStatus, clusterStatus } from '@ringset/control/status'
+import { consoleSecret } from '@ringset/net'
+import {
+  type ClusterOptions,
+  print,
+  printJson,
+  sampleOf,
+  withCluster,
+  withControl
+} from '@ringset/operations/cli'
+import { isLaunched, openCluster, type RunningCluster } from '@ringset/operations/launch'
 import type { Command } from 'commander'
 import { webAddresses } from '../../output/status-lines.ts'
 

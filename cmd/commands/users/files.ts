@@ -2,22 +2,24 @@ import { openAsBlob, rmSync, statSync } from 'node:fs'
 import { mkdir, open, rm } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { withCluster } from '@ringset/operations/cli/options.ts'
-import { withProgress } from '@ringset/operations/cli/progress-line.ts'
-import { bytesText, clean, print, printJson } from '@ringset/operations/cli/terminal.ts'
+import { RingsetError } from '@ringset/base'
 import {
+  bytesText,
   type ConversationOptions,
+  clean,
   msgidArgument,
+  print,
+  printJson,
   sessionOf,
   withClient,
-  withConversation
-} from '@ringset/operations/cli/user-options.ts'
-import { atExit } from '@ringset/operations/launch/at-exit.ts'
-import { fileLimits } from '@ringset/protocol/files.ts'
-import type { Attachment, BasicClient } from '@ringset/sdk/client/api.ts'
-import { Files } from '@ringset/sdk/client/files/files.ts'
-import { safeName, typeOfName } from '@ringset/services/files/file-types.ts'
+  withCluster,
+  withConversation,
+  withProgress
+} from '@ringset/operations/cli'
+import { atExit } from '@ringset/operations/launch'
+import { fileLimits } from '@ringset/protocol'
+import { type Attachment, type BasicClient, Files } from '@ringset/sdk/internal/client'
+import { safeName, typeOfName } from '@ringset/services/files'
 import type { Command } from 'commander'
 
 interface DownloadOptions extends ConversationOptions {

@@ -1,47 +1,49 @@
-import { counted } from '@ringset/base/counted.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { unquoted } from '@ringset/base/input/unreadable.ts'
-import { pagesAfter } from '@ringset/base/pages.ts'
-import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
-import { destructive } from '@ringset/operations/cli/confirm.ts'
-import { withEntry } from '@ringset/operations/cli/im-session.ts'
-import { uidList } from '@ringset/operations/cli/input/typed-values.ts'
-import { listPages } from '@ringset/operations/cli/list-pages.ts'
-import { untilText } from '@ringset/operations/cli/message-text.ts'
+import { counted, RingsetError } from '@ringset/base'
+import { pagesAfter } from '@ringset/base/async'
+import { unquoted } from '@ringset/base/input'
+import type { ApiResponse } from '@ringset/net/rpc'
 import {
   type ClusterOptions,
-  seconds,
-  wholeNumber,
-  withCluster,
-  withExample
-} from '@ringset/operations/cli/options.ts'
-import { withApi } from '@ringset/operations/cli/target.ts'
-import { clean, note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
-import {
+  clean,
+  destructive,
+  listPages,
   msgidArgument,
+  note,
+  print,
+  printJson,
+  seconds,
+  tableLines,
   type UserOptions,
+  uidList,
+  untilText,
+  wholeNumber,
+  withApi,
   withClient,
+  withCluster,
+  withEntry,
+  withExample,
   withUser
-} from '@ringset/operations/cli/user-options.ts'
+} from '@ringset/operations/cli'
 import {
   defaultGroupSettings,
   groupChoiceFacts,
+  groupSession,
   mapChoices,
   readersOf
-} from '@ringset/protocol/group-settings.ts'
-import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
-import type { OpenGroup } from '@ringset/protocol/records/profile.ts'
-import { groupSession } from '@ringset/protocol/session.ts'
-import type { BasicClient, Conversation } from '@ringset/sdk/client/api.ts'
-import { Team } from '@ringset/sdk/client/directory/team.ts'
-import type {
-  GroupInfo,
-  GroupMember,
-  GroupResult,
-  GroupSettings,
-  MemberQuery
-} from '@ringset/sdk/client/groups/group-api.ts'
-import type { Patch } from '@ringset/sdk/client/message-api.ts'
+} from '@ringset/protocol'
+import type { OpenGroup } from '@ringset/protocol/features'
+import { groupLimits } from '@ringset/protocol/packets'
+import {
+  type BasicClient,
+  type Conversation,
+  type GroupInfo,
+  type GroupMember,
+  type GroupResult,
+  type GroupSettings,
+  type MemberQuery,
+  type Patch,
+  Team
+} from '@ringset/sdk/internal/client'
 import { Argument, type Command, Option } from 'commander'
 import { operatorGroup } from '../../operator-group.ts'
 

@@ -1,19 +1,19 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { asUser } from '@ringset/operations/cli/im-session.ts'
+import { RingsetError } from '@ringset/base'
 import {
+  asUser,
+  type ClusterOptions,
   changeJson,
   changeLine,
   messageJson,
-  messageLine
-} from '@ringset/operations/cli/message-text.ts'
-import {
-  type ClusterOptions,
+  messageLine,
+  note,
+  print,
+  printJsonLine,
+  StopSignals,
   seconds,
   wholeNumber,
   withCluster
-} from '@ringset/operations/cli/options.ts'
-import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
-import { note, print, printJsonLine } from '@ringset/operations/cli/terminal.ts'
+} from '@ringset/operations/cli'
 import type { Command } from 'commander'
 
 interface ListenOptions extends ClusterOptions {

@@ -1,8 +1,12 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { parseExactJson, parseJson } from '@ringset/base/parse-json.ts'
-import { type ClusterOptions, withCluster } from '@ringset/operations/cli/options.ts'
-import { withApi } from '@ringset/operations/cli/target.ts'
-import { clean, printJson } from '@ringset/operations/cli/terminal.ts'
+import { RingsetError } from '@ringset/base'
+import { parseExactJson, parseJson } from '@ringset/base/input'
+import {
+  type ClusterOptions,
+  clean,
+  printJson,
+  withApi,
+  withCluster
+} from '@ringset/operations/cli'
 import type { Command } from 'commander'
 
 type RequestOptions = ClusterOptions & { readonly as: string }

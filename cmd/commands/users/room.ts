@@ -1,22 +1,28 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
-import { asUser } from '@ringset/operations/cli/im-session.ts'
-import { uidList } from '@ringset/operations/cli/input/typed-values.ts'
-import { roomMessageJson, roomMessageLine } from '@ringset/operations/cli/message-text.ts'
+import { RingsetError } from '@ringset/base'
+import type { ApiResponse } from '@ringset/net/rpc'
 import {
+  asUser,
   type ClusterOptions,
+  clean,
+  note,
+  print,
+  printJson,
+  printJsonLine,
+  roomMessageJson,
+  roomMessageLine,
+  StopSignals,
   seconds,
+  uidList,
   wholeNumber,
+  withApi,
   withCluster,
+  withControl,
   withExample
-} from '@ringset/operations/cli/options.ts'
-import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
-import { withApi, withControl } from '@ringset/operations/cli/target.ts'
-import { clean, note, print, printJson, printJsonLine } from '@ringset/operations/cli/terminal.ts'
-import { roomLimits } from '@ringset/protocol/packets/room-kinds.ts'
-import { checkRoom } from '@ringset/protocol/room.ts'
-import { compileTable } from '@ringset/routing-table/compile-table.ts'
-import type { RoomMessage } from '@ringset/sdk/client/rooms/room-api.ts'
+} from '@ringset/operations/cli'
+import { checkRoom } from '@ringset/protocol'
+import { roomLimits } from '@ringset/protocol/packets'
+import { compileTable } from '@ringset/routing-table/codec'
+import type { RoomMessage } from '@ringset/sdk/internal/client'
 import { type Command, Option } from 'commander'
 import { waited } from './listen.ts'
 

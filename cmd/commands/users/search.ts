@@ -1,21 +1,26 @@
-import { counted } from '@ringset/base/counted.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { exitCodes } from '@ringset/operations/cli/failure.ts'
-import { startTimeMs } from '@ringset/operations/cli/input/typed-values.ts'
-import { bodyText, messageJson } from '@ringset/operations/cli/message-text.ts'
-import { wholeNumber, withCluster } from '@ringset/operations/cli/options.ts'
-import { type ProgressLine, withProgress } from '@ringset/operations/cli/progress-line.ts'
-import { clean, note, paint, print, printJson } from '@ringset/operations/cli/terminal.ts'
+import { counted, RingsetError } from '@ringset/base'
 import {
+  bodyText,
   type ConversationOptions,
+  clean,
+  exitCodes,
+  messageJson,
+  note,
+  type ProgressLine,
+  paint,
+  print,
+  printJson,
   sessionOf,
+  startTimeMs,
+  wholeNumber,
   withClient,
+  withCluster,
+  withProgress,
   withUser
-} from '@ringset/operations/cli/user-options.ts'
-import { searchLimits } from '@ringset/protocol/packets/user-data-kinds.ts'
-import { parseSession, peerOf } from '@ringset/protocol/session.ts'
-import type { BasicClient, Message, SearchPage } from '@ringset/sdk/client/api.ts'
-import { Team } from '@ringset/sdk/client/directory/team.ts'
+} from '@ringset/operations/cli'
+import { parseSession, peerOf } from '@ringset/protocol'
+import { searchLimits } from '@ringset/protocol/packets'
+import { type BasicClient, type Message, type SearchPage, Team } from '@ringset/sdk/internal/client'
 import { type Command, Option } from 'commander'
 
 interface SearchOptions extends ConversationOptions {

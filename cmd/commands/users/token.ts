@@ -1,6 +1,11 @@
-import { type ClusterOptions, wholeTime, withCluster } from '@ringset/operations/cli/options.ts'
-import { withControl } from '@ringset/operations/cli/target.ts'
-import { print, printJson } from '@ringset/operations/cli/terminal.ts'
+import {
+  type ClusterOptions,
+  print,
+  printJson,
+  wholeTime,
+  withCluster,
+  withControl
+} from '@ringset/operations/cli'
 import type { Command } from 'commander'
 
 type TokenOptions = ClusterOptions & { readonly ttl: number }

@@ -1,19 +1,24 @@
-import { counted } from '@ringset/base/counted.ts'
-import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
-import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
-import { exitCodes } from '@ringset/operations/cli/failure.ts'
-import { withEntry } from '@ringset/operations/cli/im-session.ts'
-import { listPages, notePartial } from '@ringset/operations/cli/list-pages.ts'
+import { counted } from '@ringset/base'
+import type { ClusterControl } from '@ringset/control/interface'
+import type { ApiResponse } from '@ringset/net/rpc'
 import {
   type ClusterOptions,
+  exitCodes,
+  listPages,
+  note,
+  notePartial,
+  print,
+  printJson,
+  tableLines,
   wholeNumber,
   wholeTime,
-  withCluster
-} from '@ringset/operations/cli/options.ts'
-import { withApi, withControl } from '@ringset/operations/cli/target.ts'
-import { note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
-import { userNameOf } from '@ringset/protocol/session.ts'
-import { Account } from '@ringset/sdk/client/accounts/accounts.ts'
+  withApi,
+  withCluster,
+  withControl,
+  withEntry
+} from '@ringset/operations/cli'
+import { userNameOf } from '@ringset/protocol'
+import { Account } from '@ringset/sdk/internal/client'
 import { Argument, type Command, Option } from 'commander'
 import { untilOption } from './user-guests.ts'
 
@@ -193,7 +198,7 @@ async function listUsers(options: ClusterOptions): Promise<void> {
 }
 
 async function listBanned(options: ClusterOptions): Promise<void> {
-  const { readBans } = await import('@ringset/operations/backup/revocations/access-lists.ts')
+  const { readBans } = await import('@ringset/operations/backup')
   const { bans, isPartial } = await withControl(options, readBans)
   const users = bans.map(({ uid, sinceMs }) => ({ uid, since: new Date(sinceMs).toISOString() }))
   if (isPartial) notePartial()

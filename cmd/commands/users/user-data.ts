@@ -3,19 +3,22 @@ import { mkdir } from 'node:fs/promises'
 import type { IncomingMessage } from 'node:http'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
-import { counted } from '@ringset/base/counted.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { type ExportPage, writeExport } from '@ringset/base/user-export.ts'
-import { pause, waitUntil } from '@ringset/base/wait.ts'
-import { HttpConnections } from '@ringset/net/http-proxy.ts'
-import type { ApiCalls } from '@ringset/net/rpc/api-calls.ts'
-import { destructive } from '@ringset/operations/cli/confirm.ts'
-import { exitCodes } from '@ringset/operations/cli/failure.ts'
-import { type ClusterOptions, withCluster } from '@ringset/operations/cli/options.ts'
-import { withApi } from '@ringset/operations/cli/target.ts'
-import { clean, note, print, printJson } from '@ringset/operations/cli/terminal.ts'
-import { isFileId } from '@ringset/protocol/files.ts'
-import { checkUid } from '@ringset/protocol/session.ts'
+import { counted, RingsetError } from '@ringset/base'
+import { type ExportPage, pause, waitUntil, writeExport } from '@ringset/base/async'
+import { HttpConnections } from '@ringset/net'
+import type { ApiCalls } from '@ringset/net/rpc'
+import {
+  type ClusterOptions,
+  clean,
+  destructive,
+  exitCodes,
+  note,
+  print,
+  printJson,
+  withApi,
+  withCluster
+} from '@ringset/operations/cli'
+import { checkUid, isFileId } from '@ringset/protocol'
 import type { Command } from 'commander'
 import { saveFile } from './files.ts'
 

@@ -1,9 +1,15 @@
-import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
-import { expiryMs } from '@ringset/operations/cli/input/typed-values.ts'
-import { listPages } from '@ringset/operations/cli/list-pages.ts'
-import { type ClusterOptions, withCluster } from '@ringset/operations/cli/options.ts'
-import { withApi } from '@ringset/operations/cli/target.ts'
-import { clean, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
+import type { ApiResponse } from '@ringset/net/rpc'
+import {
+  type ClusterOptions,
+  clean,
+  expiryMs,
+  listPages,
+  print,
+  printJson,
+  tableLines,
+  withApi,
+  withCluster
+} from '@ringset/operations/cli'
 import { type Command, Option } from 'commander'
 
 interface GuestOptions extends ClusterOptions {

@@ -1,13 +1,18 @@
-import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
-import { listPages } from '@ringset/operations/cli/list-pages.ts'
+import type { ApiResponse } from '@ringset/net/rpc'
 import {
   type ClusterOptions,
+  clean,
+  listPages,
+  note,
+  print,
+  printJson,
+  tableLines,
   wholeNumber,
   wholeTime,
-  withCluster
-} from '@ringset/operations/cli/options.ts'
-import { withApi, withControl } from '@ringset/operations/cli/target.ts'
-import { clean, note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
+  withApi,
+  withCluster,
+  withControl
+} from '@ringset/operations/cli'
 import type { Command } from 'commander'
 import { pageOf, timeOf } from './user-accounts.ts'
 import type { UidOptions } from './user-data.ts'

@@ -1,9 +1,16 @@
-import { pause } from '@ringset/base/wait.ts'
-import { type ClusterOptions, wholeTime, withCluster } from '@ringset/operations/cli/options.ts'
-import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
-import { sampleOf, withControl } from '@ringset/operations/cli/target.ts'
-import { clean, note, print } from '@ringset/operations/cli/terminal.ts'
-import { TraceOperator, type UserTrace } from '@ringset/operations/operators/trace-operator.ts'
+import { pause } from '@ringset/base/async'
+import {
+  type ClusterOptions,
+  clean,
+  note,
+  print,
+  StopSignals,
+  sampleOf,
+  wholeTime,
+  withCluster,
+  withControl
+} from '@ringset/operations/cli'
+import { TraceOperator, type UserTrace } from '@ringset/operations/operators'
 import type { Command } from 'commander'
 
 const pollMs = 500

@@ -1,12 +1,21 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { ArbiterCalls, operatorTimeoutMs } from '@ringset/control/interface/arbiter-calls.ts'
-import type { ResponseOf } from '@ringset/control/interface/control-source.ts'
-import { mustConfirm, withYes } from '@ringset/operations/cli/confirm.ts'
-import { type ClusterOptions, withCluster, withExample } from '@ringset/operations/cli/options.ts'
-import { lookUpUser, withApi, withControl } from '@ringset/operations/cli/target.ts'
-import { note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
-import type { UserChange } from '@ringset/protocol/packets/layouts.ts'
-import { isBotUid } from '@ringset/protocol/session.ts'
+import { RingsetError } from '@ringset/base'
+import { ArbiterCalls, operatorTimeoutMs, type ResponseOf } from '@ringset/control/interface'
+import {
+  type ClusterOptions,
+  lookUpUser,
+  mustConfirm,
+  note,
+  print,
+  printJson,
+  tableLines,
+  withApi,
+  withCluster,
+  withControl,
+  withExample,
+  withYes
+} from '@ringset/operations/cli'
+import { isBotUid } from '@ringset/protocol'
+import type { UserChange } from '@ringset/protocol/packets'
 import type { Command } from 'commander'
 import { addAccountCommands } from './user-accounts.ts'
 import { addUserDataCommands, type UidOptions } from './user-data.ts'

@@ -1,6 +1,6 @@
-import { refusal } from '@ringset/base/error-codes/error-code-entry.ts'
-import { nodeFeatures } from '@ringset/features/node-features.ts'
-import { accountRecords } from '@ringset/protocol/records/account-records.ts'
+import { refusal } from '@ringset/base'
+import { nodeFeatures } from '@ringset/features/node'
+import { accountRecords } from '@ringset/protocol/records'
 import { expect, it } from 'vitest'
 import { requireGeneratedTables } from './generated-tables.ts'
 

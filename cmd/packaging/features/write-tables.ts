@@ -1,10 +1,10 @@
 /** A step of `npm run gen`. It has its own process, because later steps import its results. */
 
 import { writeFileSync } from 'node:fs'
-import { packagePath } from '@ringset/control/config/package-path.ts'
-import { nodeFeatures } from '@ringset/features/node-features.ts'
-import { ServerApi } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
-import { grpcPathOf } from '@ringset/net/rpc/plain.ts'
+import { packagePath } from '@ringset/control/machine'
+import { nodeFeatures } from '@ringset/features/node'
+import { ServerApi } from '@ringset/net/proto/api'
+import { grpcPathOf } from '@ringset/net/rpc'
 import { generatedTables } from './generated-tables.ts'
 
 for (const [path, text] of Object.entries(generatedTables(nodeFeatures))) {

@@ -1,7 +1,6 @@
 /** Derives the types and the calls of the Dart SDK from the OpenAPI description. */
 
-import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { toolErrors } from '@ringset/base/error-codes/tool-errors.ts'
+import { errorCodes, toolErrors } from '@ringset/base'
 import { type Description, nameOf, type Operation, type Schema, schemaOf } from './description.ts'
 
 /** A field in Dart. `read` and `write` convert a non-null value from and to JSON. */

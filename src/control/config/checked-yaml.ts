@@ -1,6 +1,5 @@
-import { counted } from '@ringset/base/counted.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { fileText } from '@ringset/base/input/file-text.ts'
+import { counted, RingsetError } from '@ringset/base'
+import { fileText } from '@ringset/base/input'
 import { isNode, LineCounter, parseDocument } from 'yaml'
 import type { z } from 'zod'
 import { nearest } from './nearest.ts'

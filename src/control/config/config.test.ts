@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { RingsetError } from '@ringset/base/errors.ts'
+import type { RingsetError } from '@ringset/base'
 import { defaultRouterLimits } from '@ringset/router'
 import { defaultTransferLimits, defaultTransferTimes } from '@ringset/transfer'
 import * as fc from 'fast-check'

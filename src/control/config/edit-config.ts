@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import { isMap, isSeq, parseDocument, type YAMLSeq } from 'yaml'
 import { describeProblem } from './checked-yaml.ts'
 import { checkConfigText } from './config.ts'

@@ -1,4 +1,4 @@
-import { hostPort, isLoopback, sdkAddresses } from '@ringset/base/host-port.ts'
+import { hostPort, isLoopback, sdkAddresses } from '@ringset/base'
 import type { FieldPath } from './checked-yaml.ts'
 import type { RelayConfig } from './schema/relay-schema.ts'
 import type {

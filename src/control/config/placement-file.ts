@@ -1,5 +1,5 @@
-import { hostPort } from '@ringset/base/host-port.ts'
-import { parseJson } from '@ringset/base/parse-json.ts'
+import { hostPort } from '@ringset/base'
+import { parseJson } from '@ringset/base/input'
 import { z } from 'zod'
 import type { ClusterConfig } from './schema/schema.ts'
 import { textOf } from './text-of.ts'

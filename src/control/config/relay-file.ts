@@ -1,5 +1,4 @@
-import { hostPort } from '@ringset/base/host-port.ts'
-import { sizeUnits, timeUnits } from '@ringset/base/units.ts'
+import { hostPort, sizeUnits, timeUnits } from '@ringset/base'
 import { stringify } from 'yaml'
 import { z } from 'zod'
 import { accepted, checkYaml, readYaml } from './checked-yaml.ts'

@@ -1,7 +1,7 @@
 import { createHmac } from 'node:crypto'
 import { readFileSync } from 'node:fs'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { fileText } from '@ringset/base/input/file-text.ts'
+import { RingsetError } from '@ringset/base'
+import { fileText } from '@ringset/base/input'
 import { dataFolder } from './data-folder.ts'
 import { bytesUpTo } from './text-of.ts'
 

@@ -1,5 +1,5 @@
 import { readFileSync, readSync } from 'node:fs'
-import { fileText } from '@ringset/base/input/file-text.ts'
+import { fileText } from '@ringset/base/input'
 import { openFile } from './open-file.ts'
 
 /** The content of a file that a program has written; undefined if it cannot be read. */

@@ -1,4 +1,4 @@
-import { drainSubject, isDrained, nodeOfZone } from '@ringset/routing-table/zones.ts'
+import { drainSubject, isDrained, nodeOfZone } from '@ringset/routing-table'
 import { leftBehind } from '../interface/abandoned-histories.ts'
 import type { ClusterSample, NodeSample } from '../interface/cluster-control.ts'
 import type { RaftGroupView, ReplicaView } from '../interface/views/cluster-views.ts'

@@ -1,5 +1,4 @@
-import { counted } from '@ringset/base/counted.ts'
-import { visibleJson } from '@ringset/base/visible-json.ts'
+import { counted, visibleJson } from '@ringset/base'
 import type { NodeStatus } from '../interface/control-source.ts'
 import { type Check, perNode, topic } from './check.ts'
 

@@ -1,4 +1,4 @@
-import { timeUnits } from '@ringset/base/units.ts'
+import { timeUnits } from '@ringset/base'
 import type { RaftGroupView } from '../interface/views/cluster-views.ts'
 import {
   type ComparisonView,

@@ -1,6 +1,5 @@
-import { counted } from '@ringset/base/counted.ts'
-import { timeUnits } from '@ringset/base/units.ts'
-import { modeTexts } from '@ringset/routing-table/lineage.ts'
+import { counted, timeUnits } from '@ringset/base'
+import { modeTexts } from '@ringset/routing-table'
 import { abandonedCopies } from '../interface/abandoned-histories.ts'
 import { openUpgrade } from '../interface/cluster-status.ts'
 import { awaitsHealing, emptyText, fenceText } from '../interface/histories.ts'

@@ -1,6 +1,5 @@
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import { counted } from '@ringset/base/counted.ts'
-import { timeUnits } from '@ringset/base/units.ts'
+import { counted, timeUnits } from '@ringset/base'
+import { getOrInsert } from '@ringset/base/collections'
 import type { ClusterSample } from '../interface/cluster-control.ts'
 import type { NodeStatus } from '../interface/control-source.ts'
 import type { DiskOutlook } from './finding.ts'

@@ -1,4 +1,4 @@
-import { timeUnits } from '@ringset/base/units.ts'
+import { timeUnits } from '@ringset/base'
 import { ageMaxMs } from '#config/guarantees/backups.ts'
 import { evaluateGuarantees, guaranteeNames, weakenings } from '#config/guarantees/guarantees.ts'
 import { groupName, startOrReplace } from '#config/guarantees/losses.ts'

@@ -3,7 +3,7 @@
  * each fault has a check here, so a failure is reported even if nothing probes for its cause.
  */
 
-import type { Fault } from '@ringset/base/error-codes/error-code-entry.ts'
+import type { Fault } from '@ringset/base'
 import { type Check, perNode } from './check.ts'
 import { shortList } from './guarantee-checks.ts'
 

@@ -1,5 +1,4 @@
-import { counted } from '@ringset/base/counted.ts'
-import { sizeUnits } from '@ringset/base/units.ts'
+import { counted, sizeUnits } from '@ringset/base'
 import { advice } from '#config/guarantees/supervisors.ts'
 import { diskShareOf } from '../interface/cluster-status.ts'
 import type { NodeStatus } from '../interface/control-source.ts'

@@ -3,8 +3,7 @@
  * from this table. Its type requires an entry for each role of the configuration.
  */
 
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { schemeOf } from '@ringset/base/host-port.ts'
+import { type ErrorCode, schemeOf } from '@ringset/base'
 import type { RoleConfig } from '#config/schema/schema.ts'
 import type { ClusterSample } from '../interface/cluster-control.ts'
 import { behindEntriesMax, listedSets } from '../interface/cluster-status.ts'

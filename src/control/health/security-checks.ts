@@ -1,5 +1,4 @@
-import { counted } from '@ringset/base/counted.ts'
-import { timeUnits } from '@ringset/base/units.ts'
+import { counted, timeUnits } from '@ringset/base'
 import type { NodeStatus } from '../interface/control-source.ts'
 import { type Case, type Check, type Facts, perNode, topic } from './check.ts'
 

@@ -1,4 +1,4 @@
-import { counted } from '@ringset/base/counted.ts'
+import { counted } from '@ringset/base'
 import type { SinkView } from '../interface/views/service-views.ts'
 import { type Check, type CheckBody, ofCluster, topic } from './check.ts'
 

@@ -7,9 +7,9 @@
  * for nodes that are too old to decide for themselves.
  */
 
-import { RingsetError } from '@ringset/base/errors.ts'
-import { onOtherMachines } from '@ringset/protocol/paths/machines.ts'
-import { isDrained } from '@ringset/routing-table/zones.ts'
+import { RingsetError } from '@ringset/base'
+import { onOtherMachines } from '@ringset/protocol'
+import { isDrained } from '@ringset/routing-table'
 import type { ClusterSample } from '../interface/cluster-control.ts'
 import { clusterStatus, listedSets } from '../interface/cluster-status.ts'
 import type { RaftGroupView } from '../interface/views/cluster-views.ts'

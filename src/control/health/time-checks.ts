@@ -1,4 +1,4 @@
-import { exactDuration, timeUnits } from '@ringset/base/units.ts'
+import { exactDuration, timeUnits } from '@ringset/base'
 import { type Case, type Check, type Facts, ofCluster, topic } from './check.ts'
 
 const skewWarnMs = 1_000

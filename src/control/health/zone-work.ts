@@ -1,5 +1,5 @@
-import { counted } from '@ringset/base/counted.ts'
-import { nodeOfZone } from '@ringset/routing-table/zones.ts'
+import { counted } from '@ringset/base'
+import { nodeOfZone } from '@ringset/routing-table'
 import type { ClusterSample } from '../interface/cluster-control.ts'
 import { clusterStatus, listedSets } from '../interface/cluster-status.ts'
 import type { ClusterStatus, RaftGroupView, SetView } from '../interface/views/cluster-views.ts'

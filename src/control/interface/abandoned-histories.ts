@@ -5,7 +5,7 @@
  * replica, so its data can still be read when its node returns.
  */
 
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import type { RoutingTable } from '@ringset/routing-table'
 import { type Copy, copiesOf, messagesOf, type NodeHistories } from './histories.ts'
 
 /** A removed replica with messages that the cluster may lack, and that nobody has exported. */

@@ -1,5 +1,4 @@
-import { modeOf } from '@ringset/routing-table/lineage.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import { modeOf, type RoutingTable } from '@ringset/routing-table'
 import type { BackupFacts, BackupPlace } from '#config/guarantees/backups.ts'
 import type { NodeStatus } from './control-source.ts'
 

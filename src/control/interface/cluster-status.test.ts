@@ -1,4 +1,4 @@
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import type { RoutingTable } from '@ringset/routing-table'
 import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { describe, expect, it } from 'vitest'
 import { healthOf } from '../health/health.ts'

@@ -1,16 +1,17 @@
-import { compareVersions } from '@ringset/base/version.ts'
-import { clusterVersionOf } from '@ringset/routing-table/feature-level.ts'
-import { modeOf } from '@ringset/routing-table/lineage.ts'
-import { ownersOf } from '@ringset/routing-table/runs.ts'
-import type {
-  ClusterMode,
-  ProcessEntry,
-  ReplicaEntry,
-  RouterEntry,
-  RoutingTable,
-  SetEntry
-} from '@ringset/routing-table/table.ts'
-import { isDrained, nodeOfZone } from '@ringset/routing-table/zones.ts'
+import { compareVersions } from '@ringset/base'
+import {
+  type ClusterMode,
+  clusterVersionOf,
+  isDrained,
+  modeOf,
+  nodeOfZone,
+  ownersOf,
+  type ProcessEntry,
+  type ReplicaEntry,
+  type RouterEntry,
+  type RoutingTable,
+  type SetEntry
+} from '@ringset/routing-table'
 import type { ClusterSample, NodeSample } from './cluster-control.ts'
 import type {
   ArbiterStatus,

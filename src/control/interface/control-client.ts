@@ -1,11 +1,10 @@
 import type { DescMethod } from '@bufbuild/protobuf'
 import { Client, connectivityState, Metadata, type ServiceError } from '@grpc/grpc-js'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { parseDialed } from '@ringset/net/address.ts'
-import { idempotencyHeader } from '@ringset/net/rpc/api-calls.ts'
-import { NodeControl } from '@ringset/net/rpc/gen/ringset/control/v1/control_pb.ts'
-import { decodePlain, encodePlain, grpcPathOf } from '@ringset/net/rpc/plain.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import { RingsetError } from '@ringset/base'
+import { parseDialed } from '@ringset/net'
+import { NodeControl } from '@ringset/net/proto/control'
+import { decodePlain, encodePlain, grpcPathOf, idempotencyHeader } from '@ringset/net/rpc'
+import type { RoutingTable } from '@ringset/routing-table'
 import type { RequestOf } from './control-source.ts'
 import {
   type CallName,

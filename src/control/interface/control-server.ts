@@ -5,27 +5,22 @@ import {
   type StatusObject,
   type UntypedServiceImplementation
 } from '@grpc/grpc-js'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { Log } from '@ringset/base/ports.ts'
-import type { Current } from '@ringset/net/reloaded.ts'
+import { type Log, RingsetError } from '@ringset/base'
+import { type Credential, type Current, TlsListener } from '@ringset/net'
+import { closingWhenDead, droppingEndedStreams, keepaliveOptions } from '@ringset/net/grpc'
+import { NodeControl } from '@ringset/net/proto/control'
 import {
   type ApiOperator,
+  apiMethodPaths,
+  decodePlain,
   type EncodedCall,
+  encodePlain,
+  grpcPathOf,
   idempotencyHeader,
   loadMethod,
   methodNames
-} from '@ringset/net/rpc/api-calls.ts'
-import { apiMethodPaths } from '@ringset/net/rpc/api-methods.gen.ts'
-import { NodeControl } from '@ringset/net/rpc/gen/ringset/control/v1/control_pb.ts'
-import {
-  closingWhenDead,
-  droppingEndedStreams,
-  keepaliveOptions
-} from '@ringset/net/rpc/grpc-guards.ts'
-import { decodePlain, encodePlain, grpcPathOf } from '@ringset/net/rpc/plain.ts'
-import type { Credential } from '@ringset/net/tls/credential.ts'
-import { TlsListener } from '@ringset/net/tls/tls-listener.ts'
-import { tableLimits } from '@ringset/routing-table/table-rules.ts'
+} from '@ringset/net/rpc'
+import { tableLimits } from '@ringset/routing-table'
 import { type CallName, type ControlSource, forEachCall, type RequestOf } from './control-source.ts'
 import { refusalFrames } from './control-tls.ts'
 import { fencedCalls, leaseHeader } from './fencing.ts'

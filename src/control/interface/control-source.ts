@@ -1,7 +1,7 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type * as messages from '@ringset/net/rpc/gen/ringset/control/v1/control_pb.ts'
-import { NodeControl } from '@ringset/net/rpc/gen/ringset/control/v1/control_pb.ts'
-import type { InputOf, OutputOf, Plain } from '@ringset/net/rpc/plain.ts'
+import { RingsetError } from '@ringset/base'
+import type * as messages from '@ringset/net/proto/control'
+import { NodeControl } from '@ringset/net/proto/control'
+import type { InputOf, OutputOf, Plain } from '@ringset/net/rpc'
 
 type Service = typeof NodeControl.method
 export type CallName = Exclude<keyof Service, 'watch'>

@@ -1,10 +1,15 @@
 import type { Socket } from 'node:net'
 import { connect, type TLSSocket } from 'node:tls'
 import { CallCredentials, ChannelCredentials } from '@grpc/grpc-js'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { type Credential, parseCredential, refuseExpired } from '@ringset/net/tls/credential.ts'
-import { dialOptions, handshakeError } from '@ringset/net/tls/tls-dial.ts'
-import { closeOnError } from '@ringset/net/transports/socket-transport.ts'
+import { RingsetError } from '@ringset/base'
+import {
+  type Credential,
+  closeOnError,
+  dialOptions,
+  handshakeError,
+  parseCredential,
+  refuseExpired
+} from '@ringset/net'
 
 /** The gRPC type that prepares connections. */
 type Connector = ReturnType<ChannelCredentials['_createSecureConnector']>

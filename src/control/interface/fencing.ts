@@ -10,7 +10,7 @@
  */
 
 import { AsyncLocalStorage } from 'node:async_hooks'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import type { Callable, CallName, ResponseOf } from './control-source.ts'
 
 /** The gRPC metadata key of the fencing token. */

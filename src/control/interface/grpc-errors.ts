@@ -6,8 +6,7 @@ import {
   setLogVerbosity,
   status
 } from '@grpc/grpc-js'
-import { type ErrorCode, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { type ErrorCode, errorCodes, RingsetError } from '@ringset/base'
 
 // Silence the library's stderr logging, since it also returns all errors to the caller.
 setLogVerbosity(logVerbosity.NONE)

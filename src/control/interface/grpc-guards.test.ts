@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import { Server, ServerCredentials } from '@grpc/grpc-js'
-import { closingWhenDead, keepaliveOptions } from '@ringset/net/rpc/grpc-guards.ts'
+import { closingWhenDead, keepaliveOptions } from '@ringset/net/grpc'
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest'
 
 beforeEach(() => {

@@ -1,4 +1,4 @@
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import type { RoutingTable } from '@ringset/routing-table'
 import { expect, it } from 'vitest'
 import { type Copy, messagesLacking, type NodeHistories, stoppedRaftGroups } from './histories.ts'
 

@@ -2,10 +2,9 @@
  * Finds the groups that have stopped because replicas rolled back, and reports what each copy
  * holds. `status`, `doctor`, the console and `ringset recover` all use this one analysis.
  */
-import { counted } from '@ringset/base/counted.ts'
+import { counted } from '@ringset/base'
 import { commonIndex, type LogLineage, relationOf } from '@ringset/raft'
-import { resumptionOf } from '@ringset/routing-table/lineage.ts'
-import type { ReplicaEntry, RoutingTable } from '@ringset/routing-table/table.ts'
+import { type ReplicaEntry, type RoutingTable, resumptionOf } from '@ringset/routing-table'
 import type { ArbiterStatus, NodeStatus, ReplicaStatus, RouterStatus } from './control-source.ts'
 import type { RaftGroupView } from './views/cluster-views.ts'
 

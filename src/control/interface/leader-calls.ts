@@ -1,5 +1,4 @@
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { type ErrorCode, RingsetError } from '@ringset/base'
 import pRetry from 'p-retry'
 import type { RaftGroupView } from './views/cluster-views.ts'
 

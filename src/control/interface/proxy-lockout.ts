@@ -1,5 +1,5 @@
 import { isIP } from 'node:net'
-import { NetworkBlock } from '@ringset/net/clients/network-block.ts'
+import { NetworkBlock } from '@ringset/net'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 
 /** Explains why a change would make a deployment's gateways reject its nginx, if it would. */

@@ -1,6 +1,6 @@
 import { setMaxListeners } from 'node:events'
-import { silentLog } from '@ringset/base/ports.ts'
-import { constant } from '@ringset/net/reloaded.ts'
+import { silentLog } from '@ringset/base'
+import { constant } from '@ringset/net'
 import { benchmark } from '@ringset/test/support/benchmark.ts'
 import { observationWith } from '@ringset/test/support/control-messages.ts'
 import { credentialText, testCredential } from '@ringset/test/support/credentials.ts'

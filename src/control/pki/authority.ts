@@ -6,7 +6,7 @@ import 'reflect-metadata'
 import { createPrivateKey, KeyObject, randomBytes, webcrypto } from 'node:crypto'
 import { isIP } from 'node:net'
 import * as x509 from '@peculiar/x509'
-import { type Identity, nodeServerName } from '@ringset/net/tls/credential.ts'
+import { type Identity, nodeServerName } from '@ringset/net'
 
 /** A certificate and its private key, in PEM format. */
 export interface KeyPair {

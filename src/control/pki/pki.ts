@@ -1,13 +1,8 @@
 import { randomBytes } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { RingsetError } from '@ringset/base/errors.ts'
-import {
-  type Credential,
-  nodeServerName,
-  parseCredential,
-  pemBlocks
-} from '@ringset/net/tls/credential.ts'
+import { RingsetError } from '@ringset/base'
+import { type Credential, nodeServerName, parseCredential, pemBlocks } from '@ringset/net'
 import { type DataFolder, dataFolder } from '#config/data-folder.ts'
 import { acceptedKeys, type Rotating, readCredential, secretText } from '#config/secrets.ts'
 import { makeFile, replaceFile } from '#config/whole-file.ts'

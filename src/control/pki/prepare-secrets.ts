@@ -1,6 +1,6 @@
 import { chmodSync, existsSync, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import { dataFolder } from '#config/data-folder.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import { defaultDays, loadCredential, Pki } from './pki.ts'

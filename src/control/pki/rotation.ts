@@ -1,6 +1,6 @@
 import { randomBytes, X509Certificate } from 'node:crypto'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { authorityId } from '@ringset/net/tls/credential.ts'
+import { RingsetError } from '@ringset/base'
+import { authorityId } from '@ringset/net'
 import {
   acceptedKeys,
   type Rotating,

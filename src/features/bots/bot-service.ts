@@ -1,14 +1,14 @@
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import { limiterEnv } from '@ringset/limits'
-import { isBotUid } from '@ringset/protocol/session.ts'
-import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
-import { ParserThread, parserProgram } from '@ringset/services/foundation/parsing/parser-thread.ts'
+import { isBotUid } from '@ringset/protocol'
+import type { ServiceContext } from '@ringset/services/foundation'
+import { ParserThread, parserProgram } from '@ringset/services/parsing'
 import {
+  type EntryService,
   type ServedMethods,
+  ServiceRoutes,
   serveMethods
-} from '@ringset/services/foundation/routes/method-routes.ts'
-import type { EntryService } from '@ringset/services/foundation/routes/service.ts'
-import { ServiceRoutes } from '@ringset/services/foundation/routes/service-routes.ts'
+} from '@ringset/services/routes'
 import { z } from 'zod'
 import { BotWebhook } from './bot-webhook.ts'
 import { IncomingWebhooks, webhookLimits } from './incoming-webhooks.ts'

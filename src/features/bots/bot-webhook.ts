@@ -1,26 +1,23 @@
 import { createHash, randomUUID } from 'node:crypto'
-import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
-import { backoffMs } from '@ringset/base/retry/backoff.ts'
-import { pause } from '@ringset/base/wait.ts'
-import { parseWebhookSecrets, webhookHeaders } from '@ringset/control/config/secrets.ts'
-import { HttpClient, PublicHttpClient } from '@ringset/net/http-client.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { isSuspended } from '@ringset/routing-table/access/access-rules.ts'
-import { isProduction } from '@ringset/routing-table/lineage.ts'
-import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
+import { backoffMs, RingsetError, reasonOf } from '@ringset/base'
+import { pause } from '@ringset/base/async'
+import { parseWebhookSecrets, webhookHeaders } from '@ringset/control/config'
+import { HttpClient, PublicHttpClient } from '@ringset/net/http'
+import type { Message } from '@ringset/protocol/packets'
+import { isProduction } from '@ringset/routing-table'
+import { isSuspended } from '@ringset/routing-table/access'
 import {
   type Batch,
-  type ReadReceived,
-  readMissed,
-  withoutOutdated
-} from '@ringset/services/foundation/devices/missed-messages.ts'
-import {
+  conversationsOf,
   encodeEvent,
   messageEvent,
-  type PublicEvent
-} from '@ringset/services/foundation/events/event-format.ts'
-import type { Collection, Item } from '@ringset/services/foundation/records/collection.ts'
-import { conversationsOf } from '@ringset/services/foundation/users/known-users.ts'
+  type PublicEvent,
+  type ReadReceived,
+  readMissed,
+  type ServiceContext,
+  withoutOutdated
+} from '@ringset/services/foundation'
+import type { Collection, Item } from '@ringset/services/records'
 import { Bots } from './bots.ts'
 import { type BotCommand, type BotDelivery, botRecords, type StoredBot } from './records.ts'
 

@@ -5,16 +5,18 @@ import { createServer, type RequestListener, type Server, type ServerResponse } 
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
-import { silentLog } from '@ringset/base/ports.ts'
-import type { ApiCalls } from '@ringset/net/rpc/api-calls.ts'
-import { freePorts } from '@ringset/operations/launch/free-ports.ts'
-import { groupSession } from '@ringset/protocol/session.ts'
+import { silentLog } from '@ringset/base'
+import type { ApiCalls } from '@ringset/net/rpc'
+import { freePorts } from '@ringset/operations/launch'
+import { groupSession } from '@ringset/protocol'
 import { createClient } from '@ringset/sdk/client'
-import type { BasicClient } from '@ringset/sdk/client/api.ts'
-import type { StreamedMessage } from '@ringset/sdk/client/bots/bots.ts'
-import { Bots } from '@ringset/sdk/client/bots/bots.ts'
-import { Personal } from '@ringset/sdk/client/conversations/personal.ts'
-import type { PublicEvent } from '@ringset/services/foundation/events/event-format.ts'
+import {
+  type BasicClient,
+  Bots,
+  Personal,
+  type StreamedMessage
+} from '@ringset/sdk/internal/client'
+import type { PublicEvent } from '@ringset/services/foundation'
 import { startWithFront } from '@ringset/test/support/bot-cluster.ts'
 import { BotReceiver } from '@ringset/test/support/bot-receiver.ts'
 import { launchBrowser } from '@ringset/test/support/browser.ts'

@@ -1,4 +1,4 @@
-import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
+import type { ServiceContext } from '@ringset/services/foundation'
 import { MemoryRecords } from '@ringset/test/support/memory-records.ts'
 import { describe, expect, it } from 'vitest'
 import { botKeys } from './bots.ts'

@@ -1,19 +1,20 @@
 import { randomBytes } from 'node:crypto'
-import { ignoring, RingsetError } from '@ringset/base/errors.ts'
-import { hashOfApiKey } from '@ringset/net/clients/token.ts'
-import { PublicHttpClient } from '@ringset/net/http-client.ts'
-import type { RecordChange } from '@ringset/protocol/packets/record-kinds.ts'
-import { botSuffix, isBotUid, isUid, p2pSession, parseSession } from '@ringset/protocol/session.ts'
-import { requireOpen } from '@ringset/routing-table/access/credentials.ts'
-import { isLeaked, type KeyStamp } from '@ringset/routing-table/access/leaked-keys.ts'
-import type { UserKeys } from '@ringset/services/foundation/callers/user-keys.ts'
-import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
-import type { UserCalls } from '@ringset/services/foundation/context/user-calls.ts'
-import { checkedName, checkedStatus } from '@ringset/services/foundation/directory/names.ts'
-import type { Collection, Item } from '@ringset/services/foundation/records/collection.ts'
-import { compareAndSet, conflict } from '@ringset/services/foundation/records/compare-and-set.ts'
-import { conversationsOf } from '@ringset/services/foundation/users/known-users.ts'
-import { refuseRetired, retire } from '@ringset/services/foundation/users/retired-uids.ts'
+import { ignoring, RingsetError } from '@ringset/base'
+import { hashOfApiKey } from '@ringset/net'
+import { PublicHttpClient } from '@ringset/net/http'
+import { botSuffix, isBotUid, isUid, p2pSession, parseSession } from '@ringset/protocol'
+import type { RecordChange } from '@ringset/protocol/packets'
+import { isLeaked, type KeyStamp, requireOpen } from '@ringset/routing-table/access'
+import { checkedName, checkedStatus } from '@ringset/services/accounts'
+import {
+  conversationsOf,
+  refuseRetired,
+  retire,
+  type ServiceContext,
+  type UserCalls
+} from '@ringset/services/foundation'
+import { type Collection, compareAndSet, conflict, type Item } from '@ringset/services/records'
+import type { UserKeys } from '@ringset/services/routes'
 import { type BotCommand, type BotDelivery, botRecords, type StoredBot } from './records.ts'
 
 export const botLimits = {

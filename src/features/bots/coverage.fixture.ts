@@ -1,4 +1,4 @@
-import { p2pSession } from '@ringset/protocol/session.ts'
+import { p2pSession } from '@ringset/protocol'
 import { victimBot } from '@ringset/test/support/confidentiality/world.ts'
 import type { FeatureCoverage } from '@ringset/test/support/feature-coverage.ts'
 import { atBothPorts, randomIds } from '@ringset/test/support/isolation-calls.ts'

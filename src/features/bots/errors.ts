@@ -1,4 +1,4 @@
-import { refusal } from '@ringset/base/error-codes/error-code-entry.ts'
+import { refusal } from '@ringset/base'
 
 export const errors = {
   STREAM_ENDED: refusal(

@@ -1,18 +1,18 @@
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import { Limiter, limiterEnv } from '@ringset/limits'
-import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
-import { botSuffix, isBotUid, isUid, parseSession } from '@ringset/protocol/session.ts'
+import { botSuffix, isBotUid, isUid, parseSession } from '@ringset/protocol'
+import { groupLimits } from '@ringset/protocol/packets'
 import {
   type ApiExtension,
   inRange,
+  listPage,
   type Methods,
   namesAt,
+  onBehalf,
   requireIsolation,
   sessionAt
-} from '@ringset/services/api/method.ts'
-import { onBehalf } from '@ringset/services/api/methods/on-behalf.ts'
-import { listPage } from '@ringset/services/api/page-token.ts'
-import { readAvailable } from '@ringset/services/foundation/records/sets.ts'
+} from '@ringset/services/api'
+import { readAvailable } from '@ringset/services/records'
 import { Bots } from './bots.ts'
 import { IncomingWebhooks } from './incoming-webhooks.ts'
 import { rateLimits } from './rate-limits.ts'

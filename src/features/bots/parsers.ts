@@ -1,5 +1,4 @@
-import type { ParserThread } from '@ringset/services/foundation/parsing/parser-thread.ts'
-import { serveParsers } from '@ringset/services/foundation/parsing/serve-parsers.ts'
+import { type ParserThread, serveParsers } from '@ringset/services/parsing'
 import { slackEmoji } from '#slack-format/emoji.ts'
 import { slackPostText } from './slack-post.ts'
 

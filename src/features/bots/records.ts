@@ -1,4 +1,4 @@
-import { collection, noQuota } from '@ringset/protocol/records/declaration.ts'
+import { collection, noQuota } from '@ringset/protocol/records'
 import { z } from 'zod'
 
 export const botCommand = z.object({ name: z.string(), description: z.string() })

@@ -1,14 +1,9 @@
-import { isFinalRefusal, RingsetError } from '@ringset/base/errors.ts'
-import { allowsEveryone } from '@ringset/control/config/allow-lists.ts'
-import { everyone } from '@ringset/control/config/schema/fields.ts'
-import { requireAction } from '@ringset/control/config/schema/permissions-schema.ts'
-import { isNumberAllowed } from '@ringset/control/config/schema/phone-numbers.ts'
-import { type CallKind, roomPlacePrefix } from '@ringset/protocol/calls/call-types.ts'
-import { checkRoom } from '@ringset/protocol/room.ts'
-import { isBotUid, parseSession } from '@ringset/protocol/session.ts'
-import { isProduction } from '@ringset/routing-table/lineage.ts'
-import { sameTenant } from '@ringset/routing-table/tenants.ts'
-import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
+import { isFinalRefusal, RingsetError } from '@ringset/base'
+import { allowsEveryone, everyone, isNumberAllowed, requireAction } from '@ringset/control/config'
+import { checkRoom, isBotUid, parseSession } from '@ringset/protocol'
+import { type CallKind, roomPlacePrefix } from '@ringset/protocol/features'
+import { isProduction, sameTenant } from '@ringset/routing-table'
+import type { ServiceContext } from '@ringset/services/foundation'
 
 /** The conversation or room in which a call takes place. */
 export interface CallTarget {

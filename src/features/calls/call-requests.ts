@@ -1,5 +1,5 @@
-import { callLimits } from '@ringset/protocol/calls/call-types.ts'
-import { hardLimits } from '@ringset/protocol/packets/layouts.ts'
+import { callLimits } from '@ringset/protocol/features'
+import { hardLimits } from '@ringset/protocol/packets'
 import { z } from 'zod'
 import { mediaState } from './records.ts'
 

@@ -1,5 +1,5 @@
-import { type CallKind, callLimits } from '@ringset/protocol/calls/call-types.ts'
-import { recordLimits } from '@ringset/protocol/packets/record-kinds.ts'
+import { type CallKind, callLimits } from '@ringset/protocol/features'
+import { recordLimits } from '@ringset/protocol/packets'
 import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { noticesOf } from './call-notices.ts'

@@ -1,10 +1,10 @@
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import {
   type CallInfo,
   callLimits,
   type EndReason,
   type MediaState
-} from '@ringset/protocol/calls/call-types.ts'
+} from '@ringset/protocol/features'
 import type { StoredCall, StoredMember } from './records.ts'
 import {
   applyDialOutTimeouts,

@@ -1,11 +1,14 @@
-import { ignoring, isFinalRefusal, RingsetError } from '@ringset/base/errors.ts'
-import { callLimits, streamAnnouncement } from '@ringset/protocol/calls/call-types.ts'
-import type { RecordChange } from '@ringset/protocol/packets/record-kinds.ts'
-import type { Caller } from '@ringset/services/foundation/callers/callers.ts'
-import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
-import type { Collection } from '@ringset/services/foundation/records/collection.ts'
-import { compareAndSet, conflict } from '@ringset/services/foundation/records/compare-and-set.ts'
-import { ignoreUnavailable } from '@ringset/services/foundation/records/sets.ts'
+import { ignoring, isFinalRefusal, RingsetError } from '@ringset/base'
+import { callLimits, streamAnnouncement } from '@ringset/protocol/features'
+import type { RecordChange } from '@ringset/protocol/packets'
+import type { ServiceContext } from '@ringset/services/foundation'
+import {
+  type Collection,
+  compareAndSet,
+  conflict,
+  ignoreUnavailable
+} from '@ringset/services/records'
+import type { Caller } from '@ringset/services/routes'
 import { CallAccess, type CallTarget, callTargetOf } from './call-access.ts'
 import { noticesOf, withoutNumbers } from './call-notices.ts'
 import { applyEvent, applyTimeouts, type CallEvent, checkMs, infoOf } from './call-rules.ts'

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { p2pSession } from '@ringset/protocol/session.ts'
+import { p2pSession } from '@ringset/protocol'
 import type { FeatureCoverage } from '@ringset/test/support/feature-coverage.ts'
 import { type Json, refused } from '@ringset/test/support/isolation-calls.ts'
 

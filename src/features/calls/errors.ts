@@ -1,4 +1,4 @@
-import { causedBy, refusal } from '@ringset/base/error-codes/error-code-entry.ts'
+import { causedBy, refusal } from '@ringset/base'
 
 /** The error codes for calls. */
 export const errors = {

@@ -1,5 +1,5 @@
-import { callKinds, callLimits, endReasons } from '@ringset/protocol/calls/call-types.ts'
-import { collection } from '@ringset/protocol/records/declaration.ts'
+import { callKinds, callLimits, endReasons } from '@ringset/protocol/features'
+import { collection } from '@ringset/protocol/records'
 import { z } from 'zod'
 
 export const mediaState = z.object({

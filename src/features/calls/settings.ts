@@ -1,15 +1,15 @@
-import type { FeatureSettings } from '@ringset/control/config/feature-settings.ts'
 import {
+  type FeatureSettings,
   file,
   id,
   line,
   listOf,
   milliseconds,
+  numberPrefix,
   webAddress,
   word,
   yesOrNo
-} from '@ringset/control/config/schema/fields.ts'
-import { numberPrefix } from '@ringset/control/config/schema/phone-numbers.ts'
+} from '@ringset/control/config'
 import { z } from 'zod'
 
 const hourMs = 3_600_000
@@ -108,7 +108,7 @@ export const calls = z.strictObject({
   phone: phone.prefault({})
 })
 
-declare module '@ringset/control/config/schema/schema.ts' {
+declare module '@ringset/control/config' {
   interface FeatureSections {
     calls: typeof calls
   }

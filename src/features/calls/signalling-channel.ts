@@ -1,6 +1,5 @@
-import { callLimits, type SignallingChunk } from '@ringset/protocol/calls/call-types.ts'
-import type { Collection } from '@ringset/services/foundation/records/collection.ts'
-import type { Records } from '@ringset/services/foundation/records/records.ts'
+import { callLimits, type SignallingChunk } from '@ringset/protocol/features'
+import type { Collection, Records } from '@ringset/services/records'
 import { callTargetOf } from './call-access.ts'
 import { callRecords, type StoredCall } from './records.ts'
 

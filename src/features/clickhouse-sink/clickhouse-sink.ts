@@ -1,15 +1,9 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { SinkConfig } from '@ringset/control/config/schema/events-schema.ts'
-import { addressOf } from '@ringset/control/config/secrets.ts'
-import { HttpClient } from '@ringset/net/http-client.ts'
-import type { JournalEvent } from '@ringset/protocol/packets/event-kinds.ts'
-import {
-  type Delivery,
-  deliveryOf,
-  type Sink,
-  selected
-} from '@ringset/services/adapters/events/sink.ts'
-import type { PublicEvent } from '@ringset/services/foundation/events/event-format.ts'
+import { RingsetError } from '@ringset/base'
+import { addressOf, type SinkConfig } from '@ringset/control/config'
+import { HttpClient } from '@ringset/net/http'
+import type { JournalEvent } from '@ringset/protocol/packets'
+import { type Delivery, deliveryOf, type Sink, selected } from '@ringset/services/events'
+import type { PublicEvent } from '@ringset/services/foundation'
 
 /** A duplicate event has the same key, so the table engine keeps only one row. */
 const definition = `(

@@ -1,5 +1,5 @@
-import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
-import { taskRetryMs } from '@ringset/services/foundation/records/records.ts'
+import type { ServiceContext } from '@ringset/services/foundation'
+import { taskRetryMs } from '@ringset/services/records'
 import { MemoryRecords } from '@ringset/test/support/memory-records.ts'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { ErasedUsers, handleImportTasks } from './erased-users.ts'

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
-import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
-import { taskRetryMs } from '@ringset/services/foundation/records/records.ts'
+import type { ServiceContext } from '@ringset/services/foundation'
+import { taskRetryMs } from '@ringset/services/records'
 import pMap from 'p-map'
 import { requestsAtOnce } from './origin.ts'
 import { importRecords } from './records.ts'

@@ -1,4 +1,4 @@
-import { entry, refusal } from '@ringset/base/error-codes/error-code-entry.ts'
+import { entry, refusal } from '@ringset/base'
 
 export const errors = {
   USER_ERASED: refusal(

@@ -1,21 +1,24 @@
 import { randomInt } from 'node:crypto'
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { ApiRequest, ApiResponse } from '@ringset/net/rpc/api-calls.ts'
-import { fileIdsOf } from '@ringset/protocol/content/attachments.ts'
-import { type Encoded, encodeBody } from '@ringset/protocol/content/content.ts'
-import type { Body, Content } from '@ringset/protocol/content/content-types.ts'
-import { conversationLimits } from '@ringset/protocol/packets/conversation-layouts.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
+import { type ErrorCode, RingsetError } from '@ringset/base'
+import type { ApiRequest, ApiResponse } from '@ringset/net/rpc'
+import { isGroup } from '@ringset/protocol'
 import {
+  type Body,
+  type Content,
+  type Encoded,
+  encodeBody,
+  fileIdsOf
+} from '@ringset/protocol/content'
+import {
+  conversationLimits,
+  type Message,
   type MessageHeader,
   messageKinds,
-  plainHeader
-} from '@ringset/protocol/packets/message-header.ts'
-import { recordLimits } from '@ringset/protocol/packets/record-kinds.ts'
-import { isGroup } from '@ringset/protocol/session.ts'
-import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
-import { compareAndSet, conflict } from '@ringset/services/foundation/records/compare-and-set.ts'
+  plainHeader,
+  recordLimits
+} from '@ringset/protocol/packets'
+import type { ServiceContext } from '@ringset/services/foundation'
+import { compareAndSet, conflict } from '@ringset/services/records'
 import pMap from 'p-map'
 import { ErasedUsers } from './erased-users.ts'
 import { finishPart } from './import-conversation.ts'

@@ -1,7 +1,7 @@
-import { breakAt, breakMessage, eraMessages } from '@ringset/protocol/eras.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { messageKinds, plainHeader } from '@ringset/protocol/packets/message-header.ts'
-import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
+import { breakAt, eraMessages } from '@ringset/protocol'
+import { type Message, messageKinds, plainHeader } from '@ringset/protocol/packets'
+import { breakMessage } from '@ringset/protocol/testing'
+import type { ServiceContext } from '@ringset/services/foundation'
 import { expect, it } from 'vitest'
 import { ImportPart } from './import-part.ts'
 

@@ -1,13 +1,16 @@
-import { ignoring, RingsetError } from '@ringset/base/errors.ts'
-import { pagesAfter } from '@ringset/base/pages.ts'
-import { isBreak, isGap, isNext } from '@ringset/protocol/eras.ts'
-import { decodeGroupEvent, groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { messageKinds, plainHeader } from '@ringset/protocol/packets/message-header.ts'
-import { recordLimits } from '@ringset/protocol/packets/record-kinds.ts'
-import { isGroup, parseSession } from '@ringset/protocol/session.ts'
-import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
-import { compareAndSet, conflict } from '@ringset/services/foundation/records/compare-and-set.ts'
+import { ignoring, RingsetError } from '@ringset/base'
+import { pagesAfter } from '@ringset/base/async'
+import { isBreak, isGap, isGroup, isNext, parseSession } from '@ringset/protocol'
+import {
+  decodeGroupEvent,
+  groupLimits,
+  type Message,
+  messageKinds,
+  plainHeader,
+  recordLimits
+} from '@ringset/protocol/packets'
+import type { ServiceContext } from '@ringset/services/foundation'
+import { compareAndSet, conflict } from '@ringset/services/records'
 import pMap from 'p-map'
 import { requestsAtOnce } from './origin.ts'
 import { importRecords } from './records.ts'

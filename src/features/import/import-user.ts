@@ -1,16 +1,15 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { withAsciiDomain } from '@ringset/base/host-port.ts'
-import { accountUid } from '@ringset/base/input/user.ts'
-import type { ApiRequest, ApiResponse } from '@ringset/net/rpc/api-calls.ts'
-import { botSuffix, isBotUid, userNameOf } from '@ringset/protocol/session.ts'
-import { accountNameOrUid } from '@ringset/services/foundation/accounts/accounts.ts'
-import { userOfAddress } from '@ringset/services/foundation/accounts/verified-addresses.ts'
-import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
-import { nameFrom } from '@ringset/services/foundation/directory/names.ts'
-import { Deactivations } from '@ringset/services/foundation/users/deactivations.ts'
-import { Guests } from '@ringset/services/foundation/users/guests.ts'
-import { isTaken } from '@ringset/services/foundation/users/known-users.ts'
-import { currentUid } from '@ringset/services/foundation/users/retired-uids.ts'
+import { RingsetError, withAsciiDomain } from '@ringset/base'
+import { accountUid } from '@ringset/base/input'
+import type { ApiRequest, ApiResponse } from '@ringset/net/rpc'
+import { botSuffix, isBotUid, userNameOf } from '@ringset/protocol'
+import { accountNameOrUid, nameFrom, userOfAddress } from '@ringset/services/accounts'
+import {
+  currentUid,
+  Deactivations,
+  Guests,
+  isTaken,
+  type ServiceContext
+} from '@ringset/services/foundation'
 import { ErasedUsers } from './erased-users.ts'
 import { type Origin, originKey, uniqueName } from './origin.ts'
 import { importRecords } from './records.ts'

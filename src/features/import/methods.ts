@@ -1,5 +1,5 @@
-import { namesOfSession } from '@ringset/protocol/session.ts'
-import { inRange, type Methods } from '@ringset/services/api/method.ts'
+import { namesOfSession } from '@ringset/protocol'
+import { inRange, type Methods } from '@ringset/services/api'
 import { importConversation } from './import-conversation.ts'
 import { importLimits, importMessages, uidsOf } from './import-messages.ts'
 import { importUser } from './import-user.ts'

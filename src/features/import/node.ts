@@ -1,4 +1,4 @@
-import type { NodeFeature } from '@ringset/node/host/node-feature.ts'
+import type { NodeFeature } from '@ringset/node/host'
 import { errors } from './errors.ts'
 import { importRecords } from './records.ts'
 

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
+import { RingsetError } from '@ringset/base'
+import type { ServiceContext } from '@ringset/services/foundation'
 
 /** Identifies a person or conversation in the source system. */
 export interface Origin {

@@ -1,4 +1,4 @@
-import { collection } from '@ringset/protocol/records/declaration.ts'
+import { collection } from '@ringset/protocol/records'
 import { z } from 'zod'
 
 const kept = { erasure: 'kept', export: 'operational' } as const

@@ -5,10 +5,9 @@
  */
 
 import { isDeepStrictEqual } from 'node:util'
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import { decodeBody, type Encoded } from '@ringset/protocol/content/content.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { isContent, messageKinds } from '@ringset/protocol/packets/message-header.ts'
+import { getOrInsert } from '@ringset/base/collections'
+import { decodeBody, type Encoded } from '@ringset/protocol/content'
+import { isContent, type Message, messageKinds } from '@ringset/protocol/packets'
 import type { ImportPart } from './import-part.ts'
 
 export interface Replayed {

@@ -1,4 +1,4 @@
-import { p2pSession } from '@ringset/protocol/session.ts'
+import { p2pSession } from '@ringset/protocol'
 import type { FeatureCoverage } from '@ringset/test/support/feature-coverage.ts'
 import { atBothPorts } from '@ringset/test/support/isolation-calls.ts'
 

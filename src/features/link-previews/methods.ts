@@ -1,8 +1,7 @@
 import { limiterEnv } from '@ringset/limits'
-import { parseSession } from '@ringset/protocol/session.ts'
-import { type ApiExtension, inRange, sessionAt } from '@ringset/services/api/method.ts'
-import { onBehalf } from '@ringset/services/api/methods/on-behalf.ts'
-import { ParserThread, parserProgram } from '@ringset/services/foundation/parsing/parser-thread.ts'
+import { parseSession } from '@ringset/protocol'
+import { type ApiExtension, inRange, onBehalf, sessionAt } from '@ringset/services/api'
+import { ParserThread, parserProgram } from '@ringset/services/parsing'
 import { LinkPreviews } from './link-previews.ts'
 import type { PageParser } from './parsers.ts'
 

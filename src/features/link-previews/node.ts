@@ -1,4 +1,4 @@
-import type { NodeFeature } from '@ringset/node/host/node-feature.ts'
+import type { NodeFeature } from '@ringset/node/host'
 import { settings } from './settings.ts'
 
 /** Adds the title and description of a linked page to a message. */

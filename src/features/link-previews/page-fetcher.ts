@@ -1,7 +1,7 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
-import { PublicHttpClient } from '@ringset/net/http-client.ts'
-import type { LinkPreview } from '@ringset/protocol/content/content-types.ts'
+import { RingsetError } from '@ringset/base'
+import type { ClusterConfig } from '@ringset/control/config'
+import { PublicHttpClient } from '@ringset/net/http'
+import type { LinkPreview } from '@ringset/protocol/content'
 import type { PageParser } from './parsers.ts'
 
 /** These limits apply at each entry point. */

@@ -1,5 +1,4 @@
-import type { ParserThread } from '@ringset/services/foundation/parsing/parser-thread.ts'
-import { serveParsers } from '@ringset/services/foundation/parsing/serve-parsers.ts'
+import { type ParserThread, serveParsers } from '@ringset/services/parsing'
 import { answerSummary } from './page-summary.ts'
 
 /** The worker script that parses web pages. Import only its type. */

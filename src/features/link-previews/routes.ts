@@ -1,5 +1,4 @@
-import { serveMethods } from '@ringset/services/foundation/routes/method-routes.ts'
-import type { EntryContext } from '@ringset/services/foundation/routes/service.ts'
+import { type EntryContext, serveMethods } from '@ringset/services/routes'
 
 /** The link preview routes: see docs/reference/rules.md. */
 export function addPreviewRoutes(entry: EntryContext): void {

@@ -1,5 +1,4 @@
-import type { FeatureSettings } from '@ringset/control/config/feature-settings.ts'
-import { listOf, networkText, yesOrNo } from '@ringset/control/config/schema/fields.ts'
+import { type FeatureSettings, listOf, networkText, yesOrNo } from '@ringset/control/config'
 import { z } from 'zod'
 export const linkPreviews = z.strictObject({
   enabled: yesOrNo(true, {
@@ -16,7 +15,7 @@ export const linkPreviews = z.strictObject({
   })
 })
 
-declare module '@ringset/control/config/schema/schema.ts' {
+declare module '@ringset/control/config' {
   interface FeatureSections {
     linkPreviews: typeof linkPreviews
   }

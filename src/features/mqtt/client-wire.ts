@@ -1,5 +1,5 @@
-import type { RingsetError } from '@ringset/base/errors.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
+import type { RingsetError } from '@ringset/base'
+import type { Packet } from '@ringset/protocol/packets'
 import type { Packet as MqttPacket } from 'mqtt-packet'
 
 /** The connection interface used by a session's components. */

@@ -1,8 +1,7 @@
 import { createHash, randomBytes } from 'node:crypto'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { isUid } from '@ringset/protocol/session.ts'
-import { claimedUid } from '@ringset/protocol/token-claim.ts'
-import { sessionSecondsMax } from '@ringset/services/foundation/devices/stored-session.ts'
+import { RingsetError } from '@ringset/base'
+import { claimedUid, isUid } from '@ringset/protocol'
+import { sessionSecondsMax } from '@ringset/services/foundation'
 import type { IConnectPacket } from 'mqtt-packet'
 import { violation } from './reasons.ts'
 

@@ -1,4 +1,4 @@
-import { refusal } from '@ringset/base/error-codes/error-code-entry.ts'
+import { refusal } from '@ringset/base'
 
 /** The error codes for MQTT clients. */
 export const errors = {

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import { generate, type Packet as MqttPacket, parser, writeToStream } from 'mqtt-packet'
 import { violation } from './reasons.ts'
 

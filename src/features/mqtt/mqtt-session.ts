@@ -1,16 +1,15 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { Clock, Metrics, Random } from '@ringset/base/ports.ts'
-import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
-import { ClientCore } from '@ringset/sdk/client/client-core.ts'
-import { AddressBook } from '@ringset/sdk/client/connection/address-book.ts'
-import type { ConnectedCluster, DialEvents } from '@ringset/sdk/client/core-env.ts'
-import { freshStream } from '@ringset/sdk/client/sending/message-key.ts'
-import { defaultOutboxOptions, Outbox } from '@ringset/sdk/client/sending/outbox.ts'
-import type { Budgets } from '@ringset/services/foundation/budgets/budgets.ts'
-import type {
-  SessionStore,
-  StoredSession
-} from '@ringset/services/foundation/devices/stored-session.ts'
+import { type Clock, type Metrics, type Random, RingsetError } from '@ringset/base'
+import { type Packet, packet } from '@ringset/protocol/packets'
+import {
+  AddressBook,
+  ClientCore,
+  type ConnectedCluster,
+  type DialEvents,
+  defaultOutboxOptions,
+  freshStream,
+  Outbox
+} from '@ringset/sdk/internal/client'
+import type { Budgets, SessionStore, StoredSession } from '@ringset/services/foundation'
 import type { ISubscribePacket, IUnsubscribePacket } from 'mqtt-packet'
 import type { ClientWire } from './client-wire.ts'
 import { type ConnectRequest, numberOf } from './connect-request.ts'

@@ -1,16 +1,16 @@
 import type { Duplex } from 'node:stream'
-import { ByteWriter } from '@ringset/base/bytes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { Transport, TransportOwner } from '@ringset/net/transports/transport.ts'
+import { RingsetError } from '@ringset/base'
+import { ByteWriter } from '@ringset/base/encoding'
+import type { Transport, TransportOwner } from '@ringset/net/portable'
 import {
   decodeFrame,
   encodeFrame,
   FrameReader,
-  linkIndex
-} from '@ringset/protocol/packets/frame.ts'
-import { hardLimits } from '@ringset/protocol/packets/layouts.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
-import type { Forwarder } from '@ringset/services/foundation/devices/forwarder.ts'
+  hardLimits,
+  linkIndex,
+  type Packet
+} from '@ringset/protocol/packets'
+import type { Forwarder } from '@ringset/services/foundation'
 import { MqttCodec } from './mqtt-codec.ts'
 import { MqttConnection, type MqttEnv, type MqttLink } from './mqtt-connection.ts'
 

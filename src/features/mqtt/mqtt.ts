@@ -1,12 +1,9 @@
-import type { Instruments } from '@ringset/base/ports.ts'
-import { Prng } from '@ringset/base/prng.ts'
-import type { Translate } from '@ringset/net/clients/client-listener.ts'
-import { FailureLog } from '@ringset/net/failure-log.ts'
-import type { Translator } from '@ringset/node/host/node-feature.ts'
-import type { Budgets } from '@ringset/services/foundation/budgets/budgets.ts'
-import type { Forwarder } from '@ringset/services/foundation/devices/forwarder.ts'
-import { SessionStore } from '@ringset/services/foundation/devices/stored-session.ts'
-import type { Records } from '@ringset/services/foundation/records/records.ts'
+import { type Instruments, Prng } from '@ringset/base'
+import { FailureLog } from '@ringset/net'
+import type { Translate } from '@ringset/net/server'
+import type { Translator } from '@ringset/node/host'
+import { type Budgets, type Forwarder, SessionStore } from '@ringset/services/foundation'
+import type { Records } from '@ringset/services/records'
 import { MqttTransport } from './mqtt-transport.ts'
 
 export interface MqttOptions extends Instruments {

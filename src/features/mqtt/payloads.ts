@@ -1,21 +1,18 @@
 import { isUtf8 } from 'node:buffer'
-import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
-import { parseExactJson } from '@ringset/base/parse-json.ts'
+import { RingsetError, reasonOf } from '@ringset/base'
+import { parseExactJson } from '@ringset/base/input'
+import { isBreak, lastBefore } from '@ringset/protocol'
 import {
   type Decoded,
   decodeShown,
   type Encoded,
   encodeBody,
+  messageTypes,
   packLimits,
   workOfDecoding
-} from '@ringset/protocol/content/content.ts'
-import { messageTypes } from '@ringset/protocol/content/message-check.ts'
-import { isBreak, lastBefore } from '@ringset/protocol/eras.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { isContent } from '@ringset/protocol/packets/message-header.ts'
-import type { RoomMessage } from '@ringset/protocol/packets/room-kinds.ts'
-import { admitJson } from '@ringset/protocol/work/json-shape.ts'
-import { amendmentKind, statusOf } from '@ringset/sdk/client/conversations/amendments.ts'
+} from '@ringset/protocol/content'
+import { admitJson, isContent, type Message, type RoomMessage } from '@ringset/protocol/packets'
+import { amendmentKind, statusOf } from '@ringset/sdk/internal/client'
 import type { IPublishPacket } from 'mqtt-packet'
 import { escapeLevel, inboxTopic, roomTopic } from './topics.ts'
 

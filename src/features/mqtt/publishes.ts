@@ -1,12 +1,15 @@
-import { isFinalRefusal, RingsetError } from '@ringset/base/errors.ts'
-import type { Clock } from '@ringset/base/ports.ts'
-import { contentHeader, type Encoded } from '@ringset/protocol/content/content.ts'
-import type { MessageHeader } from '@ringset/protocol/packets/message-header.ts'
-import { checkRoomMessage } from '@ringset/protocol/room.ts'
-import type { ClientCore } from '@ringset/sdk/client/client-core.ts'
-import { encodeAmendment } from '@ringset/sdk/client/conversations/amendments.ts'
-import { freshKeyId, idOfKey } from '@ringset/sdk/client/sending/message-key.ts'
-import { type Outbox, Outgoing } from '@ringset/sdk/client/sending/outbox.ts'
+import { type Clock, isFinalRefusal, RingsetError } from '@ringset/base'
+import { checkRoomMessage } from '@ringset/protocol'
+import { contentHeader, type Encoded } from '@ringset/protocol/content'
+import type { MessageHeader } from '@ringset/protocol/packets'
+import {
+  type ClientCore,
+  encodeAmendment,
+  freshKeyId,
+  idOfKey,
+  type Outbox,
+  Outgoing
+} from '@ringset/sdk/internal/client'
 import type { IPublishPacket } from 'mqtt-packet'
 import type { ClientWire } from './client-wire.ts'
 import { bodyOf, encodedOf } from './payloads.ts'

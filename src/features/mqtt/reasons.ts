@@ -1,5 +1,4 @@
-import { type ErrorCode, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { type ErrorCode, errorCodes, RingsetError } from '@ringset/base'
 
 /** MQTT 5 reason codes (section 2.4). */
 export const reasons = {

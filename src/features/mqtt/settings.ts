@@ -1,5 +1,4 @@
-import type { FeatureSettings } from '@ringset/control/config/feature-settings.ts'
-import { rolesOf } from '@ringset/control/config/rules/rule.ts'
+import { type FeatureSettings, rolesOf } from '@ringset/control/config'
 export const settings: FeatureSettings = {
   gatewayPort: 'mqttPort',
   rules: {

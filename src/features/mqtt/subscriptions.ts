@@ -1,8 +1,7 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
-import type { RoomMessage } from '@ringset/protocol/packets/room-kinds.ts'
-import type { MqttSubscription } from '@ringset/protocol/records/device-records.ts'
-import { Membership, type MembershipEnv } from '@ringset/sdk/client/rooms/membership.ts'
+import { RingsetError } from '@ringset/base'
+import type { Packet, RoomMessage } from '@ringset/protocol/packets'
+import type { MqttSubscription } from '@ringset/protocol/records'
+import { Membership, type MembershipEnv } from '@ringset/sdk/internal/client'
 import { violation } from './reasons.ts'
 import { TopicFilter } from './topics.ts'
 

@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { groupSession, isUid, p2pSession, parseSession, peerOf } from '@ringset/protocol/session.ts'
+import { RingsetError } from '@ringset/base'
+import { groupSession, isUid, p2pSession, parseSession, peerOf } from '@ringset/protocol'
 
 /** The first level of the topics whose payloads are JSON objects. */
 export const jsonPrefix = 'json/'

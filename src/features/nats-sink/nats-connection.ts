@@ -5,7 +5,7 @@ import {
   setTransportFactory
 } from '@nats-io/transport-node/lib/nats-base-client.js'
 import { NodeTransport } from '@nats-io/transport-node/lib/node_transport.js'
-import { dialServer } from '@ringset/net/dial/dial-server.ts'
+import { dialServer } from '@ringset/net'
 
 /**
  * The library tries the addresses of a name in turn, each for the whole timeout. It stays at

@@ -6,28 +6,19 @@ import {
   type StreamInfo
 } from '@nats-io/jetstream'
 import { credsAuthenticator, type NatsConnection } from '@nats-io/transport-node'
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
+import { getOrInsert } from '@ringset/base/collections'
 import {
+  addressOf,
   canReceive,
   eventTypes,
+  readKeyFile,
   requestTypesOf,
   type SinkConfig
-} from '@ringset/control/config/schema/events-schema.ts'
-import { addressOf, readKeyFile } from '@ringset/control/config/secrets.ts'
-import type { JournalEvent } from '@ringset/protocol/packets/event-kinds.ts'
-import {
-  type Delivery,
-  deliveryOf,
-  type Sink,
-  selected,
-  testEvent
-} from '@ringset/services/adapters/events/sink.ts'
-import {
-  encodeEvent,
-  type PublicEvent,
-  passesType
-} from '@ringset/services/foundation/events/event-format.ts'
+} from '@ringset/control/config'
+import type { JournalEvent } from '@ringset/protocol/packets'
+import { type Delivery, deliveryOf, type Sink, selected, testEvent } from '@ringset/services/events'
+import { encodeEvent, type PublicEvent, passesType } from '@ringset/services/foundation'
 import { connectToNats } from './nats-connection.ts'
 import { streamFault, streamProblem } from './nats-stream.ts'
 

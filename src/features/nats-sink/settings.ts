@@ -1,7 +1,6 @@
-import type { FeatureSettings } from '@ringset/control/config/feature-settings.ts'
-import { text } from '@ringset/control/config/schema/fields.ts'
+import { type FeatureSettings, text } from '@ringset/control/config'
 
-declare module '@ringset/control/config/schema/events-schema.ts' {
+declare module '@ringset/control/config' {
   interface FeatureSinkFields {
     stream: string
     subject: string

@@ -3,20 +3,13 @@ import { once } from 'node:events'
 import { type ClientHttp2Session, connect, type OutgoingHttpHeaders } from 'node:http2'
 import type { Duplex } from 'node:stream'
 import { promisify } from 'node:util'
-import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
-import type { Clock } from '@ringset/base/ports.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
-import { readKeyFile } from '@ringset/control/config/secrets.ts'
-import { dialServer } from '@ringset/net/dial/dial-server.ts'
-import type { HttpAnswer } from '@ringset/net/http-client.ts'
-import { proxyFor, TunnelAgent } from '@ringset/net/http-proxy.ts'
-import type { PushPayload } from '@ringset/protocol/push/payload.ts'
-import type { Subscription } from '@ringset/protocol/records/device-records.ts'
-import {
-  collapseKeyOf,
-  fittedAlert,
-  lifetimeMsOf
-} from '@ringset/services/foundation/events/push-payload.ts'
+import { type Clock, RingsetError, reasonOf } from '@ringset/base'
+import { type ClusterConfig, readKeyFile } from '@ringset/control/config'
+import { dialServer, proxyFor, TunnelAgent } from '@ringset/net'
+import type { HttpAnswer } from '@ringset/net/http'
+import type { PushPayload } from '@ringset/protocol/features'
+import type { Subscription } from '@ringset/protocol/records'
+import { collapseKeyOf, fittedAlert, lifetimeMsOf } from '@ringset/services/foundation'
 import {
   BearerToken,
   type Delivery,

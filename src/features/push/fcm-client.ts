@@ -1,17 +1,11 @@
 import { createPrivateKey } from 'node:crypto'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { parseJson } from '@ringset/base/parse-json.ts'
-import type { Clock } from '@ringset/base/ports.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
-import { readKeyFile } from '@ringset/control/config/secrets.ts'
-import { type HttpAnswer, HttpClient } from '@ringset/net/http-client.ts'
-import type { PushPayload } from '@ringset/protocol/push/payload.ts'
-import type { Subscription } from '@ringset/protocol/records/device-records.ts'
-import {
-  collapseKeyOf,
-  fittedAlert,
-  lifetimeMsOf
-} from '@ringset/services/foundation/events/push-payload.ts'
+import { type Clock, RingsetError } from '@ringset/base'
+import { parseJson } from '@ringset/base/input'
+import { type ClusterConfig, readKeyFile } from '@ringset/control/config'
+import { type HttpAnswer, HttpClient } from '@ringset/net/http'
+import type { PushPayload } from '@ringset/protocol/features'
+import type { Subscription } from '@ringset/protocol/records'
+import { collapseKeyOf, fittedAlert, lifetimeMsOf } from '@ringset/services/foundation'
 import { z } from 'zod'
 import {
   BearerToken,

@@ -1,7 +1,7 @@
-import type { HttpAnswer } from '@ringset/net/http-client.ts'
-import { retryAfterMsOf } from '@ringset/net/retry-after.ts'
-import type { PushPayload } from '@ringset/protocol/push/payload.ts'
-import type { Subscription } from '@ringset/protocol/records/device-records.ts'
+import type { HttpAnswer } from '@ringset/net/http'
+import { retryAfterMsOf } from '@ringset/net/portable'
+import type { PushPayload } from '@ringset/protocol/features'
+import type { Subscription } from '@ringset/protocol/records'
 import type { Outcome } from './send-queue.ts'
 
 export const requestLimits = { timeoutMs: 10_000, answerBytes: 16 * 1024 } as const

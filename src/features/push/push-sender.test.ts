@@ -1,6 +1,5 @@
-import { noMetrics, silentLog } from '@ringset/base/ports.ts'
-import type { Notification } from '@ringset/protocol/push/notification-kinds.ts'
-import type { PushPayload } from '@ringset/protocol/push/payload.ts'
+import { noMetrics, silentLog } from '@ringset/base'
+import type { Notification, PushPayload } from '@ringset/protocol/features'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { PushSender, type SenderOptions } from './push-sender.ts'
 

@@ -1,14 +1,15 @@
-import type { NodeContext } from '@ringset/node/host/node-context.ts'
-import { isFrom, pushEndpoint } from '@ringset/protocol/endpoint.ts'
-import { answer } from '@ringset/protocol/packets/packet.ts'
-import { credentialRefusal } from '@ringset/routing-table/access/credentials.ts'
-import { isProduction } from '@ringset/routing-table/lineage.ts'
-import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
+import type { NodeContext } from '@ringset/node/host'
+import { isFrom, pushEndpoint } from '@ringset/protocol'
+import { answer } from '@ringset/protocol/packets'
+import { isProduction } from '@ringset/routing-table'
+import { credentialRefusal } from '@ringset/routing-table/access'
+import type { ServiceContext } from '@ringset/services/foundation'
 import {
+  type EntryContext,
+  type EntryService,
   type ServedMethods,
   serveMethods
-} from '@ringset/services/foundation/routes/method-routes.ts'
-import type { EntryContext, EntryService } from '@ringset/services/foundation/routes/service.ts'
+} from '@ringset/services/routes'
 import { PushService } from './push.ts'
 
 const methods: ServedMethods = {

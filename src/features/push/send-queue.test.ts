@@ -1,4 +1,4 @@
-import { noMetrics } from '@ringset/base/ports.ts'
+import { noMetrics } from '@ringset/base'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { type Outcome, queueLimits, SendQueue } from './send-queue.ts'
 

@@ -1,4 +1,4 @@
-import type { Metrics } from '@ringset/base/ports.ts'
+import type { Metrics } from '@ringset/base'
 
 /** Limits on a node's sender. */
 export const queueLimits = {

@@ -1,11 +1,11 @@
-import type { FeatureSettings } from '@ringset/control/config/feature-settings.ts'
 import {
+  type FeatureSettings,
   file,
   line,
   milliseconds,
   webAddress,
   yesOrNo
-} from '@ringset/control/config/schema/fields.ts'
+} from '@ringset/control/config'
 import { z } from 'zod'
 
 const keepPrivate = "Only the node's system user should be able to read it."
@@ -83,7 +83,7 @@ export const push = z.strictObject({
   fcm: fcm.prefault({})
 })
 
-declare module '@ringset/control/config/schema/schema.ts' {
+declare module '@ringset/control/config' {
   interface FeatureSections {
     push: typeof push
   }

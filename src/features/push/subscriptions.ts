@@ -1,12 +1,14 @@
 import { createHash } from 'node:crypto'
-import type { RecordChange } from '@ringset/protocol/packets/record-kinds.ts'
-import type { ValueOfCollection } from '@ringset/protocol/records/declaration.ts'
-import { pushRecords, type Subscription } from '@ringset/protocol/records/device-records.ts'
-import type { Collection } from '@ringset/services/foundation/records/collection.ts'
-import { compareAndSet, conflict } from '@ringset/services/foundation/records/compare-and-set.ts'
-import type { Records } from '@ringset/services/foundation/records/records.ts'
-import { ignoreUnavailable } from '@ringset/services/foundation/records/sets.ts'
-import { SharedIndex } from '@ringset/services/foundation/records/shared-index.ts'
+import type { RecordChange } from '@ringset/protocol/packets'
+import { pushRecords, type Subscription, type ValueOfCollection } from '@ringset/protocol/records'
+import {
+  type Collection,
+  compareAndSet,
+  conflict,
+  ignoreUnavailable,
+  type Records,
+  SharedIndex
+} from '@ringset/services/records'
 import { senderRecords } from './records.ts'
 
 /**

@@ -1,7 +1,10 @@
 import { generateKeyPairSync } from 'node:crypto'
-import type { Collection } from '@ringset/services/foundation/records/collection.ts'
-import type { Records } from '@ringset/services/foundation/records/records.ts'
-import { ignoreUnavailable, type Sets } from '@ringset/services/foundation/records/sets.ts'
+import {
+  type Collection,
+  ignoreUnavailable,
+  type Records,
+  type Sets
+} from '@ringset/services/records'
 import { type KeyPair, senderRecords } from './records.ts'
 
 const keysOwner = 'push/keys'

@@ -1,4 +1,4 @@
-import { refusal } from '@ringset/base/error-codes/error-code-entry.ts'
+import { refusal } from '@ringset/base'
 
 /** The error codes for reminders and scheduled messages. No gateway sends them. */
 export const errors = {

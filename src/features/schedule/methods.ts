@@ -1,6 +1,6 @@
 import { createHash, randomBytes } from 'node:crypto'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { checkUid, namesOfSession } from '@ringset/protocol/session.ts'
+import { RingsetError } from '@ringset/base'
+import { checkUid, namesOfSession } from '@ringset/protocol'
 import {
   type Call,
   type Methods,
@@ -9,7 +9,7 @@ import {
   ownsItem,
   sessionAt,
   type UserRule
-} from '@ringset/services/api/method.ts'
+} from '@ringset/services/api'
 import { Schedule, type Visibility } from './schedule.ts'
 
 /**

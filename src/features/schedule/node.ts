@@ -1,4 +1,4 @@
-import type { NodeFeature } from '@ringset/node/host/node-feature.ts'
+import type { NodeFeature } from '@ringset/node/host'
 import { errors } from './errors.ts'
 
 /** Scheduled messages and reminders. */
@@ -17,7 +17,7 @@ export const schedule: NodeFeature = {
   api: async () => ({ methods: (await import('./methods.ts')).scheduleMethods }),
   async apiTasks(context) {
     const { ScheduleTasks } = await import('./schedule-tasks.ts')
-    const { scheduleRecords } = await import('@ringset/protocol/records/schedule-records.ts')
+    const { scheduleRecords } = await import('@ringset/protocol/server')
     new ScheduleTasks(context).handle()
     return { collections: [scheduleRecords.item, scheduleRecords.permit] }
   }

@@ -1,10 +1,6 @@
-import { scheduleLimits } from '@ringset/protocol/records/schedule-records.ts'
-import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
-import {
-  type ServedMethods,
-  serveMethods
-} from '@ringset/services/foundation/routes/method-routes.ts'
-import type { EntryService } from '@ringset/services/foundation/routes/service.ts'
+import { scheduleLimits } from '@ringset/protocol/server'
+import type { ServiceContext } from '@ringset/services/foundation'
+import { type EntryService, type ServedMethods, serveMethods } from '@ringset/services/routes'
 import { ScheduleTasks } from './schedule-tasks.ts'
 
 const item = ['id', 'text', 'atMs', 'localTime', 'timeZone']

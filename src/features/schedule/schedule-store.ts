@@ -1,21 +1,23 @@
 import { randomBytes, randomInt } from 'node:crypto'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { fileIdsOf } from '@ringset/protocol/content/attachments.ts'
-import { decodeBody, type Encoded, workOfDecoding } from '@ringset/protocol/content/content.ts'
-import type { Content } from '@ringset/protocol/content/content-types.ts'
-import type { RecordChange } from '@ringset/protocol/packets/record-kinds.ts'
+import { RingsetError } from '@ringset/base'
+import { parseSession } from '@ringset/protocol'
+import {
+  type Content,
+  decodeBody,
+  type Encoded,
+  fileIdsOf,
+  workOfDecoding
+} from '@ringset/protocol/content'
+import { prices, type RecordChange } from '@ringset/protocol/packets'
 import {
   joinParts,
   partsPrefix,
   type ScheduledRecord,
   scheduleLimits,
   scheduleRecords
-} from '@ringset/protocol/records/schedule-records.ts'
-import { parseSession } from '@ringset/protocol/session.ts'
-import { prices } from '@ringset/protocol/work/work.ts'
-import { currentWork } from '@ringset/services/foundation/budgets/call-work.ts'
-import type { Item } from '@ringset/services/foundation/records/collection.ts'
-import { duePollMs, type Records } from '@ringset/services/foundation/records/records.ts'
+} from '@ringset/protocol/server'
+import { currentWork } from '@ringset/services/foundation'
+import { duePollMs, type Item, type Records } from '@ringset/services/records'
 
 export type StoredItem = Item<ScheduledRecord>
 export type Confirmation = Pick<

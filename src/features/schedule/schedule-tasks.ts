@@ -1,24 +1,19 @@
-import { type ErrorCode, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { isFinalRefusal } from '@ringset/base/errors.ts'
-import { encodeBody } from '@ringset/protocol/content/content.ts'
-import type { Content } from '@ringset/protocol/content/content-types.ts'
-import { scheduleNotices } from '@ringset/protocol/content/schedule-types.ts'
-import { firstKeyId } from '@ringset/protocol/message-key.ts'
-import { plainHeader } from '@ringset/protocol/packets/message-header.ts'
-import { fileRecords } from '@ringset/protocol/records/file-records.ts'
-import { type ScheduledRecord, scheduleLimits } from '@ringset/protocol/records/schedule-records.ts'
-import { p2pSession, parseSession } from '@ringset/protocol/session.ts'
-import { isSuspended } from '@ringset/routing-table/access/access-rules.ts'
+import { type ErrorCode, errorCodes, isFinalRefusal } from '@ringset/base'
+import { firstKeyId, p2pSession, parseSession } from '@ringset/protocol'
+import { type Content, encodeBody, scheduleNotices } from '@ringset/protocol/content'
+import { plainHeader } from '@ringset/protocol/packets'
+import { fileRecords } from '@ringset/protocol/records'
+import { type ScheduledRecord, scheduleLimits } from '@ringset/protocol/server'
+import { isProduction, type TableView } from '@ringset/routing-table'
 import {
   credentialRefusal,
+  isLeaked,
+  isSuspended,
   refusalError,
   type UserAccess
-} from '@ringset/routing-table/access/credentials.ts'
-import { isLeaked } from '@ringset/routing-table/access/leaked-keys.ts'
-import { isProduction } from '@ringset/routing-table/lineage.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
-import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
-import { duePollMs, taskRetryMs } from '@ringset/services/foundation/records/records.ts'
+} from '@ringset/routing-table/access'
+import type { ServiceContext } from '@ringset/services/foundation'
+import { duePollMs, taskRetryMs } from '@ringset/services/records'
 import {
   type Confirmation,
   hasEnded,

@@ -1,6 +1,6 @@
-import { entryPointsOf } from '@ringset/operations/cli/im-session.ts'
+import { entryPointsOf } from '@ringset/operations/testing'
 import { Files, Push, Schedule } from '@ringset/sdk/client'
-import type { BasicClient, Message } from '@ringset/sdk/client/api.ts'
+import type { BasicClient, Message } from '@ringset/sdk/internal/client'
 import { allowLoopback, PushEndpoint } from '@ringset/test/support/push-endpoint.ts'
 import { TestCluster } from '@ringset/test/support/test-cluster.ts'
 import { afterAll, beforeAll, expect, it } from 'vitest'

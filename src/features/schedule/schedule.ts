@@ -1,14 +1,19 @@
-import { ignoring, RingsetError } from '@ringset/base/errors.ts'
-import { fileIdsOf } from '@ringset/protocol/content/attachments.ts'
-import { decodeBody, type Encoded, encodeBody } from '@ringset/protocol/content/content.ts'
-import type { Content } from '@ringset/protocol/content/content-types.ts'
-import type { MessageRef, Scheduled } from '@ringset/protocol/content/schedule-types.ts'
-import { fileRecords } from '@ringset/protocol/records/file-records.ts'
-import { type ScheduledRecord, scheduleLimits } from '@ringset/protocol/records/schedule-records.ts'
-import { p2pSession, parseSession } from '@ringset/protocol/session.ts'
-import type { KeyStamp } from '@ringset/routing-table/access/leaked-keys.ts'
-import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
-import { compareAndSet, conflict } from '@ringset/services/foundation/records/compare-and-set.ts'
+import { ignoring, RingsetError } from '@ringset/base'
+import { p2pSession, parseSession } from '@ringset/protocol'
+import {
+  type Content,
+  decodeBody,
+  type Encoded,
+  encodeBody,
+  fileIdsOf,
+  type MessageRef,
+  type Scheduled
+} from '@ringset/protocol/content'
+import { fileRecords } from '@ringset/protocol/records'
+import { type ScheduledRecord, scheduleLimits } from '@ringset/protocol/server'
+import type { KeyStamp } from '@ringset/routing-table/access'
+import type { ServiceContext } from '@ringset/services/foundation'
+import { compareAndSet, conflict } from '@ringset/services/records'
 import { hasEnded, ScheduleStore, type StoredItem } from './schedule-store.ts'
 import { accessOf, confirmationOf, holdsOf, reminderContent } from './schedule-tasks.ts'
 import { zonedTimeMs } from './zoned-time.ts'

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 
 const dayMs = 86_400_000
 

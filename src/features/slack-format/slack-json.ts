@@ -1,4 +1,4 @@
-import { parseWithLongNumbers } from '@ringset/base/parse-json.ts'
+import { parseWithLongNumbers } from '@ringset/base/input'
 
 /**
  * Like `parseWithLongNumbers`, but accepts a byte order mark, and raw control characters in

@@ -1,7 +1,7 @@
-import { maskedNumber } from '@ringset/control/config/schema/phone-numbers.ts'
-import { smsScope } from '@ringset/routing-table/api-keys.ts'
-import { mustBeProduction } from '@ringset/routing-table/lineage.ts'
-import { type ApiExtension, type Call, requireScope } from '@ringset/services/api/method.ts'
+import { maskedNumber } from '@ringset/control/config'
+import { mustBeProduction } from '@ringset/routing-table'
+import { smsScope } from '@ringset/routing-table/access'
+import { type ApiExtension, type Call, requireScope } from '@ringset/services/api'
 import { SmsGateway } from './sms-gateway.ts'
 
 /** Checks the caller and the number, and returns the function that sends. */

@@ -1,4 +1,4 @@
-import { collection } from '@ringset/protocol/records/declaration.ts'
+import { collection } from '@ringset/protocol/records'
 import { z } from 'zod'
 
 export const smsRecords = {

@@ -1,13 +1,13 @@
-import type { FeatureSettings } from '@ringset/control/config/feature-settings.ts'
 import {
   count,
+  type FeatureSettings,
   file,
   line,
   listOf,
+  numberPrefix,
   webAddress,
   word
-} from '@ringset/control/config/schema/fields.ts'
-import { numberPrefix } from '@ringset/control/config/schema/phone-numbers.ts'
+} from '@ringset/control/config'
 import { z } from 'zod'
 /** The HTTP gateway for text messages to phones. */
 export const sms = z.strictObject({
@@ -46,7 +46,7 @@ export const sms = z.strictObject({
   })
 })
 
-declare module '@ringset/control/config/schema/schema.ts' {
+declare module '@ringset/control/config' {
   interface FeatureSections {
     sms: typeof sms
   }

@@ -1,10 +1,7 @@
-import { errorBlaming, RingsetError } from '@ringset/base/errors.ts'
-import { isNumberAllowed } from '@ringset/control/config/schema/phone-numbers.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
-import { addressOf } from '@ringset/control/config/secrets.ts'
-import { HttpClient } from '@ringset/net/http-client.ts'
-import type { Collection } from '@ringset/services/foundation/records/collection.ts'
-import type { Records } from '@ringset/services/foundation/records/records.ts'
+import { errorBlaming, RingsetError } from '@ringset/base'
+import { addressOf, type ClusterConfig, isNumberAllowed } from '@ringset/control/config'
+import { HttpClient } from '@ringset/net/http'
+import type { Collection, Records } from '@ringset/services/records'
 import { smsRecords } from './records.ts'
 
 const partsMax = 10

@@ -1,6 +1,6 @@
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import { timeUnits } from '@ringset/base/units.ts'
-import { dayOf, type GatewayReport } from '@ringset/protocol/statistics/set-stats.ts'
+import { timeUnits } from '@ringset/base'
+import { getOrInsert } from '@ringset/base/collections'
+import { dayOf, type GatewayReport } from '@ringset/protocol/features'
 
 /**
  * The sampling interval. All sets sample their connections at the same boundaries, so the samples

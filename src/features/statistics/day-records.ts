@@ -1,4 +1,4 @@
-import { timeUnits } from '@ringset/base/units.ts'
+import { timeUnits } from '@ringset/base'
 
 /**
  * The statistics cover two years, even if one of them is a leap year.

@@ -1,11 +1,9 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { keyIn } from '@ringset/protocol/records/declaration.ts'
-import { fileRecords } from '@ringset/protocol/records/file-records.ts'
-import { partitionOf } from '@ringset/protocol/statistics/set-stats.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
-import { compareAndSet, conflict } from '@ringset/services/foundation/records/compare-and-set.ts'
-import type { Records } from '@ringset/services/foundation/records/records.ts'
+import { RingsetError } from '@ringset/base'
+import { partitionOf } from '@ringset/protocol/features'
+import type { PayloadOf } from '@ringset/protocol/packets'
+import { fileRecords, keyIn } from '@ringset/protocol/records'
+import type { RoutingTable } from '@ringset/routing-table'
+import { compareAndSet, conflict, type Records } from '@ringset/services/records'
 import { statisticsRecords } from './records.ts'
 
 /** The leader of this owner's set runs the census. No user request depends on it. */

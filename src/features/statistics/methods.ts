@@ -1,8 +1,7 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { dayOf } from '@ringset/protocol/statistics/set-stats.ts'
-import { sketchError } from '@ringset/protocol/statistics/user-sketch.ts'
-import { tenantNamed, tenantUnknown } from '@ringset/routing-table/tenants.ts'
-import { type Call, inRange, type Methods } from '@ringset/services/api/method.ts'
+import { RingsetError } from '@ringset/base'
+import { dayOf, sketchError } from '@ringset/protocol/features'
+import { tenantNamed, tenantUnknown } from '@ringset/routing-table'
+import { type Call, inRange, type Methods } from '@ringset/services/api'
 import { dayOfDate, monthDays, statisticsDays } from './day-records.ts'
 import { csvOf, readStatistics, type StatisticsQuery } from './statistics.ts'
 

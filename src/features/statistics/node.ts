@@ -1,4 +1,4 @@
-import type { NodeFeature } from '@ringset/node/host/node-feature.ts'
+import type { NodeFeature } from '@ringset/node/host'
 import { statisticsRecords } from './records.ts'
 
 /** Daily statistics of users, messages and bytes. */

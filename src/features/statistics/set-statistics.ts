@@ -1,11 +1,10 @@
-import { reasonOf } from '@ringset/base/errors.ts'
-import { FailureLog } from '@ringset/net/failure-log.ts'
-import type { LocalRouter, NodeContext } from '@ringset/node/host/node-context.ts'
-import { escapeUid } from '@ringset/protocol/session.ts'
+import { reasonOf } from '@ringset/base'
+import { FailureLog } from '@ringset/net'
+import type { LocalRouter, NodeContext } from '@ringset/node/host'
+import { escapeUid } from '@ringset/protocol'
 import { slotRowKey, timelineRows } from '@ringset/router/rows'
-import { slotsOfRange } from '@ringset/routing-table/slot-of.ts'
-import type { RoutingTable, Tenant } from '@ringset/routing-table/table.ts'
-import { asHousekeeping } from '@ringset/services/foundation/records/housekeeping.ts'
+import { type RoutingTable, slotsOfRange, type Tenant } from '@ringset/routing-table'
+import { asHousekeeping } from '@ringset/services/records'
 import { StatisticsRecorder } from './recorder.ts'
 
 /** The highest code point, used as an upper bound for names. */

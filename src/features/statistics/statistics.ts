@@ -1,11 +1,10 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import { pagesAfter } from '@ringset/base/pages.ts'
-import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
-import { type CollectionFormat, keyIn } from '@ringset/protocol/records/declaration.ts'
-import { UserSketch } from '@ringset/protocol/statistics/user-sketch.ts'
-import type { Records } from '@ringset/services/foundation/records/records.ts'
-import { readAvailable } from '@ringset/services/foundation/records/sets.ts'
+import { pagesAfter } from '@ringset/base/async'
+import { getOrInsert } from '@ringset/base/collections'
+import type { ApiResponse } from '@ringset/net/rpc'
+import { UserSketch } from '@ringset/protocol/features'
+import { type CollectionFormat, keyIn } from '@ringset/protocol/records'
+import { type Records, readAvailable } from '@ringset/services/records'
 import {
   allUsers,
   type DayKey,

@@ -1,4 +1,4 @@
-import type { ToolFeature } from '@ringset/operations/cli/tool-feature.ts'
+import type { ToolFeature } from '@ringset/operations/cli'
 
 export const statisticsTools: ToolFeature = {
   statusView: async () => (await import('./tools/history-view.ts')).historyView

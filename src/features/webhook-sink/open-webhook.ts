@@ -1,8 +1,8 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { SinkConfig } from '@ringset/control/config/schema/events-schema.ts'
-import { PublicHttpClient } from '@ringset/net/http-client.ts'
-import type { NodeContext } from '@ringset/node/host/node-context.ts'
-import { operatorRecords, webhookOwner } from '@ringset/protocol/records/operator-records.ts'
+import { RingsetError } from '@ringset/base'
+import type { SinkConfig } from '@ringset/control/config'
+import { PublicHttpClient } from '@ringset/net/http'
+import type { NodeContext } from '@ringset/node/host'
+import { operatorRecords, webhookOwner } from '@ringset/protocol/records'
 import { WebhookSink } from './webhook-sink.ts'
 /**
  * A webhook created in the console can reach only the addresses that users may reach. A role in the

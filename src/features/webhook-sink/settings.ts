@@ -1,5 +1,5 @@
-import { isLoopback } from '@ringset/base/host-port.ts'
-import type { FeatureSettings } from '@ringset/control/config/feature-settings.ts'
+import { isLoopback } from '@ringset/base'
+import type { FeatureSettings } from '@ringset/control/config'
 export const settings: FeatureSettings = {
   sinkType: {
     name: 'webhook',

@@ -1,23 +1,17 @@
 import { createHash, randomUUID } from 'node:crypto'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { SinkConfig } from '@ringset/control/config/schema/events-schema.ts'
+import { RingsetError } from '@ringset/base'
 import {
   addressOf,
   parseWebhookSecrets,
   readKeyFile,
+  type SinkConfig,
   webhookHeaders
-} from '@ringset/control/config/secrets.ts'
-import { type HttpAnswer, HttpClient } from '@ringset/net/http-client.ts'
-import { retryAfterMsOf } from '@ringset/net/retry-after.ts'
-import type { JournalEvent } from '@ringset/protocol/packets/event-kinds.ts'
-import {
-  type Delivery,
-  deliveryOf,
-  type Sink,
-  selected,
-  testEvent
-} from '@ringset/services/adapters/events/sink.ts'
-import { encodeEvent, type PublicEvent } from '@ringset/services/foundation/events/event-format.ts'
+} from '@ringset/control/config'
+import { type HttpAnswer, HttpClient } from '@ringset/net/http'
+import { retryAfterMsOf } from '@ringset/net/portable'
+import type { JournalEvent } from '@ringset/protocol/packets'
+import { type Delivery, deliveryOf, type Sink, selected, testEvent } from '@ringset/services/events'
+import { encodeEvent, type PublicEvent } from '@ringset/services/foundation'
 
 /** The backoff after status 410, with which a receiver asks for no more requests. */
 const goneMs = 300_000

@@ -1,5 +1,4 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { isLoopback } from '@ringset/base/host-port.ts'
+import { isLoopback, RingsetError } from '@ringset/base'
 import type { HostPort } from '../address.ts'
 
 const shownOriginMax = 120

@@ -1,4 +1,4 @@
-import { packet, priorities } from '@ringset/protocol/packets/packet.ts'
+import { packet, priorities } from '@ringset/protocol/packets'
 import { FaultTime } from '@ringset/test/support/fault-time.ts'
 import { enter, overEach, push, start } from '@ringset/test/support/listener-suite.ts'
 import { until } from '@ringset/test/support/until.ts'

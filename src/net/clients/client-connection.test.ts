@@ -1,6 +1,6 @@
 import { createServer } from 'node:net'
-import type { RingsetError } from '@ringset/base/errors.ts'
-import { answer, type Packet, packet } from '@ringset/protocol/packets/packet.ts'
+import type { RingsetError } from '@ringset/base'
+import { answer, type Packet, packet } from '@ringset/protocol/packets'
 import {
   type ListenerTestOptions,
   type ListenerUnderTest,

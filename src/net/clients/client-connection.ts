@@ -1,8 +1,5 @@
-import { errorCodeOf } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { type Frame, linkIndex } from '@ringset/protocol/packets/frame.ts'
-import { hardLimits } from '@ringset/protocol/packets/layouts.ts'
-import { answer, type Packet } from '@ringset/protocol/packets/packet.ts'
+import { errorCodeOf, RingsetError } from '@ringset/base'
+import { answer, type Frame, hardLimits, linkIndex, type Packet } from '@ringset/protocol/packets'
 import { PacketStream, type StreamOwner, type WriteTurn } from '../packet-stream.ts'
 import type { Transport } from '../transports/transport.ts'
 

@@ -1,4 +1,4 @@
-import { hardLimits } from '@ringset/protocol/packets/layouts.ts'
+import { hardLimits } from '@ringset/protocol/packets'
 
 /** Limits on a `ClientListener`. All have defaults. */
 export interface ClientLimits {

@@ -1,6 +1,5 @@
-import type { RingsetError } from '@ringset/base/errors.ts'
-import type { Frame } from '@ringset/protocol/packets/frame.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
+import type { RingsetError } from '@ringset/base'
+import type { Frame, Packet } from '@ringset/protocol/packets'
 import { PacketStream, type StreamOwner, type WriteTurn } from '../packet-stream.ts'
 import type { PollingTransport } from '../transports/polling-transport.ts'
 import type { Transport } from '../transports/transport.ts'

@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { type ErrorCode, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
+import { type ErrorCode, errorCodes } from '@ringset/base'
+import { type Packet, packet } from '@ringset/protocol/packets'
 import { fakeTable } from '@ringset/test/support/fake-table-keeper.ts'
 import { pongWith } from '@ringset/test/support/heartbeats.ts'
 import {

@@ -16,23 +16,29 @@
 import type { IncomingMessage } from 'node:http'
 import { createServer, type Server, type Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
-import { ByteWriter } from '@ringset/base/bytes.ts'
-import { type ErrorCode, errorCodeOf, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { assert, type RingsetError } from '@ringset/base/errors.ts'
-import type { ClientScheme } from '@ringset/base/host-port.ts'
-import { withDefaults } from '@ringset/base/live-options.ts'
-import type { Instruments } from '@ringset/base/ports.ts'
+import {
+  assert,
+  type ClientScheme,
+  type ErrorCode,
+  errorCodeOf,
+  errorCodes,
+  type Instruments,
+  type RingsetError,
+  withDefaults
+} from '@ringset/base'
+import { ByteWriter } from '@ringset/base/encoding'
 import type { TenantWork } from '@ringset/limits'
-import type { ClientEvents, ClientLinks } from '@ringset/protocol/client-links.ts'
-import { encodeFrame, linkIndex } from '@ringset/protocol/packets/frame.ts'
-import { hardLimits } from '@ringset/protocol/packets/layouts.ts'
+import type { ClientEvents, ClientLinks } from '@ringset/protocol'
 import {
   answer,
+  encodeFrame,
   errorPayload,
+  hardLimits,
+  linkIndex,
   type Packet,
   packet,
   priorities
-} from '@ringset/protocol/packets/packet.ts'
+} from '@ringset/protocol/packets'
 import { type HostPort, listenOn } from '../address.ts'
 import type { Certificate } from '../certificate.ts'
 import { FailureLog } from '../failure-log.ts'

@@ -1,7 +1,6 @@
 import type { IncomingMessage } from 'node:http'
 import { isIP } from 'node:net'
-import { networkOf } from '@ringset/base/network-of.ts'
-import { type Clock, noMetrics } from '@ringset/base/ports.ts'
+import { type Clock, networkOf, noMetrics } from '@ringset/base'
 import { Limiter, limiterEnv } from '@ringset/limits'
 import type { ClientLimits } from './client-limits.ts'
 import { NetworkBlock } from './network-block.ts'

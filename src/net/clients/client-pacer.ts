@@ -9,7 +9,7 @@
  * and resume in turn, so more connections do not raise the user's rate.
  */
 
-import type { Clock, Metrics } from '@ringset/base/ports.ts'
+import type { Clock, Metrics } from '@ringset/base'
 import {
   type Budget,
   limiterEnv,
@@ -18,8 +18,8 @@ import {
   type SentRates,
   type TenantWork
 } from '@ringset/limits'
-import { handlerLimits } from '@ringset/protocol/handlers/handler-kinds.ts'
-import type { KindName } from '@ringset/protocol/packets/kinds.ts'
+import { handlerLimits } from '@ringset/protocol/features'
+import type { KindName } from '@ringset/protocol/packets'
 import type { PacketStream, TurnEnd } from '../packet-stream.ts'
 
 /** The fixed cost of a frame, which is added to its size. */

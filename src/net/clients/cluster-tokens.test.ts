@@ -1,5 +1,4 @@
-import { highestLevel } from '@ringset/routing-table/feature-level.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
+import { highestLevel, type TableView } from '@ringset/routing-table'
 import { expect, it } from 'vitest'
 import { readToken } from './cluster-tokens.ts'
 import { apiOrigin, createToken } from './token.ts'

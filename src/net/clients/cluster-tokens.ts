@@ -1,13 +1,13 @@
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import type { Clock } from '@ringset/base/ports.ts'
+import type { Clock, ErrorCode } from '@ringset/base'
+import { familyOf, type TableView } from '@ringset/routing-table'
 import {
+  anyKey,
   isGuestOrigin,
   issuedGuestOrigin,
+  type KeyStamp,
+  keyStampOf,
   noAccountId
-} from '@ringset/routing-table/access/credentials.ts'
-import { anyKey, type KeyStamp, keyStampOf } from '@ringset/routing-table/access/leaked-keys.ts'
-import { familyOf } from '@ringset/routing-table/lineage.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
+} from '@ringset/routing-table/access'
 import { apiOrigin, createToken, type VerifiedToken, verifyToken } from './token.ts'
 
 /** What a node needs to issue and verify the tokens of its cluster. */

@@ -1,6 +1,6 @@
 import { createSecureContext, rootCertificates, type SecureContext } from 'node:tls'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { platformBytes } from '@ringset/base/platform-bytes.ts'
+import { RingsetError } from '@ringset/base'
+import { platformBytes } from '@ringset/base/encoding'
 import { parseAddress } from '../address.ts'
 import { dialServer } from '../dial/dial-server.ts'
 import { WriteTurn } from '../packet-stream.ts'

@@ -6,7 +6,7 @@ import {
   type ServerResponse
 } from 'node:http'
 import type { Socket } from 'node:net'
-import type { Metrics } from '@ringset/base/ports.ts'
+import type { Metrics } from '@ringset/base'
 import { PieceBudget } from '../piece-budget.ts'
 import { ignoreError } from '../transports/socket-transport.ts'
 import type { ClientOrigin } from './client-origins.ts'

@@ -1,7 +1,6 @@
 import type { RequestListener, ServerResponse } from 'node:http'
 import { createServer, type Server, type Socket } from 'node:net'
-import { networkOf } from '@ringset/base/network-of.ts'
-import { type Clock, noMetrics } from '@ringset/base/ports.ts'
+import { type Clock, networkOf, noMetrics } from '@ringset/base'
 import { Limiter, limiterEnv } from '@ringset/limits'
 import type { Certificate } from '../certificate.ts'
 import { type ClientOrigin, ClientOrigins, type OriginLimits } from './client-origins.ts'

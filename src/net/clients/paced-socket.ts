@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import { noMetrics } from '@ringset/base/ports.ts'
+import { noMetrics } from '@ringset/base'
+import { getOrInsert } from '@ringset/base/collections'
 import { type Budget, Limiter } from '@ringset/limits'
 import type { ClientOrigin } from './client-origins.ts'
 

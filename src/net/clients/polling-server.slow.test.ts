@@ -3,9 +3,8 @@ import { Agent, request } from 'node:http'
 import { connect as connectTo, type Socket } from 'node:net'
 import { type Duplex, duplexPair } from 'node:stream'
 import { text } from 'node:stream/consumers'
-import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { decodeFrame } from '@ringset/protocol/packets/frame.ts'
-import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
+import { errorCodes } from '@ringset/base'
+import { decodeFrame, type Packet, packet } from '@ringset/protocol/packets'
 import {
   type ListenerTestOptions,
   startListener

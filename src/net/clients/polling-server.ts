@@ -2,9 +2,7 @@ import { randomBytes } from 'node:crypto'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { type Duplex, Readable } from 'node:stream'
-import type { RingsetError } from '@ringset/base/errors.ts'
-import type { ClientScheme } from '@ringset/base/host-port.ts'
-import type { Clock, Metrics } from '@ringset/base/ports.ts'
+import type { ClientScheme, Clock, Metrics, RingsetError } from '@ringset/base'
 import {
   decodePollingHead,
   pollingHeadBytes,

@@ -3,8 +3,7 @@
  * https://www.haproxy.org/download/2.8/doc/proxy-protocol.txt
  */
 import { isIP, type Socket, SocketAddress } from 'node:net'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { Log, Metrics } from '@ringset/base/ports.ts'
+import { type Log, type Metrics, RingsetError } from '@ringset/base'
 import { FailureLog } from '../failure-log.ts'
 import { ignoreError } from '../transports/socket-transport.ts'
 import { NetworkBlock } from './network-block.ts'

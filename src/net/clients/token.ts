@@ -1,8 +1,7 @@
 import { createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { checkUid } from '@ringset/protocol/session.ts'
-import { readUid, tokenLayout } from '@ringset/protocol/token-claim.ts'
-import type { KeyStamp } from '@ringset/routing-table/access/leaked-keys.ts'
+import type { ErrorCode } from '@ringset/base'
+import { checkUid, readUid, tokenLayout } from '@ringset/protocol'
+import type { KeyStamp } from '@ringset/routing-table/access'
 
 /** `rs2.<uid>.<issued>.<expiry>.<origin>.<mac>`. */
 const originLayout = 'rs2'

@@ -1,6 +1,5 @@
 import { connect, type Socket } from 'node:net'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { Metrics } from '@ringset/base/ports.ts'
+import { type Metrics, RingsetError } from '@ringset/base'
 import { parseAddress } from '../address.ts'
 import { dial } from '../dial/dial.ts'
 import { clientPeer, type LinkFaults } from '../faults/link-faults.ts'

@@ -1,5 +1,5 @@
-import { stretchedMs } from '@ringset/base/retry/recurring-lag.ts'
-import { overdueMs } from '@ringset/protocol/paths/path-selector.ts'
+import { stretchedMs } from '@ringset/base'
+import { overdueMs } from '@ringset/protocol'
 
 /** The `sequence` of progress pings. `RoundTrips` and `LinkWindow` use lower numbers. */
 export const progressPing = 2 ** 31 + 1

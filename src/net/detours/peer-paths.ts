@@ -1,20 +1,18 @@
 import { once } from 'node:events'
 import type { TLSSocket } from 'node:tls'
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
+import { getOrInsert } from '@ringset/base/collections'
 import {
   allowsDetours,
   detourCandidates,
   hostOf,
-  peerAddresses
-} from '@ringset/protocol/paths/machines.ts'
-import {
   PathSelector,
   type PathState,
+  peerAddresses,
   type Trial,
   type TrialEvents
-} from '@ringset/protocol/paths/path-selector.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
+} from '@ringset/protocol'
+import type { RoutingTable } from '@ringset/routing-table'
 import type { DialedAddress } from '../address.ts'
 import type { PeerDial } from '../dial/dial-peer.ts'
 import type { Dialer, DialerBook } from '../peers/dialer.ts'

@@ -1,5 +1,5 @@
 import { connect } from 'node:net'
-import { signalWithTimeout } from '@ringset/base/wait.ts'
+import { signalWithTimeout } from '@ringset/base/async'
 import type { HostPort } from '../address.ts'
 
 /**

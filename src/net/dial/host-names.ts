@@ -1,6 +1,6 @@
 import { ADDRCONFIG, type LookupAddress } from 'node:dns'
 import { lookup } from 'node:dns/promises'
-import { within } from '@ringset/base/wait.ts'
+import { within } from '@ringset/base/async'
 
 type Query = (name: string) => Promise<LookupAddress[]>
 

@@ -1,4 +1,4 @@
-import type { RingsetError } from '@ringset/base/errors.ts'
+import type { RingsetError } from '@ringset/base'
 import type { Transport, TransportOwner } from '../transports/transport.ts'
 import { DelayLine, type FaultPorts, freeLine, type LinePlan } from './delay-line.ts'
 

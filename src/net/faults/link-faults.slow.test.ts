@@ -1,4 +1,4 @@
-import { packet, priorities } from '@ringset/protocol/packets/packet.ts'
+import { packet, priorities } from '@ringset/protocol/packets'
 import { startListener } from '@ringset/test/support/client-listener-harness.ts'
 import { FaultTime } from '@ringset/test/support/fault-time.ts'
 import { type NetworkUnderTest, startNetwork } from '@ringset/test/support/peer-network-harness.ts'

@@ -1,5 +1,5 @@
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
+import { getOrInsert } from '@ringset/base/collections'
+import type { EndpointId } from '@ringset/protocol'
 import { Endpoint } from './dialer.ts'
 import type { PeerProcess } from './peer-process.ts'
 

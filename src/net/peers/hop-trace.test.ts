@@ -1,4 +1,4 @@
-import { answer, errorPayload, packet } from '@ringset/protocol/packets/packet.ts'
+import { answer, errorPayload, packet } from '@ringset/protocol/packets'
 import { expect, it } from 'vitest'
 import { HopTrace } from './hop-trace.ts'
 

@@ -1,5 +1,5 @@
-import { errorCodeOf } from '@ringset/base/error-codes/error-codes.ts'
-import { noSlot, type Packet } from '@ringset/protocol/packets/packet.ts'
+import { errorCodeOf } from '@ringset/base'
+import { noSlot, type Packet } from '@ringset/protocol/packets'
 
 /** A newer routing table that arrived with a packet. */
 export interface TableArrival {

@@ -1,5 +1,5 @@
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
+import type { EndpointId } from '@ringset/protocol'
+import type { Packet } from '@ringset/protocol/packets'
 import type { TurnEnd } from '../packet-stream.ts'
 
 type Places = (EndpointId | Packet)[]

@@ -1,20 +1,25 @@
 import type { X509Certificate } from 'node:crypto'
 import type { TLSSocket } from 'node:tls'
-import { type ErrorCode, errorCodeOf, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import type { RingsetError } from '@ringset/base/errors.ts'
-import { hostPort } from '@ringset/base/host-port.ts'
-import { stretchedMs } from '@ringset/base/retry/recurring-lag.ts'
-import { type Frame, linkIndex } from '@ringset/protocol/packets/frame.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import type { LeaderHint } from '@ringset/protocol/packets/layouts.ts'
-import { errorPayload, type Packet, packet } from '@ringset/protocol/packets/packet.ts'
-import { allowsDetours } from '@ringset/protocol/paths/machines.ts'
-import type { NodePlace } from '@ringset/protocol/paths/node-place.ts'
-import type { TrialEvents } from '@ringset/protocol/paths/path-selector.ts'
-import { isClosed } from '@ringset/routing-table/access/access-rules.ts'
-import { refusalError } from '@ringset/routing-table/access/credentials.ts'
-import { LinkUse } from '@ringset/routing-table/link-use.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
+import {
+  type ErrorCode,
+  errorCodeOf,
+  errorCodes,
+  hostPort,
+  type RingsetError,
+  stretchedMs
+} from '@ringset/base'
+import { allowsDetours, type NodePlace, type TrialEvents } from '@ringset/protocol'
+import {
+  errorPayload,
+  type Frame,
+  type LeaderHint,
+  linkIndex,
+  type Packet,
+  type PayloadOf,
+  packet
+} from '@ringset/protocol/packets'
+import { LinkUse, type TableView } from '@ringset/routing-table'
+import { isClosed, refusalError } from '@ringset/routing-table/access'
 import type { DialedAddress } from '../address.ts'
 import { LinkProgress, progressPing } from '../detours/link-progress.ts'
 import { closesWithin } from '../dial/close-probe.ts'

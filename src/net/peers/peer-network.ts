@@ -1,21 +1,37 @@
 import type { Duplex } from 'node:stream'
 import type { TLSSocket } from 'node:tls'
-import { ByteWriter } from '@ringset/base/bytes.ts'
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { assert, type RingsetError } from '@ringset/base/errors.ts'
-import type { Instruments, Log, Metrics, Random } from '@ringset/base/ports.ts'
-import { stretchedMs } from '@ringset/base/retry/recurring-lag.ts'
+import {
+  assert,
+  type ErrorCode,
+  type Instruments,
+  type Log,
+  type Metrics,
+  type Random,
+  type RingsetError,
+  stretchedMs
+} from '@ringset/base'
+import { ByteWriter } from '@ringset/base/encoding'
 import type { Congestion } from '@ringset/limits'
-import type { CarryMode } from '@ringset/protocol/carrier.ts'
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
-import { observerEndpoint } from '@ringset/protocol/endpoint.ts'
-import { encodeFrame, type Frame, linkIndex } from '@ringset/protocol/packets/frame.ts'
-import type { LeaderHint } from '@ringset/protocol/packets/layouts.ts'
-import { answer, errorPayload, type Packet, packet } from '@ringset/protocol/packets/packet.ts'
-import { hasReplaced, type NodePlace, replacementOf } from '@ringset/protocol/paths/node-place.ts'
-import { stallMs } from '@ringset/protocol/tick-plan.ts'
-import type { TableKeeper } from '@ringset/routing-table/table-keeper.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
+import {
+  type CarryMode,
+  type EndpointId,
+  hasReplaced,
+  type NodePlace,
+  observerEndpoint,
+  replacementOf,
+  stallMs
+} from '@ringset/protocol'
+import {
+  answer,
+  encodeFrame,
+  errorPayload,
+  type Frame,
+  type LeaderHint,
+  linkIndex,
+  type Packet,
+  packet
+} from '@ringset/protocol/packets'
+import type { TableKeeper, TableView } from '@ringset/routing-table'
 import { type HostPort, parseDialed } from '../address.ts'
 import { DetourForwarder } from '../detours/detour-forwarder.ts'
 import { PeerPaths } from '../detours/peer-paths.ts'

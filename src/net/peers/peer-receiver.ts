@@ -1,13 +1,24 @@
-import { type ErrorCode, errorCodeOf } from '@ringset/base/error-codes/error-codes.ts'
-import type { RingsetError } from '@ringset/base/errors.ts'
-import type { Log, Metrics } from '@ringset/base/ports.ts'
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
-import { type Frame, linkIndex } from '@ringset/protocol/packets/frame.ts'
-import { type KindName, requestsWith } from '@ringset/protocol/packets/kinds.ts'
-import { answer, errorPayload, type Packet, packet } from '@ringset/protocol/packets/packet.ts'
-import { mayUseRecord } from '@ringset/protocol/records/collections.ts'
-import { isDelta } from '@ringset/routing-table/table-delta.ts'
-import type { TableKeeper } from '@ringset/routing-table/table-keeper.ts'
+import {
+  type ErrorCode,
+  errorCodeOf,
+  type Log,
+  type Metrics,
+  type RingsetError
+} from '@ringset/base'
+import type { EndpointId } from '@ringset/protocol'
+import {
+  answer,
+  errorPayload,
+  type Frame,
+  type KindName,
+  linkIndex,
+  type Packet,
+  packet,
+  requestsWith
+} from '@ringset/protocol/packets'
+import { mayUseRecord } from '@ringset/protocol/server'
+import type { TableKeeper } from '@ringset/routing-table'
+import { isDelta } from '@ringset/routing-table/codec'
 import type { TableArrival } from './hop-trace.ts'
 import type { PeerLink } from './peer-link.ts'
 import type { AnnouncedEndpoint, PeerProcess } from './peer-process.ts'

@@ -8,7 +8,7 @@
 import { createHash } from 'node:crypto'
 import type { Http2Stream, Settings } from 'node:http2'
 import { isIP } from 'node:net'
-import { parseJson } from '@ringset/base/parse-json.ts'
+import { parseJson } from '@ringset/base/input'
 import { canonicalAddress } from '../clients/proxy-protocol.ts'
 import { ignoreError } from '../transports/socket-transport.ts'
 import type { Transport, TransportOwner } from '../transports/transport.ts'

@@ -5,8 +5,7 @@ import {
   type ServerHttp2Stream
 } from 'node:http2'
 import type { TLSSocket } from 'node:tls'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { Clock, Log } from '@ringset/base/ports.ts'
+import { type Clock, type Log, RingsetError } from '@ringset/base'
 import type { HostPort } from '../address.ts'
 import type { Current } from '../reloaded.ts'
 import type { Credential } from '../tls/credential.ts'

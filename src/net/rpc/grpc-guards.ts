@@ -1,6 +1,6 @@
 import type { IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2'
 import type { Socket } from 'node:net'
-import { assert } from '@ringset/base/errors.ts'
+import { assert } from '@ringset/base'
 import { ignoreError } from '../transports/socket-transport.ts'
 
 const pingIntervalMs = 10_000

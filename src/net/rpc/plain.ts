@@ -13,7 +13,7 @@ import {
   toJson
 } from '@bufbuild/protobuf'
 import { type Value, ValueSchema } from '@bufbuild/protobuf/wkt'
-import { platformBytes } from '@ringset/base/platform-bytes.ts'
+import { platformBytes } from '@ringset/base/encoding'
 
 /**
  * A protobuf message as a plain object, with numbers instead of bigints. All integers are below

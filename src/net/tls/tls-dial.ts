@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto'
 import type { ConnectionOptions } from 'node:tls'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import { type Credential, identityOf, type KeyCredential } from './credential.ts'
 
 /** The application protocols (ALPN, RFC 7301) of a node's ports. */

@@ -1,4 +1,4 @@
-import type { RingsetError } from '@ringset/base/errors.ts'
+import type { RingsetError } from '@ringset/base'
 
 /**
  * Handles the events of a transport. Fault injection inserts itself between a transport and its

@@ -2,8 +2,8 @@ import { once } from 'node:events'
 import { IncomingMessage } from 'node:http'
 import { connect } from 'node:net'
 import { setImmediate } from 'node:timers/promises'
-import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
+import { errorCodes } from '@ringset/base'
+import { type Packet, packet } from '@ringset/protocol/packets'
 import {
   type ListenerTestOptions,
   type ListenerUnderTest,

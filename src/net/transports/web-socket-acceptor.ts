@@ -1,7 +1,6 @@
 import { type IncomingMessage, type ServerResponse, STATUS_CODES } from 'node:http'
 import type { Socket } from 'node:net'
-import type { RingsetError } from '@ringset/base/errors.ts'
-import type { Log, Metrics } from '@ringset/base/ports.ts'
+import type { Log, Metrics, RingsetError } from '@ringset/base'
 import { WebSocketServer } from 'ws'
 import { type AllowedPages, isAllowedAtGateway, originRefusal } from '../clients/allowed-pages.ts'
 import type { ClientOrigin } from '../clients/client-origins.ts'

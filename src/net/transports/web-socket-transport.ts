@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import type { RawData, WebSocket } from 'ws'
 import type { MessageCompressor } from './message-compressor.ts'
 import { ignoreError, resetSocket } from './socket-transport.ts'

@@ -4,10 +4,9 @@
  */
 
 import { ArbiterMachine, revocationRows, tableRow } from '@ringset/arbiter'
-import type { ResponseOf } from '@ringset/control/interface/control-source.ts'
-import { collections } from '@ringset/protocol/records/collections.ts'
-import { holdsPermissions } from '@ringset/protocol/revocations/record-permissions.ts'
-import { revocationRecords } from '@ringset/protocol/revocations/revocations.ts'
+import type { ResponseOf } from '@ringset/control/interface'
+import { revocationRecords } from '@ringset/protocol/records'
+import { collections, holdsPermissions } from '@ringset/protocol/server'
 import type { ReplicaStore, RowPage } from '@ringset/raft'
 import { recordSeparator, revocationLogRow } from '@ringset/router/rows'
 import { applyTail, detachedMachine } from './whole-log.ts'

@@ -1,25 +1,27 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { SinkConfig } from '@ringset/control/config/schema/events-schema.ts'
+import { RingsetError } from '@ringset/base'
+import type { SinkConfig } from '@ringset/control/config'
+import { changeOf, type RequestOf, type ResponseOf } from '@ringset/control/interface'
+import { parseSession } from '@ringset/protocol'
+import { isProduction } from '@ringset/routing-table'
 import {
-  changeOf,
-  type RequestOf,
-  type ResponseOf
-} from '@ringset/control/interface/control-source.ts'
-import { parseSession } from '@ringset/protocol/session.ts'
-import { isProduction } from '@ringset/routing-table/lineage.ts'
-import { Archive } from '@ringset/services/adapters/archive/archive.ts'
-import { readRanges } from '@ringset/services/adapters/archive/archive-history.ts'
-import type { Sql } from '@ringset/services/adapters/archive/database.ts'
-import { acceptGaps, listGaps, UnrecordedGaps } from '@ringset/services/adapters/archive/gaps.ts'
-import { type Decoded, decoded } from '@ringset/services/adapters/archive/message-rows.ts'
-import { requestRefill } from '@ringset/services/adapters/archive/router-archive.ts'
-import { checkServer } from '@ringset/services/adapters/archive/schema.ts'
-import {
+  Archive,
+  acceptGaps,
   afterErasure,
+  checkServer,
+  type Decoded,
+  decoded,
+  fence,
   fillGaps,
-  replaceMessages
-} from '@ringset/services/adapters/archive/store-messages.ts'
-import { fence, finish, sweep, whileFenced } from '@ringset/services/adapters/archive/take-over.ts'
+  finish,
+  listGaps,
+  readRanges,
+  replaceMessages,
+  requestRefill,
+  type Sql,
+  sweep,
+  UnrecordedGaps,
+  whileFenced
+} from '@ringset/services/adapters'
 import type { RouteHandler } from '../control/route-handler.ts'
 import type { NodeParts } from '../node-parts.ts'
 

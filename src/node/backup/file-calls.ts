@@ -1,9 +1,8 @@
-import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
-import { missingFileStore } from '@ringset/control/config/rules/file-rules.ts'
-import type { NodeConfig } from '@ringset/control/config/schema/schema.ts'
-import type { ControlCalls } from '@ringset/control/interface/control-source.ts'
-import { checkedFilesMax } from '@ringset/protocol/files.ts'
-import type { FileRecovery } from '@ringset/services/files/file-recovery.ts'
+import { RingsetError, reasonOf } from '@ringset/base'
+import { missingFileStore, type NodeConfig } from '@ringset/control/config'
+import type { ControlCalls } from '@ringset/control/interface'
+import { checkedFilesMax } from '@ringset/protocol'
+import type { FileRecovery } from '@ringset/services/files'
 import type { RouteHandler } from '../control/route-handler.ts'
 import type { NodeParts } from '../node-parts.ts'
 
@@ -71,7 +70,7 @@ export function fileCalls(parts: NodeParts, routes: RouteHandler): FileCalls {
  */
 async function openRecovery(parts: NodeParts, routes: RouteHandler): Promise<FileRecovery> {
   const { openFiles } = await import('../services/open-files.ts')
-  const { FileRecovery } = await import('@ringset/services/files/file-recovery.ts')
+  const { FileRecovery } = await import('@ringset/services/files')
   return new FileRecovery(openFiles(parts, routes))
 }
 

@@ -1,5 +1,5 @@
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
+import type { EndpointId } from '@ringset/protocol'
+import type { Packet } from '@ringset/protocol/packets'
 
 type Send = (to: EndpointId, packet: Packet) => boolean
 

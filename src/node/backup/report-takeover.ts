@@ -1,6 +1,6 @@
-import { arbitersOf } from '@ringset/protocol/announcer.ts'
-import { packet } from '@ringset/protocol/packets/packet.ts'
-import { isProduction } from '@ringset/routing-table/lineage.ts'
+import { arbitersOf } from '@ringset/protocol'
+import { packet } from '@ringset/protocol/packets'
+import { isProduction } from '@ringset/routing-table'
 import type { NodeParts } from '../node-parts.ts'
 
 /**

@@ -1,15 +1,15 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { ControlCalls } from '@ringset/control/interface/control-source.ts'
-import { recordLimits } from '@ringset/protocol/packets/record-kinds.ts'
+import { RingsetError } from '@ringset/base'
+import type { ControlCalls } from '@ringset/control/interface'
+import { recordLimits } from '@ringset/protocol/packets'
 import {
   type AccessChange,
   accessChange,
   isOfTable,
   type RevocationRecord,
   revocationRecord
-} from '@ringset/protocol/revocations/revocations.ts'
+} from '@ringset/protocol/records'
 import type { Database } from '@ringset/raft/storage'
-import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
+import type { ServiceContext } from '@ringset/services/foundation'
 import type { NodeParts } from '../node-parts.ts'
 import type { NodeRoles } from '../roles.ts'
 import { arbiterGroup, routerGroup } from '../sole-groups.ts'
@@ -50,9 +50,7 @@ export function revocationCalls(
       const changes = request.changes.map(json => decode(accessChange, json))
       const records = request.records.map(json => decode(revocationRecord, json))
       const isOfSlot = (change: AccessChange): boolean => !isOfTable(change)
-      const { copyRevocations, replayRevocations } = await import(
-        '@ringset/services/foundation/users/revocations.ts'
-      )
+      const { copyRevocations, replayRevocations } = await import('@ringset/services/foundation')
       for (const change of changes.filter(isOfTable)) await table.replay(change)
       await replayRevocations(await context(), changes.filter(isOfSlot))
       if (records.some(isOfTable)) await table.copyRevocations(records.filter(isOfTable))

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import type { ReplicaApi, ReplicaStore, SnapshotMeta, SnapshotSource } from '@ringset/raft'
 import type { OutputGate } from './output-gate.ts'
 import { withWholeLog } from './whole-log.ts'

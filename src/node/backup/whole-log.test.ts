@@ -1,4 +1,4 @@
-import { ByteWriter } from '@ringset/base/bytes.ts'
+import { ByteWriter } from '@ringset/base/encoding'
 import { entryKinds, type ReplicaStore, type SnapshotSource } from '@ringset/raft'
 import { ChunkWriter, readChunk } from '@ringset/raft/storage'
 import { beginEntry, finishEntry, writeCommand } from '@ringset/router/rows'

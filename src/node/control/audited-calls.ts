@@ -1,8 +1,7 @@
-import type { CallName, RequestOf } from '@ringset/control/interface/control-source.ts'
-import { keyIdOf } from '@ringset/routing-table/access/leaked-keys.ts'
-import { clusterVersionOf } from '@ringset/routing-table/feature-level.ts'
-import { drainSubject } from '@ringset/routing-table/zones.ts'
-import type { AuditLog } from '@ringset/services/foundation/audit/audit-log.ts'
+import type { CallName, RequestOf } from '@ringset/control/interface'
+import { clusterVersionOf, drainSubject } from '@ringset/routing-table'
+import { keyIdOf } from '@ringset/routing-table/access'
+import type { AuditLog } from '@ringset/services/records'
 
 const groupName = (set: string): string => (set === '' ? 'the arbiters' : `set ${set}`)
 const capital = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1)

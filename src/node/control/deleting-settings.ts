@@ -1,9 +1,7 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { sinksOf } from '@ringset/control/config/schema/events-schema.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
-import { settableFields, withOverrides } from '@ringset/control/config/settings.ts'
-import type { RequestOf, ResponseOf } from '@ringset/control/interface/control-source.ts'
-import { policyFor, stricterJournal, stricterPolicy } from '@ringset/protocol/stricter-limits.ts'
+import { RingsetError } from '@ringset/base'
+import { type ClusterConfig, settableFields, sinksOf, withOverrides } from '@ringset/control/config'
+import type { RequestOf, ResponseOf } from '@ringset/control/interface'
+import { policyFor, stricterJournal, stricterPolicy } from '@ringset/protocol'
 import type { NodeParts } from '../node-parts.ts'
 import type { NodeRoles } from '../roles.ts'
 

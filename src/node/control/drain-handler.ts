@@ -1,6 +1,6 @@
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { RequestOf, ResponseOf } from '@ringset/control/interface/control-source.ts'
+import { RingsetError } from '@ringset/base'
+import { getOrInsert } from '@ringset/base/collections'
+import type { RequestOf, ResponseOf } from '@ringset/control/interface'
 import type { NodeParts } from '../node-parts.ts'
 import type { NodeRoles } from '../roles.ts'
 

@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { setOfRole } from '@ringset/control/config/schema/schema.ts'
+import { RingsetError } from '@ringset/base'
+import { setOfRole } from '@ringset/control/config'
 import type { Database } from '@ringset/raft/storage'
 import type { NodeParts } from '../node-parts.ts'
 import { arbiterGroup, routerGroup } from '../sole-groups.ts'

@@ -1,17 +1,9 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { ControlCalls } from '@ringset/control/interface/control-source.ts'
-import {
-  type DeadLetter,
-  eventLimits,
-  type SlotPosition
-} from '@ringset/protocol/packets/event-kinds.ts'
-import { slotTotal } from '@ringset/routing-table/slot-of.ts'
-import { JournalReader } from '@ringset/services/adapters/events/journal-reader.ts'
-import {
-  eventId as idOf,
-  parseEventId,
-  publicEvent
-} from '@ringset/services/foundation/events/event-format.ts'
+import { RingsetError } from '@ringset/base'
+import type { ControlCalls } from '@ringset/control/interface'
+import { type DeadLetter, eventLimits, type SlotPosition } from '@ringset/protocol/packets'
+import { slotTotal } from '@ringset/routing-table'
+import { JournalReader } from '@ringset/services/events'
+import { eventId as idOf, parseEventId, publicEvent } from '@ringset/services/foundation'
 import type { NodeParts } from '../node-parts.ts'
 import type { EventExports } from '../services/event-exports.ts'
 import type { RouteHandler } from './route-handler.ts'

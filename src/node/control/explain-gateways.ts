@@ -1,10 +1,12 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { clientSchemes } from '@ringset/base/host-port.ts'
-import type { RequestOf, ResponseOf } from '@ringset/control/interface/control-source.ts'
-import { checkUid } from '@ringset/protocol/session.ts'
-import { ChoiceRules } from '@ringset/services/entry/choice-rules.ts'
-import { chooseGateways, type RankedGateway } from '@ringset/services/entry/gateway-choice.ts'
-import type { GatewayLoads } from '@ringset/services/entry/gateway-loads.ts'
+import { clientSchemes, RingsetError } from '@ringset/base'
+import type { RequestOf, ResponseOf } from '@ringset/control/interface'
+import { checkUid } from '@ringset/protocol'
+import {
+  ChoiceRules,
+  chooseGateways,
+  type GatewayLoads,
+  type RankedGateway
+} from '@ringset/services/entry'
 import type { NodeParts } from '../node-parts.ts'
 
 /** Explains which gateways an entry point chooses for a client. Throws BAD_UID, NO_TABLE, USAGE. */

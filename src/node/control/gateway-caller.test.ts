@@ -1,4 +1,4 @@
-import { compileTable } from '@ringset/routing-table/compile-table.ts'
+import { compileTable } from '@ringset/routing-table/codec'
 import { imTable, uidIn } from '@ringset/test/support/fake-im-table.ts'
 import { FakeRoleEnv } from '@ringset/test/support/fake-role-env.ts'
 import { expect, it } from 'vitest'

@@ -1,10 +1,8 @@
-import { errorCodeOf } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { emptyHash, extendHash, hashValue } from '@ringset/base/text-hash.ts'
+import { errorCodeOf, RingsetError } from '@ringset/base'
+import { emptyHash, extendHash, hashValue } from '@ringset/base/encoding'
 import { gatewayRank, gatewayRanks } from '@ringset/limits'
-import { type EndpointId, transferEndpoint } from '@ringset/protocol/endpoint.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
+import { type EndpointId, transferEndpoint } from '@ringset/protocol'
+import { type Packet, type PayloadOf, packet } from '@ringset/protocol/packets'
 import type { RouteEnv } from '@ringset/route-client'
 
 /** How long to wait beyond a request's deadline for the gateway's timeout response to arrive. */

@@ -1,5 +1,4 @@
-import { createTableKeeper } from '@ringset/routing-table/create-table-keeper.ts'
-import { encodeTable } from '@ringset/routing-table/table-codec.ts'
+import { createTableKeeper, encodeTable } from '@ringset/routing-table/codec'
 import { exampleTable } from '@ringset/test/support/protocol-vectors.ts'
 import { expect, it } from 'vitest'
 import { KeptTables } from './kept-tables.ts'

@@ -1,8 +1,7 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { RequestOf, ResponseOf } from '@ringset/control/interface/control-source.ts'
-import { preciseWallMs, type TableArrival } from '@ringset/net/peers/hop-trace.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
+import { RingsetError } from '@ringset/base'
+import type { RequestOf, ResponseOf } from '@ringset/control/interface'
+import { preciseWallMs, type TableArrival } from '@ringset/net'
+import type { RoutingTable, TableView } from '@ringset/routing-table'
 import type { NodeParts } from '../node-parts.ts'
 
 /** Calls waiting for a newer routing table. At the limit: `OVERLOADED`. */

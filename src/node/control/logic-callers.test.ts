@@ -1,4 +1,4 @@
-import { Prng } from '@ringset/base/prng.ts'
+import { Prng } from '@ringset/base'
 import { TransferHarness } from '@ringset/test/support/transfer-harness.ts'
 import { expect, it } from 'vitest'
 import { LogicCallers } from './logic-callers.ts'

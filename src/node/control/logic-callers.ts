@@ -1,9 +1,7 @@
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import { noMetrics } from '@ringset/base/ports.ts'
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
-import { noteEffect } from '@ringset/protocol/work/effects.ts'
+import { noMetrics } from '@ringset/base'
+import { getOrInsert } from '@ringset/base/collections'
+import type { EndpointId } from '@ringset/protocol'
+import { noteEffect, type Packet, type PayloadOf } from '@ringset/protocol/packets'
 import type { RequestOptions, RouteEnv } from '@ringset/route-client'
 import { LogicCaller, type LogicRequest } from '@ringset/transfer'
 

@@ -12,13 +12,18 @@
  * - A node that cannot decide refuses, with an error that says that nothing was done.
  */
 
-import { RingsetError } from '@ringset/base/errors.ts'
-import { waitUntil } from '@ringset/base/wait.ts'
-import { stopFault } from '@ringset/control/health/stop-safety.ts'
-import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
-import type { NodeStatus, RequestOf } from '@ringset/control/interface/control-source.ts'
-import { type LeaseState, leaseFault, renewAtLeader } from '@ringset/control/interface/fencing.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import { RingsetError } from '@ringset/base'
+import { waitUntil } from '@ringset/base/async'
+import { stopFault } from '@ringset/control/health'
+import {
+  type ClusterControl,
+  type LeaseState,
+  leaseFault,
+  type NodeStatus,
+  type RequestOf,
+  renewAtLeader
+} from '@ringset/control/interface'
+import type { RoutingTable } from '@ringset/routing-table'
 
 type Cluster = Pick<ClusterControl, 'sample' | 'node'> & Disposable
 

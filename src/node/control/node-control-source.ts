@@ -1,17 +1,17 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { pause } from '@ringset/base/wait.ts'
-import { readCredential } from '@ringset/control/config/secrets.ts'
-import { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
+import { RingsetError } from '@ringset/base'
+import { pause } from '@ringset/base/async'
+import { readCredential } from '@ringset/control/config'
 import {
+  ClusterControl,
   type ControlSource,
   changeOf,
   memberChanges
-} from '@ringset/control/interface/control-source.ts'
-import { checkUid } from '@ringset/protocol/session.ts'
+} from '@ringset/control/interface'
+import { checkUid } from '@ringset/protocol'
 import type { Database } from '@ringset/raft/storage'
-import { explainRoute } from '@ringset/routing-table/explain-route.ts'
-import type { AuditLog } from '@ringset/services/foundation/audit/audit-log.ts'
-import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
+import { explainRoute } from '@ringset/routing-table'
+import type { ServiceContext } from '@ringset/services/foundation'
+import type { AuditLog } from '@ringset/services/records'
 import { archiveCalls } from '../backup/archive-calls.ts'
 import type { BackupHandler } from '../backup/backup-handler.ts'
 import { fileCalls } from '../backup/file-calls.ts'
@@ -108,7 +108,7 @@ export function nodeControlSource(
     removePin: command => changes.pins.unpin(command),
     changeTenant: command => changes.pins.changeTenant(command),
     visitTenant: async request => {
-      const { visitTenant } = await import('@ringset/services/team/visit-tenant.ts')
+      const { visitTenant } = await import('@ringset/services/team')
       return await visitTenant(await context(), request)
     },
     setGrey: command => changes.pins.setGrey(command),

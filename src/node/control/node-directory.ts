@@ -1,10 +1,8 @@
-import { hostPort } from '@ringset/base/host-port.ts'
-import type { NodeStatus } from '@ringset/control/interface/control-source.ts'
-import { type EndpointId, observerEndpoint } from '@ringset/protocol/endpoint.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
-import type { Role, RoleEnv } from '@ringset/protocol/role.ts'
-import { nodesInUse } from '@ringset/routing-table/table.ts'
+import { hostPort } from '@ringset/base'
+import type { NodeStatus } from '@ringset/control/interface'
+import { type EndpointId, observerEndpoint, type Role, type RoleEnv } from '@ringset/protocol'
+import { type Packet, type PayloadOf, packet } from '@ringset/protocol/packets'
+import { nodesInUse } from '@ringset/routing-table'
 import type { NodeParts } from '../node-parts.ts'
 
 const askEveryMs = 1_000

@@ -1,15 +1,9 @@
-import { hostPort } from '@ringset/base/host-port.ts'
-import { version } from '@ringset/base/version.ts'
-import { clientPorts, entriesOf, relayAddresses } from '@ringset/control/config/node-ports.ts'
-import { homeZoneOf } from '@ringset/control/config/rules/zone-rules.ts'
-import { outcomeMetrics } from '@ringset/control/health/outcome-checks.ts'
-import type {
-  NodeObservation,
-  NodeStatus,
-  ReplicaComparison
-} from '@ringset/control/interface/control-source.ts'
+import { hostPort, version } from '@ringset/base'
+import { clientPorts, entriesOf, homeZoneOf, relayAddresses } from '@ringset/control/config'
+import { outcomeMetrics } from '@ringset/control/health'
+import type { NodeObservation, NodeStatus, ReplicaComparison } from '@ringset/control/interface'
 import type { Pass, RaftStatus, ReplicaApi } from '@ringset/raft'
-import { peekTable } from '@ringset/routing-table/table-codec.ts'
+import { peekTable } from '@ringset/routing-table/codec'
 import { emptyReport } from '../guarantees/guarantee-watch.ts'
 import { handlerStatus } from '../monitor/handler-metrics.ts'
 import type { History } from '../monitor/history.ts'

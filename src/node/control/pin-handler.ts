@@ -1,19 +1,24 @@
 import type { Pinned, RoutingCommand } from '@ringset/arbiter'
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { RequestOf, ResponseOf } from '@ringset/control/interface/control-source.ts'
-import { checkUid } from '@ringset/protocol/session.ts'
-import { pinNames, pinnedSlots, slotsOfPin } from '@ringset/routing-table/pins.ts'
-import { placementAgainst, placementText } from '@ringset/routing-table/placements.ts'
-import type { CanaryRule, RoutingTable } from '@ringset/routing-table/table.ts'
+import { type ErrorCode, RingsetError } from '@ringset/base'
+import type { RequestOf, ResponseOf } from '@ringset/control/interface'
+import { checkUid } from '@ringset/protocol'
 import {
+  type CanaryRule,
+  pinNames,
+  pinnedSlots,
+  placementAgainst,
+  placementText,
+  type RoutingTable,
+  slotsOfPin,
+  type TableView,
   tableLimits,
+  tenantNamed,
+  tenantRules,
+  tenantUnknown,
   validCanaryRule,
   validId,
   validPrefix
-} from '@ringset/routing-table/table-rules.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
-import { tenantNamed, tenantRules, tenantUnknown } from '@ringset/routing-table/tenants.ts'
+} from '@ringset/routing-table'
 
 /** Executes a command. If it is refused, throws an error with the text from `textOf`, if any. */
 type Carry = (

@@ -1,10 +1,5 @@
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type {
-  MemberChange,
-  Members,
-  ResponseOf
-} from '@ringset/control/interface/control-source.ts'
+import { type ErrorCode, RingsetError } from '@ringset/base'
+import type { MemberChange, Members, ResponseOf } from '@ringset/control/interface'
 import {
   type MembershipTarget,
   type RaftStatus,

@@ -1,11 +1,15 @@
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { Prng } from '@ringset/base/prng.ts'
-import { waitUntil } from '@ringset/base/wait.ts'
-import { standbyGateways } from '@ringset/control/config/node-ports.ts'
-import { arbiterEndpoint, type EndpointId, isFrom } from '@ringset/protocol/endpoint.ts'
-import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/protocol/packets/kinds.ts'
-import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
+import { Prng, RingsetError } from '@ringset/base'
+import { waitUntil } from '@ringset/base/async'
+import { getOrInsert } from '@ringset/base/collections'
+import { standbyGateways } from '@ringset/control/config'
+import { arbiterEndpoint, type EndpointId, isFrom } from '@ringset/protocol'
+import {
+  type AnswerKind,
+  type Packet,
+  type PayloadOf,
+  packet,
+  type RequestKind
+} from '@ringset/protocol/packets'
 import {
   keyInSet,
   outageError,
@@ -17,11 +21,9 @@ import {
   type RouteTarget,
   setsOfPrefix
 } from '@ringset/route-client'
-import type { CallSet } from '@ringset/services/adapters/events/exporter.ts'
-import { Budgets } from '@ringset/services/foundation/budgets/budgets.ts'
-import { chargedRequest } from '@ringset/services/foundation/budgets/call-work.ts'
-import { Records } from '@ringset/services/foundation/records/records.ts'
-import type { Sets } from '@ringset/services/foundation/records/sets.ts'
+import type { CallSet } from '@ringset/services/events'
+import { Budgets, chargedRequest } from '@ringset/services/foundation'
+import { Records, type Sets } from '@ringset/services/records'
 import type { LogicRequest } from '@ringset/transfer'
 import type { NodeParts } from '../node-parts.ts'
 import { GatewayCaller } from './gateway-caller.ts'

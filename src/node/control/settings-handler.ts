@@ -1,27 +1,26 @@
 import { isDeepStrictEqual } from 'node:util'
 import { commentBytes, type SettingsRevision } from '@ringset/arbiter'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { changedFields, idleChanges } from '@ringset/control/config/guarantees/configuration.ts'
-import { isDeployment } from '@ringset/control/config/guarantees/guarantees.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
+import { RingsetError } from '@ringset/base'
 import {
+  type ClusterConfig,
+  changedFields,
   checkSettable,
+  idleChanges,
+  isDeployment,
   settableFields,
   settingOf,
   valueIn,
   withOverrides
-} from '@ringset/control/config/settings.ts'
-import type { RequestOf, ResponseOf } from '@ringset/control/interface/control-source.ts'
-import { proxyLockout } from '@ringset/control/interface/proxy-lockout.ts'
+} from '@ringset/control/config'
+import { proxyLockout, type RequestOf, type ResponseOf } from '@ringset/control/interface'
 import {
   type AccessChange,
   accessLists,
   type ListedItem,
   listChanges,
   subjectOfItem
-} from '@ringset/protocol/revocations/revocations.ts'
-import type { Setting, Settings } from '@ringset/routing-table/table.ts'
-import { tableLimits, validSettings } from '@ringset/routing-table/table-rules.ts'
+} from '@ringset/protocol/records'
+import { type Setting, type Settings, tableLimits, validSettings } from '@ringset/routing-table'
 import type { NodeParts } from '../node-parts.ts'
 import { refuseDeletion } from './deleting-settings.ts'
 

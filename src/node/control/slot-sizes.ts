@@ -1,8 +1,8 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { RequestOf, ResponseOf } from '@ringset/control/interface/control-source.ts'
-import { batchLimits } from '@ringset/protocol/work/batch-sizes.ts'
+import { RingsetError } from '@ringset/base'
+import type { RequestOf, ResponseOf } from '@ringset/control/interface'
+import { batchLimits } from '@ringset/protocol/packets'
 import { slotPrefix } from '@ringset/router/rows'
-import { slotFamily } from '@ringset/routing-table/slot-of.ts'
+import { slotFamily } from '@ringset/routing-table'
 import type { NodeParts } from '../node-parts.ts'
 import type { NodeRoles } from '../roles.ts'
 

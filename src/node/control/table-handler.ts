@@ -9,19 +9,19 @@ import {
   skippedEpochs,
   withMoves
 } from '@ringset/arbiter'
-import { firstWhere } from '@ringset/base/collections/lookup.ts'
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { changeOf, type RequestOf, setChanges } from '@ringset/control/interface/control-source.ts'
-import type { AccessChange, RevocationRecord } from '@ringset/protocol/revocations/revocations.ts'
-import type { LeakedKey } from '@ringset/routing-table/access/leaked-keys.ts'
-import { type ApiKey, validApiKey } from '@ringset/routing-table/api-keys.ts'
-import { stableChangesMax } from '@ringset/routing-table/handlers/stable-changes.ts'
-import { slotTotal } from '@ringset/routing-table/slot-of.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
-import { decodeTable, encodeTable } from '@ringset/routing-table/table-codec.ts'
-import { validStableVersion } from '@ringset/routing-table/table-rules.ts'
-import { tenantNamed } from '@ringset/routing-table/tenants.ts'
+import { type ErrorCode, RingsetError } from '@ringset/base'
+import { firstWhere } from '@ringset/base/collections'
+import { changeOf, type RequestOf, setChanges } from '@ringset/control/interface'
+import type { AccessChange, RevocationRecord } from '@ringset/protocol/records'
+import {
+  type RoutingTable,
+  slotTotal,
+  tenantNamed,
+  validStableVersion
+} from '@ringset/routing-table'
+import { type ApiKey, type LeakedKey, validApiKey } from '@ringset/routing-table/access'
+import { decodeTable, encodeTable } from '@ringset/routing-table/codec'
+import { stableChangesMax } from '@ringset/routing-table/handlers'
 import type { NodeParts } from '../node-parts.ts'
 import { PinHandler, pinnedText } from './pin-handler.ts'
 import { SettingsHandler } from './settings-handler.ts'

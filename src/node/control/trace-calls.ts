@@ -1,8 +1,7 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { ControlCalls } from '@ringset/control/interface/control-source.ts'
-import { HopTrace } from '@ringset/net/peers/hop-trace.ts'
-import type { PeerNetwork } from '@ringset/net/peers/peer-network.ts'
-import { checkUid, parseSession } from '@ringset/protocol/session.ts'
+import { RingsetError } from '@ringset/base'
+import type { ControlCalls } from '@ringset/control/interface'
+import { HopTrace, type PeerNetwork } from '@ringset/net'
+import { checkUid, parseSession } from '@ringset/protocol'
 import type { NodeRoles } from '../roles.ts'
 
 /** Sessions that `send --trace` traces at a node. At the limit: `OVERLOADED`. */

@@ -1,4 +1,4 @@
-import type { ControlSource } from '@ringset/control/interface/control-source.ts'
+import type { ControlSource } from '@ringset/control/interface'
 import type { Steering } from '../control/node-report.ts'
 import type { NodeParts } from '../node-parts.ts'
 import { FaultHandler } from './fault-handler.ts'

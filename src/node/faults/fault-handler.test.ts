@@ -1,5 +1,5 @@
-import { type LogFacts, silentLog } from '@ringset/base/ports.ts'
-import type { RequestOf } from '@ringset/control/interface/control-source.ts'
+import { type LogFacts, silentLog } from '@ringset/base'
+import type { RequestOf } from '@ringset/control/interface'
 import { FaultTime } from '@ringset/test/support/fault-time.ts'
 import { afterEach, describe, expect, it } from 'vitest'
 import { FaultHandler } from './fault-handler.ts'

@@ -1,8 +1,8 @@
 import { appendFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { preciseWallMs } from '@ringset/net/peers/hop-trace.ts'
-import { hopFolderVariable, messageHops } from '@ringset/protocol/content/message-hop.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
+import { preciseWallMs } from '@ringset/net'
+import type { Packet } from '@ringset/protocol/packets'
+import { hopFolderVariable, messageHops } from '@ringset/protocol/server'
 
 /** The size limit of the file, enough for about 250,000 hops. Later hops are not recorded. */
 const fileMaxBytes = 64 * 1_024 * 1_024

@@ -1,8 +1,7 @@
 import { getHeapStatistics } from 'node:v8'
-import type { Clock } from '@ringset/base/ports.ts'
-import { Prng } from '@ringset/base/prng.ts'
-import { LinkFaults } from '@ringset/net/faults/link-faults.ts'
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
+import { type Clock, Prng } from '@ringset/base'
+import { LinkFaults } from '@ringset/net'
+import type { EndpointId } from '@ringset/protocol'
 import { DiskFaults } from '@ringset/raft/storage'
 import { PressureFaults, type PressurePorts } from './pressure-faults.ts'
 

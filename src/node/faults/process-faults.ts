@@ -1,8 +1,8 @@
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import { textOf } from '@ringset/control/config/text-of.ts'
-import { processFaultMaxMs } from '@ringset/control/interface/control-source.ts'
+import { processFaultMaxMs } from '@ringset/control/interface'
+import { textOf } from '@ringset/control/machine'
 
 /** The exit code that a shell reports after SIGKILL. */
 const killedExitCode = 137

@@ -1,8 +1,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { loadConfig } from '@ringset/control/config/config.ts'
-import { configurationId } from '@ringset/control/config/guarantees/configuration.ts'
+import { configurationId, loadConfig } from '@ringset/control/config'
 import { expect, it, onTestFinished } from 'vitest'
 import { ConfigWatch } from './config-watch.ts'
 

@@ -2,18 +2,19 @@ import { createHash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
-import { reasonOf } from '@ringset/base/errors.ts'
-import { describeProblem, readYaml } from '@ringset/control/config/checked-yaml.ts'
-import { checkConfigFile } from '@ringset/control/config/config.ts'
-import { installed } from '@ringset/control/config/data-folder.ts'
+import { reasonOf } from '@ringset/base'
 import {
+  type ClusterConfig,
   changedFields,
+  checkConfigFile,
   configurationId,
-  contentId
-} from '@ringset/control/config/guarantees/configuration.ts'
-import { isDeployment } from '@ringset/control/config/guarantees/guarantees.ts'
-import { homeZoneOf } from '@ringset/control/config/rules/zone-rules.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
+  contentId,
+  describeProblem,
+  homeZoneOf,
+  installed,
+  isDeployment,
+  readYaml
+} from '@ringset/control/config'
 
 /** The current state of a node's configuration file. */
 export interface PresentFile {

@@ -1,26 +1,22 @@
-import type { Clock, Log } from '@ringset/base/ports.ts'
+import type { Clock, Log } from '@ringset/base'
 import {
+  type ClusterConfig,
   differenceText,
-  fixedDifferences
-} from '@ringset/control/config/guarantees/configuration.ts'
-import {
   evaluateGuarantees,
   type Facts,
-  isDeployment
-} from '@ringset/control/config/guarantees/guarantees.ts'
-import {
   filesOf,
+  fixedDifferences,
   groupName,
+  isDeployment,
   type Machine,
   machinesOf,
+  type NodeConfig,
+  ownSupervisor,
   type RaftGroup
-} from '@ringset/control/config/guarantees/losses.ts'
-import { ownSupervisor } from '@ringset/control/config/guarantees/supervisors.ts'
-import type { ClusterConfig, NodeConfig } from '@ringset/control/config/schema/schema.ts'
-import { backupFactsOf } from '@ringset/control/interface/backup-facts.ts'
-import type { NodeStatus } from '@ringset/control/interface/control-source.ts'
-import type { ReplicaEntry, RoutingTable } from '@ringset/routing-table/table.ts'
-import type { TableKeeper } from '@ringset/routing-table/table-keeper.ts'
+} from '@ringset/control/config'
+import type { NodeStatus } from '@ringset/control/interface'
+import { backupFactsOf } from '@ringset/control/status'
+import type { ReplicaEntry, RoutingTable, TableKeeper } from '@ringset/routing-table'
 import type { LiveSettings } from '../live-settings.ts'
 import type { MetricsRegistry } from '../observe/metrics.ts'
 import { ConfigWatch, type PresentFile } from './config-watch.ts'

@@ -1,8 +1,7 @@
 import { readFileSync } from 'node:fs'
-import { reasonOf } from '@ringset/base/errors.ts'
-import { type BackupPlace, backupPlaceOf } from '@ringset/control/config/guarantees/backups.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
-import type { NodeStatus } from '@ringset/control/interface/control-source.ts'
+import { reasonOf } from '@ringset/base'
+import { type BackupPlace, backupPlaceOf, type ClusterConfig } from '@ringset/control/config'
+import type { NodeStatus } from '@ringset/control/interface'
 
 /**
  * Resolves with the time of a cluster's newest restorable backup, and rejects if there is none. It

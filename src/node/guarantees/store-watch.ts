@@ -1,22 +1,21 @@
 import { once } from 'node:events'
 import type { IncomingMessage } from 'node:http'
 import { get } from 'node:https'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { parseJson } from '@ringset/base/parse-json.ts'
-import { installed } from '@ringset/control/config/data-folder.ts'
+import { RingsetError } from '@ringset/base'
+import { parseJson } from '@ringset/base/input'
 import {
+  type ClusterConfig,
+  installed,
   machinesOf,
-  type StoreMember,
-  storeDataCentres
-} from '@ringset/control/config/guarantees/losses.ts'
-import {
+  type NodeConfig,
   type StoreAccess,
+  type StoreMember,
   storeAccessSchema,
+  storeDataCentres,
   volumesSchema
-} from '@ringset/control/config/guarantees/store-access.ts'
-import type { ClusterConfig, NodeConfig } from '@ringset/control/config/schema/schema.ts'
-import { textOf } from '@ringset/control/config/text-of.ts'
-import { nodeServerName } from '@ringset/net/tls/credential.ts'
+} from '@ringset/control/config'
+import { textOf } from '@ringset/control/machine'
+import { nodeServerName } from '@ringset/net'
 
 const answerMs = 4_000
 const answerBytesMax = 64 * 1024 * 1024

@@ -4,14 +4,16 @@
  * monitor ports, and exits when the disk is usable again.
  */
 
-import { RingsetError } from '@ringset/base/errors.ts'
-import { noMetrics } from '@ringset/base/ports.ts'
-import { pause } from '@ringset/base/wait.ts'
-import { diskFaultAt, diskFaultText } from '@ringset/control/config/guarantees/disk-faults.ts'
-import { listenHostOf } from '@ringset/control/config/node-ports.ts'
-import type { ClusterConfig, NodeConfig } from '@ringset/control/config/schema/schema.ts'
-import { startControlServer } from '@ringset/control/interface/control-server.ts'
-import { forEachCall } from '@ringset/control/interface/control-source.ts'
+import { noMetrics, RingsetError } from '@ringset/base'
+import { pause } from '@ringset/base/async'
+import {
+  type ClusterConfig,
+  diskFaultAt,
+  diskFaultText,
+  listenHostOf,
+  type NodeConfig
+} from '@ringset/control/config'
+import { forEachCall, startControlServer } from '@ringset/control/interface'
 import { metricHelp } from '../monitor/metric-help.ts'
 import { openMonitorPort } from '../monitor/monitor-port.ts'
 import { NodeSecrets } from '../node-secrets.ts'

@@ -1,6 +1,6 @@
 import { closeSync, openSync } from 'node:fs'
 import { devNull } from 'node:os'
-import { healthOf } from '@ringset/control/health/health.ts'
+import { healthOf } from '@ringset/control/health'
 import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { expect, it } from 'vitest'
 import { createMetrics } from '../observe/metrics.ts'

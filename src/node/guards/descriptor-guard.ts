@@ -1,7 +1,6 @@
 import { closeSync, openSync } from 'node:fs'
 import { devNull } from 'node:os'
-import { lacksDescriptors } from '@ringset/base/errors.ts'
-import type { Clock, Metrics } from '@ringset/base/ports.ts'
+import { type Clock, lacksDescriptors, type Metrics } from '@ringset/base'
 
 /** How long a shortage is reported. A node without any descriptor can only report it afterwards. */
 const holdMs = 30_000

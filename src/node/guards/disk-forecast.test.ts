@@ -1,9 +1,8 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { silentLog } from '@ringset/base/ports.ts'
-import { timeUnits } from '@ringset/base/units.ts'
-import { dataFolder } from '@ringset/control/config/data-folder.ts'
+import { silentLog, timeUnits } from '@ringset/base'
+import { dataFolder } from '@ringset/control/config'
 import { expect, it, onTestFinished } from 'vitest'
 import { DiskForecast, type DiskForecastOptions } from './disk-forecast.ts'
 

@@ -1,13 +1,15 @@
 import { readdir, readFile, rename, stat, writeFile } from 'node:fs/promises'
 import { hostname } from 'node:os'
-import type { Log } from '@ringset/base/ports.ts'
-import { emptyHash, extendHash, hashValue } from '@ringset/base/text-hash.ts'
-import { timeUnits } from '@ringset/base/units.ts'
-import type { DataFolder } from '@ringset/control/config/data-folder.ts'
-import { type DiskHistory, diskHistory } from '@ringset/control/config/disk-history.ts'
-import { bootId } from '@ringset/control/config/machine/proc.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
-import { dayOf } from '@ringset/protocol/statistics/set-stats.ts'
+import { type Log, timeUnits } from '@ringset/base'
+import { emptyHash, extendHash, hashValue } from '@ringset/base/encoding'
+import {
+  type ClusterConfig,
+  type DataFolder,
+  type DiskHistory,
+  diskHistory
+} from '@ringset/control/config'
+import { bootId } from '@ringset/control/machine'
+import { dayOf } from '@ringset/protocol/features'
 import {
   type DiskSample,
   daysUntilFull,

@@ -1,5 +1,5 @@
 import { tmpdir } from 'node:os'
-import { noMetrics, silentLog } from '@ringset/base/ports.ts'
+import { noMetrics, silentLog } from '@ringset/base'
 import { describe, expect, it } from 'vitest'
 import { DiskGuard } from './disk-guard.ts'
 

@@ -1,10 +1,6 @@
 import { access, constants, statfs } from 'node:fs/promises'
-import type { Log, Metrics } from '@ringset/base/ports.ts'
-import {
-  type DiskFault,
-  diskFaults,
-  faultOf
-} from '@ringset/control/config/guarantees/disk-faults.ts'
+import type { Log, Metrics } from '@ringset/base'
+import { type DiskFault, diskFaults, faultOf } from '@ringset/control/config'
 
 export interface DiskGuardOptions {
   readonly directory: string

@@ -1,6 +1,6 @@
-import { silentLog } from '@ringset/base/ports.ts'
-import { observerEndpoint } from '@ringset/protocol/endpoint.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
+import { silentLog } from '@ringset/base'
+import { observerEndpoint } from '@ringset/protocol'
+import type { TableView } from '@ringset/routing-table'
 import { expect, it } from 'vitest'
 import { IsolationGuard } from './isolation-guard.ts'
 

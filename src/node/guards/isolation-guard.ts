@@ -1,11 +1,12 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { Log } from '@ringset/base/ports.ts'
-import { FlapDamper } from '@ringset/base/retry/flap-damper.ts'
-import { stretchedMs } from '@ringset/base/retry/recurring-lag.ts'
-import type { PeerNetwork } from '@ringset/net/peers/peer-network.ts'
-import { type EndpointId, observerEndpoint } from '@ringset/protocol/endpoint.ts'
-import { onOtherMachines, peerAddresses } from '@ringset/protocol/paths/machines.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import { FlapDamper, type Log, RingsetError, stretchedMs } from '@ringset/base'
+import type { PeerNetwork } from '@ringset/net'
+import {
+  type EndpointId,
+  observerEndpoint,
+  onOtherMachines,
+  peerAddresses
+} from '@ringset/protocol'
+import type { RoutingTable } from '@ringset/routing-table'
 
 /** The grace period for reconnecting after the last link closes. */
 const graceMs = 500

@@ -1,9 +1,7 @@
 import { appendFile, mkdir, readdir, rm, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { reasonOf } from '@ringset/base/errors.ts'
-import type { Clock, Log } from '@ringset/base/ports.ts'
-import { timeUnits } from '@ringset/base/units.ts'
-import { syncFolder } from '@ringset/control/config/whole-file.ts'
+import { type Clock, type Log, reasonOf, timeUnits } from '@ringset/base'
+import { syncFolder } from '@ringset/control/machine'
 import type { Difference } from '@ringset/raft'
 
 export interface KeptRowsPorts {

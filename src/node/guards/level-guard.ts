@@ -7,11 +7,9 @@
  * node restarts with all its roles (ADR 407).
  */
 
-import { arbitersOf } from '@ringset/protocol/announcer.ts'
-import { observerEndpoint } from '@ringset/protocol/endpoint.ts'
-import { packet } from '@ringset/protocol/packets/packet.ts'
-import { clusterVersionOf, levelFault, servingLevel } from '@ringset/routing-table/feature-level.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
+import { arbitersOf, observerEndpoint } from '@ringset/protocol'
+import { packet } from '@ringset/protocol/packets'
+import { clusterVersionOf, levelFault, servingLevel, type TableView } from '@ringset/routing-table'
 import type { NodeParts } from '../node-parts.ts'
 
 /** Stops a node that must begin or end its wait. `runNode` then starts it again. */

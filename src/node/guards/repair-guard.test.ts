@@ -1,4 +1,4 @@
-import { silentLog } from '@ringset/base/ports.ts'
+import { silentLog } from '@ringset/base'
 import type { RaftStatus } from '@ringset/raft'
 import { beforeEach, describe, expect, it } from 'vitest'
 import { RepairGuard } from './repair-guard.ts'

@@ -1,4 +1,4 @@
-import type { Log } from '@ringset/base/ports.ts'
+import type { Log } from '@ringset/base'
 import type { RaftStatus } from '@ringset/raft'
 
 export interface RepairGuardOptions {

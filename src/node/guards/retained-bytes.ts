@@ -1,6 +1,6 @@
-import { archiveOf } from '@ringset/control/config/schema/events-schema.ts'
-import { partitionsOf } from '@ringset/protocol/statistics/set-stats.ts'
-import type { SetEntry } from '@ringset/routing-table/table.ts'
+import { archiveOf } from '@ringset/control/config'
+import { partitionsOf } from '@ringset/protocol/features'
+import type { SetEntry } from '@ringset/routing-table'
 import type { NodeParts } from '../node-parts.ts'
 import type { NodeRoles } from '../roles.ts'
 

@@ -1,5 +1,5 @@
-import type { Log } from '@ringset/base/ports.ts'
-import type { Shortage } from '@ringset/control/interface/control-source.ts'
+import type { Log } from '@ringset/base'
+import type { Shortage } from '@ringset/control/interface'
 import type { Congestion } from '@ringset/limits'
 import type { WriteTimes } from '@ringset/raft/storage'
 import type { CpuShares } from '../observe/cpu-meter.ts'

@@ -1,8 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { silentLog } from '@ringset/base/ports.ts'
-import { timeUnits } from '@ringset/base/units.ts'
+import { silentLog, timeUnits } from '@ringset/base'
 import { expect, it, onTestFinished } from 'vitest'
 import { UpgradeTimer } from './upgrade-timer.ts'
 

@@ -1,8 +1,6 @@
 import { rename, writeFile } from 'node:fs/promises'
-import { reasonOf } from '@ringset/base/errors.ts'
-import type { Log } from '@ringset/base/ports.ts'
-import { timeUnits } from '@ringset/base/units.ts'
-import { textOf } from '@ringset/control/config/text-of.ts'
+import { type Log, reasonOf, timeUnits } from '@ringset/base'
+import { textOf } from '@ringset/control/machine'
 
 interface UpgradeTimerOptions {
   readonly path: string

@@ -1,14 +1,12 @@
-import type { Background } from '@ringset/base/collections/turn-budget.ts'
-import type { Instruments } from '@ringset/base/ports.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
-import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/protocol/packets/kinds.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
+import type { Instruments } from '@ringset/base'
+import type { Background } from '@ringset/base/collections'
+import type { ClusterConfig } from '@ringset/control/config'
+import type { EndpointId } from '@ringset/protocol'
+import type { AnswerKind, Packet, PayloadOf, RequestKind } from '@ringset/protocol/packets'
 import type { Router } from '@ringset/router'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
-import type { Budgets } from '@ringset/services/foundation/budgets/budgets.ts'
-import type { Forwarder } from '@ringset/services/foundation/devices/forwarder.ts'
-import type { Records } from '@ringset/services/foundation/records/records.ts'
+import type { TableView } from '@ringset/routing-table'
+import type { Budgets, Forwarder } from '@ringset/services/foundation'
+import type { Records } from '@ringset/services/records'
 
 /**
  * The low-level access that every node gives to features. Code that serves users should prefer

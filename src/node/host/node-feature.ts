@@ -7,21 +7,17 @@
  * docs/internals/extending.md builds a small feature from start to end.
  */
 
-import type { ErrorCodeEntry } from '@ringset/base/error-codes/error-code-entry.ts'
-import type { ClientScheme } from '@ringset/base/host-port.ts'
-import type { FeatureSettings } from '@ringset/control/config/feature-settings.ts'
-import type { SinkConfig } from '@ringset/control/config/schema/events-schema.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
-import type { Check } from '@ringset/control/health/check.ts'
-import type { Translate } from '@ringset/net/clients/client-listener.ts'
-import type { CollectionFormat, Declaration } from '@ringset/protocol/records/declaration.ts'
-import type { Feature } from '@ringset/protocol/records/profile.ts'
+import type { ClientScheme, ErrorCodeEntry } from '@ringset/base'
+import type { ClusterConfig, FeatureSettings, SinkConfig } from '@ringset/control/config'
+import type { Check } from '@ringset/control/health'
+import type { Translate } from '@ringset/net/server'
+import type { Feature } from '@ringset/protocol/features'
+import type { CollectionFormat, Declaration } from '@ringset/protocol/records'
 import type { NotificationOptions } from '@ringset/router'
-import type { Sink } from '@ringset/services/adapters/events/sink.ts'
-import type { ApiExtension } from '@ringset/services/api/method.ts'
-import type { UserKeys } from '@ringset/services/foundation/callers/user-keys.ts'
-import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
-import type { EntryService } from '@ringset/services/foundation/routes/service.ts'
+import type { ApiExtension } from '@ringset/services/api'
+import type { Sink } from '@ringset/services/events'
+import type { ServiceContext } from '@ringset/services/foundation'
+import type { EntryService, UserKeys } from '@ringset/services/routes'
 import type { LocalRouter, NodeContext } from './node-context.ts'
 
 /** A feature's declaration. Each part is optional. */

@@ -1,7 +1,7 @@
-import type { NodeStatus } from '@ringset/control/interface/control-source.ts'
-import { isHttpEndpoint } from '@ringset/protocol/endpoint.ts'
-import { handlerOutcomes } from '@ringset/protocol/handlers/handler-outcomes.ts'
-import type { StableVersion } from '@ringset/routing-table/table.ts'
+import type { NodeStatus } from '@ringset/control/interface'
+import { isHttpEndpoint } from '@ringset/protocol'
+import { handlerOutcomes } from '@ringset/protocol/features'
+import type { StableVersion } from '@ringset/routing-table'
 import type { HandlerInstance, HandlerRequests } from '@ringset/transfer'
 import type { Exposition, Labels } from '../observe/exposition.ts'
 

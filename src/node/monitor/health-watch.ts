@@ -1,8 +1,6 @@
-import { readCredential } from '@ringset/control/config/secrets.ts'
-import type { Check } from '@ringset/control/health/check.ts'
-import type { Finding } from '@ringset/control/health/finding.ts'
-import { checksOf, healthOf } from '@ringset/control/health/health.ts'
-import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
+import { readCredential } from '@ringset/control/config'
+import { type Check, checksOf, type Finding, healthOf } from '@ringset/control/health'
+import type { ClusterControl } from '@ringset/control/interface'
 import type { NodeReport } from '../control/node-report.ts'
 import type { NodeParts } from '../node-parts.ts'
 
@@ -102,7 +100,7 @@ export class HealthWatch {
 
   /** Reconnects after the node's certificate has changed. */
   async #control(): Promise<ClusterControl | undefined> {
-    const { ClusterControl } = await import('@ringset/control/interface/cluster-control.ts')
+    const { ClusterControl } = await import('@ringset/control/interface')
     const { secrets } = this.#parts
     if (this.#isClosed) return undefined
     if (this.#connected?.credential !== secrets.credential.value) {

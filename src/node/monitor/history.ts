@@ -1,11 +1,6 @@
-import { processCpuMicros } from '@ringset/control/config/machine/cpu.ts'
-import type { ResponseOf } from '@ringset/control/interface/control-source.ts'
-import {
-  ackBoundsMs,
-  ackQuantileMs,
-  historyPoints,
-  historyStepMs
-} from '@ringset/control/interface/history.ts'
+import type { ResponseOf } from '@ringset/control/interface'
+import { processCpuMicros } from '@ringset/control/machine'
+import { ackBoundsMs, ackQuantileMs, historyPoints, historyStepMs } from '@ringset/control/status'
 import type { NodeParts } from '../node-parts.ts'
 import { readHost } from '../observe/host-meter.ts'
 import type { NodeRoles } from '../roles.ts'

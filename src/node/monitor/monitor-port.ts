@@ -1,9 +1,8 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import type { Clock, Log } from '@ringset/base/ports.ts'
-import { type HostPort, listenOn } from '@ringset/net/address.ts'
-import type { HttpTimeouts } from '@ringset/net/clients/http-protocol.ts'
-import { HttpServer } from '@ringset/net/clients/http-server.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import type { Clock, Log } from '@ringset/base'
+import { type HostPort, listenOn } from '@ringset/net'
+import { HttpServer, type HttpTimeouts } from '@ringset/net/server'
+import type { RoutingTable } from '@ringset/routing-table'
 import { expositionContentType } from '../observe/exposition.ts'
 
 export interface MonitorPortOptions {

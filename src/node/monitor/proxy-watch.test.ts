@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { createServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
-import { healthOf } from '@ringset/control/health/health.ts'
+import { healthOf } from '@ringset/control/health'
 import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { publicPem } from '@ringset/test/support/deployment.ts'
 import { expect, it, onTestFinished } from 'vitest'

@@ -8,12 +8,14 @@ import { request as httpRequest, type RequestOptions } from 'node:http'
 import { request as httpsRequest } from 'node:https'
 import { isIP } from 'node:net'
 import { checkServerIdentity, type PeerCertificate, type TLSSocket } from 'node:tls'
-import type { Metrics } from '@ringset/base/ports.ts'
-import { installed } from '@ringset/control/config/data-folder.ts'
-import { isDeployment } from '@ringset/control/config/guarantees/guarantees.ts'
-import { ownSupervisor } from '@ringset/control/config/guarantees/supervisors.ts'
-import { innerProxyPort } from '@ringset/control/config/node-ports.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
+import type { Metrics } from '@ringset/base'
+import {
+  type ClusterConfig,
+  innerProxyPort,
+  installed,
+  isDeployment,
+  ownSupervisor
+} from '@ringset/control/config'
 
 export interface ProxyWatchOptions {
   readonly publicUrl: string

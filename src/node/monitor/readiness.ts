@@ -1,6 +1,4 @@
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
-import { isDrained } from '@ringset/routing-table/zones.ts'
+import { isDrained, type RoutingTable, type TableView } from '@ringset/routing-table'
 import type { NodeParts } from '../node-parts.ts'
 import type { NodeRoles } from '../roles.ts'
 

@@ -2,9 +2,9 @@ import {
   controlGroupOf,
   machineTicks,
   type ReadKernel,
-  runTimesOf
-} from '@ringset/control/config/machine/proc.ts'
-import { textOf } from '@ringset/control/config/text-of.ts'
+  runTimesOf,
+  textOf
+} from '@ringset/control/machine'
 
 /**
  * How the recent time was spent. The first three fields are shares of the elapsed time, from 0 to

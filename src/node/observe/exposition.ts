@@ -1,5 +1,4 @@
-import type { Buckets } from '@ringset/base/collections/buckets.ts'
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import { type Buckets, getOrInsert } from '@ringset/base/collections'
 
 export type Labels = Readonly<Record<string, string | number>>
 export type MetricType = 'counter' | 'gauge' | 'histogram'

@@ -1,4 +1,4 @@
-import type { Fault } from '@ringset/base/error-codes/error-code-entry.ts'
+import type { Fault } from '@ringset/base'
 import { expect, it } from 'vitest'
 import { FailureMeter } from './failure-meter.ts'
 

@@ -7,8 +7,8 @@
  * lookup per request.
  */
 
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import type { Fault } from '@ringset/base/error-codes/error-code-entry.ts'
+import type { Fault } from '@ringset/base'
+import { getOrInsert } from '@ringset/base/collections'
 
 const periodMs = 5_000
 /** How long failures count. */

@@ -1,8 +1,6 @@
 import { execFile } from 'node:child_process'
 import { availableParallelism, freemem, totalmem } from 'node:os'
-import { readMachineCpu } from '@ringset/control/config/machine/cpu.ts'
-import { controlGroupOf, type ReadKernel } from '@ringset/control/config/machine/proc.ts'
-import { textOf } from '@ringset/control/config/text-of.ts'
+import { controlGroupOf, type ReadKernel, readMachineCpu, textOf } from '@ringset/control/machine'
 
 export interface HostReading {
   /** The number of CPUs that this process may use. */

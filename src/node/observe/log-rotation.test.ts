@@ -2,7 +2,7 @@ import * as fs from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setImmediate as turn } from 'node:timers/promises'
-import { silentLog } from '@ringset/base/ports.ts'
+import { silentLog } from '@ringset/base'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { LogRotation } from './log-rotation.ts'
 

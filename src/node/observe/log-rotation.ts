@@ -9,8 +9,8 @@ import {
   statSync
 } from 'node:fs'
 import { copyFile } from 'node:fs/promises'
-import type { Log } from '@ringset/base/ports.ts'
-import { openFile } from '@ringset/control/config/open-file.ts'
+import type { Log } from '@ringset/base'
+import { openFile } from '@ringset/control/machine'
 
 /** Number of rotated log files that a node keeps. */
 const rotatedFiles = 3

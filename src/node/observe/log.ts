@@ -1,4 +1,4 @@
-import type { Log, LogFacts } from '@ringset/base/ports.ts'
+import type { Log, LogFacts } from '@ringset/base'
 import { pino, stdTimeFunctions } from 'pino'
 import { LineWriter } from './line-writer.ts'
 

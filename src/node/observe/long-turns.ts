@@ -1,6 +1,6 @@
 import { type PerformanceEntry, PerformanceObserver } from 'node:perf_hooks'
-import type { LongTurn } from '@ringset/base/collections/turn-budget.ts'
-import type { Metrics } from '@ringset/base/ports.ts'
+import type { Metrics } from '@ringset/base'
+import type { LongTurn } from '@ringset/base/collections'
 
 const counters: Record<LongTurn['cause'] | 'gc', string> = {
   checkpoint: 'long_turn_checkpoint_ms_total',

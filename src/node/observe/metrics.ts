@@ -1,7 +1,7 @@
-import { Buckets, type Distribution } from '@ringset/base/collections/buckets.ts'
-import type { Metrics } from '@ringset/base/ports.ts'
+import type { Metrics } from '@ringset/base'
+import { Buckets, type Distribution } from '@ringset/base/collections'
 import { LimitedCallers } from '@ringset/limits'
-import { probePrefix } from '@ringset/protocol/records/directory-records.ts'
+import { probePrefix } from '@ringset/protocol/records'
 import { FailureMeter } from './failure-meter.ts'
 
 export interface MetricValues {

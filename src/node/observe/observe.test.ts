@@ -11,7 +11,7 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import { eventually } from '@ringset/test/support/eventually.ts'
 import { afterAll, describe, expect, it } from 'vitest'
 import { createLog } from './log.ts'

@@ -1,6 +1,6 @@
 import { createHistogram } from 'node:perf_hooks'
-import type { Distribution } from '@ringset/base/collections/buckets.ts'
-import { processCpuMicros } from '@ringset/control/config/machine/cpu.ts'
+import type { Distribution } from '@ringset/base/collections'
+import { processCpuMicros } from '@ringset/control/machine'
 
 export interface ProcessReading {
   readonly rssBytes: number

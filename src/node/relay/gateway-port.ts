@@ -1,18 +1,22 @@
-import { schemeOf, sdkAddresses } from '@ringset/base/host-port.ts'
+import { schemeOf, sdkAddresses } from '@ringset/base'
 import {
   clientAddresses,
   listenHostOf,
+  type RoleConfigOf,
   relayScheme,
   standbyGateways
-} from '@ringset/control/config/node-ports.ts'
-import type { RoleConfigOf } from '@ringset/control/config/schema/schema.ts'
+} from '@ringset/control/config'
 import { gatewayRank, gatewayRanks } from '@ringset/limits'
-import { isAllowedAtGateway, originRefusal } from '@ringset/net/clients/allowed-pages.ts'
-import type { ClientListener } from '@ringset/net/clients/client-listener.ts'
-import { FailureLog } from '@ringset/net/failure-log.ts'
-import { type Directory, encodeDirectory } from '@ringset/net/relay/link-protocol.ts'
-import { RelayPort } from '@ringset/net/relay/relay-port.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
+import { FailureLog } from '@ringset/net'
+import {
+  type ClientListener,
+  type Directory,
+  encodeDirectory,
+  isAllowedAtGateway,
+  originRefusal,
+  RelayPort
+} from '@ringset/net/server'
+import type { TableView } from '@ringset/routing-table'
 import type { NodeParts } from '../node-parts.ts'
 import { allowedPages } from '../services/entry-points.ts'
 

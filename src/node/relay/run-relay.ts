@@ -1,5 +1,5 @@
-import { version } from '@ringset/base/version.ts'
-import { Relay } from '@ringset/services/relay/relay.ts'
+import { version } from '@ringset/base'
+import { Relay } from '@ringset/services/relay'
 import { metricHelp } from '../monitor/metric-help.ts'
 import { openMonitorPort } from '../monitor/monitor-port.ts'
 import { addProcess } from '../monitor/node-metrics.ts'

@@ -1,7 +1,7 @@
-import type { HookService } from '@ringset/services/adapters/hooks/hooks.ts'
-import type { Dispatcher } from '@ringset/services/api/dispatcher.ts'
-import { AuditLog } from '@ringset/services/foundation/audit/audit-log.ts'
-import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
+import type { HookService } from '@ringset/services/adapters'
+import type { Dispatcher } from '@ringset/services/api'
+import type { ServiceContext } from '@ringset/services/foundation'
+import { AuditLog } from '@ringset/services/records'
 import type { NodeContext } from '#host/node-context.ts'
 import type { RouteHandler } from '../control/route-handler.ts'
 import type { NodeParts } from '../node-parts.ts'
@@ -45,7 +45,7 @@ export class Administration {
   async dispatcher(): Promise<Dispatcher> {
     if (this.#dispatcher) return this.#dispatcher
     const { openDispatcher } = await import('./open-dispatcher.ts')
-    const { loadMethods } = await import('@ringset/services/api/methods/methods.ts')
+    const { loadMethods } = await import('@ringset/services/api')
     const context = await this.context()
     const methods = await loadMethods(this.#parts.features)
     const shared = { audit: this.audit, forwarder: this.node.forwarder, methods }

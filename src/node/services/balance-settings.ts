@@ -1,9 +1,10 @@
-import { homeZoneOf, zonesIn } from '@ringset/control/config/rules/zone-rules.ts'
-import type {
-  ClusterConfig,
-  NodeConfig,
-  RoleConfigOf
-} from '@ringset/control/config/schema/schema.ts'
+import {
+  type ClusterConfig,
+  homeZoneOf,
+  type NodeConfig,
+  type RoleConfigOf,
+  zonesIn
+} from '@ringset/control/config'
 import type { BalanceSettings } from '@ringset/transfer'
 
 /** The inputs of the entry points' gateway selection that a gateway follows when it rebalances. */

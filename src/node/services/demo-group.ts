@@ -1,9 +1,9 @@
 import { randomInt } from 'node:crypto'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { messageTypes } from '@ringset/protocol/content/message-check.ts'
-import { blankChange, type GroupChange } from '@ringset/protocol/packets/group-layouts.ts'
-import { groupSession } from '@ringset/protocol/session.ts'
-import { demoGroup } from '@ringset/services/foundation/sign-in/user-verifier.ts'
+import { RingsetError } from '@ringset/base'
+import { groupSession } from '@ringset/protocol'
+import { messageTypes } from '@ringset/protocol/content'
+import { blankChange, type GroupChange } from '@ringset/protocol/packets'
+import { demoGroup } from '@ringset/services/sign-in'
 import type { RouteHandler } from '../control/route-handler.ts'
 
 const { name, owner } = demoGroup

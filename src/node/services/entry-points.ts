@@ -1,18 +1,13 @@
-import { version } from '@ringset/base/version.ts'
-import { shareDescriptors } from '@ringset/control/config/machine/descriptors.ts'
-import { listenHostOf } from '@ringset/control/config/node-ports.ts'
-import { packagePath } from '@ringset/control/config/package-path.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
-import type { AllowedPages } from '@ringset/net/clients/allowed-pages.ts'
-import { arbiterEndpoint } from '@ringset/protocol/endpoint.ts'
-import { tenantOf } from '@ringset/routing-table/slot-of.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
-import type { HookService } from '@ringset/services/adapters/hooks/hooks.ts'
-import { ChoiceRules } from '@ringset/services/entry/choice-rules.ts'
-import type { EntryExtension } from '@ringset/services/entry/entry-server.ts'
-import type { GatewayLoads } from '@ringset/services/entry/gateway-loads.ts'
-import type { Directory } from '@ringset/services/foundation/directory/directory.ts'
-import type { ChangeSettings } from '@ringset/services/team/new-team.ts'
+import { version } from '@ringset/base'
+import { type ClusterConfig, listenHostOf } from '@ringset/control/config'
+import { packagePath, shareDescriptors } from '@ringset/control/machine'
+import type { AllowedPages } from '@ringset/net/server'
+import { arbiterEndpoint } from '@ringset/protocol'
+import { type TableView, tenantOf } from '@ringset/routing-table'
+import type { Directory } from '@ringset/services/accounts'
+import type { HookService } from '@ringset/services/adapters'
+import { ChoiceRules, type EntryExtension, type GatewayLoads } from '@ringset/services/entry'
+import type { ChangeSettings } from '@ringset/services/team'
 import type { RouteHandler } from '../control/route-handler.ts'
 import { hasOwnProxy, watchProxy } from '../monitor/proxy-watch.ts'
 import type { NodeParts } from '../node-parts.ts'
@@ -74,7 +69,7 @@ export class EntryPoints {
     followArbiters(parts)
     // The arbiters may be down on the first call. If this fails, later calls retry it.
     routes.confirmTable().catch(() => {})
-    const { startApiServer } = await import('@ringset/services/api/api.ts')
+    const { startApiServer } = await import('@ringset/services/api')
     const dispatcher = await administration.dispatcher()
     for (const { httpPort, grpcPort } of roles) {
       const server = await startApiServer({
@@ -112,7 +107,7 @@ export class EntryPoints {
     const limits = parts.settings.derive(() => connectionLimits(config, roles.length))
     // Import lazily, because the HTTP libraries take several megabytes and other nodes do not need
     // them.
-    const { startEntryServer } = await import('@ringset/services/entry/entry-server.ts')
+    const { startEntryServer } = await import('@ringset/services/entry')
     const { entryServices } = await import('./entry-services.ts')
     const context = await administration.context()
     // Load the hook now, so that a misconfiguration fails at startup rather than on the first

@@ -1,19 +1,21 @@
-import { PublicHttpClient } from '@ringset/net/http-client.ts'
-import { scopesOfKey } from '@ringset/routing-table/api-keys.ts'
-import { fileService } from '@ringset/services/files/file-routes.ts'
-import { accountService } from '@ringset/services/foundation/accounts/account-service.ts'
-import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
-import { SessionStore } from '@ringset/services/foundation/devices/stored-session.ts'
-import { directoryService } from '@ringset/services/foundation/directory/directory-service.ts'
-import type { ExamineField } from '@ringset/services/foundation/routes/examine-field.ts'
-import type { EntryService } from '@ringset/services/foundation/routes/service.ts'
-import { hideWithdrawnGroups } from '@ringset/services/foundation/users/demotion.ts'
-import { hasLinkSource } from '@ringset/services/foundation/users/link-sources.ts'
-import { currentUid } from '@ringset/services/foundation/users/retired-uids.ts'
-import { defaultGroups } from '@ringset/services/team/default-groups.ts'
-import type { ChangeSettings } from '@ringset/services/team/new-team.ts'
-import { applyGuestRole } from '@ringset/services/team/provider-guests.ts'
-import { teamService } from '@ringset/services/team/team.ts'
+import { PublicHttpClient } from '@ringset/net/http'
+import { scopesOfKey } from '@ringset/routing-table/access'
+import { accountService, directoryService } from '@ringset/services/accounts'
+import { fileService } from '@ringset/services/files'
+import {
+  currentUid,
+  hasLinkSource,
+  hideWithdrawnGroups,
+  type ServiceContext,
+  SessionStore
+} from '@ringset/services/foundation'
+import type { EntryService, ExamineField } from '@ringset/services/routes'
+import {
+  applyGuestRole,
+  type ChangeSettings,
+  defaultGroups,
+  teamService
+} from '@ringset/services/team'
 import type { RouteHandler } from '../control/route-handler.ts'
 import type { NodeParts } from '../node-parts.ts'
 import { openFiles } from './open-files.ts'

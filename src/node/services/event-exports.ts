@@ -1,17 +1,17 @@
 import { isDeepStrictEqual } from 'node:util'
-import { assert, RingsetError } from '@ringset/base/errors.ts'
+import { assert, RingsetError } from '@ringset/base'
+import { archiveSinkType, requestTypesOf, type SinkConfig, sinksOf } from '@ringset/control/config'
+import { isProduction, mustBeProduction } from '@ringset/routing-table'
 import {
-  archiveSinkType,
-  requestTypesOf,
-  type SinkConfig,
-  sinksOf
-} from '@ringset/control/config/schema/events-schema.ts'
-import { isProduction, mustBeProduction } from '@ringset/routing-table/lineage.ts'
-import { type Attempt, Exporter, reasonOf } from '@ringset/services/adapters/events/exporter.ts'
-import { RequestLog } from '@ringset/services/adapters/events/request-log.ts'
-import { type Sink, testEvent } from '@ringset/services/adapters/events/sink.ts'
-import { UnreadReminders } from '@ringset/services/adapters/events/unread-reminders.ts'
-import { largestEventBytes } from '@ringset/services/foundation/events/event-format.ts'
+  type Attempt,
+  Exporter,
+  RequestLog,
+  reasonOf,
+  type Sink,
+  testEvent,
+  UnreadReminders
+} from '@ringset/services/events'
+import { largestEventBytes } from '@ringset/services/foundation'
 import type { NodeContext } from '#host/node-context.ts'
 import type { NodeParts } from '../node-parts.ts'
 
@@ -169,7 +169,7 @@ export class EventExports {
   /** Loads the driver on demand, because its libraries take several megabytes. */
   async #open(config: SinkConfig): Promise<Sink> {
     if (config.type === archiveSinkType.name) {
-      const { ArchiveSink } = await import('@ringset/services/adapters/events/archive-sink.ts')
+      const { ArchiveSink } = await import('@ringset/services/events')
       return new ArchiveSink(config, () => this.#parts.keeper.view().table)
     }
     const feature = this.#parts.features.find(

@@ -1,4 +1,4 @@
-import type { Forwarder } from '@ringset/services/foundation/devices/forwarder.ts'
+import type { Forwarder } from '@ringset/services/foundation'
 import type { LocalRouter, NodeContext } from '#host/node-context.ts'
 import type { RouteHandler } from '../control/route-handler.ts'
 import type { NodeParts } from '../node-parts.ts'

@@ -1,7 +1,6 @@
-import { type EndpointId, isHttpEndpoint } from '@ringset/protocol/endpoint.ts'
-import type { RoleEnv } from '@ringset/protocol/role.ts'
-import { isProduction } from '@ringset/routing-table/lineage.ts'
-import type { HttpEndpoints } from '@ringset/services/adapters/handlers/http-endpoints.ts'
+import { type EndpointId, isHttpEndpoint, type RoleEnv } from '@ringset/protocol'
+import { isProduction } from '@ringset/routing-table'
+import type { HttpEndpoints } from '@ringset/services/adapters'
 import type { Transfer } from '@ringset/transfer'
 import type { NodeParts } from '../node-parts.ts'
 
@@ -43,7 +42,7 @@ export class HandlerEndpoints {
 
   async #start(gateway: Transfer): Promise<void> {
     const { config, keeper, settings, runner, log } = this.#parts
-    const { HttpEndpoints } = await import('@ringset/services/adapters/handlers/http-endpoints.ts')
+    const { HttpEndpoints } = await import('@ringset/services/adapters')
     const { handlers } = gateway
     const input = (event: () => unknown): void => runner.run(gateway, event)
     const ports: ConstructorParameters<typeof HttpEndpoints>[2] = {

@@ -1,19 +1,19 @@
-import { hookWants } from '@ringset/control/config/schema/hook-schema.ts'
+import { hookWants } from '@ringset/control/config'
 import { postSignal } from '@ringset/route-client'
-import { isDrained } from '@ringset/routing-table/zones.ts'
-import type { HookService } from '@ringset/services/adapters/hooks/hooks.ts'
-import type { Files } from '@ringset/services/files/files.ts'
-import { Accounts } from '@ringset/services/foundation/accounts/accounts.ts'
-import { uncharged } from '@ringset/services/foundation/budgets/call-work.ts'
-import { GuestScopes } from '@ringset/services/foundation/callers/guest-scopes.ts'
-import type { UserKeys } from '@ringset/services/foundation/callers/user-keys.ts'
-import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
-import { enabledFeatures } from '@ringset/services/foundation/context/enabled-features.ts'
-import { NodeBackend } from '@ringset/services/foundation/context/node-backend.ts'
-import { UserCalls } from '@ringset/services/foundation/context/user-calls.ts'
-import { UserGateway } from '@ringset/services/foundation/context/user-gateway.ts'
-import { Directory } from '@ringset/services/foundation/directory/directory.ts'
-import { guestContacts } from '@ringset/services/foundation/users/guest-contacts.ts'
+import { isDrained } from '@ringset/routing-table'
+import { Accounts, Directory } from '@ringset/services/accounts'
+import type { HookService } from '@ringset/services/adapters'
+import type { Files } from '@ringset/services/files'
+import {
+  enabledFeatures,
+  guestContacts,
+  NodeBackend,
+  type ServiceContext,
+  UserCalls,
+  UserGateway,
+  uncharged
+} from '@ringset/services/foundation'
+import { GuestScopes, type UserKeys } from '@ringset/services/routes'
 import type { RouteHandler } from '../control/route-handler.ts'
 import type { NodeParts } from '../node-parts.ts'
 

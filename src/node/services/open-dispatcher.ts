@@ -1,11 +1,13 @@
-import { shareDescriptors } from '@ringset/control/config/machine/descriptors.ts'
-import { Dispatcher } from '@ringset/services/api/dispatcher.ts'
-import type { ApiFiles, ApiPorts } from '@ringset/services/api/method.ts'
-import type { MethodTable } from '@ringset/services/api/methods/methods.ts'
-import { SyncDevices } from '@ringset/services/api/sync/sync.ts'
-import type { AuditLog } from '@ringset/services/foundation/audit/audit-log.ts'
-import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
-import type { Forwarder } from '@ringset/services/foundation/devices/forwarder.ts'
+import { shareDescriptors } from '@ringset/control/machine'
+import {
+  type ApiFiles,
+  type ApiPorts,
+  Dispatcher,
+  type MethodTable,
+  SyncDevices
+} from '@ringset/services/api'
+import type { Forwarder, ServiceContext } from '@ringset/services/foundation'
+import type { AuditLog } from '@ringset/services/records'
 import type { RouteHandler } from '../control/route-handler.ts'
 import type { NodeParts } from '../node-parts.ts'
 

@@ -1,5 +1,5 @@
-import { Prng } from '@ringset/base/prng.ts'
-import { autoscale, watermarks } from '@ringset/control/config/schema/tuning-schema.ts'
+import { Prng } from '@ringset/base'
+import { autoscale, watermarks } from '@ringset/control/config'
 import { expect, it } from 'vitest'
 import { adviceFor, type SetLoad } from './advice.ts'
 

@@ -1,5 +1,5 @@
-import { counted } from '@ringset/base/counted.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
+import { counted } from '@ringset/base'
+import type { ClusterConfig } from '@ringset/control/config'
 import type { PlannedMove } from '../operators/move-sizes.ts'
 
 export type ScaleSettings = Pick<ClusterConfig, 'autoscale' | 'watermarks'>

@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import { placesOf } from '../launch/running-cluster.ts'
 import {
   addGateway,

@@ -1,13 +1,13 @@
-import { clusterChecks, healthOf } from '@ringset/control/health/health.ts'
-import { connectionsWatermark } from '@ringset/control/health/resource-checks.ts'
-import type { ClusterSample } from '@ringset/control/interface/cluster-control.ts'
-import { clusterStatus, listedSets } from '@ringset/control/interface/cluster-status.ts'
-import { type ClusterHistory, historyStepMs } from '@ringset/control/interface/history.ts'
-import type { ClusterStatus } from '@ringset/control/interface/views/cluster-views.ts'
-import { pinnedSlots } from '@ringset/routing-table/pins.ts'
-import { tenantOfSlot } from '@ringset/routing-table/placements.ts'
-import { ownersOf } from '@ringset/routing-table/runs.ts'
-import { drainSubject } from '@ringset/routing-table/zones.ts'
+import { clusterChecks, connectionsWatermark, healthOf } from '@ringset/control/health'
+import type { ClusterSample } from '@ringset/control/interface'
+import {
+  type ClusterHistory,
+  type ClusterStatus,
+  clusterStatus,
+  historyStepMs,
+  listedSets
+} from '@ringset/control/status'
+import { drainSubject, ownersOf, pinnedSlots, tenantOfSlot } from '@ringset/routing-table'
 import { type Advice, adviceFor, type Level, type ScaleSettings, type SetLoad } from './advice.ts'
 
 /** The fraction of data points that may fall below a sustained level. */

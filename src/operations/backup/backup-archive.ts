@@ -1,5 +1,5 @@
-import { ByteReader } from '@ringset/base/bytes.ts'
-import type { ResponseOf } from '@ringset/control/interface/control-source.ts'
+import { ByteReader } from '@ringset/base/encoding'
+import type { ResponseOf } from '@ringset/control/interface'
 import { rowContent } from '@ringset/raft'
 import { ChunkWriter } from '@ringset/raft/storage'
 import type { SessionRange } from '@ringset/router'

@@ -1,11 +1,15 @@
 import { type FileHandle, mkdir, open, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { storedFilePath } from '@ringset/control/config/data-folder.ts'
-import { syncFolder } from '@ringset/control/config/whole-file.ts'
-import { fileLimits, isFileId } from '@ringset/protocol/files.ts'
-import { decodeValue, keyIn } from '@ringset/protocol/records/declaration.ts'
-import { type FileRecord, fileRecords, isStored } from '@ringset/protocol/records/file-records.ts'
-import { readSession } from '@ringset/protocol/session.ts'
+import { storedFilePath } from '@ringset/control/config'
+import { syncFolder } from '@ringset/control/machine'
+import { fileLimits, isFileId, readSession } from '@ringset/protocol'
+import {
+  decodeValue,
+  type FileRecord,
+  fileRecords,
+  isStored,
+  keyIn
+} from '@ringset/protocol/records'
 import { decodeRecord, duePrefix, recordSeparator } from '@ringset/router/rows'
 import type { BackupReader } from './backup-folder.ts'
 

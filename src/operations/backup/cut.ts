@@ -1,11 +1,8 @@
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { pause } from '@ringset/base/wait.ts'
-import { fencedRaftGroups } from '@ringset/control/health/data-checks.ts'
-import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
-import { clusterStatus, listedSets } from '@ringset/control/interface/cluster-status.ts'
-import type { ControlCalls, ResponseOf } from '@ringset/control/interface/control-source.ts'
-import type { ClusterStatus } from '@ringset/control/interface/views/cluster-views.ts'
+import { type ErrorCode, RingsetError } from '@ringset/base'
+import { pause } from '@ringset/base/async'
+import { fencedRaftGroups } from '@ringset/control/health'
+import type { ClusterControl, ControlCalls, ResponseOf } from '@ringset/control/interface'
+import { type ClusterStatus, clusterStatus, listedSets } from '@ringset/control/status'
 import pRetry from 'p-retry'
 
 export interface Snapshot extends ResponseOf<'openSnapshot'> {

@@ -1,28 +1,26 @@
 import { mkdirSync, renameSync, rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { tableFormat, tableRow } from '@ringset/arbiter'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { noMetrics, silentLog } from '@ringset/base/ports.ts'
-import { readYaml } from '@ringset/control/config/checked-yaml.ts'
-import { loadConfig } from '@ringset/control/config/config.ts'
-import { type DataFolder, dataFolder } from '@ringset/control/config/data-folder.ts'
-import { configuredPlacement, writePlacement } from '@ringset/control/config/placement-file.ts'
-import { missingFileStore } from '@ringset/control/config/rules/file-rules.ts'
+import { noMetrics, RingsetError, silentLog } from '@ringset/base'
 import {
   type ClusterConfig,
+  configuredPlacement,
+  type DataFolder,
+  dataFolder,
+  loadConfig,
+  missingFileStore,
   type NodeConfig,
-  withoutRolesOf
-} from '@ringset/control/config/schema/schema.ts'
-import { replaceFile, syncFolder } from '@ringset/control/config/whole-file.ts'
-import { arbiterGroup, routerGroup } from '@ringset/node/sole-groups.ts'
+  readYaml,
+  withoutRolesOf,
+  writePlacement
+} from '@ringset/control/config'
+import { replaceFile, syncFolder } from '@ringset/control/machine'
+import { arbiterGroup, routerGroup } from '@ringset/node'
 import { passesKey, storedRow } from '@ringset/raft'
 import { ChunkWriter, type Database, openDatabase } from '@ringset/raft/storage'
 import { encodeEra, eraKey } from '@ringset/router/rows'
-import { clusterVersionOf } from '@ringset/routing-table/feature-level.ts'
-import { ancestorsOf } from '@ringset/routing-table/lineage.ts'
-import { ownersOf } from '@ringset/routing-table/runs.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
-import { encodeTable } from '@ringset/routing-table/table-codec.ts'
+import { ancestorsOf, clusterVersionOf, ownersOf, type RoutingTable } from '@ringset/routing-table'
+import { encodeTable } from '@ringset/routing-table/codec'
 import { extractFiles } from './backup-files.ts'
 import { groupFileName, type Manifest, mustBeEmpty } from './backup-folder.ts'
 import { type RestoredSecrets, restoreSecrets } from './restore-secrets.ts'

@@ -1,17 +1,17 @@
 import { existsSync, mkdirSync } from 'node:fs'
 import { join, relative } from 'node:path'
-import { type DataFolder, dataFolder } from '@ringset/control/config/data-folder.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
 import {
   acceptedKeys,
+  type ClusterConfig,
+  type DataFolder,
+  dataFolder,
   readCredential,
   readSecret,
   secretFingerprint,
   secretText
-} from '@ringset/control/config/secrets.ts'
-import { replaceFile } from '@ringset/control/config/whole-file.ts'
-import { defaultDays, Pki } from '@ringset/control/pki/pki.ts'
-import { prepareSecrets } from '@ringset/control/pki/prepare-secrets.ts'
+} from '@ringset/control/config'
+import { replaceFile } from '@ringset/control/machine'
+import { defaultDays, Pki, prepareSecrets } from '@ringset/control/pki'
 import type { Manifest } from './backup-folder.ts'
 
 /**

@@ -1,14 +1,17 @@
 import { randomBytes } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 import { firstTable } from '@ringset/arbiter'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
-import { arbiterFounders, bootstrapPlan } from '@ringset/node/founders.ts'
-import { clusterTagOf } from '@ringset/routing-table/compile-table.ts'
-import { servingLevel } from '@ringset/routing-table/feature-level.ts'
-import { familyOf, withAncestorsReplaced } from '@ringset/routing-table/lineage.ts'
-import { declaredTenants } from '@ringset/routing-table/slot-of.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import { RingsetError } from '@ringset/base'
+import type { ClusterConfig } from '@ringset/control/config'
+import { arbiterFounders, bootstrapPlan } from '@ringset/node'
+import {
+  declaredTenants,
+  familyOf,
+  type RoutingTable,
+  servingLevel,
+  withAncestorsReplaced
+} from '@ringset/routing-table'
+import { clusterTagOf } from '@ringset/routing-table/codec'
 import type { VerifiedBackup } from './verify-backup.ts'
 
 /**

@@ -1,6 +1,5 @@
-import { counted } from '@ringset/base/counted.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { pagesAfter } from '@ringset/base/pages.ts'
+import { counted, RingsetError } from '@ringset/base'
+import { pagesAfter } from '@ringset/base/async'
 import { ArchiveOperator, type ArchiveState, isInPast } from './archive-operator.ts'
 import { archivedMessages } from './backup-archive.ts'
 import type { PlanStore, TakeoverContext } from './takeover-store.ts'

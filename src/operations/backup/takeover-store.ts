@@ -1,6 +1,6 @@
-import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
-import type { ClusterStatus } from '@ringset/control/interface/views/cluster-views.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import type { ClusterControl } from '@ringset/control/interface'
+import type { ClusterStatus } from '@ringset/control/status'
+import type { RoutingTable } from '@ringset/routing-table'
 import type { VerifiedBackup } from './verify-backup.ts'
 
 /** The cluster that takes over. */

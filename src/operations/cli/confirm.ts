@@ -1,5 +1,5 @@
 import { createInterface } from 'node:readline/promises'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import type { Command } from 'commander'
 import { exitCodes } from './failure.ts'
 import { clean, noteText } from './terminal.ts'

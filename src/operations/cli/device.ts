@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { dataFolder } from '@ringset/control/config/data-folder.ts'
+import { RingsetError } from '@ringset/base'
+import { dataFolder } from '@ringset/control/config'
 import { tryLock } from '#launch/launch-lock.ts'
 
 /** A CLI device. Its state is in one file, which is locked until the device is disposed of. */

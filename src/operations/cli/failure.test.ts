@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import { describe, expect, it, vi } from 'vitest'
 import { exitCodeOf, reportFailure } from './failure.ts'
 

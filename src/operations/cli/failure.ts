@@ -1,11 +1,6 @@
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { lacksDescriptors, RingsetError } from '@ringset/base/errors.ts'
-import { Unreadable } from '@ringset/base/input/unreadable.ts'
-import {
-  diskFaultAt,
-  diskFaultText,
-  diskRemedy
-} from '@ringset/control/config/guarantees/disk-faults.ts'
+import { type ErrorCode, lacksDescriptors, RingsetError } from '@ringset/base'
+import { Unreadable } from '@ringset/base/input'
+import { diskFaultAt, diskFaultText, diskRemedy } from '@ringset/control/config'
 import { CommanderError } from 'commander'
 import { withoutSecrets } from './input/secrets-in-text.ts'
 import { clean, coloured, note, noteJson, paint } from './terminal.ts'

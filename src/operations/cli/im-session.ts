@@ -1,10 +1,14 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { preferringTcp, sdkAddresses } from '@ringset/base/host-port.ts'
-import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
-import { checkUid } from '@ringset/protocol/session.ts'
+import { preferringTcp, RingsetError, sdkAddresses } from '@ringset/base'
+import type { ClusterControl } from '@ringset/control/interface'
+import { checkUid } from '@ringset/protocol'
 import { createClient } from '@ringset/sdk/client'
-import type { BasicClient, Delivery, EntryClient, MessageUpdate } from '@ringset/sdk/client/api.ts'
-import type { GroupEvent } from '@ringset/sdk/client/groups/group-api.ts'
+import type {
+  BasicClient,
+  Delivery,
+  EntryClient,
+  GroupEvent,
+  MessageUpdate
+} from '@ringset/sdk/internal/client'
 import { claimDevice } from './device.ts'
 import { gapText, resetText } from './message-text.ts'
 import type { TargetOptions } from './options.ts'

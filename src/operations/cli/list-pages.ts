@@ -1,4 +1,4 @@
-import { pagesOf } from '@ringset/base/pages.ts'
+import { pagesOf } from '@ringset/base/async'
 import { exitCodes } from './failure.ts'
 import { note } from './terminal.ts'
 

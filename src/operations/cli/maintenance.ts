@@ -1,4 +1,4 @@
-import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
+import type { ClusterControl } from '@ringset/control/interface'
 import type { Command } from 'commander'
 import { leaseVariable, withMaintenanceLease } from '#roll/maintenance-lease.ts'
 import { reportFailure } from './failure.ts'

@@ -1,5 +1,5 @@
-import { breakMessage } from '@ringset/protocol/eras.ts'
-import { ReceivedMessage } from '@ringset/sdk/client/receiving/received-message.ts'
+import { breakMessage } from '@ringset/protocol/testing'
+import { ReceivedMessage } from '@ringset/sdk/internal/client'
 import { describe, expect, it } from 'vitest'
 import { bodyText, messageJson, messageLine } from './message-text.ts'
 

@@ -1,8 +1,12 @@
-import { eraMessages } from '@ringset/protocol/eras.ts'
-import { isGroup, parseSession } from '@ringset/protocol/session.ts'
-import type { ClientEvents, History, Message, MessageUpdate } from '@ringset/sdk/client/api.ts'
-import type { GroupEvent } from '@ringset/sdk/client/groups/group-api.ts'
-import type { RoomMessage } from '@ringset/sdk/client/rooms/room-api.ts'
+import { eraMessages, isGroup, parseSession } from '@ringset/protocol'
+import type {
+  ClientEvents,
+  GroupEvent,
+  History,
+  Message,
+  MessageUpdate,
+  RoomMessage
+} from '@ringset/sdk/internal/client'
 import { bytesText, clean, paint } from './terminal.ts'
 
 /** Shown with a page of history that is marked as stale. */

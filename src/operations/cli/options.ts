@@ -1,14 +1,13 @@
 import { accessSync, constants } from 'node:fs'
 import { resolve } from 'node:path'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { parseQuantity, timeUnits } from '@ringset/base/units.ts'
+import { parseQuantity, RingsetError, timeUnits } from '@ringset/base'
 import {
   dataFolder,
   defaultDataDirectory,
   foundDataDirectories,
   installed
-} from '@ringset/control/config/data-folder.ts'
-import { textOf } from '@ringset/control/config/text-of.ts'
+} from '@ringset/control/config'
+import { textOf } from '@ringset/control/machine'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { batchesAtOnce, slotsAtOnce } from '#operators/slot-operator.ts'
 import { wordList } from './input/typed-values.ts'

@@ -1,7 +1,7 @@
 /** Terminal output: colours, tables, and JSON for programs. */
 
 import { isatty } from 'node:tty'
-import { hidden, visibleJson } from '@ringset/base/visible-json.ts'
+import { hidden, visibleJson } from '@ringset/base'
 import { ignoreHangUp } from '#launch/at-exit.ts'
 import { withProgram } from './invocation.ts'
 import { requestStop } from './stop-signals.ts'

@@ -1,7 +1,6 @@
 import { join } from 'node:path'
-import { counted } from '@ringset/base/counted.ts'
-import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
-import { checkUid } from '@ringset/protocol/session.ts'
+import { counted, RingsetError, reasonOf } from '@ringset/base'
+import { checkUid } from '@ringset/protocol'
 import { withFolderLock } from '../launch/launch-lock.ts'
 import { RunningCluster } from '../launch/running-cluster.ts'
 import {

@@ -1,10 +1,13 @@
-import { alertSeverity, type Check, sentence } from '@ringset/control/health/check.ts'
-import type { Health } from '@ringset/control/health/health.ts'
-import { type Alert, operatorRecords } from '@ringset/protocol/records/operator-records.ts'
-import { auditKeepMs, operatorsOwner } from '@ringset/services/foundation/audit/audit-log.ts'
-import { type Collection, newestFirst } from '@ringset/services/foundation/records/collection.ts'
-import { asHousekeeping } from '@ringset/services/foundation/records/housekeeping.ts'
-import type { Records } from '@ringset/services/foundation/records/records.ts'
+import { alertSeverity, type Check, type Health, sentence } from '@ringset/control/health'
+import { type Alert, operatorRecords } from '@ringset/protocol/records'
+import {
+  asHousekeeping,
+  auditKeepMs,
+  type Collection,
+  newestFirst,
+  operatorsOwner,
+  type Records
+} from '@ringset/services/records'
 import { withoutSecrets } from './without-secrets.ts'
 
 const pastListed = 100

@@ -1,15 +1,15 @@
-import { checkConfigFile } from '@ringset/control/config/config.ts'
-import { dataFolder } from '@ringset/control/config/data-folder.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
-import { readCredential } from '@ringset/control/config/secrets.ts'
-import { textOf } from '@ringset/control/config/text-of.ts'
-import { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
-import type { ApiCalls, ApiOperator } from '@ringset/net/rpc/api-calls.ts'
-import type { RouteHandler } from '@ringset/node/control/route-handler.ts'
-import type { NodeParts } from '@ringset/node/node-parts.ts'
-import type { Administration } from '@ringset/node/services/administration.ts'
-import type { PlannedCall } from '@ringset/services/api/dispatcher.ts'
-import type { Directory } from '@ringset/services/foundation/directory/directory.ts'
+import {
+  type ClusterConfig,
+  checkConfigFile,
+  dataFolder,
+  readCredential
+} from '@ringset/control/config'
+import { ClusterControl } from '@ringset/control/interface'
+import { textOf } from '@ringset/control/machine'
+import type { ApiCalls, ApiOperator } from '@ringset/net/rpc'
+import type { Administration, NodeParts, RouteHandler } from '@ringset/node/console'
+import type { Directory } from '@ringset/services/accounts'
+import type { PlannedCall } from '@ringset/services/api'
 import type { DoctorOptions } from '#doctor/doctor.ts'
 import { placesOf } from '../launch/running-cluster.ts'
 import type { ApiAction } from './api/actions.ts'

@@ -1,6 +1,5 @@
-import type { Finding } from '@ringset/control/health/finding.ts'
-import { checksOf } from '@ringset/control/health/health.ts'
-import type { StartConsole } from '@ringset/node/services/entry-points.ts'
+import { checksOf, type Finding } from '@ringset/control/health'
+import type { StartConsole } from '@ringset/node/console'
 import { SettingsOperator } from '../operators/settings-operator.ts'
 import { TraceOperator } from '../operators/trace-operator.ts'
 import { Operators } from './access.ts'

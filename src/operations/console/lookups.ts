@@ -1,7 +1,7 @@
-import { within } from '@ringset/base/wait.ts'
-import { descriptionOf, inputOf } from '@ringset/control/config/settings.ts'
-import { checkUid, groupSession, parseSession, peerOf } from '@ringset/protocol/session.ts'
-import type { Directory } from '@ringset/services/foundation/directory/directory.ts'
+import { within } from '@ringset/base/async'
+import { descriptionOf, inputOf } from '@ringset/control/config'
+import { checkUid, groupSession, parseSession, peerOf } from '@ringset/protocol'
+import type { Directory } from '@ringset/services/accounts'
 import { SettingsOperator } from '../operators/settings-operator.ts'
 import type {
   ApiKeyFacts,

@@ -1,10 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { checksOf, type Health, healthOf } from '@ringset/control/health/health.ts'
-import type { ClusterControl, ClusterSample } from '@ringset/control/interface/cluster-control.ts'
-import { clusterStatus } from '@ringset/control/interface/cluster-status.ts'
-import { ClusterHistory } from '@ringset/control/interface/history.ts'
-import { messageRates } from '@ringset/control/interface/message-rates.ts'
-import type { ClusterStatus } from '@ringset/control/interface/views/cluster-views.ts'
+import { checksOf, type Health, healthOf } from '@ringset/control/health'
+import type { ClusterControl, ClusterSample } from '@ringset/control/interface'
+import {
+  ClusterHistory,
+  type ClusterStatus,
+  clusterStatus,
+  messageRates
+} from '@ringset/control/status'
 import type { ConsoleHost } from './console-host.ts'
 
 /** A point-in-time view of the cluster. */

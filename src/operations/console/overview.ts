@@ -1,26 +1,19 @@
-import { counted } from '@ringset/base/counted.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
-import { diskOutlooks } from '@ringset/control/health/disk-outlooks.ts'
-import type { Health } from '@ringset/control/health/health.ts'
-import { connectionsWatermark } from '@ringset/control/health/resource-checks.ts'
-import {
-  lagOf,
-  listedSets,
-  openUpgrade,
-  redundancyOf
-} from '@ringset/control/interface/cluster-status.ts'
+import { counted } from '@ringset/base'
+import type { ClusterConfig } from '@ringset/control/config'
+import { connectionsWatermark, diskOutlooks, type Health } from '@ringset/control/health'
 import {
   ackQuantileMs,
   type ClusterPoint,
-  historyStepMs
-} from '@ringset/control/interface/history.ts'
-import type {
-  ClusterStatus,
-  RaftGroupView,
-  SetView
-} from '@ringset/control/interface/views/cluster-views.ts'
-import { slotTotal } from '@ringset/routing-table/slot-of.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
+  type ClusterStatus,
+  historyStepMs,
+  lagOf,
+  listedSets,
+  openUpgrade,
+  type RaftGroupView,
+  redundancyOf,
+  type SetView
+} from '@ringset/control/status'
+import { type RoutingTable, slotTotal } from '@ringset/routing-table'
 import { advise } from '../autoscale/measured-load.ts'
 import type {
   ClusterNode,

@@ -1,9 +1,4 @@
-import {
-  inputOf,
-  settableFields,
-  settingOfYaml,
-  writtenValue
-} from '@ringset/control/config/settings.ts'
+import { inputOf, settableFields, settingOfYaml, writtenValue } from '@ringset/control/config'
 import { expect, it } from 'vitest'
 import { titleOfSetting } from './setting-titles.ts'
 

@@ -1,4 +1,4 @@
-import { fromFeatureSettings } from '@ringset/control/config/feature-settings.ts'
+import { fromFeatureSettings } from '@ringset/control/config'
 
 /** The console's labels for the fields that `ringset config set` can change, by section. */
 const titles: Readonly<Record<string, Readonly<Record<string, string>>>> = {

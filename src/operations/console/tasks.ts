@@ -1,12 +1,7 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { within } from '@ringset/base/wait.ts'
-import { type AuditEntry, operatorRecords } from '@ringset/protocol/records/operator-records.ts'
-import {
-  AuditLog,
-  failureText,
-  operatorsOwner
-} from '@ringset/services/foundation/audit/audit-log.ts'
-import type { Collection } from '@ringset/services/foundation/records/collection.ts'
+import { RingsetError } from '@ringset/base'
+import { within } from '@ringset/base/async'
+import { type AuditEntry, operatorRecords } from '@ringset/protocol/records'
+import { AuditLog, type Collection, failureText, operatorsOwner } from '@ringset/services/records'
 import type { Action } from './api/actions.ts'
 import type { Plan, Task } from './api/console-api.ts'
 import type { ConsoleHost } from './console-host.ts'

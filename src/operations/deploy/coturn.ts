@@ -1,9 +1,8 @@
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
-import { hostPort } from '@ringset/base/host-port.ts'
-import { installed } from '@ringset/control/config/data-folder.ts'
-import { readKeyFile } from '@ringset/control/config/secrets.ts'
-import { textOf } from '@ringset/control/config/text-of.ts'
+import { hostPort } from '@ringset/base'
+import { installed, readKeyFile } from '@ringset/control/config'
+import { textOf } from '@ringset/control/machine'
 import { hostOfUrl, pathsOf, write } from './deploy-folder.ts'
 import { render } from './templates.ts'
 

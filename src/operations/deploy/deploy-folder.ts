@@ -1,10 +1,8 @@
 import { mkdirSync } from 'node:fs'
 import { isIP } from 'node:net'
 import { dirname, join } from 'node:path'
-import { accepted, checkYaml } from '@ringset/control/config/checked-yaml.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
-import { editedTextOf } from '@ringset/control/config/text-of.ts'
-import { replaceFile } from '@ringset/control/config/whole-file.ts'
+import { accepted, type ClusterConfig, checkYaml } from '@ringset/control/config'
+import { editedTextOf, replaceFile } from '@ringset/control/machine'
 import { stringify } from 'yaml'
 import { z } from 'zod'
 

@@ -1,7 +1,7 @@
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { checkConfigText } from '@ringset/control/config/config.ts'
+import { checkConfigText } from '@ringset/control/config'
 import { publicPem, testDeployment } from '@ringset/test/support/deployment.ts'
 import { readText } from '@ringset/test/tidy/files.ts'
 import { expect, it, onTestFinished } from 'vitest'

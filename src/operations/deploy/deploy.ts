@@ -3,17 +3,20 @@ import { chmodSync, existsSync, readdirSync, rmSync } from 'node:fs'
 import { isIP } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { join, relative } from 'node:path'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { hostPort, isLoopback } from '@ringset/base/host-port.ts'
-import { silentLog } from '@ringset/base/ports.ts'
-import { describeProblem, readYaml } from '@ringset/control/config/checked-yaml.ts'
-import { checkConfigText } from '@ringset/control/config/config.ts'
-import { plannedVerdicts, type Verdict } from '@ringset/control/config/guarantees/guarantees.ts'
-import { twoSitesWarning } from '@ringset/control/config/rules/zone-rules.ts'
-import type { ClusterConfig, NodeConfig } from '@ringset/control/config/schema/schema.ts'
-import { readCredential } from '@ringset/control/config/secrets.ts'
-import { Pki } from '@ringset/control/pki/pki.ts'
-import { Certificate, type CertificateFiles } from '@ringset/net/certificate.ts'
+import { hostPort, isLoopback, RingsetError, silentLog } from '@ringset/base'
+import {
+  type ClusterConfig,
+  checkConfigText,
+  describeProblem,
+  type NodeConfig,
+  plannedVerdicts,
+  readCredential,
+  readYaml,
+  twoSitesWarning,
+  type Verdict
+} from '@ringset/control/config'
+import { Pki } from '@ringset/control/pki'
+import { Certificate, type CertificateFiles } from '@ringset/net'
 import { acmeAccount } from './certificates/acme.ts'
 import {
   certificateWarnings,

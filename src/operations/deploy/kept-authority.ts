@@ -1,6 +1,6 @@
-import { textOf } from '@ringset/control/config/text-of.ts'
-import type { KeyPair, Subject } from '@ringset/control/pki/authority.ts'
-import { pemBlocks } from '@ringset/net/tls/credential.ts'
+import type { KeyPair, Subject } from '@ringset/control/authority'
+import { textOf } from '@ringset/control/machine'
+import { pemBlocks } from '@ringset/net'
 import { write } from './deploy-folder.ts'
 
 const certificateDays = 3_650
@@ -16,7 +16,7 @@ export interface KeptAuthority {
 
 /** Loads the CA from `path`, creating it if necessary. */
 export async function keptAuthority(path: string): Promise<KeptAuthority> {
-  const library = () => import('@ringset/control/pki/authority.ts')
+  const library = () => import('@ringset/control/authority')
   const text = await kept(path, async () => (await library()).createAuthority())
   const authority = {
     certificate: pemBlocks(text, 'CERTIFICATE')[0]!,

@@ -1,8 +1,7 @@
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { join, posix } from 'node:path'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { installed } from '@ringset/control/config/data-folder.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
+import { RingsetError } from '@ringset/base'
+import { type ClusterConfig, installed } from '@ringset/control/config'
 import { pathsOf } from './deploy-folder.ts'
 
 export interface NamedPath {

@@ -1,11 +1,13 @@
 import { isIP } from 'node:net'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { hostPort } from '@ringset/base/host-port.ts'
-import { installed } from '@ringset/control/config/data-folder.ts'
-import { innerProxyPort } from '@ringset/control/config/node-ports.ts'
-import { hasSites } from '@ringset/control/config/rules/zone-rules.ts'
-import type { ClusterConfig, NodeConfig } from '@ringset/control/config/schema/schema.ts'
-import { nodeServerName } from '@ringset/net/tls/credential.ts'
+import { hostPort, RingsetError } from '@ringset/base'
+import {
+  type ClusterConfig,
+  hasSites,
+  innerProxyPort,
+  installed,
+  type NodeConfig
+} from '@ringset/control/config'
+import { nodeServerName } from '@ringset/net'
 import { hostsOf, type Setup } from './deploy-folder.ts'
 import { bucket, storePorts } from './seaweedfs.ts'
 import { gatewayPath, render } from './templates.ts'

@@ -1,4 +1,4 @@
-import { counted } from '@ringset/base/counted.ts'
+import { counted } from '@ringset/base'
 
 /**
  * How a machine's roles are split into processes: a single process, an extra process per set, or

@@ -1,15 +1,17 @@
 import { X509Certificate } from 'node:crypto'
 import { chmodSync, existsSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { silentLog } from '@ringset/base/ports.ts'
-import { relayAddresses } from '@ringset/control/config/node-ports.ts'
-import { relayFiles, relayFileText } from '@ringset/control/config/relay-file.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
-import { readCredential } from '@ringset/control/config/secrets.ts'
-import { replaceFile } from '@ringset/control/config/whole-file.ts'
-import { Pki } from '@ringset/control/pki/pki.ts'
-import { Certificate, type CertificateFiles } from '@ringset/net/certificate.ts'
+import { RingsetError, silentLog } from '@ringset/base'
+import {
+  type ClusterConfig,
+  readCredential,
+  relayAddresses,
+  relayFiles,
+  relayFileText
+} from '@ringset/control/config'
+import { replaceFile } from '@ringset/control/machine'
+import { Pki } from '@ringset/control/pki'
+import { Certificate, type CertificateFiles } from '@ringset/net'
 import {
   checkGivenCertificate,
   isValidFor,

@@ -1,11 +1,14 @@
 import { isIP } from 'node:net'
 import { basename, join } from 'node:path'
-import { hostPort } from '@ringset/base/host-port.ts'
-import { installed } from '@ringset/control/config/data-folder.ts'
-import { machinesOf, storeDataCentres } from '@ringset/control/config/guarantees/losses.ts'
-import type { StoreAccess } from '@ringset/control/config/guarantees/store-access.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
-import { readKeyFile } from '@ringset/control/config/secrets.ts'
+import { hostPort } from '@ringset/base'
+import {
+  type ClusterConfig,
+  installed,
+  machinesOf,
+  readKeyFile,
+  type StoreAccess,
+  storeDataCentres
+} from '@ringset/control/config'
 import { pathsOf } from './deploy-folder.ts'
 import { keptAuthority } from './kept-authority.ts'
 import { quoted, render } from './templates.ts'

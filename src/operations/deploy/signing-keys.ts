@@ -8,9 +8,9 @@
 import { hkdfSync } from 'node:crypto'
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { dataFolder } from '@ringset/control/config/data-folder.ts'
-import { editedTextOf, textOf } from '@ringset/control/config/text-of.ts'
+import { RingsetError } from '@ringset/base'
+import { dataFolder } from '@ringset/control/config'
+import { editedTextOf, textOf } from '@ringset/control/machine'
 import { pathsOf, write } from './deploy-folder.ts'
 
 export interface SigningKey {

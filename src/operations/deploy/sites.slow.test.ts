@@ -1,9 +1,11 @@
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
-import { checkConfigText } from '@ringset/control/config/config.ts'
-import { plannedVerdicts } from '@ringset/control/config/guarantees/guarantees.ts'
-import { homeNodesOf } from '@ringset/control/config/rules/zone-rules.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
+import {
+  type ClusterConfig,
+  checkConfigText,
+  homeNodesOf,
+  plannedVerdicts
+} from '@ringset/control/config'
 import { testDeployment } from '@ringset/test/support/deployment.ts'
 import * as fc from 'fast-check'
 import { expect, it } from 'vitest'

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { isIP } from 'node:net'
-import { assert } from '@ringset/base/errors.ts'
-import { packagePath } from '@ringset/control/config/package-path.ts'
+import { assert } from '@ringset/base'
+import { packagePath } from '@ringset/control/machine'
 import { type ProcessLayout, replicasMax, setsMax } from './processes.ts'
 import { homeOf, spreadOverSites } from './sites.ts'
 

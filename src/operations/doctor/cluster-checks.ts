@@ -1,19 +1,20 @@
-import { counted } from '@ringset/base/counted.ts'
-import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { hostPort } from '@ringset/base/host-port.ts'
-import type { ClusterConfig, NodeConfig } from '@ringset/control/config/schema/schema.ts'
-import { activeRaftGroups } from '@ringset/control/health/availability-checks.ts'
-import type { Check, Facts } from '@ringset/control/health/check.ts'
-import { limitText } from '@ringset/control/health/client-checks.ts'
-import { diskOutlooks, outlookText } from '@ringset/control/health/disk-outlooks.ts'
-import type { Finding } from '@ringset/control/health/finding.ts'
-import { guaranteeFindings } from '@ringset/control/health/guarantee-checks.ts'
-import { factsOf, healthOf } from '@ringset/control/health/health.ts'
-import { mebibytes } from '@ringset/control/health/resource-checks.ts'
-import type { ClusterSample } from '@ringset/control/interface/cluster-control.ts'
-import { nodeVersions } from '@ringset/control/interface/cluster-status.ts'
-import { foreignTables, type IssuedTable } from '@ringset/control/interface/issued-tables.ts'
-import { comparedText } from '@ringset/control/interface/views/comparison-view.ts'
+import { counted, errorCodes, hostPort } from '@ringset/base'
+import type { ClusterConfig, NodeConfig } from '@ringset/control/config'
+import {
+  activeRaftGroups,
+  type Check,
+  diskOutlooks,
+  type Facts,
+  type Finding,
+  factsOf,
+  guaranteeFindings,
+  healthOf,
+  limitText,
+  mebibytes,
+  outlookText
+} from '@ringset/control/health'
+import { type ClusterSample, foreignTables, type IssuedTable } from '@ringset/control/interface'
+import { comparedText, nodeVersions } from '@ringset/control/status'
 import { fail, ok, warn, withoutContradictions } from './finding.ts'
 
 /** The information available to `doctor` in addition to the cluster sample. */

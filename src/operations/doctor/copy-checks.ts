@@ -1,7 +1,5 @@
-import type { DataFolder } from '@ringset/control/config/data-folder.ts'
-import { readPlacement } from '@ringset/control/config/placement-file.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
-import type { Finding } from '@ringset/control/health/finding.ts'
+import { type ClusterConfig, type DataFolder, readPlacement } from '@ringset/control/config'
+import type { Finding } from '@ringset/control/health'
 import { fail, ok } from './finding.ts'
 
 /** Reports node directories on this machine that were copied or moved. */

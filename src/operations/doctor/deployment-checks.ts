@@ -1,12 +1,14 @@
 import { existsSync } from 'node:fs'
-import { checkConfigText } from '@ringset/control/config/config.ts'
-import { type DataFolder, installed } from '@ringset/control/config/data-folder.ts'
-import { configurationId } from '@ringset/control/config/guarantees/configuration.ts'
-import type { BackupSettings } from '@ringset/control/config/schema/backup-schema.ts'
-import { textOf } from '@ringset/control/config/text-of.ts'
-import type { Finding } from '@ringset/control/health/finding.ts'
-import { adviceFor, shortList, withoutReplaced } from '@ringset/control/health/guarantee-checks.ts'
-import type { ClusterSample } from '@ringset/control/interface/cluster-control.ts'
+import {
+  type BackupSettings,
+  checkConfigText,
+  configurationId,
+  type DataFolder,
+  installed
+} from '@ringset/control/config'
+import { adviceFor, type Finding, shortList, withoutReplaced } from '@ringset/control/health'
+import type { ClusterSample } from '@ringset/control/interface'
+import { textOf } from '@ringset/control/machine'
 import { pathsOf } from '../deploy/deploy-folder.ts'
 import { withPublicAddresses } from '../deploy/edits.ts'
 import { missingKeyAdvice } from '../deploy/recovery-key.ts'

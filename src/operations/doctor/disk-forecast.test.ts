@@ -1,4 +1,4 @@
-import type { ClusterSample } from '@ringset/control/interface/cluster-control.ts'
+import type { ClusterSample } from '@ringset/control/interface'
 import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { expect, it } from 'vitest'
 import { examineCluster } from './cluster-checks.ts'

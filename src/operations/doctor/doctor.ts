@@ -1,21 +1,30 @@
 import { existsSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { hostPort } from '@ringset/base/host-port.ts'
-import { type DataFolder, dataFolder, installed } from '@ringset/control/config/data-folder.ts'
-import { ownSupervisor } from '@ringset/control/config/guarantees/supervisors.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
-import { readCredential } from '@ringset/control/config/secrets.ts'
-import { textOf } from '@ringset/control/config/text-of.ts'
-import { nodeChecks } from '@ringset/control/health/availability-checks.ts'
-import type { Finding } from '@ringset/control/health/finding.ts'
-import { adviceFor, refreshGuarantees } from '@ringset/control/health/guarantee-checks.ts'
-import { healthOf } from '@ringset/control/health/health.ts'
-import { machineChecks } from '@ringset/control/health/machine-checks.ts'
-import { blamesDependency } from '@ringset/control/health/outcome-checks.ts'
-import { ClusterControl, type ClusterSample } from '@ringset/control/interface/cluster-control.ts'
-import { defaultTimeoutMs } from '@ringset/control/interface/control-client.ts'
-import { issuedTable } from '@ringset/control/interface/issued-tables.ts'
+import { hostPort, RingsetError } from '@ringset/base'
+import {
+  type ClusterConfig,
+  type DataFolder,
+  dataFolder,
+  installed,
+  ownSupervisor,
+  readCredential
+} from '@ringset/control/config'
+import {
+  adviceFor,
+  blamesDependency,
+  type Finding,
+  healthOf,
+  machineChecks,
+  nodeChecks,
+  refreshGuarantees
+} from '@ringset/control/health'
+import {
+  ClusterControl,
+  type ClusterSample,
+  defaultTimeoutMs,
+  issuedTable
+} from '@ringset/control/interface'
+import { textOf } from '@ringset/control/machine'
 import { readDeployment } from '../deploy/deploy.ts'
 import { readRecord } from '../launch/cluster-record.ts'
 import { isRunning, logTail } from '../launch/node-process.ts'

@@ -1,4 +1,4 @@
-import type { Finding } from '@ringset/control/health/finding.ts'
+import type { Finding } from '@ringset/control/health'
 
 export const ok = (check: string, text: string): Finding => ({
   check,

@@ -1,18 +1,18 @@
 import { existsSync, readdirSync, statfsSync } from 'node:fs'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { describeProblem, readYaml } from '@ringset/control/config/checked-yaml.ts'
-import { checkConfigText } from '@ringset/control/config/config.ts'
-import type { DataFolder } from '@ringset/control/config/data-folder.ts'
-import { diskFaultAt, nearestExisting } from '@ringset/control/config/guarantees/disk-faults.ts'
-import { descriptorLimit, shareDescriptors } from '@ringset/control/config/machine/descriptors.ts'
-import { isLocalOnly } from '@ringset/control/config/node-ports.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
-import { textOf } from '@ringset/control/config/text-of.ts'
-import type { Finding } from '@ringset/control/health/finding.ts'
-import { healthOf } from '@ringset/control/health/health.ts'
-import { machineChecks } from '@ringset/control/health/machine-checks.ts'
-import { mebibytes } from '@ringset/control/health/resource-checks.ts'
-import type { ClusterSample } from '@ringset/control/interface/cluster-control.ts'
+import { RingsetError } from '@ringset/base'
+import {
+  type ClusterConfig,
+  checkConfigText,
+  type DataFolder,
+  describeProblem,
+  diskFaultAt,
+  isLocalOnly,
+  nearestExisting,
+  readYaml
+} from '@ringset/control/config'
+import { type Finding, healthOf, machineChecks, mebibytes } from '@ringset/control/health'
+import type { ClusterSample } from '@ringset/control/interface'
+import { descriptorLimit, shareDescriptors, textOf } from '@ringset/control/machine'
 import { holderLives } from '../launch/launch-lock.ts'
 import { logTail } from '../launch/node-process.ts'
 import { changesText, type DrillRecord, drillLives, readDrill } from '../launch/open-changes.ts'

@@ -1,6 +1,5 @@
 import { createServer, type Server } from 'node:net'
-import { parseConfig } from '@ringset/control/config/config.ts'
-import type { NodeConfig } from '@ringset/control/config/schema/schema.ts'
+import { type NodeConfig, parseConfig } from '@ringset/control/config'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { wholeClusterConfig } from '../launch/whole-cluster.ts'
 import { ports } from './port-checks.ts'

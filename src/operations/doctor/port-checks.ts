@@ -1,9 +1,8 @@
 import { networkInterfaces } from 'node:os'
-import { hostPort } from '@ringset/base/host-port.ts'
-import { type NodePort, portsOf } from '@ringset/control/config/node-ports.ts'
-import type { NodeConfig } from '@ringset/control/config/schema/schema.ts'
-import type { Finding } from '@ringset/control/health/finding.ts'
-import { dialServer } from '@ringset/net/dial/dial-server.ts'
+import { hostPort } from '@ringset/base'
+import { type NodeConfig, type NodePort, portsOf } from '@ringset/control/config'
+import type { Finding } from '@ringset/control/health'
+import { dialServer } from '@ringset/net'
 import { isUsed } from '../launch/used-ports.ts'
 import { fail, orOk } from './finding.ts'
 

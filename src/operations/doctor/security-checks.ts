@@ -1,10 +1,8 @@
 import { existsSync, statSync } from 'node:fs'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { DataFolder } from '@ringset/control/config/data-folder.ts'
-import { readSecret } from '@ringset/control/config/secrets.ts'
-import type { Finding } from '@ringset/control/health/finding.ts'
-import { expiry, renewRemedy } from '@ringset/control/health/security-checks.ts'
-import { loadCredential, Pki } from '@ringset/control/pki/pki.ts'
+import { RingsetError } from '@ringset/base'
+import { type DataFolder, readSecret } from '@ringset/control/config'
+import { expiry, type Finding, renewRemedy } from '@ringset/control/health'
+import { loadCredential, Pki } from '@ringset/control/pki'
 import { fail, orOk, warn } from './finding.ts'
 
 const copyRemedy =

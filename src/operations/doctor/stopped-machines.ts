@@ -3,10 +3,9 @@
  * operating system instead: the state of the units, the free disk space, and the last error.
  */
 
-import { RingsetError } from '@ringset/base/errors.ts'
-import { installed } from '@ringset/control/config/data-folder.ts'
-import type { ClusterConfig, NodeConfig } from '@ringset/control/config/schema/schema.ts'
-import type { Finding } from '@ringset/control/health/finding.ts'
+import { RingsetError } from '@ringset/base'
+import { type ClusterConfig, installed, type NodeConfig } from '@ringset/control/config'
+import type { Finding } from '@ringset/control/health'
 import { unitOf } from '../deploy/units.ts'
 import { fail } from './finding.ts'
 import { diskSpace } from './machine-checks.ts'

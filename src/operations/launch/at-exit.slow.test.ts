@@ -11,10 +11,10 @@ async function start(setup = 'outliveTerminal()') {
   const directory = mkdtempSync(join(tmpdir(), 'ringset-at-exit-'))
   const script = `
     import { spawn } from 'node:child_process'
-    import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
-    import { outliveTerminal } from '@ringset/operations/cli/terminal.ts'
-    import { removeAtExit, terminateAtExit } from '@ringset/operations/launch/at-exit.ts'
-    import { superviseProcessGroup } from '@ringset/operations/roll/process-group.ts'
+    import { StopSignals } from '${import.meta.resolve('#cli/stop-signals.ts')}'
+    import { outliveTerminal } from '${import.meta.resolve('#cli/terminal.ts')}'
+    import { removeAtExit, terminateAtExit } from '${import.meta.resolve('#launch/at-exit.ts')}'
+    import { superviseProcessGroup } from '${import.meta.resolve('#roll/process-group.ts')}'
     const stdio = ['ignore', 'ignore', 'inherit']
     removeAtExit(${JSON.stringify(directory)})
     terminateAtExit(spawn('sleep', ['600'], { stdio }))

@@ -1,7 +1,7 @@
 import { readFileSync, rmSync } from 'node:fs'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { DataFolder } from '@ringset/control/config/data-folder.ts'
-import { replaceFile } from '@ringset/control/config/whole-file.ts'
+import { RingsetError } from '@ringset/base'
+import type { DataFolder } from '@ringset/control/config'
+import { replaceFile } from '@ringset/control/machine'
 import type { NodeProcess } from './node-process.ts'
 
 /** The file cluster.json: what `up` started, for later commands. */

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { dataFolder } from '@ringset/control/config/data-folder.ts'
+import { dataFolder } from '@ringset/control/config'
 import { expect, it, onTestFinished } from 'vitest'
 import { withFolderLock } from './launch-lock.ts'
 

@@ -1,10 +1,9 @@
 import { randomBytes } from 'node:crypto'
 import { linkSync, renameSync, rmSync, writeFileSync } from 'node:fs'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { waitUntil } from '@ringset/base/wait.ts'
-import type { DataFolder } from '@ringset/control/config/data-folder.ts'
-import { bootId, statOf } from '@ringset/control/config/machine/proc.ts'
-import { textOf } from '@ringset/control/config/text-of.ts'
+import { RingsetError } from '@ringset/base'
+import { waitUntil } from '@ringset/base/async'
+import type { DataFolder } from '@ringset/control/config'
+import { bootId, statOf, textOf } from '@ringset/control/machine'
 
 const waitMs = 30_000
 const pollMs = 50

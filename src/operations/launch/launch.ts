@@ -1,19 +1,22 @@
 import { existsSync, mkdirSync } from 'node:fs'
 import { isDeepStrictEqual } from 'node:util'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { readYaml } from '@ringset/control/config/checked-yaml.ts'
-import { checkConfigText, loadConfig, parseConfig } from '@ringset/control/config/config.ts'
+import { RingsetError } from '@ringset/base'
 import {
+  type ClusterConfig,
+  type ClusterConfigInput,
+  checkConfigText,
   type DataFolder,
   dataFolder,
   defaultDataDirectory,
-  installed
-} from '@ringset/control/config/data-folder.ts'
-import { replaceConfigFile } from '@ringset/control/config/parsed-copy.ts'
-import type { ClusterConfig, ClusterConfigInput } from '@ringset/control/config/schema/schema.ts'
-import { textOf } from '@ringset/control/config/text-of.ts'
-import type { NodePlace } from '@ringset/control/interface/cluster-control.ts'
-import { prepareSecrets } from '@ringset/control/pki/prepare-secrets.ts'
+  installed,
+  loadConfig,
+  parseConfig,
+  readYaml,
+  replaceConfigFile
+} from '@ringset/control/config'
+import type { NodePlace } from '@ringset/control/interface'
+import { textOf } from '@ringset/control/machine'
+import { prepareSecrets } from '@ringset/control/pki'
 import { atExit } from './at-exit.ts'
 import { readRecord, removeRecord } from './cluster-record.ts'
 import { withLaunchLock } from './launch-lock.ts'

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { type DataFolder, dataFolder } from '@ringset/control/config/data-folder.ts'
+import { type DataFolder, dataFolder } from '@ringset/control/config'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { freePorts, isFree } from './free-ports.ts'
 import { isRunning, logTail, signalNode, spawnNode, waitGone } from './node-process.ts'

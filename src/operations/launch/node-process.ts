@@ -1,15 +1,15 @@
 import { execFileSync, spawn } from 'node:child_process'
 import { mkdirSync, readSync, statSync } from 'node:fs'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { waitUntil } from '@ringset/base/wait.ts'
-import { type DataFolder, dataFolder } from '@ringset/control/config/data-folder.ts'
+import { RingsetError } from '@ringset/base'
+import { waitUntil } from '@ringset/base/async'
+import { type DataFolder, dataFolder } from '@ringset/control/config'
 import {
   allPids,
   commandLineOf,
   isRunning as hasThreads,
+  openFile,
   statOf
-} from '@ringset/control/config/machine/proc.ts'
-import { openFile } from '@ringset/control/config/open-file.ts'
+} from '@ringset/control/machine'
 import { launchedVariable } from './supervised.ts'
 
 export interface NodeProcess {

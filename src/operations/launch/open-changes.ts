@@ -1,9 +1,8 @@
 import { mkdirSync, rmSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { DataFolder } from '@ringset/control/config/data-folder.ts'
-import { textOf } from '@ringset/control/config/text-of.ts'
-import { replaceFile } from '@ringset/control/config/whole-file.ts'
+import { RingsetError } from '@ringset/base'
+import type { DataFolder } from '@ringset/control/config'
+import { replaceFile, textOf } from '@ringset/control/machine'
 import { holderLives, ownHolder } from './launch-lock.ts'
 
 /** A change that a drill must undo at its end. For a `slot` change, `home` is the original set. */

@@ -1,8 +1,6 @@
-import type { ClusterConfig, NodeConfig } from '@ringset/control/config/schema/schema.ts'
-import type { ClusterSample } from '@ringset/control/interface/cluster-control.ts'
-import { clusterStatus } from '@ringset/control/interface/cluster-status.ts'
-import type { NodeStatus } from '@ringset/control/interface/control-source.ts'
-import type { ClusterStatus } from '@ringset/control/interface/views/cluster-views.ts'
+import type { ClusterConfig, NodeConfig } from '@ringset/control/config'
+import type { ClusterSample, NodeStatus } from '@ringset/control/interface'
+import { type ClusterStatus, clusterStatus } from '@ringset/control/status'
 
 export interface Readiness {
   readonly ready: boolean

@@ -1,4 +1,4 @@
-import type { ClusterSample } from '@ringset/control/interface/cluster-control.ts'
+import type { ClusterSample } from '@ringset/control/interface'
 import { expect, it } from 'vitest'
 import { reportedConfig } from './reported-config.ts'
 

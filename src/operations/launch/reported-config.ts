@@ -1,8 +1,11 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { isWebSocket, sdkAddresses } from '@ringset/base/host-port.ts'
-import { configSchema } from '@ringset/control/config/feature-settings.ts'
-import type { ClusterConfig, NodeInput, RoleInput } from '@ringset/control/config/schema/schema.ts'
-import type { ClusterSample, NodeSample } from '@ringset/control/interface/cluster-control.ts'
+import { isWebSocket, RingsetError, sdkAddresses } from '@ringset/base'
+import {
+  type ClusterConfig,
+  configSchema,
+  type NodeInput,
+  type RoleInput
+} from '@ringset/control/config'
+import type { ClusterSample, NodeSample } from '@ringset/control/interface'
 
 /**
  * The nodes and roles of a cluster as its nodes report them, with the defaults of all settings. It

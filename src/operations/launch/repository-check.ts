@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process'
-import { parseJson } from '@ringset/base/parse-json.ts'
+import { parseJson } from '@ringset/base/input'
 import { terminateAtExit } from './at-exit.ts'
 import { programArguments } from './entry.ts'
 

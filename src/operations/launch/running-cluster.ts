@@ -1,30 +1,30 @@
 import { randomUUID } from 'node:crypto'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { hostPort } from '@ringset/base/host-port.ts'
-import { waitUntil, within } from '@ringset/base/wait.ts'
-import { readYaml } from '@ringset/control/config/checked-yaml.ts'
-import { checkConfigText, loadConfig } from '@ringset/control/config/config.ts'
-import { type DataFolder, dataFolder } from '@ringset/control/config/data-folder.ts'
-import {
-  diskFaultAt,
-  diskFaultText,
-  diskRemedy
-} from '@ringset/control/config/guarantees/disk-faults.ts'
+import { hostPort, RingsetError } from '@ringset/base'
+import { waitUntil, within } from '@ringset/base/async'
 import {
   type ClusterConfig,
+  checkConfigText,
+  type DataFolder,
+  dataFolder,
+  diskFaultAt,
+  diskFaultText,
+  diskRemedy,
+  loadConfig,
   type NodeConfig,
+  readCredential,
+  readSecrets,
+  readYaml,
   withoutRolesOf
-} from '@ringset/control/config/schema/schema.ts'
-import { readCredential, readSecrets } from '@ringset/control/config/secrets.ts'
+} from '@ringset/control/config'
 import {
   ClusterControl,
   type ClusterSample,
+  type ControlClient,
+  foreignTables,
+  issuedTable,
   type NodePlace
-} from '@ringset/control/interface/cluster-control.ts'
-import { clusterStatus } from '@ringset/control/interface/cluster-status.ts'
-import type { ControlClient } from '@ringset/control/interface/control-client.ts'
-import { foreignTables, issuedTable } from '@ringset/control/interface/issued-tables.ts'
-import type { ClusterStatus } from '@ringset/control/interface/views/cluster-views.ts'
+} from '@ringset/control/interface'
+import { type ClusterStatus, clusterStatus } from '@ringset/control/status'
 import { type ClusterRecord, readRecord, removeRecord, writeRecord } from './cluster-record.ts'
 import { programArguments } from './entry.ts'
 import { withLaunchLock } from './launch-lock.ts'

@@ -1,19 +1,21 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { hostPort } from '@ringset/base/host-port.ts'
-import { waitUntil } from '@ringset/base/wait.ts'
-import { readYaml } from '@ringset/control/config/checked-yaml.ts'
-import { type DataFolder, dataFolder } from '@ringset/control/config/data-folder.ts'
-import { withNode, withoutNode, withoutSet, withSet } from '@ringset/control/config/edit-config.ts'
-import { replaceConfigFile } from '@ringset/control/config/parsed-copy.ts'
+import { hostPort, RingsetError } from '@ringset/base'
+import { waitUntil } from '@ringset/base/async'
 import {
   type ClusterConfig,
+  type DataFolder,
+  dataFolder,
   type NodeConfig,
-  setOfRole
-} from '@ringset/control/config/schema/schema.ts'
-import { replaceFile } from '@ringset/control/config/whole-file.ts'
-import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
-import { ownSlowdown } from '@ringset/control/interface/slowdown.ts'
+  readYaml,
+  replaceConfigFile,
+  setOfRole,
+  withNode,
+  withoutNode,
+  withoutSet,
+  withSet
+} from '@ringset/control/config'
+import { type ClusterControl, ownSlowdown } from '@ringset/control/interface'
+import { replaceFile } from '@ringset/control/machine'
 import pMap from 'p-map'
 import type { CarriedSlots, NewSet, SetOperator, SetWork } from '../operators/set-operator.ts'
 import { withLaunchLock } from './launch-lock.ts'

@@ -1,13 +1,13 @@
 import { existsSync } from 'node:fs'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { DataFolder } from '@ringset/control/config/data-folder.ts'
-import { portsOf } from '@ringset/control/config/node-ports.ts'
-import { zonesIn } from '@ringset/control/config/rules/zone-rules.ts'
-import type {
-  ClusterConfig,
-  ClusterConfigInput,
-  NodeInput
-} from '@ringset/control/config/schema/schema.ts'
+import { RingsetError } from '@ringset/base'
+import {
+  type ClusterConfig,
+  type ClusterConfigInput,
+  type DataFolder,
+  type NodeInput,
+  portsOf,
+  zonesIn
+} from '@ringset/control/config'
 import { dynamicPortsFrom, freePorts, isFree } from './free-ports.ts'
 
 /** Nodes of a set with their roles, as in cluster-configs/local.yaml. */

@@ -1,11 +1,13 @@
 import { existsSync, fstatSync, readdirSync, rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { hostPort } from '@ringset/base/host-port.ts'
-import { type DataFolder, dataFolder } from '@ringset/control/config/data-folder.ts'
-import { ownSupervisor } from '@ringset/control/config/guarantees/supervisors.ts'
-import type { NodeConfig } from '@ringset/control/config/schema/schema.ts'
-import { textOf } from '@ringset/control/config/text-of.ts'
-import { replaceFile } from '@ringset/control/config/whole-file.ts'
+import { hostPort } from '@ringset/base'
+import {
+  type DataFolder,
+  dataFolder,
+  type NodeConfig,
+  ownSupervisor
+} from '@ringset/control/config'
+import { replaceFile, textOf } from '@ringset/control/machine'
 
 /**
  * The environment variable that marks the nodes that `up` starts. All other nodes have a

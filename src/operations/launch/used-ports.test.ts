@@ -1,5 +1,5 @@
 import { createServer } from 'node:net'
-import { parseConfig } from '@ringset/control/config/config.ts'
+import { parseConfig } from '@ringset/control/config'
 import { expect, it } from 'vitest'
 import { refuseUsedPorts } from './used-ports.ts'
 import { wholeClusterConfig } from './whole-cluster.ts'

@@ -1,10 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { createServer } from 'node:net'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { checkConfigText } from '@ringset/control/config/config.ts'
-import { installed } from '@ringset/control/config/data-folder.ts'
-import { portsOf } from '@ringset/control/config/node-ports.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
+import { RingsetError } from '@ringset/base'
+import { type ClusterConfig, checkConfigText, installed, portsOf } from '@ringset/control/config'
 
 const shownMax = 3
 /** The port offsets to try, smallest first, to stay close to the configured ports. */

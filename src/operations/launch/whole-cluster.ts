@@ -1,10 +1,10 @@
-import { writtenIn } from '@ringset/control/config/checked-yaml.ts'
-import { loadConfig } from '@ringset/control/config/config.ts'
-import type {
-  ClusterConfigInput,
-  NodeInput,
-  RoleInput
-} from '@ringset/control/config/schema/schema.ts'
+import {
+  type ClusterConfigInput,
+  loadConfig,
+  type NodeInput,
+  type RoleInput,
+  writtenIn
+} from '@ringset/control/config'
 import { freePorts } from './free-ports.ts'
 
 /**

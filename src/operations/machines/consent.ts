@@ -1,22 +1,24 @@
 import { existsSync } from 'node:fs'
 import { isDeepStrictEqual } from 'node:util'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { installed } from '@ringset/control/config/data-folder.ts'
+import { RingsetError } from '@ringset/base'
 import {
+  type ClusterConfig,
   changedFields,
   differenceText,
   type Foundation,
   fixedDifferences,
   foundationOf,
-  idleChanges
-} from '@ringset/control/config/guarantees/configuration.ts'
-import { plannedVerdicts, weakenings } from '@ringset/control/config/guarantees/guarantees.ts'
-import { groupName } from '@ringset/control/config/guarantees/losses.ts'
-import { missingFileStore } from '@ringset/control/config/rules/file-rules.ts'
-import { type ClusterConfig, setOfRole } from '@ringset/control/config/schema/schema.ts'
-import { valueIn } from '@ringset/control/config/settings.ts'
-import { proxyLockout } from '@ringset/control/interface/proxy-lockout.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
+  groupName,
+  idleChanges,
+  installed,
+  missingFileStore,
+  plannedVerdicts,
+  setOfRole,
+  valueIn,
+  weakenings
+} from '@ringset/control/config'
+import { proxyLockout } from '@ringset/control/interface'
+import type { RoutingTable } from '@ringset/routing-table'
 import { readDeployment } from '../deploy/deploy.ts'
 import { parseSetup, pathsOf } from '../deploy/deploy-folder.ts'
 import { withPublicAddresses } from '../deploy/edits.ts'

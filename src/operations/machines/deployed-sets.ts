@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { dataFolder } from '@ringset/control/config/data-folder.ts'
+import { RingsetError } from '@ringset/base'
+import { dataFolder } from '@ringset/control/config'
 import { readDeployment } from '../deploy/deploy.ts'
 import { chosenSetId } from '../launch/set-change.ts'
 import { freeSetId } from '../launch/set-layout.ts'

@@ -1,8 +1,8 @@
 import { X509Certificate } from 'node:crypto'
 import { isIP } from 'node:net'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { readCredential } from '@ringset/control/config/secrets.ts'
-import { textOf } from '@ringset/control/config/text-of.ts'
+import { RingsetError } from '@ringset/base'
+import { readCredential } from '@ringset/control/config'
+import { textOf } from '@ringset/control/machine'
 import {
   checkGivenCertificate,
   isTemporary,

@@ -4,9 +4,7 @@
  * this way.
  */
 
-import { checkConfigText } from '@ringset/control/config/config.ts'
-import { everyone } from '@ringset/control/config/schema/fields.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
+import { type ClusterConfig, checkConfigText, everyone } from '@ringset/control/config'
 import { parseDocument } from 'yaml'
 
 /** Rewrites the text for this release, and describes each change. */

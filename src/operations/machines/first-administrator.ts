@@ -1,7 +1,7 @@
-import { ignoring, RingsetError } from '@ringset/base/errors.ts'
-import { pagesOf } from '@ringset/base/pages.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
-import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
+import { ignoring, RingsetError } from '@ringset/base'
+import { pagesOf } from '@ringset/base/async'
+import type { ClusterConfig } from '@ringset/control/config'
+import type { ClusterControl } from '@ringset/control/interface'
 
 /**
  * Returns the code of the invitation, or undefined if the user is an administrator already. Throws

@@ -1,12 +1,15 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { type Machine, machinesOf } from '@ringset/control/config/guarantees/losses.ts'
-import { portsOf } from '@ringset/control/config/node-ports.ts'
-import { hasSites, homeZoneOf, zonesIn } from '@ringset/control/config/rules/zone-rules.ts'
+import { RingsetError } from '@ringset/base'
 import {
   type ClusterConfig,
+  hasSites,
+  homeZoneOf,
+  type Machine,
+  machinesOf,
   type NodeConfig,
-  setOfRole
-} from '@ringset/control/config/schema/schema.ts'
+  portsOf,
+  setOfRole,
+  zonesIn
+} from '@ringset/control/config'
 import { Document, parse, stringify, visit } from 'yaml'
 import type { ConfigEdit } from '../deploy/edits.ts'
 import { type ProcessLayout, setsMax } from '../deploy/processes.ts'

@@ -1,12 +1,17 @@
 import { existsSync } from 'node:fs'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { checkConfigText } from '@ringset/control/config/config.ts'
-import { installed } from '@ringset/control/config/data-folder.ts'
-import { plannedVerdicts, weakenings } from '@ringset/control/config/guarantees/guarantees.ts'
-import { type Machine, machinesOf } from '@ringset/control/config/guarantees/losses.ts'
-import { missingFileStore } from '@ringset/control/config/rules/file-rules.ts'
-import type { ClusterConfig, NodeConfig } from '@ringset/control/config/schema/schema.ts'
-import type { CertificateFiles } from '@ringset/net/certificate.ts'
+import { RingsetError } from '@ringset/base'
+import {
+  type ClusterConfig,
+  checkConfigText,
+  installed,
+  type Machine,
+  machinesOf,
+  missingFileStore,
+  type NodeConfig,
+  plannedVerdicts,
+  weakenings
+} from '@ringset/control/config'
+import type { CertificateFiles } from '@ringset/net'
 import { addressesOf, readDeployment } from '../deploy/deploy.ts'
 import { hostOfUrl, hostsOf, pathsOf, type Setup } from '../deploy/deploy-folder.ts'
 import { type ConfigEdit, edited } from '../deploy/edits.ts'

@@ -1,4 +1,4 @@
-import type { Machine } from '@ringset/control/config/guarantees/losses.ts'
+import type { Machine } from '@ringset/control/config'
 
 interface Replica {
   readonly host: string

@@ -1,7 +1,7 @@
 import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { version } from '@ringset/base/version.ts'
+import { version } from '@ringset/base'
 import { testDeployment } from '@ringset/test/support/deployment.ts'
 import { expect, it, onTestFinished } from 'vitest'
 import { updateDeployment } from '../deploy/deploy.ts'

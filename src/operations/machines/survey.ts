@@ -1,14 +1,17 @@
 import { createHash } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { compareVersions, version } from '@ringset/base/version.ts'
-import { dataFolder, installed } from '@ringset/control/config/data-folder.ts'
-import { portsOf } from '@ringset/control/config/node-ports.ts'
-import type { ClusterConfig, NodeConfig } from '@ringset/control/config/schema/schema.ts'
-import { textOf } from '@ringset/control/config/text-of.ts'
-import { pemBlocks } from '@ringset/net/tls/credential.ts'
-import { endpointOf } from '@ringset/protocol/endpoint.ts'
+import { compareVersions, RingsetError, version } from '@ringset/base'
+import {
+  type ClusterConfig,
+  dataFolder,
+  installed,
+  type NodeConfig,
+  portsOf
+} from '@ringset/control/config'
+import { textOf } from '@ringset/control/machine'
+import { pemBlocks } from '@ringset/net'
+import { endpointOf } from '@ringset/protocol'
 import { readDeployment } from '../deploy/deploy.ts'
 import { hostsOf, pathsOf, type Setup } from '../deploy/deploy-folder.ts'
 import { monitoringPorts } from '../deploy/monitoring.ts'

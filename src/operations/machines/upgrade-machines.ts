@@ -1,6 +1,5 @@
 import { dirname } from 'node:path'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { compareVersions, version } from '@ringset/base/version.ts'
+import { compareVersions, RingsetError, version } from '@ringset/base'
 import { readDeployment } from '../deploy/deploy.ts'
 import { hostsOf } from '../deploy/deploy-folder.ts'
 import { installAll, mustBeSafe, prepareInstall } from './install.ts'

@@ -1,11 +1,11 @@
 import {
   ArbiterCalls,
+  type Callable,
   operatorTimeoutMs,
   type TableCluster
-} from '@ringset/control/interface/arbiter-calls.ts'
-import type { Callable } from '@ringset/control/interface/control-source.ts'
-import { stableChangesMax } from '@ringset/routing-table/handlers/stable-changes.ts'
-import type { CanaryRule, RoutingTable, StableVersion } from '@ringset/routing-table/table.ts'
+} from '@ringset/control/interface'
+import type { CanaryRule, RoutingTable, StableVersion } from '@ringset/routing-table'
+import { stableChangesMax } from '@ringset/routing-table/handlers'
 
 type CanaryNode = Callable<'setGrey' | 'undoGrey' | 'setStableVersions'>
 

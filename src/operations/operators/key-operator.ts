@@ -1,9 +1,12 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { ArbiterCalls, operatorTimeoutMs } from '@ringset/control/interface/arbiter-calls.ts'
-import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
-import type { ControlClient } from '@ringset/control/interface/control-client.ts'
-import { createApiKey, hashOfApiKey } from '@ringset/net/clients/token.ts'
-import type { ApiKey } from '@ringset/routing-table/api-keys.ts'
+import { RingsetError } from '@ringset/base'
+import {
+  ArbiterCalls,
+  type ClusterControl,
+  type ControlClient,
+  operatorTimeoutMs
+} from '@ringset/control/interface'
+import { createApiKey, hashOfApiKey } from '@ringset/net'
+import type { ApiKey } from '@ringset/routing-table/access'
 
 export interface KeyChange {
   readonly key: ApiKey

@@ -1,7 +1,7 @@
-import { pause } from '@ringset/base/wait.ts'
-import { type ArbiterCalls, pollMs } from '@ringset/control/interface/arbiter-calls.ts'
-import type { ClusterStatus } from '@ringset/control/interface/views/cluster-views.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import { pause } from '@ringset/base/async'
+import { type ArbiterCalls, pollMs } from '@ringset/control/interface'
+import type { ClusterStatus } from '@ringset/control/status'
+import type { RoutingTable } from '@ringset/routing-table'
 import { divisionWaits, moveWaits } from './move-waits.ts'
 
 /** With up to this many moves, the poller long-polls for a newer table instead of sleeping. */

@@ -1,7 +1,7 @@
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import type { Callable, ResponseOf } from '@ringset/control/interface/control-source.ts'
-import type { ClusterStatus } from '@ringset/control/interface/views/cluster-views.ts'
-import { batchShare } from '@ringset/protocol/work/batch-sizes.ts'
+import { getOrInsert } from '@ringset/base/collections'
+import type { Callable, ResponseOf } from '@ringset/control/interface'
+import type { ClusterStatus } from '@ringset/control/status'
+import { batchShare } from '@ringset/protocol/packets'
 
 /** A slot that is not in its target set. */
 export interface PlannedMove {

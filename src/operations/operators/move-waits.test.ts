@@ -1,4 +1,4 @@
-import type { ClusterStatus } from '@ringset/control/interface/views/cluster-views.ts'
+import type { ClusterStatus } from '@ringset/control/status'
 import { describe, expect, it } from 'vitest'
 import { moveWaits } from './move-waits.ts'
 

@@ -1,10 +1,6 @@
-import { counted } from '@ringset/base/counted.ts'
-import type {
-  ClusterStatus,
-  OutboxView,
-  SetView
-} from '@ringset/control/interface/views/cluster-views.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import { counted } from '@ringset/base'
+import type { ClusterStatus, OutboxView, SetView } from '@ringset/control/status'
+import type { RoutingTable } from '@ringset/routing-table'
 
 /** Reasons why moving slots are waiting. Empty if none is known. */
 export function moveWaits({ sets, moves }: ClusterStatus): string[] {

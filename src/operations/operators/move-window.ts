@@ -1,6 +1,6 @@
-import { TokenBucket } from '@ringset/base/token-bucket.ts'
-import { batchShare } from '@ringset/protocol/work/batch-sizes.ts'
-import { tableLimits } from '@ringset/routing-table/table-rules.ts'
+import { TokenBucket } from '@ringset/base'
+import { batchShare } from '@ringset/protocol/packets'
+import { tableLimits } from '@ringset/routing-table'
 import { batchesOf, type PlannedMove } from './move-sizes.ts'
 
 /** See `CarryOptions`. */

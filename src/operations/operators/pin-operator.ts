@@ -1,13 +1,19 @@
 import {
   ArbiterCalls,
+  type Callable,
   operatorTimeoutMs,
   type TableCluster
-} from '@ringset/control/interface/arbiter-calls.ts'
-import type { Callable } from '@ringset/control/interface/control-source.ts'
-import { ownersOf } from '@ringset/routing-table/runs.ts'
-import { slotOfKey, slotsOfRange, slotTotal } from '@ringset/routing-table/slot-of.ts'
-import type { RoutingTable, SlotRange } from '@ringset/routing-table/table.ts'
-import { tenantNamed, tenantOfPrefix } from '@ringset/routing-table/tenants.ts'
+} from '@ringset/control/interface'
+import {
+  ownersOf,
+  type RoutingTable,
+  type SlotRange,
+  slotOfKey,
+  slotsOfRange,
+  slotTotal,
+  tenantNamed,
+  tenantOfPrefix
+} from '@ringset/routing-table'
 import type { PlannedMove } from './move-sizes.ts'
 import { type CarryOptions, type MoveReport, SlotOperator, targetsOf } from './slot-operator.ts'
 

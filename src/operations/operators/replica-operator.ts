@@ -1,21 +1,24 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { ClusterSample } from '@ringset/control/interface/cluster-control.ts'
-import { clusterStatus, zonesOf } from '@ringset/control/interface/cluster-status.ts'
-import type { ControlClient } from '@ringset/control/interface/control-client.ts'
-import type {
-  Callable,
-  MemberChange,
-  Members,
-  NodeStatus,
-  ReplicaStatus,
-  RequestOf
-} from '@ringset/control/interface/control-source.ts'
-import { atLeader } from '@ringset/control/interface/leader-calls.ts'
-import type { RaftGroupView } from '@ringset/control/interface/views/cluster-views.ts'
-import { comparisonView, type PassView } from '@ringset/control/interface/views/comparison-view.ts'
-import { decisiveZone } from '@ringset/routing-table/zones.ts'
+import { type ErrorCode, RingsetError } from '@ringset/base'
+import {
+  atLeader,
+  type Callable,
+  type ClusterSample,
+  type ControlClient,
+  type MemberChange,
+  type Members,
+  type NodeStatus,
+  type ReplicaStatus,
+  type RequestOf
+} from '@ringset/control/interface'
+import {
+  clusterStatus,
+  comparisonView,
+  type PassView,
+  type RaftGroupView,
+  zonesOf
+} from '@ringset/control/status'
+import { decisiveZone } from '@ringset/routing-table'
 
 /** The part of `ClusterControl` needed for replica changes. */
 export interface OperatedCluster {

@@ -1,16 +1,21 @@
-import { ignoring, RingsetError } from '@ringset/base/errors.ts'
-import { waitUntil } from '@ringset/base/wait.ts'
+import { ignoring, RingsetError } from '@ringset/base'
+import { waitUntil } from '@ringset/base/async'
 import {
   ArbiterCalls,
+  type Callable,
   operatorTimeoutMs,
   pollMs,
+  type RequestOf,
   type TableCluster
-} from '@ringset/control/interface/arbiter-calls.ts'
-import type { Callable, RequestOf } from '@ringset/control/interface/control-source.ts'
-import { pinName } from '@ringset/routing-table/pins.ts'
-import { placementText, sharedSets } from '@ringset/routing-table/placements.ts'
-import { ownersOf } from '@ringset/routing-table/runs.ts'
-import type { RoutingTable, SetEntry } from '@ringset/routing-table/table.ts'
+} from '@ringset/control/interface'
+import {
+  ownersOf,
+  pinName,
+  placementText,
+  type RoutingTable,
+  type SetEntry,
+  sharedSets
+} from '@ringset/routing-table'
 import type { PlannedMove } from './move-sizes.ts'
 import { outboxWait, remainsOf } from './move-waits.ts'
 import type { MoveReport } from './slot-operator.ts'

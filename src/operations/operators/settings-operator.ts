@@ -1,11 +1,13 @@
-import { counted } from '@ringset/base/counted.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { exactDuration } from '@ringset/base/units.ts'
-import { waitUntil } from '@ringset/base/wait.ts'
-import { ArbiterCalls, operatorTimeoutMs } from '@ringset/control/interface/arbiter-calls.ts'
-import type { ClusterControl, NodeSample } from '@ringset/control/interface/cluster-control.ts'
-import type { ControlClient } from '@ringset/control/interface/control-client.ts'
-import type { RequestOf } from '@ringset/control/interface/control-source.ts'
+import { counted, exactDuration, RingsetError } from '@ringset/base'
+import { waitUntil } from '@ringset/base/async'
+import {
+  ArbiterCalls,
+  type ClusterControl,
+  type ControlClient,
+  type NodeSample,
+  operatorTimeoutMs,
+  type RequestOf
+} from '@ringset/control/interface'
 
 export interface SettingsChange {
   readonly version: number

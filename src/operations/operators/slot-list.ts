@@ -1,5 +1,4 @@
-import { readWords } from '@ringset/base/input/list.ts'
-import { Unreadable } from '@ringset/base/input/unreadable.ts'
+import { readWords, Unreadable } from '@ringset/base/input'
 import { slotsAtOnce } from './slot-operator.ts'
 
 const slotMax = 65_535

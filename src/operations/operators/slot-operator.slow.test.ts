@@ -1,9 +1,14 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { ClusterSample } from '@ringset/control/interface/cluster-control.ts'
-import { targetOwners } from '@ringset/routing-table/ring.ts'
-import { ownersOf, runsOf } from '@ringset/routing-table/runs.ts'
-import { slotOfKey } from '@ringset/routing-table/slot-of.ts'
-import type { Pin, RoutingTable, SlotMove } from '@ringset/routing-table/table.ts'
+import { RingsetError } from '@ringset/base'
+import type { ClusterSample } from '@ringset/control/interface'
+import {
+  ownersOf,
+  type Pin,
+  type RoutingTable,
+  runsOf,
+  type SlotMove,
+  slotOfKey
+} from '@ringset/routing-table'
+import { targetOwners } from '@ringset/routing-table/ring'
 import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { describe, expect, it } from 'vitest'
 import { type MoveProgress, type SlotCluster, SlotOperator } from './slot-operator.ts'

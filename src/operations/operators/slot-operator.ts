@@ -1,19 +1,25 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { waitUntil } from '@ringset/base/wait.ts'
+import { RingsetError } from '@ringset/base'
+import { waitUntil } from '@ringset/base/async'
 import {
   ArbiterCalls,
+  type Callable,
   operatorTimeoutMs,
   type TableCluster
-} from '@ringset/control/interface/arbiter-calls.ts'
-import type { Callable } from '@ringset/control/interface/control-source.ts'
-import type { ClusterStatus } from '@ringset/control/interface/views/cluster-views.ts'
-import { pinNames, pinnedSlots } from '@ringset/routing-table/pins.ts'
-import { placementAgainst, placementText, sharedSets } from '@ringset/routing-table/placements.ts'
-import { targetOwners } from '@ringset/routing-table/ring.ts'
-import { ownersOf } from '@ringset/routing-table/runs.ts'
-import { slotsOfRange, slotTotal } from '@ringset/routing-table/slot-of.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
-import { tenantNamed } from '@ringset/routing-table/tenants.ts'
+} from '@ringset/control/interface'
+import type { ClusterStatus } from '@ringset/control/status'
+import {
+  ownersOf,
+  pinNames,
+  pinnedSlots,
+  placementAgainst,
+  placementText,
+  type RoutingTable,
+  sharedSets,
+  slotsOfRange,
+  slotTotal,
+  tenantNamed
+} from '@ringset/routing-table'
+import { targetOwners } from '@ringset/routing-table/ring'
 import { MovePoller } from './move-poller.ts'
 import {
   arrivalsOf,

@@ -1,8 +1,7 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { pause } from '@ringset/base/wait.ts'
-import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
-import type { ResponseOf } from '@ringset/control/interface/control-source.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import { RingsetError } from '@ringset/base'
+import { pause } from '@ringset/base/async'
+import type { ClusterControl, ResponseOf } from '@ringset/control/interface'
+import type { RoutingTable } from '@ringset/routing-table'
 
 /** A node's adoption of a routing table. */
 export type Adoption = ResponseOf<'listTables'>['tables'][number] & { readonly node: string }

@@ -1,28 +1,28 @@
 import { codeOfRefusal, type TenantCommand, withRoutingCommand } from '@ringset/arbiter'
-import { counted } from '@ringset/base/counted.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { pagesAfter } from '@ringset/base/pages.ts'
-import { exactDuration } from '@ringset/base/units.ts'
+import { counted, exactDuration, RingsetError } from '@ringset/base'
+import { pagesAfter } from '@ringset/base/async'
 import {
   ArbiterCalls,
+  type Callable,
   operatorTimeoutMs,
   type TableCluster
-} from '@ringset/control/interface/arbiter-calls.ts'
-import { clusterStatus } from '@ringset/control/interface/cluster-status.ts'
-import type { Callable } from '@ringset/control/interface/control-source.ts'
-import { type Policies, policyFor, stricterPolicy } from '@ringset/protocol/stricter-limits.ts'
-import { isSuspended } from '@ringset/routing-table/access/access-rules.ts'
-import { pinnedSlots } from '@ringset/routing-table/pins.ts'
-import { placementAgainst } from '@ringset/routing-table/placements.ts'
-import { ownersOf } from '@ringset/routing-table/runs.ts'
-import { slotsOfRange } from '@ringset/routing-table/slot-of.ts'
-import type { RoutingTable, SlotRange, TenantSplit } from '@ringset/routing-table/table.ts'
+} from '@ringset/control/interface'
+import { clusterStatus } from '@ringset/control/status'
+import { type Policies, policyFor, stricterPolicy } from '@ringset/protocol'
 import {
   noTenant,
+  ownersOf,
+  pinnedSlots,
+  placementAgainst,
+  type RoutingTable,
+  type SlotRange,
+  slotsOfRange,
+  type TenantSplit,
   tenantNamed,
   tenantRules,
   tenantUnknown
-} from '@ringset/routing-table/tenants.ts'
+} from '@ringset/routing-table'
+import { isSuspended } from '@ringset/routing-table/access'
 import type { PlannedMove } from './move-sizes.ts'
 import {
   batchesAtOnce,

@@ -1,6 +1,5 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { ClusterControl, ClusterSample } from '@ringset/control/interface/cluster-control.ts'
-import type { TraceEvent } from '@ringset/control/interface/control-source.ts'
+import { RingsetError } from '@ringset/base'
+import type { ClusterControl, ClusterSample, TraceEvent } from '@ringset/control/interface'
 
 export interface UserTrace {
   /** End of the trace, in ms since 1970; 0 if there is none. */

@@ -1,7 +1,6 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { ClusterSample } from '@ringset/control/interface/cluster-control.ts'
-import type { NodeStatus } from '@ringset/control/interface/control-source.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import { RingsetError } from '@ringset/base'
+import type { ClusterSample, NodeStatus } from '@ringset/control/interface'
+import type { RoutingTable } from '@ringset/routing-table'
 import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { describe, expect, it } from 'vitest'
 import {

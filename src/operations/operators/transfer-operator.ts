@@ -1,10 +1,8 @@
 import { randomUUID } from 'node:crypto'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { pause } from '@ringset/base/wait.ts'
-import type { ClusterSample } from '@ringset/control/interface/cluster-control.ts'
-import { clusterStatus } from '@ringset/control/interface/cluster-status.ts'
-import type { ControlClient } from '@ringset/control/interface/control-client.ts'
-import type { Callable } from '@ringset/control/interface/control-source.ts'
+import { RingsetError } from '@ringset/base'
+import { pause } from '@ringset/base/async'
+import type { Callable, ClusterSample, ControlClient } from '@ringset/control/interface'
+import { clusterStatus } from '@ringset/control/status'
 
 /** The part of `ClusterControl` that drains need. */
 export interface DrainedCluster {

@@ -1,5 +1,5 @@
-import type { ArbiterStatus } from '@ringset/control/interface/control-source.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import type { ArbiterStatus } from '@ringset/control/testing'
+import type { RoutingTable } from '@ringset/routing-table'
 import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { describe, expect, it } from 'vitest'
 import { planArbiterRecovery } from './arbiter-recovery.ts'

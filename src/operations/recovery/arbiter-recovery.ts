@@ -1,12 +1,7 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { waitUntil } from '@ringset/base/wait.ts'
-import type { ClusterSample } from '@ringset/control/interface/cluster-control.ts'
-import type {
-  Callable,
-  NodeStatus,
-  ReplicaStatus
-} from '@ringset/control/interface/control-source.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import { RingsetError } from '@ringset/base'
+import { waitUntil } from '@ringset/base/async'
+import type { Callable, ClusterSample, NodeStatus, ReplicaStatus } from '@ringset/control/interface'
+import type { RoutingTable } from '@ringset/routing-table'
 import { arbiterGroup, type OperatedCluster, ReplicaOperator } from '#operators/replica-operator.ts'
 
 /** An arbiter, and what a recovery does with it. */

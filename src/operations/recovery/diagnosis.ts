@@ -1,18 +1,17 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { waitUntil } from '@ringset/base/wait.ts'
+import { RingsetError } from '@ringset/base'
+import { waitUntil } from '@ringset/base/async'
+import type { ClusterControl, ClusterSample } from '@ringset/control/interface'
 import {
   type AbandonedCopy,
   abandonedCopies,
-  leftBehind
-} from '@ringset/control/interface/abandoned-histories.ts'
-import type { ClusterControl, ClusterSample } from '@ringset/control/interface/cluster-control.ts'
-import { clusterStatus, listedSets } from '@ringset/control/interface/cluster-status.ts'
-import {
+  clusterStatus,
   isEmpty,
+  leftBehind,
+  listedSets,
   type StoppedRaftGroup,
   stoppedRaftGroups
-} from '@ringset/control/interface/histories.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
+} from '@ringset/control/status'
+import type { RoutingTable } from '@ringset/routing-table'
 import { canLeave } from '#operators/set-operator.ts'
 import { type ArbiterRecoveryPlan, planArbiterRecovery } from './arbiter-recovery.ts'
 import { namedNodes, planResume, type ResumePlan } from './resume-plan.ts'

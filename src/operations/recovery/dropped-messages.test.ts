@@ -1,11 +1,11 @@
-import { encodeMessage } from '@ringset/protocol/content/stored-message.ts'
-import { breakMessage } from '@ringset/protocol/eras.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
+import { encodeMessage } from '@ringset/protocol/content'
 import {
+  type Message,
   type MessageHeader,
   messageKinds,
   plainHeader
-} from '@ringset/protocol/packets/message-header.ts'
+} from '@ringset/protocol/packets'
+import { breakMessage } from '@ringset/protocol/testing'
 import { timelineKey, timelineRow } from '@ringset/router/rows'
 import { expect, it } from 'vitest'
 import { compare, hasText, type Source } from './dropped-messages.ts'

@@ -11,13 +11,11 @@
  * - All progress is stored in the cluster, so after an interruption a new plan continues the work.
  */
 
-import { ignoring, RingsetError } from '@ringset/base/errors.ts'
-import { waitUntil } from '@ringset/base/wait.ts'
-import { ArbiterCalls } from '@ringset/control/interface/arbiter-calls.ts'
-import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
-import { clusterStatus, listedSets } from '@ringset/control/interface/cluster-status.ts'
-import { nodesWith } from '@ringset/control/interface/histories.ts'
-import { mustBeCurrent } from '@ringset/routing-table/feature-level.ts'
+import { ignoring, RingsetError } from '@ringset/base'
+import { waitUntil } from '@ringset/base/async'
+import { ArbiterCalls, type ClusterControl } from '@ringset/control/interface'
+import { clusterStatus, listedSets, nodesWith } from '@ringset/control/status'
+import { mustBeCurrent } from '@ringset/routing-table'
 import { SetOperator, type SetWork } from '#operators/set-operator.ts'
 import { promoteArbiters, recoverArbiters } from './arbiter-recovery.ts'
 import {

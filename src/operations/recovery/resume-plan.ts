@@ -1,5 +1,5 @@
 import type { ResumeCommand } from '@ringset/arbiter'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import {
   type Copy,
   contains,
@@ -8,11 +8,14 @@ import {
   type NodeHistories,
   type StoppedRaftGroup,
   stoppedRaftGroups
-} from '@ringset/control/interface/histories.ts'
+} from '@ringset/control/status'
 import { refoundingIndex } from '@ringset/raft'
-import { resumptionOf } from '@ringset/routing-table/lineage.ts'
-import { ownersOf } from '@ringset/routing-table/runs.ts'
-import type { ReplicaEntry, RoutingTable } from '@ringset/routing-table/table.ts'
+import {
+  ownersOf,
+  type ReplicaEntry,
+  type RoutingTable,
+  resumptionOf
+} from '@ringset/routing-table'
 
 /** What `ringset recover` does with a stopped group. */
 export interface ResumePlan {

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
-import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
+import { RingsetError, reasonOf } from '@ringset/base'
 import { BackupReader } from '#backup/backup-folder.ts'
 import {
   admittedIndex,

@@ -1,7 +1,7 @@
 import { readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { parseJson } from '@ringset/base/parse-json.ts'
-import { textOf } from '@ringset/control/config/text-of.ts'
+import { parseJson } from '@ringset/base/input'
+import { textOf } from '@ringset/control/machine'
 import { z } from 'zod'
 import { write } from '#deploy/deploy-folder.ts'
 

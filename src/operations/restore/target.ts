@@ -1,4 +1,4 @@
-import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
+import type { ClusterControl } from '@ringset/control/interface'
 
 /** The nodes whose data a restore replaces. Every method may be retried. */
 export interface RestoreTarget {

@@ -1,16 +1,8 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import {
-  type ClusterConfig,
-  type NodeConfig,
-  withoutRolesOf
-} from '@ringset/control/config/schema/schema.ts'
-import {
-  type NamedGroup,
-  namedGroups,
-  type StopScope
-} from '@ringset/control/health/stop-safety.ts'
-import type { ClusterSample } from '@ringset/control/interface/cluster-control.ts'
-import type { ReplicaView } from '@ringset/control/interface/views/cluster-views.ts'
+import { RingsetError } from '@ringset/base'
+import { type ClusterConfig, type NodeConfig, withoutRolesOf } from '@ringset/control/config'
+import { type NamedGroup, namedGroups, type StopScope } from '@ringset/control/health'
+import type { ClusterSample } from '@ringset/control/interface'
+import type { ReplicaView } from '@ringset/control/status'
 import { readiness, unlistedSets } from '../launch/readiness.ts'
 
 /**

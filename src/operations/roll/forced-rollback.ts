@@ -6,12 +6,10 @@
  * that wait. The cluster still refuses a stop that costs a majority, unless the operator forces it.
  */
 
-import { RingsetError } from '@ringset/base/errors.ts'
-import { waitUntil } from '@ringset/base/wait.ts'
-import type { ClusterControl, ClusterSample } from '@ringset/control/interface/cluster-control.ts'
-import { clusterStatus } from '@ringset/control/interface/cluster-status.ts'
-import type { NodeStatus } from '@ringset/control/interface/control-source.ts'
-import { stoppedRaftGroups, stoppedText } from '@ringset/control/interface/histories.ts'
+import { RingsetError } from '@ringset/base'
+import { waitUntil } from '@ringset/base/async'
+import type { ClusterControl, ClusterSample, NodeStatus } from '@ringset/control/interface'
+import { clusterStatus, stoppedRaftGroups, stoppedText } from '@ringset/control/status'
 import { raftGroupFault } from './fitness.ts'
 import { type RestartOptions, Restarts } from './restarts.ts'
 import { mustAllowRollback, runsRelease } from './upgrade.ts'

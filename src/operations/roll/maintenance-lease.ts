@@ -2,25 +2,22 @@
 
 import { randomUUID } from 'node:crypto'
 import { hostname } from 'node:os'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { pause } from '@ringset/base/wait.ts'
-import { bootId, pidNamespace } from '@ringset/control/config/machine/proc.ts'
+import { RingsetError } from '@ringset/base'
+import { pause } from '@ringset/base/async'
 import {
   ArbiterCalls,
-  operatorTimeoutMs,
-  passingErrors
-} from '@ringset/control/interface/arbiter-calls.ts'
-import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
-import type { ControlClient } from '@ringset/control/interface/control-client.ts'
-import type { RequestOf } from '@ringset/control/interface/control-source.ts'
-import {
+  type ClusterControl,
+  type ControlClient,
   type HeldLease,
   heldLease,
   leaseFault,
+  operatorTimeoutMs,
+  passingErrors,
+  type RequestOf,
   renewAtLeader
-} from '@ringset/control/interface/fencing.ts'
-import { mustBeCurrent } from '@ringset/routing-table/feature-level.ts'
-import { maintenanceLeaseMs } from '@ringset/routing-table/table-rules.ts'
+} from '@ringset/control/interface'
+import { bootId, pidNamespace } from '@ringset/control/machine'
+import { maintenanceLeaseMs, mustBeCurrent } from '@ringset/routing-table'
 import { holderLives, ownHolder } from '../launch/launch-lock.ts'
 
 export interface LeaseOptions {

@@ -1,8 +1,7 @@
 /* Upgrades a cluster that is too old for a rolling upgrade, by restarting all nodes at once. */
 
-import { RingsetError } from '@ringset/base/errors.ts'
-import { version } from '@ringset/base/version.ts'
-import type { ClusterControl, ClusterSample } from '@ringset/control/interface/cluster-control.ts'
+import { RingsetError, version } from '@ringset/base'
+import type { ClusterControl, ClusterSample } from '@ringset/control/interface'
 import { raftGroupFault } from './fitness.ts'
 import { type RestartOptions, Restarts } from './restarts.ts'
 

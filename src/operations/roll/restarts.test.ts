@@ -1,4 +1,4 @@
-import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
+import type { ClusterControl } from '@ringset/control/interface'
 import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { describe, expect, it } from 'vitest'
 import { Restarts } from './restarts.ts'

@@ -1,13 +1,8 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { waitUntil } from '@ringset/base/wait.ts'
-import {
-  type ClusterConfig,
-  type NodeConfig,
-  setOfRole
-} from '@ringset/control/config/schema/schema.ts'
-import { interruptionsOf, lacksRedundancy, stopFault } from '@ringset/control/health/stop-safety.ts'
-import type { ClusterControl, ClusterSample } from '@ringset/control/interface/cluster-control.ts'
-import type { NodeStatus } from '@ringset/control/interface/control-source.ts'
+import { RingsetError } from '@ringset/base'
+import { waitUntil } from '@ringset/base/async'
+import { type ClusterConfig, type NodeConfig, setOfRole } from '@ringset/control/config'
+import { interruptionsOf, lacksRedundancy, stopFault } from '@ringset/control/health'
+import type { ClusterControl, ClusterSample, NodeStatus } from '@ringset/control/interface'
 import { reportedConfig } from '../launch/reported-config.ts'
 import type { DrainProgress } from '../operators/transfer-operator.ts'
 import { expectedPauseMs, nextNode, raftGroupFault, wholenessFault } from './fitness.ts'

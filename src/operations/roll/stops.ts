@@ -1,12 +1,9 @@
 /* How a maintenance command stops a node: only with the cluster's consent (ADR 473). */
 
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { waitUntil } from '@ringset/base/wait.ts'
-import type { StopScope } from '@ringset/control/health/stop-safety.ts'
-import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
-import type { ControlClient } from '@ringset/control/interface/control-client.ts'
-import type { NodeStatus } from '@ringset/control/interface/control-source.ts'
+import { type ErrorCode, RingsetError } from '@ringset/base'
+import { waitUntil } from '@ringset/base/async'
+import type { StopScope } from '@ringset/control/health'
+import type { ClusterControl, ControlClient, NodeStatus } from '@ringset/control/interface'
 import { type DrainProgress, TransferOperator } from '../operators/transfer-operator.ts'
 import { confirmMaintenanceLease } from './maintenance-lease.ts'
 

@@ -1,5 +1,5 @@
-import { compareVersions, version } from '@ringset/base/version.ts'
-import { clusterVersionOf, highestLevel } from '@ringset/routing-table/feature-level.ts'
+import { compareVersions, version } from '@ringset/base'
+import { clusterVersionOf, highestLevel } from '@ringset/routing-table'
 import { expect, it } from 'vitest'
 import { mustAllowRollback, mustAllowUpgrade, mustHaveUpgraded } from './upgrade.ts'
 

@@ -1,13 +1,10 @@
 /* Checks which versions a cluster can move to, and finalizes upgrades. */
 
-import { RingsetError } from '@ringset/base/errors.ts'
-import { compareVersions, version } from '@ringset/base/version.ts'
-import { waitUntil } from '@ringset/base/wait.ts'
-import { ArbiterCalls, operatorTimeoutMs } from '@ringset/control/interface/arbiter-calls.ts'
-import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
-import { clusterStatus, pendingLevel } from '@ringset/control/interface/cluster-status.ts'
-import type { ClusterStatus } from '@ringset/control/interface/views/cluster-views.ts'
-import { clusterVersionOf, highestLevel, levelFault } from '@ringset/routing-table/feature-level.ts'
+import { compareVersions, RingsetError, version } from '@ringset/base'
+import { waitUntil } from '@ringset/base/async'
+import { ArbiterCalls, type ClusterControl, operatorTimeoutMs } from '@ringset/control/interface'
+import { type ClusterStatus, clusterStatus, pendingLevel } from '@ringset/control/status'
+import { clusterVersionOf, highestLevel, levelFault } from '@ringset/routing-table'
 
 type Versions = Pick<ClusterStatus, 'level'> & {
   readonly nodes: readonly (Program & { readonly id: string })[]

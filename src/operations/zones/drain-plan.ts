@@ -1,16 +1,14 @@
-import { counted } from '@ringset/base/counted.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { interruptionsOf } from '@ringset/control/health/stop-safety.ts'
+import { counted, RingsetError } from '@ringset/base'
 import {
   connectionsOf,
+  interruptionsOf,
   livingSets,
   undrainCommand,
   workIn
-} from '@ringset/control/health/zone-work.ts'
-import type { ClusterSample } from '@ringset/control/interface/cluster-control.ts'
-import { clusterStatus, zonesOf } from '@ringset/control/interface/cluster-status.ts'
-import type { SetView } from '@ringset/control/interface/views/cluster-views.ts'
-import { isDrained, nodeOfZone } from '@ringset/routing-table/zones.ts'
+} from '@ringset/control/health'
+import type { ClusterSample } from '@ringset/control/interface'
+import { clusterStatus, type SetView, zonesOf } from '@ringset/control/status'
+import { isDrained, nodeOfZone } from '@ringset/routing-table'
 
 export interface DrainPlan {
   readonly zone: string

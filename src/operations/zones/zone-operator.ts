@@ -1,19 +1,16 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { pause, within } from '@ringset/base/wait.ts'
-import { workIn } from '@ringset/control/health/zone-work.ts'
+import { RingsetError } from '@ringset/base'
+import { pause, within } from '@ringset/base/async'
+import { workIn } from '@ringset/control/health'
 import {
   ArbiterCalls,
+  type ClusterControl,
+  type ClusterSample,
+  type NodeSample,
   operatorTimeoutMs,
   passingErrors
-} from '@ringset/control/interface/arbiter-calls.ts'
-import type {
-  ClusterControl,
-  ClusterSample,
-  NodeSample
-} from '@ringset/control/interface/cluster-control.ts'
-import { clusterStatus } from '@ringset/control/interface/cluster-status.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
-import { drainSubject } from '@ringset/routing-table/zones.ts'
+} from '@ringset/control/interface'
+import { clusterStatus } from '@ringset/control/status'
+import { drainSubject, type RoutingTable } from '@ringset/routing-table'
 import { secondsSince } from '../operators/transfer-operator.ts'
 import { type DrainPlan, nodesOf, planDrain } from './drain-plan.ts'
 

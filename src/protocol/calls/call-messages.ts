@@ -1,4 +1,4 @@
-import { platformBytes } from '@ringset/base/platform-bytes.ts'
+import { platformBytes } from '@ringset/base/encoding'
 import { messageTypes } from '../content/message-check.ts'
 import type { Message } from '../packets/layouts.ts'
 import { stringAtKey } from '../search/pack-tokens.ts'

@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { platformBytes } from '@ringset/base/platform-bytes.ts'
+import { RingsetError } from '@ringset/base'
+import { platformBytes } from '@ringset/base/encoding'
 import { isFileId } from '../files.ts'
 import { conversationLimits } from '../packets/conversation-layouts.ts'
 import type { Message } from '../packets/layouts.ts'

@@ -1,4 +1,4 @@
-import { errorCodeOf } from '@ringset/base/error-codes/error-codes.ts'
+import { errorCodeOf } from '@ringset/base'
 import type { Message } from '../packets/layouts.ts'
 import type { Packet } from '../packets/packet.ts'
 import { decodeMessage } from './stored-message.ts'

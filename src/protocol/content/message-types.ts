@@ -1,4 +1,4 @@
-import { platformBytes } from '@ringset/base/platform-bytes.ts'
+import { platformBytes } from '@ringset/base/encoding'
 import { breakType } from '../eras.ts'
 import type { MessageType } from './content-types.ts'
 import { messageTypes } from './message-check.ts'

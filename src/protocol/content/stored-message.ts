@@ -1,4 +1,4 @@
-import { ByteReader, ByteWriter } from '@ringset/base/bytes.ts'
+import { ByteReader, ByteWriter } from '@ringset/base/encoding'
 import { type Message, message as messageField } from '../packets/layouts.ts'
 
 export function decodeMessage(bytes: Buffer): Message {

@@ -1,5 +1,14 @@
-import { ByteReader, ByteWriter } from '@ringset/base/bytes.ts'
-import { list, oneOf, optional, record, text, uint, type ValueOf } from '@ringset/base/fields.ts'
+import {
+  ByteReader,
+  ByteWriter,
+  list,
+  oneOf,
+  optional,
+  record,
+  text,
+  uint,
+  type ValueOf
+} from '@ringset/base/encoding'
 import { decodeGroupEvent, groupLimits, groupRole } from '../packets/group-layouts.ts'
 import { hardLimits, type Message, message, uid } from '../packets/layouts.ts'
 import { isContent, isSummary, messageKinds, plainHeader } from '../packets/message-header.ts'

@@ -1,4 +1,4 @@
-import { added, bool, list, oneOf, optional, struct } from '@ringset/base/fields.ts'
+import { added, bool, list, oneOf, optional, struct } from '@ringset/base/encoding'
 import { request } from '../packets/kind.ts'
 import { hardLimits, session, uid } from '../packets/layouts.ts'
 

@@ -6,7 +6,7 @@
  * a request names, the guest's set answers, and `withinScope` turns the response into a decision.
  */
 
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
+import type { ErrorCode } from '@ringset/base'
 import type { PayloadOf } from '../packets/kinds.ts'
 import type { Packet } from '../packets/packet.ts'
 import { type Use, useOf } from '../permissions.ts'

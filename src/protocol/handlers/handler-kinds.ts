@@ -10,8 +10,8 @@ import {
   struct,
   text,
   uint
-} from '@ringset/base/fields.ts'
-import { stableChanges, stableChangesMax } from '@ringset/routing-table/handlers/stable-changes.ts'
+} from '@ringset/base/encoding'
+import { stableChanges, stableChangesMax } from '@ringset/routing-table/handlers'
 import { kind } from '../packets/kind.ts'
 import { deviceId, name, uid } from '../packets/layouts.ts'
 

@@ -1,5 +1,5 @@
-import { Tally } from '@ringset/base/collections/tally.ts'
-import { withSortedKeys } from '@ringset/base/parse-json.ts'
+import { Tally } from '@ringset/base/collections'
+import { withSortedKeys } from '@ringset/base/input'
 import type { PayloadOf } from '../packets/kinds.ts'
 import { handlerLimits } from './handler-kinds.ts'
 import { dataShape, exactValue } from './handler-values.ts'

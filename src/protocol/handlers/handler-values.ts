@@ -1,5 +1,5 @@
-import { parseExactJson } from '@ringset/base/parse-json.ts'
-import { platformBytes } from '@ringset/base/platform-bytes.ts'
+import { platformBytes } from '@ringset/base/encoding'
+import { parseExactJson } from '@ringset/base/input'
 import { admitJson, type ShapeLimits } from '../work/json-shape.ts'
 import { handlerLimits } from './handler-kinds.ts'
 

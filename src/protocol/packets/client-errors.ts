@@ -1,7 +1,10 @@
-import { conversationErrors } from '@ringset/base/error-codes/conversation-errors.ts'
-import { type ErrorCode, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { groupErrors } from '@ringset/base/error-codes/group-errors.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
+import {
+  conversationErrors,
+  type ErrorCode,
+  errorCodes,
+  groupErrors,
+  RingsetError
+} from '@ringset/base'
 
 /**
  * Every code that a gateway sends to clients. docs/reference/protocol.md describes how clients

@@ -8,7 +8,7 @@ import {
   struct,
   uint,
   type ValueOf
-} from '@ringset/base/fields.ts'
+} from '@ringset/base/encoding'
 import {
   conversationLimits,
   conversationPatch,

@@ -8,7 +8,7 @@ import {
   text,
   uint,
   type ValueOf
-} from '@ringset/base/fields.ts'
+} from '@ringset/base/encoding'
 import { type NotifyLevel, notifyLevels } from '../push/notify-level.ts'
 
 /** Limits on amendments and settings. */

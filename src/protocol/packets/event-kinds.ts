@@ -15,7 +15,7 @@ import {
   uintTo,
   type ValueOf,
   variant
-} from '@ringset/base/fields.ts'
+} from '@ringset/base/encoding'
 import { notification, notificationFields } from '../push/notification-kinds.ts'
 import { request } from './kind.ts'
 import { device, deviceId, hardLimits, name, session, storedMessage, uid } from './layouts.ts'

@@ -1,5 +1,5 @@
-import { ByteWriter } from '@ringset/base/bytes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
+import { ByteWriter } from '@ringset/base/encoding'
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { decodeFrame, encodeFrame, type Frame, FrameReader, headerBytes } from './frame.ts'

@@ -15,10 +15,17 @@
  * ignored, so that later versions can add fields.
  */
 
-import { ByteReader, type ByteWriter, getU16, getU32, getU48, putU32 } from '@ringset/base/bytes.ts'
-import { type ErrorFacts, RingsetError } from '@ringset/base/errors.ts'
-import type { Field } from '@ringset/base/fields.ts'
-import { platformBytes } from '@ringset/base/platform-bytes.ts'
+import { type ErrorFacts, RingsetError } from '@ringset/base'
+import {
+  ByteReader,
+  type ByteWriter,
+  type Field,
+  getU16,
+  getU32,
+  getU48,
+  platformBytes,
+  putU32
+} from '@ringset/base/encoding'
 import { type KindName, kinds } from './kinds.ts'
 import type { Packet, PacketHeader } from './packet.ts'
 

@@ -1,4 +1,4 @@
-import { added, bool, id48, list, optional, record, struct, uint } from '@ringset/base/fields.ts'
+import { added, bool, id48, list, optional, record, struct, uint } from '@ringset/base/encoding'
 import { isBotUid } from '../session.ts'
 import {
   type GroupMember,

@@ -1,21 +1,22 @@
-import { ByteReader, ByteWriter } from '@ringset/base/bytes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import {
   added,
+  ByteReader,
+  ByteWriter,
   bool,
   converted,
   type Field,
   list,
   oneOf,
   optional,
+  platformBytes,
   record,
   struct,
   text,
   uint,
   type ValueOf
-} from '@ringset/base/fields.ts'
-import { parseJson } from '@ringset/base/parse-json.ts'
-import { platformBytes } from '@ringset/base/platform-bytes.ts'
+} from '@ringset/base/encoding'
+import { parseJson } from '@ringset/base/input'
 import type { GroupChoice, GroupData, GroupSettings } from '../group-settings.ts'
 import { defaultGroupSettings, groupChoices } from '../group-settings.ts'
 

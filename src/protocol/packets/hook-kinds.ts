@@ -1,4 +1,4 @@
-import { optional, record, struct, u8, uint } from '@ringset/base/fields.ts'
+import { optional, record, struct, u8, uint } from '@ringset/base/encoding'
 import { request } from './kind.ts'
 import { body, deviceId, hasKey, messageHeader, rewrittenBody, session, uid } from './layouts.ts'
 import { roomPublication } from './room-kinds.ts'

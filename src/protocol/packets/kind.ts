@@ -1,4 +1,4 @@
-import type { Field, RecordField } from '@ringset/base/fields.ts'
+import type { Field, RecordField } from '@ringset/base/encoding'
 import type { Effect } from '../work/work.ts'
 
 /** One packet kind. */

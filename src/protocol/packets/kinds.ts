@@ -13,7 +13,7 @@ import {
   uint,
   uintTo,
   type ValueOf
-} from '@ringset/base/fields.ts'
+} from '@ringset/base/encoding'
 import { deviceClasses } from '../device-class.ts'
 import { guestKinds } from '../guests/guest-kinds.ts'
 import { handlerKinds } from '../handlers/handler-kinds.ts'

@@ -14,7 +14,7 @@ import {
   u16,
   uint,
   type ValueOf
-} from '@ringset/base/fields.ts'
+} from '@ringset/base/encoding'
 import { deviceClasses } from '../device-class.ts'
 import { conversationSettings, userLevel } from './conversation-layouts.ts'
 import { groupLimits, groupSummary, msgidRange } from './group-layouts.ts'

@@ -1,5 +1,5 @@
-import { errorCodeOf, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { type Field, optional, struct, text, uint, type ValueOf } from '@ringset/base/fields.ts'
+import { errorCodeOf, errorCodes } from '@ringset/base'
+import { type Field, optional, struct, text, uint, type ValueOf } from '@ringset/base/encoding'
 import { leaderHint } from './layouts.ts'
 
 /* Payloads that need special encoding for compatibility with older versions. */

@@ -1,6 +1,5 @@
-import { ByteReader, ByteWriter } from '@ringset/base/bytes.ts'
-import type { Codec, Field } from '@ringset/base/fields.ts'
-import { Prng } from '@ringset/base/prng.ts'
+import { Prng } from '@ringset/base'
+import { ByteReader, ByteWriter, type Codec, type Field } from '@ringset/base/encoding'
 import { describe, expect, it } from 'vitest'
 import { appendOrderRecord, orderRecord } from '../message-order.ts'
 import { kinds } from './kinds.ts'

@@ -1,4 +1,4 @@
-import type { Codec } from '@ringset/base/fields.ts'
+import type { Codec } from '@ringset/base/encoding'
 import { type AppendOrder, appendOrder, type MessageOrder, messageOrder } from '../message-order.ts'
 import type { MessageHeader } from './message-header.ts'
 

@@ -1,4 +1,4 @@
-import { ByteReader, ByteWriter } from '@ringset/base/bytes.ts'
+import { ByteReader, ByteWriter } from '@ringset/base/encoding'
 import { expect, it } from 'vitest'
 import { messageHeader } from './layouts.ts'
 import { type MessageHeader, plainHeader } from './message-header.ts'

@@ -1,6 +1,6 @@
-import { ByteReader } from '@ringset/base/bytes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import {
+  ByteReader,
   bool,
   type Field,
   id48,
@@ -11,7 +11,7 @@ import {
   text,
   u8,
   uint
-} from '@ringset/base/fields.ts'
+} from '@ringset/base/encoding'
 import { fileLimits } from '../files.ts'
 import {
   type MessageStatus,

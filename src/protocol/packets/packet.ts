@@ -1,4 +1,4 @@
-import { type ErrorCode, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
+import { type ErrorCode, errorCodes } from '@ringset/base'
 import type { KindName, PayloadOf } from './kinds.ts'
 
 /** Slot number of a packet that is not for a slot. */

@@ -11,7 +11,7 @@ import {
   uint,
   uintTo,
   type ValueOf
-} from '@ringset/base/fields.ts'
+} from '@ringset/base/encoding'
 import { request } from './kind.ts'
 import { hardLimits, message, session } from './layouts.ts'
 

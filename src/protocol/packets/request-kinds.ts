@@ -20,7 +20,7 @@ import {
   u8,
   uint,
   uintTo
-} from '@ringset/base/fields.ts'
+} from '@ringset/base/encoding'
 import { guestStatus } from '../guests/guest-kinds.ts'
 import { appendOrder } from '../message-order.ts'
 import { shareMax } from '../share.ts'

@@ -1,6 +1,6 @@
-import { ByteReader } from '@ringset/base/bytes.ts'
 import {
   added,
+  ByteReader,
   oneOf,
   optional,
   record,
@@ -8,7 +8,7 @@ import {
   uint,
   uintTo,
   type ValueOf
-} from '@ringset/base/fields.ts'
+} from '@ringset/base/encoding'
 import { kind, request } from './kind.ts'
 import { type Message, session, uid } from './layouts.ts'
 import { messageKinds } from './message-header.ts'

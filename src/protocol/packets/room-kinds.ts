@@ -12,7 +12,7 @@ import {
   uint,
   uintTo,
   type ValueOf
-} from '@ringset/base/fields.ts'
+} from '@ringset/base/encoding'
 import { kind, request } from './kind.ts'
 import { body, hardLimits, hookMs, uid } from './layouts.ts'
 

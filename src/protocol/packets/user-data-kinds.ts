@@ -9,7 +9,7 @@ import {
   u16,
   uint,
   uintTo
-} from '@ringset/base/fields.ts'
+} from '@ringset/base/encoding'
 import { privacy } from './conversation-layouts.ts'
 import { groupRole } from './group-layouts.ts'
 import { request } from './kind.ts'

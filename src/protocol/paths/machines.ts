@@ -1,6 +1,6 @@
 /* The machines of a cluster, as inferred from the routing table. Each host is one machine. */
 
-import { nodesInUse, type RoutingTable } from '@ringset/routing-table/table.ts'
+import { nodesInUse, type RoutingTable } from '@ringset/routing-table'
 import type { PathState } from './path-selector.ts'
 
 /** The maximum number of forwarding nodes that a detour search tries. */

@@ -8,7 +8,7 @@
  * every handshake. Whoever has a later table that lists it elsewhere knows that it was replaced.
  */
 
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import type { RoutingTable } from '@ringset/routing-table'
 import {
   arbiterEndpoint,
   type EndpointId,

@@ -17,8 +17,7 @@
  * opened the link.
  */
 
-import { backoffMs } from '@ringset/base/retry/backoff.ts'
-import { stretchedMs } from '@ringset/base/retry/recurring-lag.ts'
+import { backoffMs, stretchedMs } from '@ringset/base'
 
 /** A ping or probe is overdue when it takes this much longer than the shortest round trip. */
 export const overdueMs = 700

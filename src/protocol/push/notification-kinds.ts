@@ -10,7 +10,7 @@ import {
   u8,
   uint,
   type ValueOf
-} from '@ringset/base/fields.ts'
+} from '@ringset/base/encoding'
 import { kind, request } from '../packets/kind.ts'
 import { deviceId, session, uid } from '../packets/layouts.ts'
 

@@ -1,4 +1,4 @@
-import { platformBytes } from '@ringset/base/platform-bytes.ts'
+import { platformBytes } from '@ringset/base/encoding'
 import { type RecordScope, recordKey, recordLimits } from '../packets/record-kinds.ts'
 
 /** How the records of a collection are stored. */

@@ -1,4 +1,4 @@
-import { platformBytes } from '@ringset/base/platform-bytes.ts'
+import { platformBytes } from '@ringset/base/encoding'
 import * as z from 'zod'
 import { decodeBody, type Encoded } from '../content/content.ts'
 import { withBase64 } from '../content/content-json.ts'

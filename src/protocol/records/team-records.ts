@@ -1,6 +1,5 @@
-import { foldName } from '@ringset/base/input/fold-name.ts'
-import { tenantOf } from '@ringset/routing-table/slot-of.ts'
-import type { Tenant } from '@ringset/routing-table/table.ts'
+import { foldName } from '@ringset/base/input'
+import { type Tenant, tenantOf } from '@ringset/routing-table'
 import * as z from 'zod'
 import { collection, exporters, keyIn } from './declaration.ts'
 

@@ -6,7 +6,7 @@
  * needs a feature level. Only the list of secrets may grow, because it is in the Raft log.
  */
 
-import type { KeyStamp } from '@ringset/routing-table/access/leaked-keys.ts'
+import type { KeyStamp } from '@ringset/routing-table/access'
 import { type Account, accountRecords, userRoles } from '../records/account-records.ts'
 import { collections } from '../records/collections.ts'
 import { teamRecords } from '../records/team-records.ts'

@@ -1,4 +1,4 @@
-import { slotOfKey } from '@ringset/routing-table/slot-of.ts'
+import { slotOfKey } from '@ringset/routing-table'
 import { expect, it } from 'vitest'
 import { userNameOf } from '../session.ts'
 import { isPermanentBan, successorsMax, uidsOfName } from './retirement.ts'

@@ -9,7 +9,7 @@
  * *successor*, such as `ann~417`. Successors are computed, so no index has to survive a restore.
  */
 
-import { type SlotSpace, slotOfKey } from '@ringset/routing-table/slot-of.ts'
+import { type SlotSpace, slotOfKey } from '@ringset/routing-table'
 import { isUid } from '../session.ts'
 
 /**

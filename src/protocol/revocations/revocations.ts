@@ -14,7 +14,7 @@
  * - A record contains no secret and no message content.
  */
 
-import { emptyHash, extendHash, hashValue } from '@ringset/base/text-hash.ts'
+import { emptyHash, extendHash, hashValue } from '@ringset/base/encoding'
 import * as z from 'zod'
 import { generationSchema } from '../records/account-records.ts'
 import { collection } from '../records/declaration.ts'

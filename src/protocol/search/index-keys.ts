@@ -10,7 +10,7 @@
  * Invariant: a message that a query finds has all of the query's keys.
  */
 
-import { emptyHash, extendHash, hashValue } from '@ringset/base/text-hash.ts'
+import { emptyHash, extendHash, hashValue } from '@ringset/base/encoding'
 import {
   fileNames,
   filterTokens,

@@ -1,6 +1,5 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { platformBytes } from '@ringset/base/platform-bytes.ts'
-import { emptyHash, extendHash, hashValue } from '@ringset/base/text-hash.ts'
+import { RingsetError } from '@ringset/base'
+import { emptyHash, extendHash, hashValue, platformBytes } from '@ringset/base/encoding'
 import { messageTypes } from '../content/message-check.ts'
 import { fileLimits } from '../files.ts'
 import type { Message } from '../packets/layouts.ts'

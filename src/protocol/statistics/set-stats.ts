@@ -1,7 +1,7 @@
 /** What routers and gateways count for the daily statistics: see ADR 391. */
 
-import { timeUnits } from '@ringset/base/units.ts'
-import { type SlotSpace, tenantOf } from '@ringset/routing-table/slot-of.ts'
+import { timeUnits } from '@ringset/base'
+import { type SlotSpace, tenantOf } from '@ringset/routing-table'
 import type { UserSketch } from './user-sketch.ts'
 
 /** Days since 1 January 1970, in UTC. */

@@ -1,4 +1,4 @@
-import { emptyHash, extendHash, hashValue } from '@ringset/base/text-hash.ts'
+import { emptyHash, extendHash, hashValue } from '@ringset/base/encoding'
 
 /**
  * The number of registers is part of the stored format. With one character for each register, a

@@ -1,5 +1,4 @@
-import { type ErrorCode, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { type ErrorCode, errorCodes, RingsetError } from '@ringset/base'
 import { expect, it } from 'vitest'
 import { afterEffect } from './effects.ts'
 

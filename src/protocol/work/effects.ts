@@ -1,5 +1,4 @@
-import { type ErrorCode, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { type ErrorCode, errorCodes, RingsetError } from '@ringset/base'
 import { effectOf, type PayloadOf, type RequestKind } from '../packets/kinds.ts'
 import type { Effect, WorkMeter } from './work.ts'
 

@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { endOfString } from '@ringset/base/parse-json.ts'
+import { RingsetError } from '@ringset/base'
+import { endOfString } from '@ringset/base/input'
 
 /** Structural limits of a document. Object keys do not count as values. */
 export interface ShapeLimits {

@@ -1,5 +1,14 @@
-import { ByteReader, ByteWriter } from '@ringset/base/bytes.ts'
-import { blob, bool, list, optional, struct, text, uint } from '@ringset/base/fields.ts'
+import {
+  ByteReader,
+  ByteWriter,
+  blob,
+  bool,
+  list,
+  optional,
+  struct,
+  text,
+  uint
+} from '@ringset/base/encoding'
 import { replicaId } from '../membership-codec.ts'
 
 const unlimited = Number.MAX_SAFE_INTEGER

@@ -1,4 +1,4 @@
-import { Prng } from '@ringset/base/prng.ts'
+import { Prng } from '@ringset/base'
 import { describe, expect, it } from 'vitest'
 import { groupRaftConfig, ReplicaGroup } from '../testing/replica-group.ts'
 

@@ -1,5 +1,4 @@
-import type { Clock, Log } from '@ringset/base/ports.ts'
-import { backoffMs } from '@ringset/base/retry/backoff.ts'
+import { backoffMs, type Clock, type Log } from '@ringset/base'
 import type { RaftStatus } from '../raft-api.ts'
 import { encodeRow } from '../replica/row-format.ts'
 import type { ReplicaStore } from '../replica/store.ts'

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { join } from 'node:path'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { waitUntil, within } from '@ringset/base/wait.ts'
+import { RingsetError } from '@ringset/base'
+import { waitUntil, within } from '@ringset/base/async'
 import type { ReplicaId } from '@ringset/raft'
 import { type KvNode, startNode } from './kv-node.ts'
 

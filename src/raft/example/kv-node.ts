@@ -1,8 +1,7 @@
 /* One node of a replicated key-value store: a state machine, and the host of its Raft replica. */
 
 import { randomInt } from 'node:crypto'
-import { noMetrics, silentLog } from '@ringset/base/ports.ts'
-import { Prng } from '@ringset/base/prng.ts'
+import { noMetrics, Prng, silentLog } from '@ringset/base'
 import {
   createReplica,
   decodeRaftMessage,

@@ -3,7 +3,7 @@
 import { mkdtempDisposable } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { waitUntil } from '@ringset/base/wait.ts'
+import { waitUntil } from '@ringset/base/async'
 import { KvCluster } from './kv-cluster.ts'
 
 await using temporary = await mkdtempDisposable(join(tmpdir(), 'raft-example-'))

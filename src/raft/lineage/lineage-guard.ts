@@ -21,7 +21,7 @@
  * - A log from before a refounding never halts a replica that knows of the refounding.
  */
 
-import type { Log } from '@ringset/base/ports.ts'
+import type { Log } from '@ringset/base'
 import { jointVote } from '../quorum.ts'
 import { isFromLeader, type Membership, type RaftMessage, type ReplicaId } from '../types.ts'
 import { commonIndex, isIdle, type LogLineage, relationOf } from './lineage.ts'

@@ -11,7 +11,7 @@
  * This file compares lineages, and `LineageGuard` acts on the result. docs/internals/lineage.md
  * describes the whole design.
  */
-import { added, id48, list, optional, struct, uint, type ValueOf } from '@ringset/base/fields.ts'
+import { added, id48, list, optional, struct, uint, type ValueOf } from '@ringset/base/encoding'
 
 /** The number of applied branches that a log remembers. It is part of the storage format. */
 export const branchesKept = 256

@@ -1,4 +1,4 @@
-import { id48, struct, uint } from '@ringset/base/fields.ts'
+import { id48, struct, uint } from '@ringset/base/encoding'
 import { decodeRow, encodeRow } from '../replica/row-format.ts'
 import type { Rows, StateMachine } from '../replica/state-machine.ts'
 import type { ReplicaStore } from '../replica/store.ts'

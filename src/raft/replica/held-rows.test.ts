@@ -1,4 +1,4 @@
-import { atOnce } from '@ringset/base/collections/turn-budget.ts'
+import { atOnce } from '@ringset/base/collections'
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import type { Membership } from '../types.ts'

@@ -15,8 +15,8 @@
  * Range scans and snapshots read the database directly, so they must wait in `whenStored`.
  */
 
-import { atOnce, type Background } from '@ringset/base/collections/turn-budget.ts'
-import { assert } from '@ringset/base/errors.ts'
+import { assert } from '@ringset/base'
+import { atOnce, type Background } from '@ringset/base/collections'
 import type { Membership } from '../types.ts'
 import { ReadAhead } from './read-ahead.ts'
 import type { LiveRow, Rows } from './state-machine.ts'

@@ -1,6 +1,5 @@
-import { SmallMap } from '@ringset/base/collections/small-map.ts'
-import type { Clock } from '@ringset/base/ports.ts'
-import { RoundTrip } from '@ringset/base/retry/round-trip.ts'
+import { type Clock, RoundTrip } from '@ringset/base'
+import { SmallMap } from '@ringset/base/collections'
 import type { LogEntry } from '../types.ts'
 import type { ProposeOutcome } from './replica-api.ts'
 

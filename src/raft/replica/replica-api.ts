@@ -1,4 +1,4 @@
-import type { Clock, Log, Metrics, Random } from '@ringset/base/ports.ts'
+import type { Clock, Log, Metrics, Random } from '@ringset/base'
 import type { ComparisonOptions, ComparisonStatus } from '../comparison/comparison-api.ts'
 import type { LogLineage } from '../lineage/lineage.ts'
 import type { Refounding } from '../lineage/refounding.ts'

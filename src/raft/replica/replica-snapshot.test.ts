@@ -1,4 +1,4 @@
-import { Prng } from '@ringset/base/prng.ts'
+import { Prng } from '@ringset/base'
 import { describe, expect, it } from 'vitest'
 import { ReplicaGroup } from '../testing/replica-group.ts'
 import type { RaftMessage } from '../types.ts'

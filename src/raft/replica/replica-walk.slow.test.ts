@@ -1,4 +1,4 @@
-import { Prng } from '@ringset/base/prng.ts'
+import { Prng } from '@ringset/base'
 import { describe, expect, it } from 'vitest'
 import { MemoryDisk } from '../storage/memory/memory-store.ts'
 import { type GroupNode, ReplicaGroup } from '../testing/replica-group.ts'

@@ -24,8 +24,8 @@
  * - Leadership: `Timeouts` adapts to a slow machine. `Evacuation` leaves drained zones.
  */
 
-import { Queue } from '@ringset/base/collections/queue.ts'
-import { assert } from '@ringset/base/errors.ts'
+import { assert } from '@ringset/base'
+import { Queue } from '@ringset/base/collections'
 import { Comparison } from '../comparison/comparison.ts'
 import type { ComparisonStatus } from '../comparison/comparison-api.ts'
 import { Evacuation } from '../evacuation.ts'

@@ -1,4 +1,4 @@
-import { text } from '@ringset/base/fields.ts'
+import { text } from '@ringset/base/encoding'
 import { expect, it } from 'vitest'
 import { decodeRow, encodeRow, type RowFormat, rowContent } from './row-format.ts'
 

@@ -1,6 +1,5 @@
-import { ByteReader, ByteWriter } from '@ringset/base/bytes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { Codec } from '@ringset/base/fields.ts'
+import { RingsetError } from '@ringset/base'
+import { ByteReader, ByteWriter, type Codec } from '@ringset/base/encoding'
 
 /**
  * The format of one kind of row. The first byte of a stored row is its version, and the content

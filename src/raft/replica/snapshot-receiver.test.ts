@@ -1,5 +1,5 @@
-import { crc32 } from '@ringset/base/crc32.ts'
-import { silentLog } from '@ringset/base/ports.ts'
+import { silentLog } from '@ringset/base'
+import { crc32 } from '@ringset/base/encoding'
 import { describe, expect, it } from 'vitest'
 import { MemoryDisk } from '../storage/memory/memory-store.ts'
 import { ChunkWriter } from '../storage/rows/snapshot-chunk.ts'

@@ -1,6 +1,5 @@
-import { crc32 } from '@ringset/base/crc32.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { Log } from '@ringset/base/ports.ts'
+import { type Log, RingsetError } from '@ringset/base'
+import { crc32 } from '@ringset/base/encoding'
 import type { HardState, Membership, RaftMessage, ReplicaId, SnapshotMeta } from '../types.ts'
 import { streamsPerTerm } from './snapshot-sender.ts'
 import type { ReplicaStore } from './store.ts'

@@ -1,5 +1,5 @@
-import { crc32 } from '@ringset/base/crc32.ts'
-import type { Log } from '@ringset/base/ports.ts'
+import type { Log } from '@ringset/base'
+import { crc32 } from '@ringset/base/encoding'
 import type { RaftMessage, ReplicaId } from '../types.ts'
 import { CatchUps } from './catch-up.ts'
 import type { ReplicaStore, SnapshotSource } from './store.ts'

@@ -21,7 +21,7 @@
  * when all disks are rolled back together. docs/internals/lineage.md covers those cases.
  */
 
-import type { Log, Random } from '@ringset/base/ports.ts'
+import type { Log, Random } from '@ringset/base'
 import { jointVote } from '../quorum.ts'
 import type {
   DurableMark,

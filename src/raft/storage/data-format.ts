@@ -1,7 +1,6 @@
 import { mkdir, open, readdir, readFile, rename } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { Log } from '@ringset/base/ports.ts'
+import { type Log, RingsetError } from '@ringset/base'
 import { ignoreMissing } from './recovery/open-level.ts'
 
 /**

@@ -1,4 +1,4 @@
-import type { Random } from '@ringset/base/ports.ts'
+import type { Random } from '@ringset/base'
 import type { WriteBatch } from './write-batch.ts'
 
 /** An injected disk fault. */

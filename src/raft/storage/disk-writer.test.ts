@@ -1,5 +1,4 @@
-import type { RingsetError } from '@ringset/base/errors.ts'
-import { noMetrics, silentLog } from '@ringset/base/ports.ts'
+import { noMetrics, type RingsetError, silentLog } from '@ringset/base'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { type BatchSource, DiskWriter } from './disk-writer.ts'
 import type { Level } from './level.ts'

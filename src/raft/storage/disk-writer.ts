@@ -18,8 +18,7 @@
  *   data that may not be on disk.
  */
 
-import type { RingsetError } from '@ringset/base/errors.ts'
-import type { Log, Metrics } from '@ringset/base/ports.ts'
+import type { Log, Metrics, RingsetError } from '@ringset/base'
 import type { DiskFaults } from './disk-faults.ts'
 import { superKey } from './keys.ts'
 import type { Level } from './level.ts'

@@ -1,7 +1,7 @@
 import { statSync } from 'node:fs'
 import { type FileHandle, open, readdir } from 'node:fs/promises'
 import { normalize, sep } from 'node:path'
-import { alignedDelayMs } from '@ringset/base/aligned-timers.ts'
+import { alignedDelayMs } from '@ringset/base/timers'
 
 /** The maximum number of held files, enough for about 16 GiB of tables. */
 const heldFilesMax = 8_192

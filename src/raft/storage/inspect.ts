@@ -1,6 +1,6 @@
 import { cp, link, rm } from 'node:fs/promises'
 import { basename, join } from 'node:path'
-import { noMetrics, silentLog } from '@ringset/base/ports.ts'
+import { noMetrics, silentLog } from '@ringset/base'
 import { type Database, type DatabaseOptions, openDatabase } from './database.ts'
 import { readManifest } from './recovery/level-manifest.ts'
 

@@ -1,4 +1,4 @@
-import { putU48 } from '@ringset/base/bytes.ts'
+import { putU48 } from '@ringset/base/encoding'
 
 /**
  * The keys of a process's database. Numbers are big-endian, so that keys of one kind are sorted by

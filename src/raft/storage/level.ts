@@ -1,5 +1,5 @@
 import { createRequire } from 'node:module'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import { type DatabaseOptions, type Iterator, Level as LevelBinding } from 'level'
 
 /**

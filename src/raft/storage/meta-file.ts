@@ -11,7 +11,7 @@ import {
 } from 'node:fs'
 import { dirname } from 'node:path'
 import { crc32 } from 'node:zlib'
-import { assert, RingsetError } from '@ringset/base/errors.ts'
+import { assert, RingsetError } from '@ringset/base'
 import { pack } from 'msgpackr/pack'
 import { unpack } from 'msgpackr/unpack'
 import type { Identity } from './rows/state-rows.ts'

@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib'
-import { putU32, putU48 } from '@ringset/base/bytes.ts'
+import { putU32, putU48 } from '@ringset/base/encoding'
 import type { HardState } from '../types.ts'
 import type { RaftGroupLog } from './log/raft-group-log.ts'
 

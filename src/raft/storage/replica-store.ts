@@ -1,6 +1,5 @@
-import type { Background } from '@ringset/base/collections/turn-budget.ts'
-import { assert, RingsetError } from '@ringset/base/errors.ts'
-import type { Log } from '@ringset/base/ports.ts'
+import { assert, type Log, RingsetError } from '@ringset/base'
+import type { Background } from '@ringset/base/collections'
 import type {
   RecoveredReplica,
   ReplicaStore,

@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import { pack } from 'msgpackr/pack'
 
 const sealBytes = 4

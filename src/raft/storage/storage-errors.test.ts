@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import { describe, expect, it } from 'vitest'
 import { superKey } from './keys.ts'
 import type { Level } from './level.ts'

@@ -1,6 +1,5 @@
 import { readFileSync } from 'node:fs'
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { type ErrorCode, RingsetError } from '@ringset/base'
 
 interface Reason {
   readonly code: ErrorCode

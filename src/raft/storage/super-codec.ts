@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib'
-import { putU32, putU48 } from '@ringset/base/bytes.ts'
+import { putU32, putU48 } from '@ringset/base/encoding'
 import { superKey } from './keys.ts'
 import type { WriteBatch } from './write-batch.ts'
 

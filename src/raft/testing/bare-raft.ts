@@ -1,4 +1,4 @@
-import { Prng } from '@ringset/base/prng.ts'
+import { Prng } from '@ringset/base'
 import { Raft } from '../raft.ts'
 import type { LogReader, RaftConfig } from '../raft-api.ts'
 import type { LogEntry, RaftMessage, ReplicaId } from '../types.ts'

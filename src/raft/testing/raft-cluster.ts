@@ -1,5 +1,5 @@
-import { crc32 } from '@ringset/base/crc32.ts'
-import { Prng } from '@ringset/base/prng.ts'
+import { Prng } from '@ringset/base'
+import { crc32 } from '@ringset/base/encoding'
 import { decodeRaftMessage, encodeRaftMessage } from '../codec.ts'
 import { decodeMembership } from '../membership-codec.ts'
 import { Raft } from '../raft.ts'

@@ -1,4 +1,4 @@
-import { Prng } from '@ringset/base/prng.ts'
+import { Prng } from '@ringset/base'
 import { isExploring, testSeed } from '@ringset/test/support/seed.ts'
 import { describe, expect, it } from 'vitest'
 import { Cluster } from './raft-cluster.ts'

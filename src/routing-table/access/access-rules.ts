@@ -7,7 +7,7 @@
  * sign-ins before a time, and the suspended tenants. `credentialRefusal` applies them.
  */
 
-import { bool, list, optional, struct, text, uint } from '@ringset/base/fields.ts'
+import { bool, list, optional, struct, text, uint } from '@ringset/base/encoding'
 import { type SlotSpace, slotOfKey, slotTotal } from '../slot-of.ts'
 import type { Closure, Cutoff, RoutingTable, SlotSet } from '../table.ts'
 

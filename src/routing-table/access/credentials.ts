@@ -19,7 +19,7 @@
  * - A suspension is reported only for a credential that will work again once the suspension ends.
  */
 
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import type { ApiKey } from '../api-keys.ts'
 import type { RoutingTable } from '../table.ts'
 import { type AccessRules, cutoffsOf, isClosed, isClosedTo, isSuspended } from './access-rules.ts'

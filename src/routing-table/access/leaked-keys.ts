@@ -10,7 +10,7 @@
  * up, or whether a call of the intruder is still creating one.
  */
 
-import { list, optional, struct, text, uint } from '@ringset/base/fields.ts'
+import { list, optional, struct, text, uint } from '@ringset/base/encoding'
 
 /** A key id, a hyphen, and the wall-clock time in ms at which the key was used. */
 export type KeyStamp = string

@@ -1,7 +1,7 @@
 /* What the `permissions` section lets users do, by the name of a group or room. */
 
-import { RingsetError } from '@ringset/base/errors.ts'
-import { foldName } from '@ringset/base/input/fold-name.ts'
+import { RingsetError } from '@ringset/base'
+import { foldName } from '@ringset/base/input'
 
 /** See docs/build/marketplace.md. */
 export const actions = [

@@ -1,5 +1,5 @@
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import { emptyHash, extendHash, hashValue } from '@ringset/base/text-hash.ts'
+import { getOrInsert } from '@ringset/base/collections'
+import { emptyHash, extendHash, hashValue } from '@ringset/base/encoding'
 import { type CanaryMatch, CanaryRules } from '../canary-rules.ts'
 import type { CanaryRule } from '../table.ts'
 

@@ -1,4 +1,4 @@
-import { list, optional, record, text, type ValueOf } from '@ringset/base/fields.ts'
+import { list, optional, record, text, type ValueOf } from '@ringset/base/encoding'
 
 /** Maximum changes per packet or command. */
 export const stableChangesMax = 256

@@ -1,4 +1,4 @@
-import { firstKeyId } from '@ringset/protocol/message-key.ts'
+import { firstKeyId } from '@ringset/protocol'
 import { describe, expect, it, vi } from 'vitest'
 import { AppendIdentity, type AppendOptions } from './append.ts'
 

@@ -1,4 +1,4 @@
-import { verifyToken } from '@ringset/net/clients/token.ts'
+import { verifyToken } from '@ringset/net/testing'
 import { describe, expect, it } from 'vitest'
 import { secret } from './backend-arguments.ts'
 import { createToken } from './create-token.ts'

@@ -1,6 +1,6 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { parseDialed } from '@ringset/net/address.ts'
-import { addresses, type Rule } from '@ringset/protocol/arguments.ts'
+import { RingsetError } from '@ringset/base'
+import { parseDialed } from '@ringset/net'
+import { addresses, type Rule } from '@ringset/protocol/arguments'
 
 const secretBytes = 32
 

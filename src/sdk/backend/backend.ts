@@ -1,9 +1,8 @@
 /** The public API of `ringset`, for back ends. */
-export { type ErrorCode, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-export { RingsetError } from '@ringset/base/errors.ts'
-export { pagesOf } from '@ringset/base/pages.ts'
-export type { TableArrival } from '@ringset/net/peers/hop-trace.ts'
-export { groupSession, p2pSession } from '@ringset/protocol/session.ts'
+export { type ErrorCode, errorCodes, RingsetError } from '@ringset/base'
+export { pagesOf } from '@ringset/base/async'
+export type { TableArrival } from '@ringset/net'
+export { groupSession, p2pSession } from '@ringset/protocol'
 export type {
   Body,
   CallOptions,

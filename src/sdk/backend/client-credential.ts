@@ -1,13 +1,14 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { Log } from '@ringset/base/ports.ts'
-import { type Current, constant, Reloaded } from '@ringset/net/reloaded.ts'
+import { type Log, RingsetError } from '@ringset/base'
 import {
   type Credential,
+  type Current,
+  constant,
   type KeyCredential,
   keyCredential,
   parseCredential,
+  Reloaded,
   refuseExpired
-} from '@ringset/net/tls/credential.ts'
+} from '@ringset/net'
 
 interface Given {
   readonly credential: string | undefined

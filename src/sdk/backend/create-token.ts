@@ -1,5 +1,5 @@
-import { createToken as signToken } from '@ringset/net/clients/token.ts'
-import * as rules from '@ringset/protocol/arguments.ts'
+import { createToken as signToken } from '@ringset/net'
+import * as rules from '@ringset/protocol/arguments'
 import { secret as secretRule } from './backend-arguments.ts'
 
 /** The earliest plausible timestamp (in 2001). It catches callers who pass seconds by mistake. */

@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { DialFailure } from '@ringset/net/dial-failure.ts'
+import { RingsetError } from '@ringset/base'
+import type { DialFailure } from '@ringset/net'
 
 /** Lets calls wait for the first routing table, and reports why it does not arrive. */
 export class FirstTable {

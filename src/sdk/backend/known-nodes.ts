@@ -1,9 +1,7 @@
-import { isDialable } from '@ringset/net/address.ts'
-import type { TableArrival } from '@ringset/net/peers/hop-trace.ts'
-import type { PeerNetwork } from '@ringset/net/peers/peer-network.ts'
-import { arbiterEndpoint, type EndpointId, routerEndpoint } from '@ringset/protocol/endpoint.ts'
+import { isDialable, type PeerNetwork, type TableArrival } from '@ringset/net'
+import { arbiterEndpoint, type EndpointId, routerEndpoint } from '@ringset/protocol'
 import type { RouteClient } from '@ringset/route-client'
-import type { ReplicaEntry, RoutingTable } from '@ringset/routing-table/table.ts'
+import type { ReplicaEntry, RoutingTable } from '@ringset/routing-table'
 
 /** The events of `LogicClient.on`. */
 export interface LogicClientEvents {

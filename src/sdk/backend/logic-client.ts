@@ -1,14 +1,14 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import * as rules from '@ringset/protocol/arguments.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import { RingsetError } from '@ringset/base'
+import { isBotUid, parseSession } from '@ringset/protocol'
+import * as rules from '@ringset/protocol/arguments'
 import {
   type AnyUserChange,
+  afterEffect,
   type Cursor,
   hardLimits,
+  type PayloadOf,
   type Route
-} from '@ringset/protocol/packets/layouts.ts'
-import { isBotUid, parseSession } from '@ringset/protocol/session.ts'
-import { afterEffect } from '@ringset/protocol/work/effects.ts'
+} from '@ringset/protocol/packets'
 import {
   type BackendMessage,
   HistoryReads,
@@ -16,8 +16,7 @@ import {
   type RouteCounters,
   UserChanges
 } from '@ringset/route-client'
-import { slotTotal } from '@ringset/routing-table/slot-of.ts'
-import type { Tenant } from '@ringset/routing-table/table.ts'
+import { slotTotal, type Tenant } from '@ringset/routing-table'
 import type { ConversationId, History, Sent } from '../client/api.ts'
 import { callOptions, sessionOf } from '../client/client-arguments.ts'
 import type { ReadPage } from '../client/conversations/page-before.ts'

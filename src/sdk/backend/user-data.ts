@@ -1,25 +1,22 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import * as rules from '@ringset/protocol/arguments.ts'
-import { decodeBody, type Encoded } from '@ringset/protocol/content/content.ts'
-import { messageTypes } from '@ringset/protocol/content/message-check.ts'
-import { isBreak, lastBefore } from '@ringset/protocol/eras.ts'
-import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/protocol/packets/kinds.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { isContent, messageKinds } from '@ringset/protocol/packets/message-header.ts'
+import { RingsetError } from '@ringset/base'
+import { isBreak, lastBefore, parseSession, peerOf } from '@ringset/protocol'
+import * as rules from '@ringset/protocol/arguments'
+import { decodeBody, type Encoded, messageTypes } from '@ringset/protocol/content'
 import {
+  type AnswerKind,
+  EmptySlots,
+  isContent,
+  type Message,
+  messageKinds,
+  type PayloadOf,
   parseRecordKey,
+  type RequestKind,
   recordLimits,
-  type StoredRecord
-} from '@ringset/protocol/packets/record-kinds.ts'
-import { userDataPage } from '@ringset/protocol/packets/user-data-kinds.ts'
-import { collections } from '@ringset/protocol/records/collections.ts'
-import {
-  type Declaration,
-  type ExportedRecords,
-  keyIn
-} from '@ringset/protocol/records/declaration.ts'
-import { parseSession, peerOf } from '@ringset/protocol/session.ts'
-import { EmptySlots } from '@ringset/protocol/work/empty-slots.ts'
+  type StoredRecord,
+  userDataPage
+} from '@ringset/protocol/packets'
+import { type Declaration, type ExportedRecords, keyIn } from '@ringset/protocol/records'
+import { collections } from '@ringset/protocol/server'
 import pRetry from 'p-retry'
 import { statusOf } from '../client/conversations/amendments.ts'
 import { groupEventOf } from '../client/groups/group-state.ts'

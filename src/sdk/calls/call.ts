@@ -1,10 +1,10 @@
-import { pause } from '@ringset/base/wait.ts'
+import { pause } from '@ringset/base/async'
 import {
   type CallInfo,
   type CallMember,
   type CallUpdate,
   callLimits
-} from '@ringset/protocol/calls/call-types.ts'
+} from '@ringset/protocol/features'
 import pRetry from 'p-retry'
 import type { BasicClient } from '../client/api.ts'
 import { Links } from './links.ts'

@@ -1,6 +1,6 @@
-import { pause } from '@ringset/base/wait.ts'
+import { pause } from '@ringset/base/async'
 /** `ringset/calls`: voice and video in browsers. See docs/build/calls.md. */
-import type { CallInfo, CallStatus } from '@ringset/protocol/calls/call-types.ts'
+import type { CallInfo, CallStatus } from '@ringset/protocol/features'
 import { Call, type CallClient, type CallTarget, newLeg, type StartOptions } from './call.ts'
 
 export type {
@@ -9,7 +9,7 @@ export type {
   CallMember,
   CallStatus,
   EndReason
-} from '@ringset/protocol/calls/call-types.ts'
+} from '@ringset/protocol/features'
 export type { Call, CallProblem, Participant, StartOptions } from './call.ts'
 export type { LocalMedia } from './local-media.ts'
 

@@ -1,4 +1,4 @@
-import { callLimits, type SignallingChunk } from '@ringset/protocol/calls/call-types.ts'
+import { callLimits, type SignallingChunk } from '@ringset/protocol/features'
 
 /** The size limit of a partially received value. */
 const bufferedMax = 256 * 1024

@@ -1,4 +1,4 @@
-import type { CallInfo, CallMember } from '@ringset/protocol/calls/call-types.ts'
+import type { CallInfo, CallMember } from '@ringset/protocol/features'
 import type { Link, LinkHost } from './link.ts'
 import { PeerLink } from './peer-link.ts'
 import { PhoneLink, ServerLink } from './server-links.ts'

@@ -1,4 +1,4 @@
-import type { MediaState } from '@ringset/protocol/calls/call-types.ts'
+import type { MediaState } from '@ringset/protocol/features'
 
 type Kind = 'audio' | 'video'
 

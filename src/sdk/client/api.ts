@@ -1,10 +1,9 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
-import type { RingsetError } from '@ringset/base/errors.ts'
-import type { Log } from '@ringset/base/ports.ts'
-import type { Body } from '@ringset/protocol/content/content-types.ts'
-import type { DeviceClass } from '@ringset/protocol/device-class.ts'
-import type { NotifyLevel } from '@ringset/protocol/push/notify-level.ts'
+import type { Log, RingsetError } from '@ringset/base'
+import type { DeviceClass } from '@ringset/protocol'
+import type { Body } from '@ringset/protocol/content'
+import type { NotifyLevel } from '@ringset/protocol/features'
 import type { GroupEvent, GroupSummary } from './groups/group-api.ts'
 import type { ConversationCalls } from './live/live-api.ts'
 import type {
@@ -38,7 +37,7 @@ export type {
   MediaDetails,
   MessageType,
   Thumbnail
-} from '@ringset/protocol/content/content-types.ts'
+} from '@ringset/protocol/content'
 export type * from './message-api.ts'
 
 /**

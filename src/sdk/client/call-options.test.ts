@@ -1,6 +1,6 @@
 import { getEventListeners } from 'node:events'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { pause } from '@ringset/base/wait.ts'
+import { RingsetError } from '@ringset/base'
+import { pause } from '@ringset/base/async'
 import { type CallSamples, groupSamples, sampleCalls } from '@ringset/test/support/call-samples.ts'
 import { GatewayHarness, platforms } from '@ringset/test/support/gateway-harness.ts'
 import { describe, expect, it, vi } from 'vitest'

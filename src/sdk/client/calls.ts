@@ -1,7 +1,5 @@
-import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { KindName, PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
+import { errorCodes, RingsetError } from '@ringset/base'
+import type { KindName, Packet, PayloadOf } from '@ringset/protocol/packets'
 import type { CallOptions } from './api.ts'
 
 /** Requests whose response has the suffix `_OK`. */

@@ -1,9 +1,13 @@
-import { errorCodeOf } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { MessageOrder } from '@ringset/protocol/message-order.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { isContent, plainHeader } from '@ringset/protocol/packets/message-header.ts'
-import { type Packet, packet, priorities } from '@ringset/protocol/packets/packet.ts'
+import { errorCodeOf, RingsetError } from '@ringset/base'
+import type { MessageOrder } from '@ringset/protocol'
+import {
+  isContent,
+  type Packet,
+  type PayloadOf,
+  packet,
+  plainHeader,
+  priorities
+} from '@ringset/protocol/packets'
 import { type CallKind, type CallResult, Calls } from './calls.ts'
 import type { AddressBook } from './connection/address-book.ts'
 import { connectError, isFinal, kickError, refusedTokens } from './connection/final-errors.ts'

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 
 /**
  * Returns the error for a request that was unsent, or definitely had no effect, when its client

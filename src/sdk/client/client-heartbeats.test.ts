@@ -1,4 +1,4 @@
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
+import type { Packet } from '@ringset/protocol/packets'
 import { ClientHarness, page } from '@ringset/test/support/client-harness.ts'
 import { describe, expect, it } from 'vitest'
 import { Outgoing } from './sending/outbox.ts'

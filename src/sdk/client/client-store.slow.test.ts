@@ -1,9 +1,9 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { silentLog } from '@ringset/base/ports.ts'
-import { packet } from '@ringset/protocol/packets/packet.ts'
-import { p2pSession } from '@ringset/protocol/session.ts'
+import { silentLog } from '@ringset/base'
+import { p2pSession } from '@ringset/protocol'
+import { packet } from '@ringset/protocol/packets'
 import {
   type GatewayClientOptions,
   GatewayHarness,

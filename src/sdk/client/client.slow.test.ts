@@ -1,7 +1,7 @@
-import { silentLog } from '@ringset/base/ports.ts'
-import { createToken } from '@ringset/net/clients/token.ts'
-import { breakMessage } from '@ringset/protocol/eras.ts'
-import { p2pSession } from '@ringset/protocol/session.ts'
+import { silentLog } from '@ringset/base'
+import { createToken } from '@ringset/net'
+import { p2pSession } from '@ringset/protocol'
+import { breakMessage } from '@ringset/protocol/testing'
 import {
   type GatewayClientOptions,
   GatewayHarness,

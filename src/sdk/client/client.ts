@@ -1,8 +1,6 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { Clock } from '@ringset/base/ports.ts'
-import { Prng } from '@ringset/base/prng.ts'
-import { flag, integer } from '@ringset/protocol/arguments.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import { type Clock, Prng, RingsetError } from '@ringset/base'
+import { flag, integer } from '@ringset/protocol/arguments'
+import type { PayloadOf } from '@ringset/protocol/packets'
 import type * as api from './api.ts'
 import type { CallAnswer, CallKind } from './calls.ts'
 import {

@@ -1,7 +1,6 @@
-import type { RingsetError } from '@ringset/base/errors.ts'
-import type { Clock, Random } from '@ringset/base/ports.ts'
-import type { DeviceClass } from '@ringset/protocol/device-class.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
+import type { Clock, Random, RingsetError } from '@ringset/base'
+import type { DeviceClass } from '@ringset/protocol'
+import type { Packet } from '@ringset/protocol/packets'
 
 /**
  * `waiting` means waiting for the next attempt. `kicked`, `failed` and `closed` are final. `failed`

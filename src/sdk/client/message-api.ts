@@ -1,6 +1,6 @@
-import type { RingsetError } from '@ringset/base/errors.ts'
-import type { Content, MessageType } from '@ringset/protocol/content/content-types.ts'
-import type { NotifyLevel } from '@ringset/protocol/push/notify-level.ts'
+import type { RingsetError } from '@ringset/base'
+import type { Content, MessageType } from '@ringset/protocol/content'
+import type { NotifyLevel } from '@ringset/protocol/features'
 
 /** The users who have reacted to a message with one emoji. */
 export interface Reaction {

@@ -1,5 +1,5 @@
-import type { Log } from '@ringset/base/ports.ts'
-import type { DeviceClass } from '@ringset/protocol/device-class.ts'
+import type { Log } from '@ringset/base'
+import type { DeviceClass } from '@ringset/protocol'
 import type { Fetch, PollingMode } from './api.ts'
 import type { DialEvents, Route } from './core-env.ts'
 import type { ClientStore, StoredValues } from './store/store.ts'

@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { whenAborted } from '@ringset/base/wait.ts'
+import { RingsetError } from '@ringset/base'
+import { whenAborted } from '@ringset/base/async'
 import { aborted } from './client-ended.ts'
 
 /**

@@ -1,6 +1,5 @@
-import type { Log, LogFacts } from '@ringset/base/ports.ts'
-import { visibleJson } from '@ringset/base/visible-json.ts'
-import { instance, type Rule } from '@ringset/protocol/arguments.ts'
+import { type Log, type LogFacts, visibleJson } from '@ringset/base'
+import { instance, type Rule } from '@ringset/protocol/arguments'
 import { isThenable } from './promises.ts'
 
 const everyMs = 1_000

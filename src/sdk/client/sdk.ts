@@ -1,37 +1,32 @@
 /** The part of `ringset/client` that is the same in Node and browsers. */
-export { type ErrorCode, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-export { RingsetError } from '@ringset/base/errors.ts'
-export { withAsciiDomain } from '@ringset/base/host-port.ts'
-export { streamAnnouncement } from '@ringset/protocol/calls/call-types.ts'
+export { type ErrorCode, errorCodes, RingsetError, withAsciiDomain } from '@ringset/base'
+export { groupSession, p2pSession, slowModeSeconds, userNameOf } from '@ringset/protocol'
 export {
   type MessageRef,
   type Scheduled,
   type ScheduleTime,
   scheduleNotices
-} from '@ringset/protocol/content/schedule-types.ts'
-export { slowModeSeconds } from '@ringset/protocol/group-settings.ts'
-export {
-  levelInForce,
-  type NotifyLevel,
-  notifiedCount,
-  notifiedReplies,
-  notifyLevels
-} from '@ringset/protocol/push/notify-level.ts'
-export type { PushPayload } from '@ringset/protocol/push/payload.ts'
-export {
-  isQuiet,
-  type QuietHours,
-  type Weekday,
-  weekdays
-} from '@ringset/protocol/push/quiet-hours.ts'
+} from '@ringset/protocol/content'
 export type {
   Feature,
   OpenGroup,
   OwnProfile,
   Profile,
-  ProfileChange
-} from '@ringset/protocol/records/profile.ts'
-export { groupSession, p2pSession, userNameOf } from '@ringset/protocol/session.ts'
+  ProfileChange,
+  PushPayload
+} from '@ringset/protocol/features'
+export {
+  isQuiet,
+  levelInForce,
+  type NotifyLevel,
+  notifiedCount,
+  notifiedReplies,
+  notifyLevels,
+  type QuietHours,
+  streamAnnouncement,
+  type Weekday,
+  weekdays
+} from '@ringset/protocol/features'
 export * from './accounts/accounts.ts'
 export * from './accounts/second-factor.ts'
 export type * from './api.ts'

@@ -9,9 +9,9 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { waitUntil } from '@ringset/base/wait.ts'
-import * as rules from '@ringset/protocol/arguments.ts'
+import { RingsetError } from '@ringset/base'
+import { waitUntil } from '@ringset/base/async'
+import * as rules from '@ringset/protocol/arguments'
 
 /** The options of `startTestCluster`. */
 export interface TestClusterOptions {

@@ -1,11 +1,11 @@
 import { type DescField, type DescMessage, getOption, ScalarType } from '@bufbuild/protobuf'
 import { BinaryReader, WireType } from '@bufbuild/protobuf/wire'
 import { ValueSchema } from '@bufbuild/protobuf/wkt'
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { max_items, required, values } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
-import { isStruct } from '@ringset/net/rpc/plain.ts'
-import { checkShape, type ShapeLimits } from '@ringset/protocol/work/json-shape.ts'
+import { RingsetError } from '@ringset/base'
+import { getOrInsert } from '@ringset/base/collections'
+import { max_items, required, values } from '@ringset/net/proto/api'
+import { isStruct } from '@ringset/net/rpc'
+import { checkShape, type ShapeLimits } from '@ringset/protocol/packets'
 
 /* Cheap checks on a request before its much more expensive conversion (ADR 310). */
 

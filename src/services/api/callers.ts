@@ -1,16 +1,18 @@
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import { type Budget, Limiter, limiterEnv } from '@ringset/limits'
-import { hashOfApiKey } from '@ringset/net/clients/token.ts'
-import type { Current } from '@ringset/net/reloaded.ts'
-import type { ApiOperator } from '@ringset/net/rpc/api-calls.ts'
+import { type Current, hashOfApiKey } from '@ringset/net'
+import type { ApiOperator } from '@ringset/net/rpc'
+import type { RoutingTable, Tenant } from '@ringset/routing-table'
 import {
+  type ApiKey,
+  type KeyStamp,
+  keyIdOf,
   keyRefusal,
+  keyStampOf,
   requireCredential,
-  requireOpen
-} from '@ringset/routing-table/access/credentials.ts'
-import { type KeyStamp, keyIdOf, keyStampOf } from '@ringset/routing-table/access/leaked-keys.ts'
-import { type ApiKey, rolesScope } from '@ringset/routing-table/api-keys.ts'
-import type { RoutingTable, Tenant } from '@ringset/routing-table/table.ts'
+  requireOpen,
+  rolesScope
+} from '@ringset/routing-table/access'
 import { LRUCache } from 'lru-cache'
 import type { InputMeter } from '../foundation/budgets/budgets.ts'
 import type { CallWork } from '../foundation/budgets/call-work.ts'

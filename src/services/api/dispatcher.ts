@@ -1,25 +1,25 @@
 import { createHash } from 'node:crypto'
 import { type DescMethod, getOption } from '@bufbuild/protobuf'
 import { MethodOptions_IdempotencyLevel } from '@bufbuild/protobuf/wkt'
-import { assert, faultOf, RingsetError, reasonOf } from '@ringset/base/errors.ts'
-import type { Log, Metrics } from '@ringset/base/ports.ts'
-import { FailureLog } from '@ringset/net/failure-log.ts'
+import { assert, faultOf, type Log, type Metrics, RingsetError, reasonOf } from '@ringset/base'
+import { FailureLog } from '@ringset/net'
+import { type Problem, ServerApi, scope } from '@ringset/net/proto/api'
 import {
   type ApiCalls,
   type ApiOperator,
   apiCalls,
+  decodePlain,
   type EncodedCall,
+  encodePlain,
   idempotencyHeader,
-  type MethodName
-} from '@ringset/net/rpc/api-calls.ts'
-import { type Problem, ServerApi, scope } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
-import { decodePlain, encodePlain, type Plain } from '@ringset/net/rpc/plain.ts'
-import type { RecordRequest } from '@ringset/protocol/handlers/request-record.ts'
-import { probePrefix } from '@ringset/protocol/records/directory-records.ts'
-import { isUid } from '@ringset/protocol/session.ts'
-import { afterEffect } from '@ringset/protocol/work/effects.ts'
-import { prices } from '@ringset/protocol/work/work.ts'
-import { tenantOf } from '@ringset/routing-table/slot-of.ts'
+  type MethodName,
+  type Plain
+} from '@ringset/net/rpc'
+import { isUid } from '@ringset/protocol'
+import type { RecordRequest } from '@ringset/protocol/features'
+import { afterEffect, prices } from '@ringset/protocol/packets'
+import { probePrefix } from '@ringset/protocol/records'
+import { tenantOf } from '@ringset/routing-table'
 import { LRUCache } from 'lru-cache'
 import type { AuditLog } from '../foundation/audit/audit-log.ts'
 import type { InputMeter } from '../foundation/budgets/budgets.ts'

@@ -10,18 +10,18 @@ import {
   type sendUnaryData,
   status
 } from '@grpc/grpc-js'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { type ClientOrigin, ClientOrigins } from '@ringset/net/clients/client-origins.ts'
-import type { HttpServerOptions } from '@ringset/net/clients/http-server.ts'
-import { SocketPacer, stopPacing } from '@ringset/net/clients/paced-socket.ts'
-import { type Problem, ServerApi } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
+import { RingsetError } from '@ringset/base'
+import { ignoreError } from '@ringset/net'
+import { closingWhenDead, droppingEndedStreams, keepaliveOptions } from '@ringset/net/grpc'
+import { type Problem, ServerApi } from '@ringset/net/proto/api'
+import { grpcPathOf, type Plain } from '@ringset/net/rpc'
 import {
-  closingWhenDead,
-  droppingEndedStreams,
-  keepaliveOptions
-} from '@ringset/net/rpc/grpc-guards.ts'
-import { grpcPathOf, type Plain } from '@ringset/net/rpc/plain.ts'
-import { ignoreError } from '@ringset/net/transports/socket-transport.ts'
+  type ClientOrigin,
+  ClientOrigins,
+  type HttpServerOptions,
+  SocketPacer,
+  stopPacing
+} from '@ringset/net/server'
 import { binaryAnswers } from './answers/answer-pieces.ts'
 import { requestBytes } from './callers.ts'
 import type { Dispatcher } from './dispatcher.ts'

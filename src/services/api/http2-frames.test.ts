@@ -1,4 +1,4 @@
-import { pieceLimits } from '@ringset/net/piece-budget.ts'
+import { pieceLimits } from '@ringset/net/server'
 import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { Http2Frames } from './http2-frames.ts'

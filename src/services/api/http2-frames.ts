@@ -1,4 +1,4 @@
-import { PieceBudget, pieceLimits } from '@ringset/net/piece-budget.ts'
+import { PieceBudget, pieceLimits } from '@ringset/net/server'
 
 const prefaceBytes = 24
 const headerBytes = 9

@@ -1,8 +1,8 @@
 /** Checks that prevent administrators from locking themselves out. */
 
-import { RingsetError } from '@ringset/base/errors.ts'
-import { pagesAfter } from '@ringset/base/pages.ts'
-import { operatorRecords } from '@ringset/protocol/records/operator-records.ts'
+import { RingsetError } from '@ringset/base'
+import { pagesAfter } from '@ringset/base/async'
+import { operatorRecords } from '@ringset/protocol/records'
 import type { Caller } from './callers.ts'
 import type { Call, Method } from './method.ts'
 

@@ -1,6 +1,5 @@
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { isContent, messageKinds, plainHeader } from '@ringset/protocol/packets/message-header.ts'
-import type { ReadPage } from '@ringset/sdk/client/conversations/page-before.ts'
+import { isContent, type Message, messageKinds, plainHeader } from '@ringset/protocol/packets'
+import type { ReadPage } from '@ringset/sdk/internal/client'
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { contentAfter, contentBefore, type MessagePage } from './message-pages.ts'

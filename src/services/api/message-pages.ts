@@ -1,7 +1,6 @@
-import { eraMessages, ordinalOf } from '@ringset/protocol/eras.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { isContent } from '@ringset/protocol/packets/message-header.ts'
-import { pageBefore, type ReadPage } from '@ringset/sdk/client/conversations/page-before.ts'
+import { eraMessages, ordinalOf } from '@ringset/protocol'
+import { isContent, type Message } from '@ringset/protocol/packets'
+import { pageBefore, type ReadPage } from '@ringset/sdk/internal/client'
 
 /** The content messages in one history page, oldest first. */
 export interface MessagePage {

@@ -1,7 +1,7 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { accountUid } from '@ringset/base/input/user.ts'
-import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
-import { checkUid } from '@ringset/protocol/session.ts'
+import { RingsetError } from '@ringset/base'
+import { accountUid } from '@ringset/base/input'
+import type { ApiResponse } from '@ringset/net/rpc'
+import { checkUid } from '@ringset/protocol'
 import { currentUid } from '../foundation/users/retired-uids.ts'
 import type { Call } from './method.ts'
 

@@ -1,6 +1,6 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { namesPage } from '@ringset/protocol/packets/user-data-kinds.ts'
-import { slotTotal } from '@ringset/routing-table/slot-of.ts'
+import { RingsetError } from '@ringset/base'
+import { namesPage } from '@ringset/protocol/packets'
+import { slotTotal } from '@ringset/routing-table'
 import type { Call } from './method.ts'
 import { pageCursorOf, pageTokenOf } from './page-token.ts'
 

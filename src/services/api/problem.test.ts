@@ -1,5 +1,4 @@
-import { type ErrorCode, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { isFinalRefusal, RingsetError } from '@ringset/base/errors.ts'
+import { type ErrorCode, errorCodes, isFinalRefusal, RingsetError } from '@ringset/base'
 import { expect, it } from 'vitest'
 import { codedError } from '../foundation/routes/http-errors.ts'
 import { problemOf } from './problem.ts'

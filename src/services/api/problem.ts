@@ -1,8 +1,6 @@
-import { type ErrorCode, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { featureApiStatuses } from '@ringset/base/error-codes/feature-errors.gen.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { Problem } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
-import type { Plain } from '@ringset/net/rpc/plain.ts'
+import { type ErrorCode, errorCodes, featureApiStatuses, RingsetError } from '@ringset/base'
+import type { Problem } from '@ringset/net/proto/api'
+import type { Plain } from '@ringset/net/rpc'
 
 /**
  * Error codes by HTTP status. The status of any other code is derived from its entry: see

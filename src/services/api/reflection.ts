@@ -3,7 +3,7 @@ import { nestedTypes } from '@bufbuild/protobuf/reflect'
 import { BinaryReader, BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
 import { FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt'
 import { status } from '@grpc/grpc-js'
-import { ServerApi } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
+import { ServerApi } from '@ringset/net/proto/api'
 
 // The gRPC Server Reflection Protocol: https://grpc.io/docs/guides/reflection/
 

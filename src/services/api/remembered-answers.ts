@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 
 /** Limits on the responses that one server caches. */
 export const answerLimits = { bytes: 32 * 1024 * 1024, ageMs: 86_400_000 } as const

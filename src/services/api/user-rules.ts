@@ -1,7 +1,7 @@
 import type { DescMethod } from '@bufbuild/protobuf'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { MethodName } from '@ringset/net/rpc/api-calls.ts'
-import { groupSession, p2pSession } from '@ringset/protocol/session.ts'
+import { RingsetError } from '@ringset/base'
+import type { MethodName } from '@ringset/net/rpc'
+import { groupSession, p2pSession } from '@ringset/protocol'
 import type { ConversationFields, Principal, UserRule } from './method.ts'
 
 const both = ['user', 'bot'] as const

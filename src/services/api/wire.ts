@@ -12,13 +12,13 @@ import {
   toJson
 } from '@bufbuild/protobuf'
 import { type Value, ValueSchema } from '@bufbuild/protobuf/wkt'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { parseExactJson, withSortedKeys } from '@ringset/base/parse-json.ts'
-import { textOfBody } from '@ringset/net/body-text.ts'
-import { StreamMessageRequestSchema } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
-import { type Fields, isStruct, isValue } from '@ringset/net/rpc/plain.ts'
-import { withBase64 } from '@ringset/protocol/content/content-json.ts'
-import { admitJson, type ShapeLimits } from '@ringset/protocol/work/json-shape.ts'
+import { RingsetError } from '@ringset/base'
+import { parseExactJson, withSortedKeys } from '@ringset/base/input'
+import { textOfBody } from '@ringset/net/http'
+import { StreamMessageRequestSchema } from '@ringset/net/proto/api'
+import { type Fields, isStruct, isValue } from '@ringset/net/rpc'
+import { admitJson, type ShapeLimits } from '@ringset/protocol/packets'
+import { withBase64 } from '@ringset/protocol/server'
 import { admitBinary, admitParsed, checkItems, rulesOf } from './admission.ts'
 
 /** Defaults for omitted string fields, by name. */

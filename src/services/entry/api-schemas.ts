@@ -1,4 +1,4 @@
-import { type ClientScheme, clientSchemes } from '@ringset/base/host-port.ts'
+import { type ClientScheme, clientSchemes } from '@ringset/base'
 import { z } from 'zod'
 import { deviceKey } from '../foundation/routes/route-schemas.ts'
 

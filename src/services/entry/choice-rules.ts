@@ -1,9 +1,11 @@
-import { silentLog } from '@ringset/base/ports.ts'
-import { compareVersions } from '@ringset/base/version.ts'
-import { relayAddresses } from '@ringset/control/config/node-ports.ts'
-import { homeZoneOf } from '@ringset/control/config/rules/zone-rules.ts'
-import type { ClusterConfig, RoleConfigOf } from '@ringset/control/config/schema/schema.ts'
-import { NetworkBlock } from '@ringset/net/clients/network-block.ts'
+import { compareVersions, silentLog } from '@ringset/base'
+import {
+  type ClusterConfig,
+  homeZoneOf,
+  type RoleConfigOf,
+  relayAddresses
+} from '@ringset/control/config'
+import { NetworkBlock } from '@ringset/net'
 import { CountryDatabase } from './countries.ts'
 
 /** The inputs to gateway selection, apart from the uid. */

@@ -1,4 +1,5 @@
-import { compileTable, emptyTableView } from '@ringset/routing-table/compile-table.ts'
+import { compileTable } from '@ringset/routing-table/codec'
+import { emptyTableView } from '@ringset/routing-table/testing'
 import { imTable } from '@ringset/test/support/fake-im-table.ts'
 import { expect, it } from 'vitest'
 import { contentPolicy } from './content-policy.ts'

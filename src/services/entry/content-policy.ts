@@ -1,4 +1,4 @@
-import type { TableView } from '@ringset/routing-table/table-view.ts'
+import type { TableView } from '@ringset/routing-table'
 
 /** The maximum number of hosts listed in the policy. More would make the header too large. */
 const hostsMax = 50

@@ -1,8 +1,7 @@
 import { readFileSync, statSync } from 'node:fs'
 import { readFile, stat } from 'node:fs/promises'
 import { isIP } from 'node:net'
-import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
-import type { Log } from '@ringset/base/ports.ts'
+import { type Log, RingsetError, reasonOf } from '@ringset/base'
 import { type CountryResponse, Reader } from 'mmdb-lib'
 
 const checkEveryMs = 60_000

@@ -1,4 +1,4 @@
-import { userRoles } from '@ringset/protocol/records/account-records.ts'
+import { userRoles } from '@ringset/protocol/records'
 import { z } from 'zod'
 import type { EntryContext } from '../foundation/routes/service.ts'
 import { deviceSchema } from '../foundation/sign-in/devices.ts'

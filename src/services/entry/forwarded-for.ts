@@ -1,6 +1,6 @@
-import type { Log, Metrics } from '@ringset/base/ports.ts'
-import { withoutPort } from '@ringset/net/clients/client-origins.ts'
-import { FailureLog } from '@ringset/net/failure-log.ts'
+import type { Log, Metrics } from '@ringset/base'
+import { FailureLog } from '@ringset/net'
+import { withoutPort } from '@ringset/net/server'
 import type { FastifyInstance } from 'fastify'
 
 /** Reads the address of a client behind a proxy. Fastify decides which proxies are trusted. */

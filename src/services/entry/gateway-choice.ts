@@ -1,9 +1,7 @@
-import { type ClientScheme, hasScheme } from '@ringset/base/host-port.ts'
-import { emptyHash, extendHash, hashValue } from '@ringset/base/text-hash.ts'
+import { type ClientScheme, hasScheme } from '@ringset/base'
+import { emptyHash, extendHash, hashValue } from '@ringset/base/encoding'
 import { gatewayRank, gatewayRanks } from '@ringset/limits'
-import { tenantOf } from '@ringset/routing-table/slot-of.ts'
-import type { SetEntry, TransferEntry } from '@ringset/routing-table/table.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
+import { type SetEntry, type TableView, type TransferEntry, tenantOf } from '@ringset/routing-table'
 import type { ChoiceRules, ClientTraits } from './choice-rules.ts'
 import type { GatewayLoad } from './gateway-loads.ts'
 

@@ -1,5 +1,5 @@
-import { answer, packet } from '@ringset/protocol/packets/packet.ts'
-import { compileTable } from '@ringset/routing-table/compile-table.ts'
+import { answer, packet } from '@ringset/protocol/packets'
+import { compileTable } from '@ringset/routing-table/codec'
 import { imTable } from '@ringset/test/support/fake-im-table.ts'
 import { FakeRoleEnv } from '@ringset/test/support/fake-role-env.ts'
 import { expect, it } from 'vitest'

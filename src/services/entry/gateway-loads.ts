@@ -1,8 +1,6 @@
-import { within } from '@ringset/base/wait.ts'
-import { type EndpointId, transferEndpoint } from '@ringset/protocol/endpoint.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
-import type { Role, RoleEnv } from '@ringset/protocol/role.ts'
+import { within } from '@ringset/base/async'
+import { type EndpointId, type Role, type RoleEnv, transferEndpoint } from '@ringset/protocol'
+import { type Packet, type PayloadOf, packet } from '@ringset/protocol/packets'
 
 /** A gateway's open client connections and its connection limit. */
 export type GatewayLoad = PayloadOf<'LOAD_OK'>

@@ -1,13 +1,7 @@
 import cors from '@fastify/cors'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { isLoopback } from '@ringset/base/host-port.ts'
-import type { Log, Metrics } from '@ringset/base/ports.ts'
-import {
-  type AllowedPages,
-  isAllowedPage,
-  originRefusal
-} from '@ringset/net/clients/allowed-pages.ts'
-import { FailureLog } from '@ringset/net/failure-log.ts'
+import { isLoopback, type Log, type Metrics, RingsetError } from '@ringset/base'
+import { FailureLog } from '@ringset/net'
+import { type AllowedPages, isAllowedPage, originRefusal } from '@ringset/net/server'
 import type { FastifyInstance } from 'fastify'
 
 /**

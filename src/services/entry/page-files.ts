@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { join, sep } from 'node:path'
 import files from '@fastify/static'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
+import type { TableView } from '@ringset/routing-table'
 import type { FastifyInstance } from 'fastify'
 import type { ChoiceRules } from './choice-rules.ts'
 import { contentPolicy } from './content-policy.ts'

@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream'
 import { crc32 } from 'node:zlib'
-import type { S3Request } from '@ringset/net/s3-client.ts'
+import type { S3Request } from '@ringset/net/http'
 
 /** S3 requires at least 8 KiB in every chunk but the last. */
 const chunkBytes = 64 * 1_024

@@ -1,14 +1,14 @@
 import { randomBytes } from 'node:crypto'
-import { pagesAfter } from '@ringset/base/pages.ts'
-import type { Clock, Metrics } from '@ringset/base/ports.ts'
-import { recordLimits } from '@ringset/protocol/packets/record-kinds.ts'
+import type { Clock, Metrics } from '@ringset/base'
+import { pagesAfter } from '@ringset/base/async'
+import { parseSession } from '@ringset/protocol'
+import { recordLimits } from '@ringset/protocol/packets'
 import {
   attachmentsKey,
   type FileRecord,
   fileRecords,
   readAttachmentsKey
-} from '@ringset/protocol/records/file-records.ts'
-import { parseSession } from '@ringset/protocol/session.ts'
+} from '@ringset/protocol/records'
 import type { Collection, Item } from '../foundation/records/collection.ts'
 import { type Records, taskRetryMs } from '../foundation/records/records.ts'
 import { FileQuota } from './file-quota.ts'

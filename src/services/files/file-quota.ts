@@ -1,6 +1,5 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { ValueOfCollection } from '@ringset/protocol/records/declaration.ts'
-import { fileRecords } from '@ringset/protocol/records/file-records.ts'
+import { RingsetError } from '@ringset/base'
+import { fileRecords, type ValueOfCollection } from '@ringset/protocol/records'
 import type { Collection } from '../foundation/records/collection.ts'
 import { compareAndSet, conflict } from '../foundation/records/compare-and-set.ts'
 import type { Records } from '../foundation/records/records.ts'

@@ -1,7 +1,7 @@
 import { PassThrough } from 'node:stream'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { isFileId } from '@ringset/protocol/files.ts'
-import { isStored } from '@ringset/protocol/records/file-records.ts'
+import { RingsetError } from '@ringset/base'
+import { isFileId } from '@ringset/protocol'
+import { isStored } from '@ringset/protocol/records'
 import type { FileRef } from './file-catalog.ts'
 import type { Files } from './files.ts'
 

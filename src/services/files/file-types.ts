@@ -1,5 +1,5 @@
 import send from '@fastify/send'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import type { Presentation } from './file-store.ts'
 
 /** The number of leading bytes needed to detect a file's format. */

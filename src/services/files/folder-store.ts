@@ -15,10 +15,9 @@ import {
 import { dirname, join } from 'node:path'
 import type { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { Clock } from '@ringset/base/ports.ts'
-import { storedFilePath } from '@ringset/control/config/data-folder.ts'
-import type { Current } from '@ringset/net/reloaded.ts'
+import { type Clock, RingsetError } from '@ringset/base'
+import { storedFilePath } from '@ringset/control/config'
+import type { Current } from '@ringset/net'
 import { markerName, type Presentation, type RawStore } from './file-store.ts'
 
 export interface FolderOptions {

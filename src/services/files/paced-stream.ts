@@ -1,5 +1,5 @@
 import { Readable, Transform } from 'node:stream'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 
 export interface Pace {
   /** Timeout for the whole upload or download. */

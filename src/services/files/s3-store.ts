@@ -1,14 +1,13 @@
 import { Readable } from 'node:stream'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
-import { readKeyFile } from '@ringset/control/config/secrets.ts'
-import type { HttpAnswer } from '@ringset/net/http-client.ts'
+import { RingsetError } from '@ringset/base'
+import { type ClusterConfig, readKeyFile } from '@ringset/control/config'
 import {
   type BucketPlace,
+  type HttpAnswer,
   S3Client,
   type S3Failure,
   type S3Request
-} from '@ringset/net/s3-client.ts'
+} from '@ringset/net/http'
 import { checksummedUpload } from './checksummed-upload.ts'
 import { markerName, type Presentation, type RawStore } from './file-store.ts'
 

@@ -1,18 +1,29 @@
 import { createServer, type Server, type Socket } from 'node:net'
-import { ByteWriter } from '@ringset/base/bytes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { Instruments } from '@ringset/base/ports.ts'
-import { type HostPort, listenOn } from '@ringset/net/address.ts'
-import type { Certificate } from '@ringset/net/certificate.ts'
-import { defaultClientLimits } from '@ringset/net/clients/client-limits.ts'
-import { ClientOrigins, type OriginLimits } from '@ringset/net/clients/client-origins.ts'
-import { AcceptedConnections } from '@ringset/net/tls/accepted-connections.ts'
-import { SocketTransport } from '@ringset/net/transports/socket-transport.ts'
-import type { Transport } from '@ringset/net/transports/transport.ts'
-import { WebSocketAcceptor } from '@ringset/net/transports/web-socket-acceptor.ts'
-import { WebSocketTransport } from '@ringset/net/transports/web-socket-transport.ts'
-import { decodeFrame, encodeFrame, linkIndex } from '@ringset/protocol/packets/frame.ts'
-import { errorPayload, type Packet, packet } from '@ringset/protocol/packets/packet.ts'
+import { type Instruments, RingsetError } from '@ringset/base'
+import { ByteWriter } from '@ringset/base/encoding'
+import {
+  AcceptedConnections,
+  type Certificate,
+  type HostPort,
+  listenOn,
+  SocketTransport
+} from '@ringset/net'
+import type { Transport } from '@ringset/net/portable'
+import {
+  ClientOrigins,
+  defaultClientLimits,
+  type OriginLimits,
+  WebSocketAcceptor,
+  WebSocketTransport
+} from '@ringset/net/server'
+import {
+  decodeFrame,
+  encodeFrame,
+  errorPayload,
+  linkIndex,
+  type Packet,
+  packet
+} from '@ringset/protocol/packets'
 import { closeSoon, joinTunnel } from './tunnel.ts'
 import type { Upstreams } from './upstreams.ts'
 

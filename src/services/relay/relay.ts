@@ -1,13 +1,15 @@
 import { join } from 'node:path'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { Instruments } from '@ringset/base/ports.ts'
-import { shareDescriptors } from '@ringset/control/config/machine/descriptors.ts'
-import { loadRelayFile, type RelayFile, relayFiles } from '@ringset/control/config/relay-file.ts'
-import { Certificate } from '@ringset/net/certificate.ts'
-import { encodeDirectory } from '@ringset/net/relay/link-protocol.ts'
-import { RelayPort } from '@ringset/net/relay/relay-port.ts'
-import { Reloaded } from '@ringset/net/reloaded.ts'
-import { type Credential, parseCredential, refuseExpired } from '@ringset/net/tls/credential.ts'
+import { type Instruments, RingsetError } from '@ringset/base'
+import { loadRelayFile, type RelayFile, relayFiles } from '@ringset/control/config'
+import { shareDescriptors } from '@ringset/control/machine'
+import {
+  Certificate,
+  type Credential,
+  parseCredential,
+  Reloaded,
+  refuseExpired
+} from '@ringset/net'
+import { encodeDirectory, RelayPort } from '@ringset/net/server'
 import { ClientPorts } from './client-ports.ts'
 import { joinTunnel } from './tunnel.ts'
 import { Upstreams } from './upstreams.ts'

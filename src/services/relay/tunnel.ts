@@ -1,9 +1,6 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { TokenBucket } from '@ringset/base/token-bucket.ts'
-import type { Transport, TransportOwner } from '@ringset/net/transports/transport.ts'
-import { FrameReader } from '@ringset/protocol/packets/frame.ts'
-import { kinds } from '@ringset/protocol/packets/kinds.ts'
-import { hardLimits } from '@ringset/protocol/packets/layouts.ts'
+import { RingsetError, TokenBucket } from '@ringset/base'
+import type { Transport, TransportOwner } from '@ringset/net/portable'
+import { FrameReader, hardLimits, kinds } from '@ringset/protocol/packets'
 
 /** How long a client has to read its remaining data. */
 const closingMs = 1_000

@@ -1,11 +1,7 @@
 import { randomInt } from 'node:crypto'
-import type { Log, Metrics } from '@ringset/base/ports.ts'
-import { backoffMs } from '@ringset/base/retry/backoff.ts'
-import { FailureLog } from '@ringset/net/failure-log.ts'
-import type { Directory, ListedGateway } from '@ringset/net/relay/link-protocol.ts'
-import { RelayLink } from '@ringset/net/relay/relay-link.ts'
-import type { Current } from '@ringset/net/reloaded.ts'
-import type { Credential } from '@ringset/net/tls/credential.ts'
+import { backoffMs, type Log, type Metrics } from '@ringset/base'
+import { type Credential, type Current, FailureLog } from '@ringset/net'
+import { type Directory, type ListedGateway, RelayLink } from '@ringset/net/server'
 
 export interface UpstreamsOptions {
   /** The seed gateways, or the relays to connect through, each as `name@host:port`. */

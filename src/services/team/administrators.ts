@@ -1,7 +1,7 @@
 /** The server API methods that administrators call from the chat page, for their tenant. */
 
-import { RingsetError } from '@ringset/base/errors.ts'
-import { accountUid } from '@ringset/base/input/user.ts'
+import { RingsetError } from '@ringset/base'
+import { accountUid } from '@ringset/base/input'
 import { mailAddressOf } from '../foundation/accounts/link-mail.ts'
 import type { Caller } from '../foundation/callers/callers.ts'
 import type { ServiceContext } from '../foundation/context/context.ts'

@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { teamRecords } from '@ringset/protocol/records/team-records.ts'
+import { RingsetError } from '@ringset/base'
+import { teamRecords } from '@ringset/protocol/records'
 import { MemoryRecords } from '@ringset/test/support/memory-records.ts'
 import { expect, it } from 'vitest'
 import type { ServiceContext } from '../foundation/context/context.ts'

@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto'
-import { ignoring, RingsetError } from '@ringset/base/errors.ts'
-import { within } from '@ringset/base/wait.ts'
-import { teamRecords } from '@ringset/protocol/records/team-records.ts'
-import { isUid } from '@ringset/protocol/session.ts'
+import { ignoring, RingsetError } from '@ringset/base'
+import { within } from '@ringset/base/async'
+import { isUid } from '@ringset/protocol'
+import { teamRecords } from '@ringset/protocol/records'
 import type { ServiceContext } from '../foundation/context/context.ts'
 import { taskRetryMs } from '../foundation/records/records.ts'
 

@@ -1,4 +1,4 @@
-import { ignoring } from '@ringset/base/errors.ts'
+import { ignoring } from '@ringset/base'
 import type { ServiceContext } from '../foundation/context/context.ts'
 
 /** Setting values by field name. */

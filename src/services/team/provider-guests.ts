@@ -1,6 +1,6 @@
-import { isFinalRefusal, RingsetError } from '@ringset/base/errors.ts'
-import { accountUid } from '@ringset/base/input/user.ts'
-import { userNameOf } from '@ringset/protocol/session.ts'
+import { isFinalRefusal, RingsetError } from '@ringset/base'
+import { accountUid } from '@ringset/base/input'
+import { userNameOf } from '@ringset/protocol'
 import {
   notAdmitted,
   type ProviderUser,

@@ -1,9 +1,7 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { userDataPage } from '@ringset/protocol/packets/user-data-kinds.ts'
-import { parseSession } from '@ringset/protocol/session.ts'
-import { EmptySlots } from '@ringset/protocol/work/empty-slots.ts'
-import { slotOfKey } from '@ringset/routing-table/slot-of.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import { RingsetError } from '@ringset/base'
+import { parseSession } from '@ringset/protocol'
+import { EmptySlots, userDataPage } from '@ringset/protocol/packets'
+import { type RoutingTable, slotOfKey } from '@ringset/routing-table'
 import type { ServiceContext } from '../foundation/context/context.ts'
 import { TeamLinks } from './team-links.ts'
 

@@ -1,6 +1,5 @@
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import type { KindName } from '@ringset/protocol/packets/kinds.ts'
-import { packet } from '@ringset/protocol/packets/packet.ts'
+import type { ErrorCode } from '@ringset/base'
+import { type KindName, packet } from '@ringset/protocol/packets'
 import { kindsOfUsers } from '@ringset/test/support/access-probes.ts'
 import { packetSamples } from '@ringset/test/support/packet-samples.ts'
 import { TransferHarness } from '@ringset/test/support/transfer-harness.ts'

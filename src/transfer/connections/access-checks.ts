@@ -5,13 +5,10 @@
  * can postpone.
  */
 
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { ClientLinks } from '@ringset/protocol/client-links.ts'
-import { mayWatch, presenceQuestion } from '@ringset/protocol/guests/guest-rules.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import type { RoleEnv } from '@ringset/protocol/role.ts'
-import { prices } from '@ringset/protocol/work/work.ts'
+import { type ErrorCode, RingsetError } from '@ringset/base'
+import type { ClientLinks, RoleEnv } from '@ringset/protocol'
+import { type PayloadOf, prices } from '@ringset/protocol/packets'
+import { mayWatch, presenceQuestion } from '@ringset/protocol/server'
 import type { Watches } from '../delivery/watches.ts'
 import type { LogicCaller } from '../requests/logic-caller.ts'
 import type { Connection } from './connection.ts'

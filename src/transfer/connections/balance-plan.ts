@@ -1,4 +1,4 @@
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import type { PayloadOf } from '@ringset/protocol/packets'
 
 /** What an entry point considers about a gateway, apart from its state and its load. */
 export type GatewayTraits = NonNullable<PayloadOf<'LOAD_OK'>['traits']>

@@ -1,4 +1,4 @@
-import { probePrefix } from '@ringset/protocol/records/directory-records.ts'
+import { probePrefix } from '@ringset/protocol/records'
 import { expect, it } from 'vitest'
 import type { Connection } from './connection.ts'
 import { ConnectionTable } from './connection-table.ts'

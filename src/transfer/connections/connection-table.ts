@@ -1,7 +1,7 @@
-import { assert } from '@ringset/base/errors.ts'
-import { probePrefix } from '@ringset/protocol/records/directory-records.ts'
-import { type PartitionConnections, partitionOf } from '@ringset/protocol/statistics/set-stats.ts'
-import type { SlotSpace } from '@ringset/routing-table/slot-of.ts'
+import { assert } from '@ringset/base'
+import { type PartitionConnections, partitionOf } from '@ringset/protocol/features'
+import { probePrefix } from '@ringset/protocol/records'
+import type { SlotSpace } from '@ringset/routing-table'
 import type { Connection } from './connection.ts'
 
 /** The connections of a gateway by id and by device. */

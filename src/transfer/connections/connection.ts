@@ -1,12 +1,8 @@
-import type { SmallMap } from '@ringset/base/collections/small-map.ts'
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import type { ClientScheme } from '@ringset/base/host-port.ts'
-import type { WheelEntry } from '@ringset/base/timer-wheel.ts'
-import { unscheduled } from '@ringset/base/timer-wheel.ts'
+import type { ClientScheme, ErrorCode } from '@ringset/base'
+import { type SmallMap, unscheduled, type WheelEntry } from '@ringset/base/collections'
 import type { Pause } from '@ringset/limits'
-import type { Page, Route } from '@ringset/protocol/packets/layouts.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
-import type { KeyStamp } from '@ringset/routing-table/access/leaked-keys.ts'
+import type { Packet, Page, Route } from '@ringset/protocol/packets'
+import type { KeyStamp } from '@ringset/routing-table/access'
 import type { RecentPushes } from './recent-pushes.ts'
 
 /** A user whose presence is watched by connections on this gateway. */

@@ -1,17 +1,16 @@
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import { FlapDamper } from '@ringset/base/retry/flap-damper.ts'
-import { stretchedMs } from '@ringset/base/retry/recurring-lag.ts'
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
+import { FlapDamper, stretchedMs } from '@ringset/base'
+import { getOrInsert } from '@ringset/base/collections'
 import {
+  type EndpointId,
   isFrom,
   logicEndpoint,
+  onOtherMachines,
+  type RoleEnv,
   routerEndpoint,
   transferEndpoint
-} from '@ringset/protocol/endpoint.ts'
-import { packet } from '@ringset/protocol/packets/packet.ts'
-import { onOtherMachines } from '@ringset/protocol/paths/machines.ts'
-import type { RoleEnv } from '@ringset/protocol/role.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
+} from '@ringset/protocol'
+import { packet } from '@ringset/protocol/packets'
+import type { TableView } from '@ringset/routing-table'
 import type { Instance } from '../instance.ts'
 import type { Departure } from './departure.ts'
 

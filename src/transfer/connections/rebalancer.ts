@@ -14,13 +14,11 @@
  * - The moves after one change are bounded, even if every client comes straight back.
  */
 
-import { hasScheme, sdkAddresses } from '@ringset/base/host-port.ts'
+import { hasScheme, sdkAddresses } from '@ringset/base'
 import { gatewayRank, gatewayRanks } from '@ringset/limits'
-import { type EndpointId, isFrom, transferEndpoint } from '@ringset/protocol/endpoint.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { packet } from '@ringset/protocol/packets/packet.ts'
-import type { RoleEnv } from '@ringset/protocol/role.ts'
-import type { TransferEntry } from '@ringset/routing-table/table.ts'
+import { type EndpointId, isFrom, type RoleEnv, transferEndpoint } from '@ringset/protocol'
+import { type PayloadOf, packet } from '@ringset/protocol/packets'
+import type { TransferEntry } from '@ringset/routing-table'
 import type { TransferOptions } from '../transfer-options.ts'
 import { BalancePlan, type Member, type Tolerance } from './balance-plan.ts'
 import type { Connection } from './connection.ts'

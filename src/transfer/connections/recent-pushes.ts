@@ -1,4 +1,4 @@
-import type { Page } from '@ringset/protocol/packets/layouts.ts'
+import type { Page } from '@ringset/protocol/packets'
 
 /** Maximum sessions tracked. Messages of other sessions are sent twice. */
 const sessionsMax = 64

@@ -1,4 +1,4 @@
-import { packet } from '@ringset/protocol/packets/packet.ts'
+import { packet } from '@ringset/protocol/packets'
 import { position } from '@ringset/test/support/heartbeats.ts'
 import { TransferHarness } from '@ringset/test/support/transfer-harness.ts'
 import { expect, it } from 'vitest'

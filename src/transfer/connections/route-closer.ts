@@ -1,8 +1,6 @@
-import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { Metrics } from '@ringset/base/ports.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import type { RoleEnv } from '@ringset/protocol/role.ts'
+import { errorCodes, type Metrics, RingsetError } from '@ringset/base'
+import type { RoleEnv } from '@ringset/protocol'
+import type { PayloadOf } from '@ringset/protocol/packets'
 import type { LogicCaller, LogicResult } from '../requests/logic-caller.ts'
 import type { Connection } from './connection.ts'
 

@@ -1,6 +1,6 @@
 import { signInRule } from '@ringset/limits'
-import { packet } from '@ringset/protocol/packets/packet.ts'
-import { p2pSession } from '@ringset/protocol/session.ts'
+import { p2pSession } from '@ringset/protocol'
+import { packet } from '@ringset/protocol/packets'
 import { TransferHarness } from '@ringset/test/support/transfer-harness.ts'
 import { expect, it } from 'vitest'
 import { queuedMs, signInWaitMs } from './sign-in-queue.ts'

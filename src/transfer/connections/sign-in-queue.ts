@@ -1,8 +1,7 @@
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import { SignInWindow } from '@ringset/limits'
-import type { ClientLinks } from '@ringset/protocol/client-links.ts'
-import { packet } from '@ringset/protocol/packets/packet.ts'
-import type { RoleEnv } from '@ringset/protocol/role.ts'
+import type { ClientLinks, RoleEnv } from '@ringset/protocol'
+import { packet } from '@ringset/protocol/packets'
 import type { Connection } from './connection.ts'
 
 /**

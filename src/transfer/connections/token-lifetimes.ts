@@ -1,8 +1,7 @@
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import type { ClientLinks } from '@ringset/protocol/client-links.ts'
-import { answer, type Packet, packet } from '@ringset/protocol/packets/packet.ts'
-import type { RoleEnv } from '@ringset/protocol/role.ts'
-import { isLeaked } from '@ringset/routing-table/access/leaked-keys.ts'
+import type { ErrorCode } from '@ringset/base'
+import type { ClientLinks, RoleEnv } from '@ringset/protocol'
+import { answer, type Packet, packet } from '@ringset/protocol/packets'
+import { isLeaked } from '@ringset/routing-table/access'
 import type { TokenClaim, VerifyToken } from '../transfer-options.ts'
 import type { Connection } from './connection.ts'
 

@@ -1,8 +1,6 @@
-import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { Clock } from '@ringset/base/ports.ts'
-import type { ClientLinks } from '@ringset/protocol/client-links.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
+import { type Clock, errorCodes, RingsetError } from '@ringset/base'
+import type { ClientLinks } from '@ringset/protocol'
+import type { Packet } from '@ringset/protocol/packets'
 import type { Connection } from './connection.ts'
 import type { ConnectionTable } from './connection-table.ts'
 

@@ -1,5 +1,5 @@
-import { TokenBucket } from '@ringset/base/token-bucket.ts'
-import type { RoleEnv } from '@ringset/protocol/role.ts'
+import { TokenBucket } from '@ringset/base'
+import type { RoleEnv } from '@ringset/protocol'
 
 /**
  * Maximum packets per second and per turn for all rooms and large groups of a gateway. The

@@ -1,6 +1,5 @@
-import type { Page } from '@ringset/protocol/packets/layouts.ts'
-import { packet } from '@ringset/protocol/packets/packet.ts'
-import type { RoleEnv } from '@ringset/protocol/role.ts'
+import type { RoleEnv } from '@ringset/protocol'
+import { type Page, packet } from '@ringset/protocol/packets'
 import type { Connection, KeptPush, Unacked } from '../connections/connection.ts'
 import type { FanOut, FanOutSource, Write } from './fan-out.ts'
 import { type Pushes, pushSizeBytes } from './pushes.ts'

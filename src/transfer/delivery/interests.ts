@@ -1,10 +1,12 @@
-import { usersConcerned } from '@ringset/protocol/content/summary.ts'
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
-import { groupLimits, type Interest } from '@ringset/protocol/packets/group-layouts.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import type { Page } from '@ringset/protocol/packets/layouts.ts'
-import { packet } from '@ringset/protocol/packets/packet.ts'
-import type { RoleEnv } from '@ringset/protocol/role.ts'
+import type { EndpointId, RoleEnv } from '@ringset/protocol'
+import { usersConcerned } from '@ringset/protocol/content'
+import {
+  groupLimits,
+  type Interest,
+  type Page,
+  type PayloadOf,
+  packet
+} from '@ringset/protocol/packets'
 import type { Connection } from '../connections/connection.ts'
 
 /** Maximum reports per turn. Excess reports are dropped; the next page triggers them again. */

@@ -1,8 +1,6 @@
-import type { Metrics } from '@ringset/base/ports.ts'
-import type { ClientLinks } from '@ringset/protocol/client-links.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import type { Notice } from '@ringset/protocol/packets/layouts.ts'
-import { packet, priorities } from '@ringset/protocol/packets/packet.ts'
+import type { Metrics } from '@ringset/base'
+import type { ClientLinks } from '@ringset/protocol'
+import { type Notice, type PayloadOf, packet, priorities } from '@ringset/protocol/packets'
 import type { ConnectionTable } from '../connections/connection-table.ts'
 
 /**

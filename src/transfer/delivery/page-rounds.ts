@@ -1,6 +1,5 @@
-import type { Metrics } from '@ringset/base/ports.ts'
-import type { Page } from '@ringset/protocol/packets/layouts.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
+import type { Metrics } from '@ringset/base'
+import type { Packet, Page } from '@ringset/protocol/packets'
 import type { Connection } from '../connections/connection.ts'
 import type { FanOut, FanOutSource, Write } from './fan-out.ts'
 import { type Pushes, pageBytes, pushSizeBytes } from './pushes.ts'

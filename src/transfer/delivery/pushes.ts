@@ -1,9 +1,13 @@
-import { Queue } from '@ringset/base/collections/queue.ts'
-import type { Metrics } from '@ringset/base/ports.ts'
-import type { ClientLinks } from '@ringset/protocol/client-links.ts'
-import type { LogMark, Page } from '@ringset/protocol/packets/layouts.ts'
-import { messageBytes } from '@ringset/protocol/packets/message-header.ts'
-import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
+import type { Metrics } from '@ringset/base'
+import { Queue } from '@ringset/base/collections'
+import type { ClientLinks } from '@ringset/protocol'
+import {
+  type LogMark,
+  messageBytes,
+  type Packet,
+  type Page,
+  packet
+} from '@ringset/protocol/packets'
 import type { Connection } from '../connections/connection.ts'
 
 const messageOverheadBytes = 48

@@ -1,4 +1,4 @@
-import { packet } from '@ringset/protocol/packets/packet.ts'
+import { packet } from '@ringset/protocol/packets'
 import { uidIn } from '@ringset/test/support/fake-im-table.ts'
 import { page, TransferHarness } from '@ringset/test/support/transfer-harness.ts'
 import { describe, expect, it } from 'vitest'

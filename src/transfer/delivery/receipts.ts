@@ -8,13 +8,9 @@
  * recent reports again, and the device's next PING repairs any other loss.
  */
 
-import { routerEndpoint } from '@ringset/protocol/endpoint.ts'
-import { packet, priorities } from '@ringset/protocol/packets/packet.ts'
-import {
-  type NotificationRef,
-  notificationLimits
-} from '@ringset/protocol/push/notification-kinds.ts'
-import type { RoleEnv } from '@ringset/protocol/role.ts'
+import { type RoleEnv, routerEndpoint } from '@ringset/protocol'
+import { type NotificationRef, notificationLimits } from '@ringset/protocol/features'
+import { packet, priorities } from '@ringset/protocol/packets'
 import type { RouteClient } from '@ringset/route-client'
 import type { Connection } from '../connections/connection.ts'
 

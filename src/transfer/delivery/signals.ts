@@ -1,8 +1,7 @@
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
+import type { ErrorCode } from '@ringset/base'
 import { Limiter } from '@ringset/limits'
-import { type Packet, packet, priorities } from '@ringset/protocol/packets/packet.ts'
-import type { RoleEnv } from '@ringset/protocol/role.ts'
-import { peerOf, readSession } from '@ringset/protocol/session.ts'
+import { peerOf, type RoleEnv, readSession } from '@ringset/protocol'
+import { type Packet, packet, priorities } from '@ringset/protocol/packets'
 import type { Connection } from '../connections/connection.ts'
 import type { LogicCaller } from '../requests/logic-caller.ts'
 

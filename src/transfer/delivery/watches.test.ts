@@ -1,5 +1,5 @@
-import { packet } from '@ringset/protocol/packets/packet.ts'
-import { p2pSession } from '@ringset/protocol/session.ts'
+import { p2pSession } from '@ringset/protocol'
+import { packet } from '@ringset/protocol/packets'
 import { page, TransferHarness } from '@ringset/test/support/transfer-harness.ts'
 import { beforeEach, describe, expect, it } from 'vitest'
 

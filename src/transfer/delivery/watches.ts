@@ -1,12 +1,20 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { ClientLinks } from '@ringset/protocol/client-links.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { hardLimits, type Page } from '@ringset/protocol/packets/layouts.ts'
-import { isContent, messageKinds } from '@ringset/protocol/packets/message-header.ts'
-import { packet } from '@ringset/protocol/packets/packet.ts'
-import type { RoleEnv } from '@ringset/protocol/role.ts'
-import { isGroup, namesOfSession, readSession } from '@ringset/protocol/session.ts'
-import { allows } from '@ringset/routing-table/access/policy.ts'
+import { RingsetError } from '@ringset/base'
+import {
+  type ClientLinks,
+  isGroup,
+  namesOfSession,
+  type RoleEnv,
+  readSession
+} from '@ringset/protocol'
+import {
+  hardLimits,
+  isContent,
+  messageKinds,
+  type Page,
+  type PayloadOf,
+  packet
+} from '@ringset/protocol/packets'
+import { allows } from '@ringset/routing-table/access'
 import type { Connection, Watch, Watched } from '../connections/connection.ts'
 import type { ConnectionTable } from '../connections/connection-table.ts'
 import type { LogicCaller } from '../requests/logic-caller.ts'

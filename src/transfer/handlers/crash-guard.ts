@@ -1,7 +1,6 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { isHttpEndpoint } from '@ringset/protocol/endpoint.ts'
-import { handlerLimits } from '@ringset/protocol/handlers/handler-kinds.ts'
-import type { RoleEnv } from '@ringset/protocol/role.ts'
+import { RingsetError } from '@ringset/base'
+import { isHttpEndpoint, type RoleEnv } from '@ringset/protocol'
+import { handlerLimits } from '@ringset/protocol/features'
 import type { HandlerSettings } from '../transfer-options.ts'
 import { type HandlerInstance, lateCrash, type SentRequest } from './handler-instance.ts'
 

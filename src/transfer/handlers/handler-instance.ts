@@ -1,9 +1,9 @@
-import { Tally } from '@ringset/base/collections/tally.ts'
-import { backoffMs } from '@ringset/base/retry/backoff.ts'
-import { type EndpointId, isHttpEndpoint } from '@ringset/protocol/endpoint.ts'
-import type { InstanceReport } from '@ringset/protocol/handlers/handler-runs.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import type { ApiKey } from '@ringset/routing-table/api-keys.ts'
+import { backoffMs } from '@ringset/base'
+import { Tally } from '@ringset/base/collections'
+import { type EndpointId, isHttpEndpoint } from '@ringset/protocol'
+import type { PayloadOf } from '@ringset/protocol/packets'
+import type { InstanceReport } from '@ringset/protocol/server'
+import type { ApiKey } from '@ringset/routing-table/access'
 
 /** New requests are routed away from an instance that has sent no packet for this long. */
 const quietMs = 2_000

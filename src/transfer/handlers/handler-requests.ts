@@ -1,25 +1,37 @@
-import { Tally } from '@ringset/base/collections/tally.ts'
-import { restMs, type Ticking } from '@ringset/base/collections/tick-list.ts'
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { TimerWheel, unscheduled, type WheelEntry } from '@ringset/base/timer-wheel.ts'
-import type { ClientLinks } from '@ringset/protocol/client-links.ts'
-import { type EndpointId, isFrom, isHttpEndpoint } from '@ringset/protocol/endpoint.ts'
+import { type ErrorCode, RingsetError } from '@ringset/base'
 import {
+  restMs,
+  Tally,
+  type Ticking,
+  TimerWheel,
+  unscheduled,
+  type WheelEntry
+} from '@ringset/base/collections'
+import {
+  type ClientLinks,
+  type EndpointId,
+  isFrom,
+  isHttpEndpoint,
+  type RoleEnv
+} from '@ringset/protocol'
+import {
+  dataShape,
+  type HandlerOutcome,
   handlerLimits,
   isHandlerName,
   isHandlerReason
-} from '@ringset/protocol/handlers/handler-kinds.ts'
-import type { HandlerOutcome } from '@ringset/protocol/handlers/handler-outcomes.ts'
-import type { EndpointFacts } from '@ringset/protocol/handlers/handler-runs.ts'
-import { dataShape } from '@ringset/protocol/handlers/handler-values.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { answer, errorPayload, type Packet, packet } from '@ringset/protocol/packets/packet.ts'
-import type { RoleEnv } from '@ringset/protocol/role.ts'
-import { admitJson } from '@ringset/protocol/work/json-shape.ts'
-import { prices } from '@ringset/protocol/work/work.ts'
-import { tenantOf } from '@ringset/routing-table/slot-of.ts'
-import { poolIdOf } from '@ringset/routing-table/table-rules.ts'
+} from '@ringset/protocol/features'
+import {
+  admitJson,
+  answer,
+  errorPayload,
+  type Packet,
+  type PayloadOf,
+  packet,
+  prices
+} from '@ringset/protocol/packets'
+import type { EndpointFacts } from '@ringset/protocol/server'
+import { poolIdOf, tenantOf } from '@ringset/routing-table'
 import type { Connection } from '../connections/connection.ts'
 import { WorkQueue } from '../requests/work-queue.ts'
 import { defaultHandlerSettings, type TransferOptions } from '../transfer-options.ts'

@@ -1,11 +1,6 @@
-import { Buckets } from '@ringset/base/collections/buckets.ts'
-import { Tally } from '@ringset/base/collections/tally.ts'
-import {
-  type HandlerOutcome,
-  handlerOutcomes
-} from '@ringset/protocol/handlers/handler-outcomes.ts'
-import type { StableVersion } from '@ringset/routing-table/table.ts'
-import { poolIdOf } from '@ringset/routing-table/table-rules.ts'
+import { Buckets, Tally } from '@ringset/base/collections'
+import { type HandlerOutcome, handlerOutcomes } from '@ringset/protocol/features'
+import { poolIdOf, type StableVersion } from '@ringset/routing-table'
 
 /** Recent statistics cover the current period and the preceding ones. */
 const recent = { periodMs: 10_000, periods: 3 } as const

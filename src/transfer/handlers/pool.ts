@@ -1,6 +1,6 @@
-import { handlerLimits } from '@ringset/protocol/handlers/handler-kinds.ts'
-import { InstanceChoice } from '@ringset/routing-table/handlers/instance-choice.ts'
-import type { CanaryRule } from '@ringset/routing-table/table.ts'
+import { handlerLimits } from '@ringset/protocol/features'
+import type { CanaryRule } from '@ringset/routing-table'
+import { InstanceChoice } from '@ringset/routing-table/handlers'
 import { type HandlerInstance, instanceStates } from './handler-instance.ts'
 
 /** The maximum time that a gateway waits for a pool's remaining instances to reconnect. */

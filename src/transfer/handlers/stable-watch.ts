@@ -1,14 +1,12 @@
-import { arbitersOf } from '@ringset/protocol/announcer.ts'
-import { packet } from '@ringset/protocol/packets/packet.ts'
-import type { RoleEnv } from '@ringset/protocol/role.ts'
-import { byAge } from '@ringset/routing-table/handlers/instance-choice.ts'
-import { isRejected } from '@ringset/routing-table/handlers/rejected-versions.ts'
+import { arbitersOf, type RoleEnv } from '@ringset/protocol'
+import { packet } from '@ringset/protocol/packets'
+import { poolIdOf, type StableVersion, validStableVersion } from '@ringset/routing-table'
 import {
+  byAge,
+  isRejected,
   type StableChange,
   stableChangesMax
-} from '@ringset/routing-table/handlers/stable-changes.ts'
-import type { StableVersion } from '@ringset/routing-table/table.ts'
-import { poolIdOf, validStableVersion } from '@ringset/routing-table/table-rules.ts'
+} from '@ringset/routing-table/handlers'
 import type { HandlerInstance } from './handler-instance.ts'
 import type { Pool } from './pool.ts'
 

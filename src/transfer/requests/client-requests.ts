@@ -14,27 +14,25 @@
  * - The messages that a PING finds are sent before its PONG, which says `more` if any were dropped.
  */
 
-import { SmallMap } from '@ringset/base/collections/small-map.ts'
-import { Tally } from '@ringset/base/collections/tally.ts'
-import { restMs, type Ticking } from '@ringset/base/collections/tick-list.ts'
-import { type ErrorCode, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { type ErrorCode, errorCodes, RingsetError } from '@ringset/base'
+import { restMs, SmallMap, Tally, type Ticking } from '@ringset/base/collections'
 import { noTenant, TenantReads } from '@ringset/limits'
-import type { ClientLinks } from '@ringset/protocol/client-links.ts'
-import { clientError } from '@ringset/protocol/packets/client-errors.ts'
+import { type ClientLinks, isGroup, type RoleEnv } from '@ringset/protocol'
 import {
   type AnswerKind,
+  answer,
   answerTo,
+  clientError,
+  errorPayload,
   type KindName,
+  messageBytes,
+  type Packet,
+  type Page,
   type PayloadOf,
-  requestsWith
-} from '@ringset/protocol/packets/kinds.ts'
-import type { Page } from '@ringset/protocol/packets/layouts.ts'
-import { messageBytes } from '@ringset/protocol/packets/message-header.ts'
-import { answer, errorPayload, type Packet } from '@ringset/protocol/packets/packet.ts'
-import type { RoleEnv } from '@ringset/protocol/role.ts'
-import { isGroup } from '@ringset/protocol/session.ts'
-import { prices, workOfValue } from '@ringset/protocol/work/work.ts'
+  prices,
+  requestsWith,
+  workOfValue
+} from '@ringset/protocol/packets'
 import type { RouteClient } from '@ringset/route-client'
 import type { Connection } from '../connections/connection.ts'
 import type { ConnectionTable } from '../connections/connection-table.ts'

@@ -14,26 +14,29 @@
  *   if its user needs the room: see `IsCrowded`.
  */
 
-import { restMs } from '@ringset/base/collections/tick-list.ts'
-import { type ErrorCode, errorCodeOf, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { type PendingEntry, PendingTable } from '@ringset/base/pending-table.ts'
-import { backoffMs, withJitter } from '@ringset/base/retry/backoff.ts'
-import { unscheduled } from '@ringset/base/timer-wheel.ts'
+import {
+  backoffMs,
+  type ErrorCode,
+  errorCodeOf,
+  errorCodes,
+  RingsetError,
+  withJitter
+} from '@ringset/base'
+import { type PendingEntry, PendingTable, restMs, unscheduled } from '@ringset/base/collections'
 import { type Sender, SetLoad } from '@ringset/limits'
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
-import type { Routings } from '@ringset/protocol/packets/kind.ts'
+import { type EndpointId, type RoleEnv, routingKeyOf } from '@ringset/protocol'
 import {
   answerTo,
+  messageBytes,
+  type Packet,
   type PayloadOf,
+  packet,
   type RequestWith,
+  type Routings,
   routingKeyFor,
-  rulesOfRequest
-} from '@ringset/protocol/packets/kinds.ts'
-import { messageBytes } from '@ringset/protocol/packets/message-header.ts'
-import { type Packet, packet, workOf } from '@ringset/protocol/packets/packet.ts'
-import type { RoleEnv } from '@ringset/protocol/role.ts'
-import { routingKeyOf } from '@ringset/protocol/session.ts'
+  rulesOfRequest,
+  workOf
+} from '@ringset/protocol/packets'
 import {
   answerAfterRetries,
   carriesMessage,

@@ -1,5 +1,5 @@
-import { compileTable } from '@ringset/routing-table/compile-table.ts'
-import type { CanaryRule, ProcessEntry } from '@ringset/routing-table/table.ts'
+import type { CanaryRule, ProcessEntry } from '@ringset/routing-table'
+import { compileTable } from '@ringset/routing-table/codec'
 import { imTable } from '@ringset/test/support/fake-im-table.ts'
 import { FakeRoleEnv } from '@ringset/test/support/fake-role-env.ts'
 import * as fc from 'fast-check'

@@ -1,10 +1,8 @@
-import { crc32OfString } from '@ringset/base/crc32.ts'
-import type { Clock } from '@ringset/base/ports.ts'
-import { type EndpointId, logicEndpoint } from '@ringset/protocol/endpoint.ts'
-import { CanaryRules } from '@ringset/routing-table/canary-rules.ts'
-import type { CanaryRule } from '@ringset/routing-table/table.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
-import { isDrained } from '@ringset/routing-table/zones.ts'
+import type { Clock } from '@ringset/base'
+import { crc32OfString } from '@ringset/base/encoding'
+import { type EndpointId, logicEndpoint } from '@ringset/protocol'
+import { type CanaryRule, isDrained, type TableView } from '@ringset/routing-table'
+import { CanaryRules } from '@ringset/routing-table/handlers'
 
 /** After a failed or unanswered attempt, a logic is avoided for this long. */
 const suspectMs = 2_000

@@ -1,17 +1,18 @@
-import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { blankChange, groupActions } from '@ringset/protocol/packets/group-layouts.ts'
-import { type KindName, requestsWith } from '@ringset/protocol/packets/kinds.ts'
-import { messageKinds, plainHeader } from '@ringset/protocol/packets/message-header.ts'
-import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
-import { authorize, uses } from '@ringset/protocol/permissions.ts'
-import { probePrefix } from '@ringset/protocol/records/directory-records.ts'
-import { p2pSession } from '@ringset/protocol/session.ts'
+import { errorCodes } from '@ringset/base'
+import { p2pSession } from '@ringset/protocol'
 import {
-  type Action,
-  actions,
-  openPolicy,
-  type Policy
-} from '@ringset/routing-table/access/policy.ts'
+  blankChange,
+  type KindName,
+  messageKinds,
+  type Packet,
+  packet,
+  plainHeader,
+  requestsWith
+} from '@ringset/protocol/packets'
+import { probePrefix } from '@ringset/protocol/records'
+import { authorize } from '@ringset/protocol/server'
+import { groupActions, uses } from '@ringset/protocol/testing'
+import { type Action, actions, openPolicy, type Policy } from '@ringset/routing-table/access'
 import { packetSamples } from '@ringset/test/support/packet-samples.ts'
 import { page, TransferHarness } from '@ringset/test/support/transfer-harness.ts'
 import { describe, expect, it } from 'vitest'

@@ -1,4 +1,4 @@
-import type { Metrics } from '@ringset/base/ports.ts'
+import type { Metrics } from '@ringset/base'
 
 /**
  * A request that is unanswered after this time counts as not served. A failover takes less time.

@@ -1,5 +1,5 @@
-import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { packet } from '@ringset/protocol/packets/packet.ts'
+import { errorCodes } from '@ringset/base'
+import { packet } from '@ringset/protocol/packets'
 import { TransferHarness } from '@ringset/test/support/transfer-harness.ts'
 import { describe, expect, it } from 'vitest'
 

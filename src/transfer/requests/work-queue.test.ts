@@ -1,4 +1,4 @@
-import { noMetrics } from '@ringset/base/ports.ts'
+import { noMetrics } from '@ringset/base'
 import { describe, expect, it } from 'vitest'
 import { WorkQueue } from './work-queue.ts'
 

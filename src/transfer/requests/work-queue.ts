@@ -1,7 +1,7 @@
 import type { Waiter } from '@ringset/limits'
 import { Limiter, type LimiterEnv } from '@ringset/limits'
-import type { RoleEnv } from '@ringset/protocol/role.ts'
-import { prices } from '@ringset/protocol/work/work.ts'
+import type { RoleEnv } from '@ringset/protocol'
+import { prices } from '@ringset/protocol/packets'
 
 /**
  * How much work one user may start in a burst, and the time until more may start. A burst would

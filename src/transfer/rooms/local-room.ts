@@ -1,10 +1,14 @@
-import { type ErrorCode, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import type { ClientLinks } from '@ringset/protocol/client-links.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { answer, type Packet, packet, priorities } from '@ringset/protocol/packets/packet.ts'
-import { type RoomMessage, roomLimits } from '@ringset/protocol/packets/room-kinds.ts'
-import type { RoleEnv } from '@ringset/protocol/role.ts'
-import { newestWithin, sizeBytesOf } from '@ringset/protocol/room.ts'
+import { type ErrorCode, errorCodes } from '@ringset/base'
+import { type ClientLinks, newestWithin, type RoleEnv, sizeBytesOf } from '@ringset/protocol'
+import {
+  answer,
+  type Packet,
+  type PayloadOf,
+  packet,
+  priorities,
+  type RoomMessage,
+  roomLimits
+} from '@ringset/protocol/packets'
 import type { Connection, JoinedRoom } from '../connections/connection.ts'
 import type { FanOut, FanOutSource, Write } from '../delivery/fan-out.ts'
 

@@ -1,6 +1,5 @@
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { RoleEnv } from '@ringset/protocol/role.ts'
+import { type ErrorCode, RingsetError } from '@ringset/base'
+import type { RoleEnv } from '@ringset/protocol'
 import type { RouteClient, RouteResult } from '@ringset/route-client'
 import type { LocalRoom } from './local-room.ts'
 

@@ -1,14 +1,16 @@
-import { restMs } from '@ringset/base/collections/tick-list.ts'
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { type ErrorCode, RingsetError } from '@ringset/base'
+import { restMs } from '@ringset/base/collections'
 import { Limiter } from '@ringset/limits'
-import type { ClientLinks } from '@ringset/protocol/client-links.ts'
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
-import { isFrom } from '@ringset/protocol/endpoint.ts'
-import { clientError } from '@ringset/protocol/packets/client-errors.ts'
-import { answer, errorPayload, type Packet } from '@ringset/protocol/packets/packet.ts'
-import type { RoleEnv } from '@ringset/protocol/role.ts'
-import { checkRoom, checkRoomMessage, leastCostBytes } from '@ringset/protocol/room.ts'
+import {
+  type ClientLinks,
+  checkRoom,
+  checkRoomMessage,
+  type EndpointId,
+  isFrom,
+  leastCostBytes,
+  type RoleEnv
+} from '@ringset/protocol'
+import { answer, clientError, errorPayload, type Packet } from '@ringset/protocol/packets'
 import type { RouteClient } from '@ringset/route-client'
 import type { Connection } from '../connections/connection.ts'
 import type { FanOut } from '../delivery/fan-out.ts'

@@ -2,22 +2,25 @@ import { existsSync, readFileSync } from 'node:fs'
 import { mkdtemp } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { checkConfigText, loadConfig } from '@ringset/control/config/config.ts'
-import { portsOf } from '@ringset/control/config/node-ports.ts'
-import { packagePath } from '@ringset/control/config/package-path.ts'
-import type {
-  ClusterConfigInput,
-  NodeInput,
-  RoleInput
-} from '@ringset/control/config/schema/schema.ts'
-import { readSecrets } from '@ringset/control/config/secrets.ts'
-import { removeAtExit } from '@ringset/operations/launch/at-exit.ts'
-import { programArguments } from '@ringset/operations/launch/entry.ts'
-import { freePorts } from '@ringset/operations/launch/free-ports.ts'
-import { startCluster } from '@ringset/operations/launch/launch.ts'
-import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
-import { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
+import { RingsetError } from '@ringset/base'
+import {
+  type ClusterConfigInput,
+  checkConfigText,
+  loadConfig,
+  type NodeInput,
+  portsOf,
+  type RoleInput,
+  readSecrets
+} from '@ringset/control/config'
+import { packagePath } from '@ringset/control/machine'
+import {
+  freePorts,
+  programArguments,
+  type RunningCluster,
+  removeAtExit,
+  startCluster
+} from '@ringset/operations/launch'
+import { LogicClient } from '@ringset/sdk/internal/backend'
 import { parse } from 'yaml'
 import { type DeployedOptions, deployedLayout } from './deployed-layout.ts'
 

@@ -1,6 +1,6 @@
 import { arch, cpus, platform, release, totalmem } from 'node:os'
-import { version } from '@ringset/base/version.ts'
-import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
+import { version } from '@ringset/base'
+import type { ClusterControl } from '@ringset/control/interface'
 import type { LatencySummary } from './latency.ts'
 import type { LoadPlan, LoadResult } from './load.ts'
 import { type Usage, UsageMeter } from './usage.ts'

@@ -1,5 +1,4 @@
-import type { ProcessLayout } from '@ringset/operations/deploy/processes.ts'
-import { clusterFile } from '@ringset/operations/deploy/templates.ts'
+import { clusterFile, type ProcessLayout } from '@ringset/operations/deploy'
 
 /** Setting any of these options selects the layout of `ringset deploy init` instead of a file. */
 export interface DeployedOptions {

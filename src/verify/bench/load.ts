@@ -1,6 +1,5 @@
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { pause, waitUntil } from '@ringset/base/wait.ts'
+import { type ErrorCode, RingsetError } from '@ringset/base'
+import { pause, waitUntil } from '@ringset/base/async'
 import { Driver } from '../traffic/driver.ts'
 import { LatencyRecorder, type LatencySummary } from './latency.ts'
 

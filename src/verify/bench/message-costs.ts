@@ -1,4 +1,4 @@
-import { counterOf, threadsOf } from '@ringset/control/config/machine/proc.ts'
+import { counterOf, threadsOf } from '@ringset/control/machine'
 import { rounded } from './bench.ts'
 import type { BenchCluster } from './bench-cluster.ts'
 

@@ -1,8 +1,6 @@
-import { processCpuMicros } from '@ringset/control/config/machine/cpu.ts'
-import { counterOf } from '@ringset/control/config/machine/proc.ts'
-import type { ClusterControl, ClusterSample } from '@ringset/control/interface/cluster-control.ts'
-import { clusterStatus } from '@ringset/control/interface/cluster-status.ts'
-import type { NodeStatus } from '@ringset/control/interface/control-source.ts'
+import type { ClusterControl, ClusterSample, NodeStatus } from '@ringset/control/interface'
+import { counterOf, processCpuMicros } from '@ringset/control/machine'
+import { clusterStatus } from '@ringset/control/status'
 
 /** Resources that the processes of one kind used in the measured period. */
 export interface RoleUsage {

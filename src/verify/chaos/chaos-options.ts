@@ -1,4 +1,4 @@
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
+import type { ClusterConfig } from '@ringset/control/config'
 import type { AttachOptions } from './cluster/attach.ts'
 import type { RollWork } from './faults/operations.ts'
 import type { ProgramFault } from './program/program-faults.ts'

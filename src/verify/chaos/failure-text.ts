@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 
 /** Formats an error for a check's list of examples. */
 export function failureText(error: unknown): string {

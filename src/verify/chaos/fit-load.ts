@@ -1,4 +1,4 @@
-import { compileTable } from '@ringset/routing-table/compile-table.ts'
+import { compileTable } from '@ringset/routing-table/codec'
 import { chooseShare, strainAt } from '../traffic/calibration.ts'
 import { HistoryRecorder } from '../traffic/history-recorder.ts'
 import { Workload } from '../traffic/workload.ts'

@@ -1,6 +1,5 @@
-import { targetsOf } from '@ringset/operations/operators/slot-operator.ts'
-import { pinnedSlots } from '@ringset/routing-table/pins.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import { targetsOf } from '@ringset/operations/operators'
+import { pinnedSlots, type RoutingTable } from '@ringset/routing-table'
 import type { Scenario } from './scenario.ts'
 
 /**

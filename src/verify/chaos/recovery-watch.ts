@@ -3,11 +3,11 @@
  * each step after the load would run into its own timeout of a minute.
  */
 
-import { parseJson } from '@ringset/base/parse-json.ts'
-import { pause } from '@ringset/base/wait.ts'
-import { dataFolder } from '@ringset/control/config/data-folder.ts'
-import { clusterStatus } from '@ringset/control/interface/cluster-status.ts'
-import { logTail } from '@ringset/operations/launch/node-process.ts'
+import { pause } from '@ringset/base/async'
+import { parseJson } from '@ringset/base/input'
+import { dataFolder } from '@ringset/control/config'
+import { clusterStatus } from '@ringset/control/status'
+import { logTail } from '@ringset/operations/launch'
 import type { Arena } from './cluster/arena.ts'
 
 const lookMs = 1_000

@@ -1,8 +1,8 @@
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { accepted, checkYaml, readYaml } from '@ringset/control/config/checked-yaml.ts'
-import { packagePath } from '@ringset/control/config/package-path.ts'
+import { RingsetError } from '@ringset/base'
+import { accepted, checkYaml, readYaml } from '@ringset/control/config'
+import { packagePath } from '@ringset/control/machine'
 import { type Scenario, scenarioSchema } from './scenario.ts'
 import { type ClusterKind, violations } from './scenario-rules.ts'
 

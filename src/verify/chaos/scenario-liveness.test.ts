@@ -1,5 +1,5 @@
-import { Prng } from '@ringset/base/prng.ts'
-import { parseConfig } from '@ringset/control/config/config.ts'
+import { Prng } from '@ringset/base'
+import { parseConfig } from '@ringset/control/config'
 import { facts, kill, traffic } from '@ringset/test/support/drill-facts.ts'
 import { expect, it } from 'vitest'
 import { clusterPlan } from './cluster/cluster-plan.ts'

@@ -1,4 +1,4 @@
-import type { FieldPath, Violation } from '@ringset/control/config/checked-yaml.ts'
+import type { FieldPath, Violation } from '@ringset/control/config'
 import { mayHaveGateway, plannedNames } from './cluster/cluster-plan.ts'
 import { type ClusterNames, parseTarget, targetFields } from './faults/targets.ts'
 import {

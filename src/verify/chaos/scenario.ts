@@ -1,6 +1,6 @@
-import { crc32OfString } from '@ringset/base/crc32.ts'
-import { sizeUnits, timeUnits } from '@ringset/base/units.ts'
-import { withUnits } from '@ringset/control/config/schema/fields.ts'
+import { sizeUnits, timeUnits } from '@ringset/base'
+import { crc32OfString } from '@ringset/base/encoding'
+import { withUnits } from '@ringset/control/config'
 import { z } from 'zod'
 
 /**

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import { subsetsToTry } from '../check/delta-debugging.ts'
 import { isFailure } from './report/checks/verdicts.ts'
 import type { ChaosReport } from './report/report.ts'

@@ -1,6 +1,6 @@
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import type { ChaosOptions } from './chaos-options.ts'
 import { withRandomFaults } from './faults/random-faults.ts'
 import { decisiveVerdict } from './report/checks/verdicts.ts'

@@ -1,4 +1,4 @@
-import { clusterStatus } from '@ringset/control/interface/cluster-status.ts'
+import { clusterStatus } from '@ringset/control/status'
 import type { Arena } from './cluster/arena.ts'
 import { drainedIn, undrain, undrainZones } from './faults/put-back.ts'
 import { commitsOf, incompleteReplicas } from './observe/incomplete-replicas.ts'

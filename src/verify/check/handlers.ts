@@ -1,4 +1,4 @@
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import { getOrInsert } from '@ringset/base/collections'
 import { Findings, quote } from './findings.ts'
 
 /** The `handlers` check: a request runs once, or, if it has a key, once per instance start. */

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import { z } from 'zod'
 
 /** Maximum length of a name in UTF-16 code units. */

@@ -1,4 +1,4 @@
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import { getOrInsert } from '@ringset/base/collections'
 import { Findings, quote } from './findings.ts'
 import { invalidLine } from './history.ts'
 import type { Messages, SessionMessages } from './messages.ts'

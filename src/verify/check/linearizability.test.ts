@@ -1,4 +1,4 @@
-import { Prng } from '@ringset/base/prng.ts'
+import { Prng } from '@ringset/base'
 import { type Attempt, explainable } from '@ringset/test/support/brute-force.ts'
 import { describe, expect, it } from 'vitest'
 import { linearize, type Model, type Operation } from './linearizability.ts'

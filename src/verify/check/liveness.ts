@@ -9,7 +9,7 @@
  * such as the arbiters, do not justify a delay.
  */
 
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import { getOrInsert } from '@ringset/base/collections'
 import {
   type Duty,
   dutyOf,

@@ -1,4 +1,4 @@
-import { crc32 } from '@ringset/base/crc32.ts'
+import { crc32 } from '@ringset/base/encoding'
 
 /** The content of a message in short form: its length, and a checksum of type and body. */
 export interface MessageContent {

@@ -1,4 +1,4 @@
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import { getOrInsert } from '@ringset/base/collections'
 import { Findings, quote } from './findings.ts'
 import type { MessageContent, RecordedContent } from './message-content.ts'
 import { RunSet } from './run-set.ts'

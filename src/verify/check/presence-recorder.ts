@@ -11,7 +11,7 @@
  * disconnected device may linger, and is left out: deadlines cover that.
  */
 
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import { getOrInsert } from '@ringset/base/collections'
 import type { LineType } from './history.ts'
 
 /** A route in the result of a lookup. */

@@ -1,4 +1,4 @@
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import { getOrInsert } from '@ringset/base/collections'
 import { Findings, quote } from './findings.ts'
 import type { Messages } from './messages.ts'
 import type { ListRequest, ReadRequest, ReadState } from './values.ts'

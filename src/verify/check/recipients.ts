@@ -1,5 +1,5 @@
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import { counted } from '@ringset/base/counted.ts'
+import { counted } from '@ringset/base'
+import { getOrInsert } from '@ringset/base/collections'
 import { Findings, quote } from './findings.ts'
 
 interface Share {

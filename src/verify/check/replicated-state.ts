@@ -1,4 +1,4 @@
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import { getOrInsert } from '@ringset/base/collections'
 import { type Check, Findings, quote } from './findings.ts'
 import { linearize, type Model, type Operation, type Stuck } from './linearizability.ts'
 import type { SessionMessages } from './messages.ts'

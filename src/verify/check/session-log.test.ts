@@ -1,4 +1,4 @@
-import { Prng } from '@ringset/base/prng.ts'
+import { Prng } from '@ringset/base'
 import { type Attempt, explainable } from '@ringset/test/support/brute-force.ts'
 import { compare, never, pick, runs, times } from '@ringset/test/support/random-cases.ts'
 import { describe, expect, it } from 'vitest'

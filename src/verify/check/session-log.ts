@@ -1,4 +1,4 @@
-import { firstWhere } from '@ringset/base/collections/lookup.ts'
+import { firstWhere } from '@ringset/base/collections'
 import type { Model, Operation } from './linearizability.ts'
 
 const never = Number.POSITIVE_INFINITY

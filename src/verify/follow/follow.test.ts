@@ -1,4 +1,4 @@
-import type { MessageHop } from '@ringset/protocol/content/message-hop.ts'
+import type { MessageHop } from '@ringset/protocol/server'
 import { expect, it } from 'vitest'
 import { judge } from '../check/check.ts'
 import type { HistoryLine } from '../check/history.ts'

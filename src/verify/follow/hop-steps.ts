@@ -1,4 +1,4 @@
-import type { MessageHop } from '@ringset/protocol/content/message-hop.ts'
+import type { MessageHop } from '@ringset/protocol/server'
 import type { TimedStep } from './journey.ts'
 import type { MessageName } from './message-name.ts'
 

@@ -1,4 +1,4 @@
-import type { MessageHop } from '@ringset/protocol/content/message-hop.ts'
+import type { MessageHop } from '@ringset/protocol/server'
 import type { HistoryLine } from '../check/history.ts'
 
 /** The recording of a drill or a simulation. Each method may be called several times. */

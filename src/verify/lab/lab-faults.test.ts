@@ -1,5 +1,5 @@
-import type { ClusterStatus } from '@ringset/control/interface/views/cluster-views.ts'
-import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
+import type { ClusterStatus } from '@ringset/control/status'
+import type { RunningCluster } from '@ringset/operations/launch'
 import { expect, it } from 'vitest'
 import { type Injected, LabFaults } from './lab-faults.ts'
 

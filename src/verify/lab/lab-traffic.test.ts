@@ -1,4 +1,4 @@
-import { idleLab } from '@ringset/operations/console/lab/lab-files.ts'
+import { idleLab } from '@ringset/operations/testing'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import type { MessageSample } from '../traffic/message-sample.ts'
 import { type LabProbe, LabTraffic } from './lab-traffic.ts'

@@ -1,6 +1,5 @@
-import { counted } from '@ringset/base/counted.ts'
-import { reasonOf } from '@ringset/base/errors.ts'
-import type { Checked, Incident, LabState } from '@ringset/operations/console/api/console-api.ts'
+import { counted, reasonOf } from '@ringset/base'
+import type { Checked, Incident, LabState } from '@ringset/operations/console-api'
 import type { Probe } from '../traffic/probe.ts'
 
 export type LabProbe = Pick<Probe, 'acked' | 'checks' | 'errors' | 'samples' | 'end'>

@@ -1,4 +1,4 @@
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
+import type { Message } from '@ringset/protocol/packets'
 import type { Coverage } from './coverage-points.ts'
 import type { SimHistory } from './history.ts'
 import type { Invariants } from './invariants/invariants.ts'

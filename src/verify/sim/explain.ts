@@ -1,4 +1,4 @@
-import { counted } from '@ringset/base/counted.ts'
+import { counted } from '@ringset/base'
 import type { FaultKind, Swarm } from './swarm.ts'
 import { Topology } from './topology.ts'
 

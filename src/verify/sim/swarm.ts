@@ -1,5 +1,4 @@
-import type { Random } from '@ringset/base/ports.ts'
-import { Prng } from '@ringset/base/prng.ts'
+import { Prng, type Random } from '@ringset/base'
 import type { StepKill } from './faults/move-steps.ts'
 import type { ClusterShape } from './topology.ts'
 

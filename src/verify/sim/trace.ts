@@ -1,7 +1,7 @@
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import { crc32OfString } from '@ringset/base/crc32.ts'
-import { type MessageHop, messageHops } from '@ringset/protocol/content/message-hop.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
+import { getOrInsert } from '@ringset/base/collections'
+import { crc32OfString } from '@ringset/base/encoding'
+import type { Packet } from '@ringset/protocol/packets'
+import { type MessageHop, messageHops } from '@ringset/protocol/server'
 import type { Note } from '../follow/journey.ts'
 
 /** Collects what is needed to follow a message. */

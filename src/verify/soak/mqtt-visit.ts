@@ -1,5 +1,5 @@
 import { connect } from 'node:net'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import { generate, type Packet, parser } from 'mqtt-packet'
 
 /**

@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempDisposableSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { dataFolder } from '@ringset/control/config/data-folder.ts'
+import { dataFolder } from '@ringset/control/config'
 import { expect, it } from 'vitest'
 import { logBytes } from './node-meter.ts'
 import { nodeIds } from './soak-scenario.ts'

@@ -1,9 +1,9 @@
-import { parseConfig } from '@ringset/control/config/config.ts'
-import type {
-  ClusterConfig,
-  ClusterConfigInput,
-  RoleInput
-} from '@ringset/control/config/schema/schema.ts'
+import {
+  type ClusterConfig,
+  type ClusterConfigInput,
+  parseConfig,
+  type RoleInput
+} from '@ringset/control/config'
 import { type Scenario, scenarioSchema } from '#chaos/scenario.ts'
 import { cacheBytes } from './growth.ts'
 

@@ -1,5 +1,4 @@
-import { parseConfig } from '@ringset/control/config/config.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
+import { type ClusterConfig, parseConfig } from '@ringset/control/config'
 import { describe, expect, it } from 'vitest'
 import { gatewaysAreEqual } from './addresses.ts'
 

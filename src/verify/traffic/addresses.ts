@@ -1,7 +1,11 @@
-import { hostPort, isWebSocket } from '@ringset/base/host-port.ts'
-import { clientAddresses, isEncrypted } from '@ringset/control/config/node-ports.ts'
-import { hasSites } from '@ringset/control/config/rules/zone-rules.ts'
-import type { ClusterConfig, ClusterConfigInput } from '@ringset/control/config/schema/schema.ts'
+import { hostPort, isWebSocket } from '@ringset/base'
+import {
+  type ClusterConfig,
+  type ClusterConfigInput,
+  clientAddresses,
+  hasSites,
+  isEncrypted
+} from '@ringset/control/config'
 
 /**
  * Maps each client-facing address to its gateway.

@@ -1,5 +1,5 @@
-import { typeNumbers } from '@ringset/protocol/content/message-types.ts'
-import type { History, Message } from '@ringset/sdk/client/api.ts'
+import { typeNumbers } from '@ringset/protocol/content'
+import type { History, Message } from '@ringset/sdk/internal/client'
 import * as content from '../check/message-content.ts'
 import * as page from '../check/page-value.ts'
 

@@ -1,5 +1,5 @@
-import { pause, waitUntil } from '@ringset/base/wait.ts'
-import { busyShareBetween, readMachineCpu } from '@ringset/control/config/machine/cpu.ts'
+import { pause, waitUntil } from '@ringset/base/async'
+import { busyShareBetween, readMachineCpu } from '@ringset/control/machine'
 import type { Workload } from './workload.ts'
 
 /** The load measured at one rate. */

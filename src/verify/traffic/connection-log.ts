@@ -1,4 +1,4 @@
-import type { BasicClient } from '@ringset/sdk/client/api.ts'
+import type { BasicClient } from '@ringset/sdk/internal/client'
 
 /** A period in which a device had no gateway. Times are `performance.now` timestamps. */
 export interface Outage {

@@ -1,10 +1,13 @@
-import { silentLog } from '@ringset/base/ports.ts'
-import { Patience, waitUntil } from '@ringset/base/wait.ts'
-import { eraMessages } from '@ringset/protocol/eras.ts'
-import { isGroup, parseSession } from '@ringset/protocol/session.ts'
+import { silentLog } from '@ringset/base'
+import { Patience, waitUntil } from '@ringset/base/async'
+import { eraMessages, isGroup, parseSession } from '@ringset/protocol'
 import type { createClient } from '@ringset/sdk/client'
-import type { BasicClient, ClientSettings, Message } from '@ringset/sdk/client/api.ts'
-import { MemoryStore } from '@ringset/sdk/client/store/store.ts'
+import {
+  type BasicClient,
+  type ClientSettings,
+  MemoryStore,
+  type Message
+} from '@ringset/sdk/internal/client'
 import { contentOf, numberIn } from './api-values.ts'
 import { ConnectionLog } from './connection-log.ts'
 import { closeAll, connectPatiently, isConnected } from './driver.ts'

@@ -1,6 +1,6 @@
 import { setMaxListeners } from 'node:events'
-import { createToken } from '@ringset/sdk/backend/create-token.ts'
-import type { BasicClient } from '@ringset/sdk/client/api.ts'
+import { createToken } from '@ringset/sdk/internal/backend'
+import type { BasicClient } from '@ringset/sdk/internal/client'
 import pMap from 'p-map'
 
 /** The code that the scripted users of drills, checks, `roll` and benchmarks share. */

@@ -6,14 +6,13 @@
  * Each set has a large, a small and a plain slot, because a move copies these in different ways.
  */
 
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { pause } from '@ringset/base/wait.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
-import { slotTotal } from '@ringset/routing-table/slot-of.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
-import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
-import type { BasicClient } from '@ringset/sdk/client/api.ts'
+import { RingsetError } from '@ringset/base'
+import { pause } from '@ringset/base/async'
+import { getOrInsert } from '@ringset/base/collections'
+import type { ClusterConfig } from '@ringset/control/config'
+import { slotTotal, type TableView } from '@ringset/routing-table'
+import type { LogicClient } from '@ringset/sdk/internal/backend'
+import type { BasicClient } from '@ringset/sdk/internal/client'
 import {
   type Finder,
   type Finders,

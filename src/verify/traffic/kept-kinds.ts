@@ -1,11 +1,9 @@
 import { isDeepStrictEqual } from 'node:util'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
-import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
-import { p2pSession } from '@ringset/protocol/session.ts'
-import type { AppendOptions } from '@ringset/sdk/backend/append.ts'
-import { allAnswered } from '@ringset/sdk/backend/calls/batches.ts'
-import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
-import type { BasicClient, Message } from '@ringset/sdk/client/api.ts'
+import type { ClusterConfig } from '@ringset/control/config'
+import { p2pSession } from '@ringset/protocol'
+import { groupLimits } from '@ringset/protocol/packets'
+import { type AppendOptions, allAnswered, type LogicClient } from '@ringset/sdk/internal/backend'
+import type { BasicClient, Message } from '@ringset/sdk/internal/client'
 import { type CheckUsers, isWritten, stalledMs } from './service-check/check-users.ts'
 
 /** A slot with test data. Its functions return the same name for the same role. */

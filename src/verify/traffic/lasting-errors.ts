@@ -1,4 +1,4 @@
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import { getOrInsert } from '@ringset/base/collections'
 
 /** A kind of operation that still fails although the faults have ended. */
 export interface LastingError {

@@ -1,5 +1,4 @@
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { type ErrorCode, RingsetError } from '@ringset/base'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { Ledger, ledgerText, requestKinds } from './ledger.ts'
 

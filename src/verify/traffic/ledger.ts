@@ -1,6 +1,5 @@
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import { grouped } from '@ringset/base/counted.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { grouped, RingsetError } from '@ringset/base'
+import { getOrInsert } from '@ringset/base/collections'
 import { LastingErrors } from './lasting-errors.ts'
 
 /** The requests of the workload. They are retried, so they should outlast a failover. */

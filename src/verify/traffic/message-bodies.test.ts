@@ -1,4 +1,4 @@
-import { Prng } from '@ringset/base/prng.ts'
+import { Prng } from '@ringset/base'
 import { describe, expect, it } from 'vitest'
 import { contentOf, numberIn } from './api-values.ts'
 import { largestBytes, MessageBodies } from './message-bodies.ts'

@@ -1,5 +1,5 @@
-import type { Random } from '@ringset/base/ports.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
+import type { Random } from '@ringset/base'
+import type { ClusterConfig } from '@ringset/control/config'
 
 /** Type and body of a message. */
 export interface MessageBody {

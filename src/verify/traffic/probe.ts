@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto'
-import { isWebSocket, sdkAddresses } from '@ringset/base/host-port.ts'
-import type { RolledCluster } from '@ringset/operations/roll/roll.ts'
-import { probePrefix } from '@ringset/protocol/records/directory-records.ts'
-import { compileTable } from '@ringset/routing-table/compile-table.ts'
+import { isWebSocket, sdkAddresses } from '@ringset/base'
+import type { RolledCluster } from '@ringset/operations/roll'
+import { probePrefix } from '@ringset/protocol/records'
+import { compileTable } from '@ringset/routing-table/codec'
 import { type Judgement, violationsOf } from '../check/check.ts'
 import { calibrate } from './calibration.ts'
 import {

@@ -1,6 +1,5 @@
-import { allAnswered } from '@ringset/sdk/backend/calls/batches.ts'
-import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
-import type { BasicClient, History } from '@ringset/sdk/client/api.ts'
+import { allAnswered, type LogicClient } from '@ringset/sdk/internal/backend'
+import type { BasicClient, History } from '@ringset/sdk/internal/client'
 import pRetry from 'p-retry'
 import { pageValue } from './api-values.ts'
 import type { MessagePath, ReadSample } from './message-sample.ts'

@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
+import { RingsetError } from '@ringset/base'
+import type { TableView } from '@ringset/routing-table'
 import type { TrafficPlan } from './workload-options.ts'
 
 /** Bounds the search, because no name maps to a set that owns only a tenant's slots. */

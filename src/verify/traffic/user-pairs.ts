@@ -1,5 +1,5 @@
-import type { Prng } from '@ringset/base/prng.ts'
-import { p2pSession, parseSession } from '@ringset/protocol/session.ts'
+import type { Prng } from '@ringset/base'
+import { p2pSession, parseSession } from '@ringset/protocol'
 import type { MessagePath } from './message-sample.ts'
 
 /** Index offsets of a user's contacts within the group. */

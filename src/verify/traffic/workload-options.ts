@@ -1,5 +1,5 @@
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
+import type { ClusterConfig } from '@ringset/control/config'
+import type { TableView } from '@ringset/routing-table'
 import type { Driver } from './driver.ts'
 import type { HistoryRecorder } from './history-recorder.ts'
 

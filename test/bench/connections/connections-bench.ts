@@ -1,27 +1,20 @@
-import { grouped } from '@ringset/base/counted.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { pause } from '@ringset/base/wait.ts'
-import { descriptorLimit, shareDescriptors } from '@ringset/control/config/machine/descriptors.ts'
-import type {
-  ClusterConfigInput,
-  NodeInput,
-  RoleInput
-} from '@ringset/control/config/schema/schema.ts'
-import { freePorts } from '@ringset/operations/launch/free-ports.ts'
+import { grouped, RingsetError } from '@ringset/base'
+import { pause } from '@ringset/base/async'
+import type { ClusterConfigInput, NodeInput, RoleInput } from '@ringset/control/config'
+import { descriptorLimit, shareDescriptors } from '@ringset/control/machine'
+import { freePorts } from '@ringset/operations/launch'
+import type { BenchOptions, BenchReport, BenchRun } from '@ringset/verify/bench'
 import {
-  type BenchOptions,
-  type BenchReport,
   type BenchRow,
-  type BenchRun,
   cpuMicrosEach,
   describeEnvironment
-} from '@ringset/verify/bench/bench.ts'
-import { type BenchCluster, startBenchCluster } from '@ringset/verify/bench/bench-cluster.ts'
-import { LatencyRecorder } from '@ringset/verify/bench/latency.ts'
-import { ConversationGraph } from '@ringset/verify/bench/population/conversation-graph.ts'
-import type { BenchTransport } from '@ringset/verify/bench/population/online-users.ts'
-import { StoredPopulation } from '@ringset/verify/bench/population/populate.ts'
-import { type Usage, UsageMeter } from '@ringset/verify/bench/usage.ts'
+} from '../../../src/verify/bench/bench.ts'
+import { type BenchCluster, startBenchCluster } from '../../../src/verify/bench/bench-cluster.ts'
+import { LatencyRecorder } from '../../../src/verify/bench/latency.ts'
+import { ConversationGraph } from '../../../src/verify/bench/population/conversation-graph.ts'
+import type { BenchTransport } from '../../../src/verify/bench/population/online-users.ts'
+import { StoredPopulation } from '../../../src/verify/bench/population/populate.ts'
+import { type Usage, UsageMeter } from '../../../src/verify/bench/usage.ts'
 import { Generator, type GeneratorState, type Sent } from './generator.ts'
 
 export interface ConnectionsOptions extends BenchOptions {

@@ -1,18 +1,18 @@
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { processCpuMicros } from '@ringset/control/config/machine/cpu.ts'
-import type { ClusterConfigInput } from '@ringset/control/config/schema/schema.ts'
+import { RingsetError } from '@ringset/base'
+import type { ClusterConfigInput } from '@ringset/control/config'
+import { processCpuMicros } from '@ringset/control/machine'
 import {
   ConversationGraph,
   type PopulationShape
-} from '@ringset/verify/bench/population/conversation-graph.ts'
+} from '../../../src/verify/bench/population/conversation-graph.ts'
 import {
   type BenchTransport,
   OnlineUsers,
   type UserRange
-} from '@ringset/verify/bench/population/online-users.ts'
-import { Driver } from '@ringset/verify/traffic/driver.ts'
+} from '../../../src/verify/bench/population/online-users.ts'
+import { Driver } from '../../../src/verify/traffic/driver.ts'
 
 /** Longer than any storm that is worth measuring. */
 const messageTimeoutMs = 600_000

@@ -1,21 +1,18 @@
-import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
-import {
-  type BenchOptions,
-  type BenchReport,
-  type BenchRun,
-  describeEnvironment,
-  measured,
-  rounded
-} from '@ringset/verify/bench/bench.ts'
+import type { LogicClient } from '@ringset/sdk/internal/backend'
+import type { BenchOptions, BenchReport, BenchRun } from '@ringset/verify/bench'
+import { describeEnvironment, measured, rounded } from '../../../src/verify/bench/bench.ts'
 import {
   type BenchCluster,
   logicClientOf,
   startLayout
-} from '@ringset/verify/bench/bench-cluster.ts'
-import { LatencyRecorder } from '@ringset/verify/bench/latency.ts'
-import { type Operation, openLoop } from '@ringset/verify/bench/load.ts'
-import { ConversationGraph } from '@ringset/verify/bench/population/conversation-graph.ts'
-import { type BenchTransport, OnlineUsers } from '@ringset/verify/bench/population/online-users.ts'
+} from '../../../src/verify/bench/bench-cluster.ts'
+import { LatencyRecorder } from '../../../src/verify/bench/latency.ts'
+import { type Operation, openLoop } from '../../../src/verify/bench/load.ts'
+import { ConversationGraph } from '../../../src/verify/bench/population/conversation-graph.ts'
+import {
+  type BenchTransport,
+  OnlineUsers
+} from '../../../src/verify/bench/population/online-users.ts'
 
 /** The probe: direct conversations, at a low rate. */
 const probeShape = { online: 100, conversationsEach: 4 }

@@ -1,15 +1,20 @@
-import { Prng } from '@ringset/base/prng.ts'
-import { messageTypes } from '@ringset/protocol/content/message-check.ts'
-import { decodeFrame, type FrameReader, headerBytes } from '@ringset/protocol/packets/frame.ts'
-import { kinds } from '@ringset/protocol/packets/kinds.ts'
-import type { Page } from '@ringset/protocol/packets/layouts.ts'
-import { isContent } from '@ringset/protocol/packets/message-header.ts'
-import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
-import { groupAckDelayMs } from '@ringset/sdk/client/client-core.ts'
-import { readIntervalMs } from '@ringset/sdk/client/conversations/read-cursor-updates.ts'
-import { CatchUp } from '@ringset/sdk/client/receiving/catch-up.ts'
-import { Inbox } from '@ringset/sdk/client/receiving/inbox.ts'
-import { Driver } from '@ringset/verify/traffic/driver.ts'
+import { Prng } from '@ringset/base'
+import { messageTypes } from '@ringset/protocol/content'
+import {
+  decodeFrame,
+  type FrameReader,
+  headerBytes,
+  isContent,
+  kinds,
+  type Packet,
+  type Page,
+  packet
+} from '@ringset/protocol/packets'
+import { Inbox } from '@ringset/sdk/internal/client'
+import { groupAckDelayMs } from '../../../src/sdk/client/client-core.ts'
+import { readIntervalMs } from '../../../src/sdk/client/conversations/read-cursor-updates.ts'
+import { CatchUp } from '../../../src/sdk/client/receiving/catch-up.ts'
+import { Driver } from '../../../src/verify/traffic/driver.ts'
 import { type FanOutMeter, sampleEvery } from './fan-out-meter.ts'
 import { kindAt, type Listener, type ListenerScript, listenerUid } from './listeners.ts'
 

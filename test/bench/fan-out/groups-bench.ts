@@ -1,15 +1,11 @@
-import { grouped } from '@ringset/base/counted.ts'
-import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
-import { groupSession } from '@ringset/protocol/session.ts'
-import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
-import {
-  type BenchReport,
-  type BenchRun,
-  cpuMicrosEach,
-  rounded
-} from '@ringset/verify/bench/bench.ts'
-import type { BenchCluster } from '@ringset/verify/bench/bench-cluster.ts'
-import { UsageMeter } from '@ringset/verify/bench/usage.ts'
+import { grouped } from '@ringset/base'
+import { groupSession } from '@ringset/protocol'
+import { groupLimits } from '@ringset/protocol/packets'
+import type { LogicClient } from '@ringset/sdk/internal/backend'
+import type { BenchReport, BenchRun } from '@ringset/verify/bench'
+import { cpuMicrosEach, rounded } from '../../../src/verify/bench/bench.ts'
+import type { BenchCluster } from '../../../src/verify/bench/bench-cluster.ts'
+import { UsageMeter } from '../../../src/verify/bench/usage.ts'
 import { FanOutMeter, type FanOutOptions } from './fan-out-meter.ts'
 import { GroupMembers } from './group-members.ts'
 import { Listeners, listenerUid } from './listeners.ts'

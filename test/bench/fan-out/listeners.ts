@@ -1,22 +1,21 @@
 import { connect } from 'node:net'
-import { ByteWriter } from '@ringset/base/bytes.ts'
-import { errorCodeOf } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { isWebSocket } from '@ringset/base/host-port.ts'
+import { errorCodeOf, isWebSocket, RingsetError } from '@ringset/base'
+import { ByteWriter } from '@ringset/base/encoding'
+import { wholeShare } from '@ringset/protocol'
 import {
   decodeFrame,
   encodeFrame,
   FrameReader,
-  linkIndex
-} from '@ringset/protocol/packets/frame.ts'
-import { hardLimits } from '@ringset/protocol/packets/layouts.ts'
-import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
-import { wholeShare } from '@ringset/protocol/share.ts'
-import type { BenchCluster } from '@ringset/verify/bench/bench-cluster.ts'
-import type { BenchTransport } from '@ringset/verify/bench/population/online-users.ts'
-import { gatewayAddresses } from '@ringset/verify/traffic/addresses.ts'
-import { Driver, longLivedToken, signInAll } from '@ringset/verify/traffic/driver.ts'
+  hardLimits,
+  linkIndex,
+  type Packet,
+  packet
+} from '@ringset/protocol/packets'
 import { WebSocket } from 'ws'
+import type { BenchCluster } from '../../../src/verify/bench/bench-cluster.ts'
+import type { BenchTransport } from '../../../src/verify/bench/population/online-users.ts'
+import { gatewayAddresses } from '../../../src/verify/traffic/addresses.ts'
+import { Driver, longLivedToken, signInAll } from '../../../src/verify/traffic/driver.ts'
 
 const signInTimeoutMs = 60_000
 const heartbeatMs = 30_000

@@ -1,7 +1,7 @@
 /* A request for each method of the server API. Each is measured over HTTP and over gRPC. */
 
-import type { ApiCalls, MethodName } from '@ringset/net/rpc/api-calls.ts'
-import { groupSession, p2pSession } from '@ringset/protocol/session.ts'
+import type { ApiCalls, MethodName } from '@ringset/net/rpc'
+import { groupSession, p2pSession } from '@ringset/protocol'
 import { type Excuse, measuredIn, needs, type Operation, repeated } from './operation.ts'
 import { general as group, people, sentence, team, member as uid, words } from './shapes.ts'
 import type { World } from './world.ts'

@@ -1,8 +1,8 @@
 /* Work on many messages or conversations at once, through each interface that offers it. */
 
 import { randomBytes } from 'node:crypto'
-import { pagesOf } from '@ringset/base/pages.ts'
-import { p2pSession } from '@ringset/protocol/session.ts'
+import { pagesOf } from '@ringset/base/async'
+import { p2pSession } from '@ringset/protocol'
 import pMap from 'p-map'
 import { MqttDevice } from './mqtt-device.ts'
 import { exactly, type Interface, type Operation, range } from './operation.ts'

@@ -3,9 +3,9 @@
  * does the work of a server API method has that method's name in the report.
  */
 
-import type { MethodName } from '@ringset/net/rpc/api-calls.ts'
-import { groupSession, p2pSession } from '@ringset/protocol/session.ts'
-import type { LogicClient } from '@ringset/sdk/backend/backend.ts'
+import type { MethodName } from '@ringset/net/rpc'
+import { groupSession, p2pSession } from '@ringset/protocol'
+import type { LogicClient } from '@ringset/sdk/backend'
 import type { BasicClient } from '@ringset/sdk/client'
 import {
   type Excuse,

@@ -1,7 +1,7 @@
 /* Long operations of an operator. Those that change the cluster for good come last. */
 
 import { join } from 'node:path'
-import { pagesOf } from '@ringset/base/pages.ts'
+import { pagesOf } from '@ringset/base/async'
 import pMap from 'p-map'
 import { visits } from './devices.ts'
 import { type Operation, range } from './operation.ts'

@@ -1,5 +1,5 @@
-import { pause } from '@ringset/base/wait.ts'
-import { counterOf, runTimesOf, threadsOf } from '@ringset/control/config/machine/proc.ts'
+import { pause } from '@ringset/base/async'
+import { counterOf, runTimesOf, threadsOf } from '@ringset/control/machine'
 import type { Job } from './operation.ts'
 import type { World } from './world.ts'
 

@@ -1,4 +1,4 @@
-import { print, tableLines } from '@ringset/operations/cli/terminal.ts'
+import { print, tableLines } from '@ringset/operations/cli'
 import type { Cost } from './meter.ts'
 import { inArchiveSuffix, type Operation } from './operation.ts'
 import { labelOf } from './operations.ts'

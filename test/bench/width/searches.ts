@@ -1,8 +1,8 @@
 /* Searches in each kind of account: the first one, indexed ones, and the same in the archive. */
 
-import { note } from '@ringset/operations/cli/terminal.ts'
-import { messageKinds } from '@ringset/protocol/packets/message-header.ts'
-import { groupSession } from '@ringset/protocol/session.ts'
+import { note } from '@ringset/operations/cli'
+import { groupSession } from '@ringset/protocol'
+import { messageKinds } from '@ringset/protocol/packets'
 import pMap from 'p-map'
 import { restart } from './devices.ts'
 import { exactly, inArchiveSuffix, type Operation, range, repeated } from './operation.ts'

@@ -1,7 +1,7 @@
 /* The accounts that the operations work on. Each grows with the size, and varies by the seed. */
 
-import { hashValue } from '@ringset/base/text-hash.ts'
-import type { AppendOptions } from '@ringset/sdk/backend/backend.ts'
+import { hashValue } from '@ringset/base/encoding'
+import type { AppendOptions } from '@ringset/sdk/backend'
 import pMap from 'p-map'
 import { range } from './operation.ts'
 import type { World } from './world.ts'

@@ -7,11 +7,10 @@
  */
 
 import { resolve } from 'node:path'
-import { within } from '@ringset/base/wait.ts'
-import { wholeNumber, withExample, withJson } from '@ringset/operations/cli/options.ts'
-import { note, print, printJson } from '@ringset/operations/cli/terminal.ts'
-import { describeEnvironment } from '@ringset/verify/bench/bench.ts'
+import { within } from '@ringset/base/async'
+import { note, print, printJson, wholeNumber, withExample, withJson } from '@ringset/operations/cli'
 import type { Command } from 'commander'
+import { describeEnvironment } from '../../../src/verify/bench/bench.ts'
 import { calmDown, measure } from './meter.ts'
 import type { Operation } from './operation.ts'
 import { labelOf, operations } from './operations.ts'

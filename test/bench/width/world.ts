@@ -8,16 +8,16 @@ import { json } from 'node:stream/consumers'
 import { promisify } from 'node:util'
 import type { DescMethod } from '@bufbuild/protobuf'
 import { Client, credentials, Metadata } from '@grpc/grpc-js'
-import { silentLog } from '@ringset/base/ports.ts'
-import { Prng } from '@ringset/base/prng.ts'
-import { pause, waitUntil } from '@ringset/base/wait.ts'
-import { type ApiCalls, apiCalls } from '@ringset/net/rpc/api-calls.ts'
-import { decodePlain, encodePlain, grpcPathOf } from '@ringset/net/rpc/plain.ts'
-import { removeAtExit } from '@ringset/operations/launch/at-exit.ts'
-import { freePorts } from '@ringset/operations/launch/free-ports.ts'
-import { startCluster } from '@ringset/operations/launch/launch.ts'
-import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
-import type * as Backend from '@ringset/sdk/backend/backend.ts'
+import { Prng, silentLog } from '@ringset/base'
+import { pause, waitUntil } from '@ringset/base/async'
+import { type ApiCalls, apiCalls, decodePlain, encodePlain, grpcPathOf } from '@ringset/net/rpc'
+import {
+  freePorts,
+  type RunningCluster,
+  removeAtExit,
+  startCluster
+} from '@ringset/operations/launch'
+import type * as Backend from '@ringset/sdk/backend'
 import type * as Sdk from '@ringset/sdk/client'
 import { parse } from 'yaml'
 import { builtSdk } from '../../support/built-sdk.ts'

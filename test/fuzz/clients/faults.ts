@@ -1,4 +1,4 @@
-import { Prng } from '@ringset/base/prng.ts'
+import { Prng } from '@ringset/base'
 import { Mutator } from '../mutator.ts'
 import { Timeline } from './timeline.ts'
 

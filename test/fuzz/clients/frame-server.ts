@@ -1,10 +1,14 @@
-import { type ErrorCode, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import type { RingsetError } from '@ringset/base/errors.ts'
-import { decodeFrame, type Frame, FrameReader } from '@ringset/protocol/packets/frame.ts'
-import type { KindName } from '@ringset/protocol/packets/kinds.ts'
-import { hardLimits } from '@ringset/protocol/packets/layouts.ts'
-import { errorPayload, packet } from '@ringset/protocol/packets/packet.ts'
-import { encodeTable } from '@ringset/routing-table/table-codec.ts'
+import { type ErrorCode, errorCodes, type RingsetError } from '@ringset/base'
+import {
+  decodeFrame,
+  errorPayload,
+  type Frame,
+  FrameReader,
+  hardLimits,
+  type KindName,
+  packet
+} from '@ringset/protocol/packets'
+import { encodeTable } from '@ringset/routing-table/codec'
 import { pongWith } from '../../support/heartbeats.ts'
 import { packetSamples } from '../../support/packet-samples.ts'
 import { frameOf } from '../../support/raw-peer.ts'

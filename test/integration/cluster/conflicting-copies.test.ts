@@ -1,6 +1,6 @@
 import { readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { groupSession, p2pSession, parseSession } from '@ringset/protocol/session.ts'
+import { groupSession, p2pSession, parseSession } from '@ringset/protocol'
 import { expect, it } from 'vitest'
 import { Site } from '../../support/revocations/site.ts'
 

@@ -1,5 +1,5 @@
-import { wholeClusterConfig } from '@ringset/operations/launch/whole-cluster.ts'
-import type { BasicClient } from '@ringset/sdk/client/api.ts'
+import { wholeClusterConfig } from '@ringset/operations/launch'
+import type { BasicClient } from '@ringset/sdk/internal/client'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { eventually } from '../../support/eventually.ts'
 import { TestCluster } from '../../support/test-cluster.ts'

@@ -10,16 +10,18 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { loadConfig } from '@ringset/control/config/config.ts'
-import { storedFilePath } from '@ringset/control/config/data-folder.ts'
-import { type BackupOptions, createBackup } from '@ringset/operations/backup/create-backup.ts'
-import { restoreBackup } from '@ringset/operations/backup/restore-backup.ts'
-import { planTakeover } from '@ringset/operations/backup/takeover.ts'
-import { exclusionsOf } from '@ringset/operations/backup/verify-backup.ts'
-import { FileMove } from '@ringset/operations/machines/move-files.ts'
-import type { Attachment } from '@ringset/sdk/client/api.ts'
+import { loadConfig, storedFilePath } from '@ringset/control/config'
+import {
+  type BackupOptions,
+  createBackup,
+  exclusionsOf,
+  planTakeover
+} from '@ringset/operations/backup'
+import { FileMove } from '@ringset/operations/machines'
+import type { Attachment } from '@ringset/sdk/internal/client'
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 import { parse } from 'yaml'
+import { restoreBackup } from '../../../src/operations/backup/restore-backup.ts'
 import { CommandLine } from '../../support/command-line.ts'
 import { type FileCluster, filesIn, startFileCluster } from '../../support/file-cluster.ts'
 import { fileSuite, picture, suiteSettings } from '../../support/file-suite.ts'

@@ -1,6 +1,5 @@
 import { readFileSync, writeFileSync } from 'node:fs'
-import { dataFolder } from '@ringset/control/config/data-folder.ts'
-import type { ClusterConfigInput } from '@ringset/control/config/schema/schema.ts'
+import { type ClusterConfigInput, dataFolder } from '@ringset/control/config'
 import { describe, expect, it } from 'vitest'
 import { eventually } from '../../support/eventually.ts'
 import { withOneSet } from '../../support/one-set.ts'

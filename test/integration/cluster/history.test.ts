@@ -1,4 +1,4 @@
-import { p2pSession } from '@ringset/protocol/session.ts'
+import { p2pSession } from '@ringset/protocol'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { benchmark } from '../../support/benchmark.ts'
 import { eventually } from '../../support/eventually.ts'

@@ -3,12 +3,14 @@ import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { RingsetError } from '@ringset/base/errors.ts'
-import { dataFolder } from '@ringset/control/config/data-folder.ts'
-import type { ClusterConfigInput } from '@ringset/control/config/schema/schema.ts'
-import { freePorts } from '@ringset/operations/launch/free-ports.ts'
-import { openCluster, startCluster } from '@ringset/operations/launch/launch.ts'
-import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
+import type { RingsetError } from '@ringset/base'
+import { type ClusterConfigInput, dataFolder } from '@ringset/control/config'
+import {
+  freePorts,
+  openCluster,
+  type RunningCluster,
+  startCluster
+} from '@ringset/operations/launch'
 import { afterEach, describe, expect, it } from 'vitest'
 import { bundledScript } from '../../support/bundled-script.ts'
 import { builtProgram } from '../../support/test-cluster.ts'

@@ -1,18 +1,18 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { ignoring } from '@ringset/base/errors.ts'
-import { readSecrets } from '@ringset/control/config/secrets.ts'
-import { healthOf } from '@ringset/control/health/health.ts'
-import { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
-import { clusterStatus } from '@ringset/control/interface/cluster-status.ts'
-import { freePorts } from '@ringset/operations/launch/free-ports.ts'
+import { ignoring } from '@ringset/base'
+import { readSecrets } from '@ringset/control/config'
+import { healthOf } from '@ringset/control/health'
+import { ClusterControl } from '@ringset/control/interface'
+import { clusterStatus } from '@ringset/control/status'
+import { freePorts } from '@ringset/operations/launch'
+import { afterAll, beforeAll, expect, it, vi } from 'vitest'
 import {
   confirmMaintenanceLease,
   leaseEnvironment,
   withMaintenanceLease
-} from '@ringset/operations/roll/maintenance-lease.ts'
-import { afterAll, beforeAll, expect, it, vi } from 'vitest'
+} from '../../../src/operations/roll/maintenance-lease.ts'
 import { CommandLine } from '../../support/command-line.ts'
 import { eventually } from '../../support/eventually.ts'
 import { Supervisor } from '../../support/supervisor.ts'

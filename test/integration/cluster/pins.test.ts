@@ -1,15 +1,16 @@
-import type { RingsetError } from '@ringset/base/errors.ts'
-import type { Hop, TableArrival } from '@ringset/net/peers/hop-trace.ts'
-import { wholeClusterConfig } from '@ringset/operations/launch/whole-cluster.ts'
-import { CanaryOperator, type CanaryReport } from '@ringset/operations/operators/canary-operator.ts'
+import type { RingsetError } from '@ringset/base'
+import type { Hop, TableArrival } from '@ringset/net'
+import { wholeClusterConfig } from '@ringset/operations/launch'
 import {
+  CanaryOperator,
+  type CanaryReport,
   PinOperator,
   type PinReport,
-  type PinView
-} from '@ringset/operations/operators/pin-operator.ts'
-import { SlotOperator } from '@ringset/operations/operators/slot-operator.ts'
-import { p2pSession, parseSession } from '@ringset/protocol/session.ts'
-import type { BasicClient } from '@ringset/sdk/client/api.ts'
+  type PinView,
+  SlotOperator
+} from '@ringset/operations/operators'
+import { p2pSession, parseSession } from '@ringset/protocol'
+import type { BasicClient } from '@ringset/sdk/internal/client'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { CommandLine } from '../../support/command-line.ts'
 import { eventually } from '../../support/eventually.ts'

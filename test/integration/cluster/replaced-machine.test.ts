@@ -1,9 +1,8 @@
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { dataFolder } from '@ringset/control/config/data-folder.ts'
-import { readPlacement, writePlacement } from '@ringset/control/config/placement-file.ts'
-import { freePorts } from '@ringset/operations/launch/free-ports.ts'
+import { dataFolder, readPlacement, writePlacement } from '@ringset/control/config'
+import { freePorts } from '@ringset/operations/launch'
 import { expect, it, onTestFinished } from 'vitest'
 import { Supervisor } from '../../support/supervisor.ts'
 

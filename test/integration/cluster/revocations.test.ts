@@ -1,5 +1,5 @@
-import { Prng } from '@ringset/base/prng.ts'
-import type { Source } from '@ringset/operations/backup/revocations/revocations.ts'
+import { Prng } from '@ringset/base'
+import type { Source } from '@ringset/operations/backup'
 import { describe, expect, it } from 'vitest'
 import { planReplay, type ReplayOptions } from '../../../cmd/commands/backups/replay.ts'
 import type { ReplayReport } from '../../../cmd/commands/backups/replay-text.ts'

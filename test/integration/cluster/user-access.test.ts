@@ -1,4 +1,4 @@
-import type { BasicClient } from '@ringset/sdk/client/api.ts'
+import type { BasicClient } from '@ringset/sdk/internal/client'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { benchmark } from '../../support/benchmark.ts'
 import { CommandLine } from '../../support/command-line.ts'

@@ -1,6 +1,6 @@
-import { entryPointsOf } from '@ringset/operations/cli/im-session.ts'
-import { Bots } from '@ringset/sdk/client/bots/bots.ts'
+import { Bots } from '@ringset/sdk/internal/client'
 import { expect, it, onTestFinished } from 'vitest'
+import { entryPointsOf } from '../../../src/operations/cli/im-session.ts'
 import { smallNodes, TestCluster, withEntryPoint } from '../../support/test-cluster.ts'
 
 const statusOf = async (url: string, body: object = { text: 'alert' }) => {

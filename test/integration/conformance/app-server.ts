@@ -1,8 +1,8 @@
 import { once } from 'node:events'
 import { createServer, request } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import type { ClusterConfigInput } from '@ringset/control/config/schema/schema.ts'
-import { freePorts } from '@ringset/operations/launch/free-ports.ts'
+import type { ClusterConfigInput } from '@ringset/control/config'
+import { freePorts } from '@ringset/operations/launch'
 import { onTestFinished } from 'vitest'
 import { TestCluster } from '../../support/test-cluster.ts'
 

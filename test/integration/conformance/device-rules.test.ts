@@ -1,8 +1,8 @@
 /* The rules of "What a device keeps" in docs/guarantees.md, for each kind of store. */
 import { cpSync, mkdtempSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { p2pSession } from '@ringset/protocol/session.ts'
-import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
+import { p2pSession } from '@ringset/protocol'
+import type { LogicClient } from '@ringset/sdk/internal/backend'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { type DartDriver, startDartDriver } from '../../support/dart.ts'
 import { isLongRun } from '../../support/sample.ts'

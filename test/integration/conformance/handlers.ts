@@ -1,6 +1,5 @@
 import { join } from 'node:path'
-import { CanaryOperator } from '@ringset/operations/operators/canary-operator.ts'
-import { KeyOperator } from '@ringset/operations/operators/key-operator.ts'
+import { CanaryOperator, KeyOperator } from '@ringset/operations/operators'
 import { expect, it, onTestFinished } from 'vitest'
 import { eventually } from '../../support/eventually.ts'
 import { isLongRun } from '../../support/sample.ts'

@@ -1,5 +1,5 @@
-import { within } from '@ringset/base/wait.ts'
-import { eraMessages } from '@ringset/protocol/eras.ts'
+import { within } from '@ringset/base/async'
+import { eraMessages } from '@ringset/protocol'
 import { eventually } from '../../support/eventually.ts'
 import type { Adapter, Client, Observation, Setup, Start } from './adapter.ts'
 import type { Stage } from './stage.ts'

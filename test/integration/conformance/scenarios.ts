@@ -1,5 +1,5 @@
-import { freePorts } from '@ringset/operations/launch/free-ports.ts'
-import { p2pSession } from '@ringset/protocol/session.ts'
+import { freePorts } from '@ringset/operations/launch'
+import { p2pSession } from '@ringset/protocol'
 import { expect, onTestFinished } from 'vitest'
 import type { Life } from './life.ts'
 import { balance, type Layout, listen, type Stage, shortPrefix } from './stage.ts'

@@ -1,5 +1,5 @@
-import { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import { createClient, MemoryStore, type PollingMode } from '@ringset/sdk/client'
+import { LogicClient } from '@ringset/sdk/internal/backend'
 import { cursorKey } from '../../../src/sdk/client/store/device-state.ts'
 import { eventually } from '../../support/eventually.ts'
 import type { Adapter, Setup, Start } from './adapter.ts'

@@ -8,7 +8,7 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { silentLog } from '@ringset/base/ports.ts'
+import { silentLog } from '@ringset/base'
 import { type ClientStore, createClient } from '@ringset/sdk/client'
 import { onTestFinished, vi } from 'vitest'
 import { FileStore } from '../../../src/sdk/client/node/file-store.ts'

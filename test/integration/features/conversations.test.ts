@@ -1,6 +1,6 @@
-import type { BasicClient, Conversation } from '@ringset/sdk/client/api.ts'
+import type { BasicClient, Conversation, MessageItem } from '@ringset/sdk/internal/client'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import type { LiveConversation, MessageItem } from '../../../src/sdk/client/live/live-api.ts'
+import type { LiveConversation } from '../../../src/sdk/client/live/live-api.ts'
 import { CommandLine } from '../../support/command-line.ts'
 import { eventually } from '../../support/eventually.ts'
 import { TestCluster } from '../../support/test-cluster.ts'

@@ -1,4 +1,4 @@
-import type { ApiCalls } from '@ringset/net/rpc/api-calls.ts'
+import type { ApiCalls } from '@ringset/net/rpc'
 import {
   type BasicClient,
   connect,
@@ -7,7 +7,7 @@ import {
   Onboarding,
   Team
 } from '@ringset/sdk/client'
-import { Bots } from '@ringset/sdk/client/bots/bots.ts'
+import { Bots } from '@ringset/sdk/internal/client'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { CommandLine } from '../../support/command-line.ts'
 import { singleConsoleConfig } from '../../support/console.ts'

@@ -1,9 +1,9 @@
 import { createECDH, randomBytes } from 'node:crypto'
-import { createToken } from '@ringset/net/clients/token.ts'
-import { readRunning } from '@ringset/operations/backup/revocations/sources.ts'
-import { KeyOperator } from '@ringset/operations/operators/key-operator.ts'
-import { apiScopes } from '@ringset/routing-table/api-keys.ts'
+import { createToken } from '@ringset/net'
+import { KeyOperator } from '@ringset/operations/operators'
+import { apiScopes } from '@ringset/routing-table/access'
 import { describe, expect, it } from 'vitest'
+import { readRunning } from '../../../src/operations/backup/revocations/sources.ts'
 import { Site } from '../../support/revocations/site.ts'
 import { teamPassword as password } from '../../support/team.ts'
 

@@ -1,5 +1,5 @@
-import type { ApiCalls } from '@ringset/net/rpc/api-calls.ts'
-import { KeyOperator } from '@ringset/operations/operators/key-operator.ts'
+import type { ApiCalls } from '@ringset/net/rpc'
+import { KeyOperator } from '@ringset/operations/operators'
 import { connect } from '@ringset/sdk/client'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { CommandLine } from '../../support/command-line.ts'

@@ -1,5 +1,5 @@
-import type { ClusterConfigInput } from '@ringset/control/config/schema/schema.ts'
-import { freePorts } from '@ringset/operations/launch/free-ports.ts'
+import type { ClusterConfigInput } from '@ringset/control/config'
+import { freePorts } from '@ringset/operations/launch'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { CommandLine } from '../../support/command-line.ts'
 import { eventually } from '../../support/eventually.ts'

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { freePorts } from '@ringset/operations/launch/free-ports.ts'
+import { freePorts } from '@ringset/operations/launch'
 import { vi } from 'vitest'
 import { programPath } from '../programs.ts'
 

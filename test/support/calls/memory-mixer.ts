@@ -1,10 +1,10 @@
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
+import type { EndReason } from '@ringset/protocol/features'
 import type {
   MediaLink,
   MediaServer,
   PhoneProgress
-} from '@ringset/features/calls/media/media-server.ts'
-import type { EndReason } from '@ringset/protocol/calls/call-types.ts'
+} from '../../../src/features/calls/media/media-server.ts'
 
 type Mixing = 'check' | 'checkMixer' | 'dialIntoMixer' | 'progress' | 'mix' | 'areMixed'
 

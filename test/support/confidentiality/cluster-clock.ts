@@ -3,12 +3,11 @@
  * is a task record with a due time. This file reads those records, so it also runs new kinds.
  */
 
-import { routerEndpoint } from '@ringset/protocol/endpoint.ts'
-import { packet } from '@ringset/protocol/packets/packet.ts'
-import { parseRecordKey, type StoredRecord } from '@ringset/protocol/packets/record-kinds.ts'
+import { loadCredential, Pki } from '@ringset/control/pki'
+import { routerEndpoint } from '@ringset/protocol'
+import { packet, parseRecordKey, type StoredRecord } from '@ringset/protocol/packets'
+import { taskRetryMs } from '@ringset/services/records'
 import { expect, vi } from 'vitest'
-import { loadCredential, Pki } from '../../../src/control/pki/pki.ts'
-import { taskRetryMs } from '../../../src/services/foundation/records/records.ts'
 import { hangTimeoutMs } from '../hang-timeout.ts'
 import { greetRaw } from '../raw-node.ts'
 import { frameOf } from '../raw-peer.ts'

@@ -5,17 +5,16 @@ import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import { setTimeout as pause } from 'node:timers/promises'
 import { type DescMethod, fromJson, type JsonValue, toBinary } from '@bufbuild/protobuf'
-import { errorCodeOf } from '@ringset/base/error-codes/error-codes.ts'
-import { grpcPathOf } from '@ringset/net/rpc/plain.ts'
-import type { KindName } from '@ringset/protocol/packets/kinds.ts'
-import { packet } from '@ringset/protocol/packets/packet.ts'
-import { pathOf } from '@ringset/services/api/dispatcher.ts'
+import { errorCodeOf } from '@ringset/base'
 import {
   encodePollingRequest,
   pollingContentType,
   pollingOperations,
   secretBytes
-} from '../../../src/net/transports/polling-protocol.ts'
+} from '@ringset/net/portable'
+import { grpcPathOf } from '@ringset/net/rpc'
+import { type KindName, packet } from '@ringset/protocol/packets'
+import { pathOf } from '@ringset/services/api'
 import { unansweredKinds } from '../access-probes.ts'
 import { RawMqtt } from '../mqtt.ts'
 import { packetSamples } from '../packet-samples.ts'

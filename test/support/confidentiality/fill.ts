@@ -1,8 +1,8 @@
 /* Writes each kind of data, with a marker in each item. */
 
-import { ignoring } from '@ringset/base/errors.ts'
-import { timeUnits } from '@ringset/base/units.ts'
-import type { CallUpdate } from '@ringset/protocol/calls/call-types.ts'
+import { ignoring, timeUnits } from '@ringset/base'
+import type { GroupSettings } from '@ringset/protocol'
+import type { CallUpdate } from '@ringset/protocol/features'
 import {
   type BasicClient,
   Bots,
@@ -15,7 +15,6 @@ import {
   Schedule
 } from '@ringset/sdk/client'
 import { expect, vi } from 'vitest'
-import type { GroupSettings } from '../../../src/protocol/group-settings.ts'
 import { post } from '../entry-harness.ts'
 import { RawMqtt } from '../mqtt.ts'
 import { pngOf } from '../pictures.ts'

@@ -3,16 +3,14 @@
  * runs from the sources. test/long/confidentiality-mutants.test.ts runs them.
  */
 
-import { RingsetError } from '@ringset/base/errors.ts'
-import { decodeBody, encodeBody } from '@ringset/protocol/content/content.ts'
-import type { MessageRef } from '@ringset/protocol/content/schedule-types.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { parseSession } from '@ringset/protocol/session.ts'
+import { RingsetError } from '@ringset/base'
+import { parseSession } from '@ringset/protocol'
+import { decodeBody, encodeBody, type MessageRef } from '@ringset/protocol/content'
+import type { PayloadOf } from '@ringset/protocol/packets'
 import { RouteClient } from '@ringset/route-client'
+import { Guests, UserGateway } from '@ringset/services/foundation'
+import { GuestScopes } from '@ringset/services/routes'
 import { Erasures } from '../../../src/router/modules/erasure/state/erasures.ts'
-import { GuestScopes } from '../../../src/services/foundation/callers/guest-scopes.ts'
-import { UserGateway } from '../../../src/services/foundation/context/user-gateway.ts'
-import { Guests } from '../../../src/services/foundation/users/guests.ts'
 import { AccessChecks } from '../../../src/transfer/connections/access-checks.ts'
 
 interface LeakMutant {

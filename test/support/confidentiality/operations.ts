@@ -1,8 +1,8 @@
 /* The operations of all ports, as their declarations describe them. */
 
 import type { DescMethod } from '@bufbuild/protobuf'
-import { ServerApi } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
-import type { KindName } from '@ringset/protocol/packets/kinds.ts'
+import { ServerApi } from '@ringset/net/proto/api'
+import type { KindName } from '@ringset/protocol/packets'
 import { consoleCalls, kindsOfUsers } from '../access-probes.ts'
 import {
   type JsonSchema,

@@ -1,6 +1,6 @@
 /* A team that signs in at a real OpenID Connect provider, and visitors who edit the address bar. */
 
-import type { ClusterConfigInput } from '@ringset/control/config/schema/schema.ts'
+import type { ClusterConfigInput } from '@ringset/control/config'
 import { connect } from '@ringset/sdk/client'
 import { singleConsoleConfig } from '../console.ts'
 import { post } from '../entry-harness.ts'

@@ -3,8 +3,7 @@
  * each field takes. A field that is in none of the tables fails the test.
  */
 
-import { p2pSession } from '@ringset/protocol/session.ts'
-import { wholeShare } from '@ringset/protocol/share.ts'
+import { p2pSession, wholeShare } from '@ringset/protocol'
 import { groupActions } from '../../../src/protocol/packets/group-layouts.ts'
 import type { Shape } from '../costs/shapes.ts'
 import { featureCoverage } from '../feature-coverage.ts'

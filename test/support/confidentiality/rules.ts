@@ -3,7 +3,7 @@
  * test checks, so it shares no code with the servers' access checks.
  */
 
-import type { GroupChoice, GroupSettings } from '../../../src/protocol/group-settings.ts'
+import type { GroupChoice, GroupSettings } from '@ringset/protocol'
 
 /** A group, a room or a direct conversation. All belong to the tenant `acme`. */
 export interface Place {

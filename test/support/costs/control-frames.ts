@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { connect } from 'node:net'
-import { packet } from '@ringset/protocol/packets/packet.ts'
+import { packet } from '@ringset/protocol/packets'
 import { frameOf } from '../raw-peer.ts'
 import { upgrade, webSocketFrame } from '../wire-bytes.ts'
 import type { Target } from './hostile-state.ts'

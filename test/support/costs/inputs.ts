@@ -1,4 +1,4 @@
-import { groupSession, p2pSession } from '@ringset/protocol/session.ts'
+import { groupSession, p2pSession } from '@ringset/protocol'
 import {
   attacker,
   memberOf,

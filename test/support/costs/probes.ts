@@ -3,19 +3,24 @@ import { Agent, request as httpRequest } from 'node:http'
 import { type ClientHttp2Session, connect as connectHttp2 } from 'node:http2'
 import { connect, type Socket } from 'node:net'
 import { fromJson, type JsonValue, toBinary } from '@bufbuild/protobuf'
-import { errorCodeOf } from '@ringset/base/error-codes/error-codes.ts'
-import { nodeFeatures } from '@ringset/features/node-features.ts'
-import { ServerApi } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
-import { grpcPathOf } from '@ringset/net/rpc/plain.ts'
-import { encodeBody } from '@ringset/protocol/content/content.ts'
-import { withBase64 } from '@ringset/protocol/content/content-json.ts'
-import { decodeFrame, FrameReader } from '@ringset/protocol/packets/frame.ts'
-import { blankChange } from '@ringset/protocol/packets/group-layouts.ts'
-import { type KindName, kinds } from '@ringset/protocol/packets/kinds.ts'
-import { messageKinds, plainHeader } from '@ringset/protocol/packets/message-header.ts'
-import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
-import { pathOf } from '@ringset/services/api/dispatcher.ts'
-import { loadMethods } from '@ringset/services/api/methods/methods.ts'
+import { errorCodeOf } from '@ringset/base'
+import { nodeFeatures } from '@ringset/features/node'
+import { ServerApi } from '@ringset/net/proto/api'
+import { grpcPathOf } from '@ringset/net/rpc'
+import { encodeBody } from '@ringset/protocol/content'
+import {
+  blankChange,
+  decodeFrame,
+  FrameReader,
+  type KindName,
+  kinds,
+  messageKinds,
+  type Packet,
+  packet,
+  plainHeader
+} from '@ringset/protocol/packets'
+import { withBase64 } from '@ringset/protocol/server'
+import { loadMethods, pathOf } from '@ringset/services/api'
 import { generate, type Packet as MqttPacket, parser } from 'mqtt-packet'
 import { kindsOfUsers, unansweredKinds } from '../access-probes.ts'
 import { packetSamples } from '../packet-samples.ts'

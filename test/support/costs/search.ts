@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { dataFolder } from '@ringset/control/config/data-folder.ts'
-import { userCallsPerSecond } from '@ringset/services/api/callers.ts'
+import { dataFolder } from '@ringset/control/config'
+import { userCallsPerSecond } from '../../../src/services/api/callers.ts'
 import { type Inspected, inspectNode } from '../../../src/verify/bench/counts/inspected.ts'
 import { hangTimeoutMs } from '../hang-timeout.ts'
 import type { TestCluster } from '../test-cluster.ts'

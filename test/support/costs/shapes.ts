@@ -1,8 +1,7 @@
 import { type DescField, type DescMessage, ScalarType } from '@bufbuild/protobuf'
-import { ByteReader, ByteWriter } from '@ringset/base/bytes.ts'
-import { isStruct } from '@ringset/net/rpc/plain.ts'
-import { type KindName, kinds } from '@ringset/protocol/packets/kinds.ts'
-import type { Field } from '../../../src/base/fields.ts'
+import { ByteReader, ByteWriter, type Field } from '@ringset/base/encoding'
+import { isStruct } from '@ringset/net/rpc'
+import { type KindName, kinds } from '@ringset/protocol/packets'
 import { rulesOf } from '../../../src/services/api/admission.ts'
 
 /** The declared shape of one value in an operation's request. */

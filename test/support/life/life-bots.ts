@@ -1,6 +1,6 @@
-import { entryPointsOf } from '@ringset/operations/cli/im-session.ts'
-import { Bots } from '@ringset/sdk/client/bots/bots.ts'
+import { Bots } from '@ringset/sdk/internal/client'
 import { expect } from 'vitest'
+import { entryPointsOf } from '../../../src/operations/cli/im-session.ts'
 import { BotReceiver } from '../bot-receiver.ts'
 import { isLost, type Model, wholeHistory } from './life-model.ts'
 import { type Site, withinMs } from './site.ts'

@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { BasicClient } from '@ringset/sdk/client/api.ts'
+import type { BasicClient } from '@ringset/sdk/internal/client'
 import { expect } from 'vitest'
 import { writeZip } from '../zip.ts'
 import type { Site } from './site.ts'

@@ -1,5 +1,4 @@
-import type { BasicClient, Message } from '@ringset/sdk/client/api.ts'
-import { Files } from '@ringset/sdk/client/files/files.ts'
+import { type BasicClient, Files, type Message } from '@ringset/sdk/internal/client'
 import { expect } from 'vitest'
 import { expectImported, type Imported } from './life-imports.ts'
 

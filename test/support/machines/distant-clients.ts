@@ -7,11 +7,9 @@ import '../registered-features.ts'
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { join } from 'node:path'
-import { loadConfig } from '@ringset/control/config/config.ts'
-import { readSecrets } from '@ringset/control/config/secrets.ts'
-import { createToken } from '@ringset/sdk/backend/create-token.ts'
-import { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
+import { loadConfig, readSecrets } from '@ringset/control/config'
 import { connect } from '@ringset/sdk/client'
+import { createToken, LogicClient } from '@ringset/sdk/internal/backend'
 
 const hex = (text: string): Buffer => Buffer.from(text.replaceAll(' ', ''), 'hex')
 /** RFC 1035, section 4.1: the flags and counts of a response, and a record for each query type. */

@@ -12,11 +12,9 @@ import {
 import { join, resolve } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { type ConnectionOptions, connect, createSecureContext, type TLSSocket } from 'node:tls'
+import { pollingOperations } from '@ringset/net/portable'
 import { generate } from 'mqtt-packet'
-import {
-  pollingHeadBytes,
-  pollingOperations
-} from '../../../src/net/transports/polling-protocol.ts'
+import { pollingHeadBytes } from '../../../src/net/transports/polling-protocol.ts'
 import { http, upgradeHeaders, webSocketFrame } from '../wire-bytes.ts'
 
 export interface PublicRequest {

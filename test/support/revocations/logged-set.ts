@@ -1,7 +1,6 @@
-import { isAccessRow } from '@ringset/node/backup/access-rows.ts'
-import { detachedMachine } from '@ringset/node/backup/whole-log.ts'
-import { ReplicaCollector } from '@ringset/operations/backup/revocations/history.ts'
-import type { AccessChange, RevocationRecord } from '@ringset/protocol/revocations/revocations.ts'
+import { detachedMachine, isAccessRow } from '@ringset/node'
+import type { AccessChange, RevocationRecord } from '@ringset/protocol/records'
+import { ReplicaCollector } from '../../../src/operations/backup/revocations/history.ts'
 import { MapRows } from '../map-rows.ts'
 
 /** The revocation log of one set, without a cluster. */

@@ -1,4 +1,4 @@
-import { Prng } from '@ringset/base/prng.ts'
+import { Prng } from '@ringset/base'
 import pMap from 'p-map'
 import { expect } from 'vitest'
 import type { ReplayReport } from '../../../cmd/commands/backups/replay-text.ts'

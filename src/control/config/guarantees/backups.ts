@@ -1,4 +1,4 @@
-import { isLoopback } from '@ringset/base/host-port.ts'
+import { isLoopback } from '@ringset/base'
 import { installed } from '../data-folder.ts'
 import type { ClusterConfig } from '../schema/schema.ts'
 import { broken, type Judgement, kept, lacking } from './judgement.ts'

@@ -1,7 +1,6 @@
 import { createHash } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
-import { declaredTenants, reserveSlots } from '@ringset/routing-table/slot-of.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import { declaredTenants, type RoutingTable, reserveSlots } from '@ringset/routing-table'
 import { parse } from 'yaml'
 import { fromFeatureSettings } from '../feature-settings.ts'
 import { missingFileStore } from '../rules/file-rules.ts'

@@ -1,4 +1,4 @@
-import { clusterFile } from '@ringset/operations/deploy/templates.ts'
+import { clusterFile } from '@ringset/operations/deploy'
 import { describe, expect, it } from 'vitest'
 import { checkConfigText } from '../config.ts'
 import type { BackupHistory } from './backups.ts'

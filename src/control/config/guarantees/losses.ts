@@ -1,5 +1,4 @@
-import { counted } from '@ringset/base/counted.ts'
-import { isLoopback } from '@ringset/base/host-port.ts'
+import { counted, isLoopback } from '@ringset/base'
 import { missingFileStore } from '../rules/file-rules.ts'
 import { hasSites } from '../rules/zone-rules.ts'
 import { type ClusterConfig, setOfRole } from '../schema/schema.ts'

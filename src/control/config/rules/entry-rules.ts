@@ -1,4 +1,4 @@
-import { isLoopback } from '@ringset/base/host-port.ts'
+import { isLoopback } from '@ringset/base'
 import { listenHostOf } from '../node-ports.ts'
 import { type Rule, rolesOf } from './rule.ts'
 

@@ -1,4 +1,4 @@
-import { isLoopback } from '@ringset/base/host-port.ts'
+import { isLoopback } from '@ringset/base'
 import type { Violation } from '../checked-yaml.ts'
 import type { ClusterConfig } from '../schema/schema.ts'
 import type { Rule } from './rule.ts'

@@ -1,4 +1,4 @@
-import { type Action, foldPrefix } from '@ringset/routing-table/access/policy.ts'
+import { type Action, foldPrefix } from '@ringset/routing-table/access'
 import type { Rule } from './rule.ts'
 
 /** With these actions, a user decides who shares a group with whom. */

@@ -1,4 +1,4 @@
-import { hostPort, schemeOf } from '@ringset/base/host-port.ts'
+import { hostPort, schemeOf } from '@ringset/base'
 import { type FieldPath, fieldName, type Violation } from '../checked-yaml.ts'
 import { fromFeatureSettings } from '../feature-settings.ts'
 import { clientAddresses, isEncrypted, isLocalOnly, portsOf } from '../node-ports.ts'

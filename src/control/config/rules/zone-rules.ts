@@ -1,4 +1,4 @@
-import { decisiveZone } from '@ringset/routing-table/zones.ts'
+import { decisiveZone } from '@ringset/routing-table'
 import type { Violation } from '../checked-yaml.ts'
 import type { ClusterConfig } from '../schema/schema.ts'
 

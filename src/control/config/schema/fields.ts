@@ -1,6 +1,6 @@
 import { isIP } from 'node:net'
 import { isAbsolute } from 'node:path'
-import { parseQuantity, sizeUnits, timeUnits, type Units } from '@ringset/base/units.ts'
+import { parseQuantity, sizeUnits, timeUnits, type Units } from '@ringset/base'
 import { z } from 'zod'
 
 /** Documentation of a field, for `ringset config explain` and docs/reference/configuration.md. */

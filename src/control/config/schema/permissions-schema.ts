@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import {
   type Action,
   actionRefusal,
@@ -6,7 +6,7 @@ import {
   allActions,
   foldPrefix,
   type Policy
-} from '@ringset/routing-table/access/policy.ts'
+} from '@ringset/routing-table/access'
 import { z } from 'zod'
 import { type FieldNote, prefix, withNote } from './fields.ts'
 

@@ -1,6 +1,6 @@
 /** The cluster's status. The console's page shares these types, so they need no Node.js. */
 
-import type { ClusterMode } from '@ringset/routing-table/table.ts'
+import type { ClusterMode } from '@ringset/routing-table'
 import type { ArchiveHealth, RouterStatus } from '../control-source.ts'
 import type { ComparisonView } from './comparison-view.ts'
 import type { LogicView, NodeView, TransferView } from './node-views.ts'

@@ -1,4 +1,4 @@
-import { counted } from '@ringset/base/counted.ts'
+import { counted } from '@ringset/base'
 import type { ReplicaComparison } from '../control-source.ts'
 
 type Pass = NonNullable<ReplicaComparison['last']>

@@ -1,17 +1,23 @@
 import { randomUUID } from 'node:crypto'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
-import { destructive } from '@ringset/operations/cli/confirm.ts'
-import { requireDecoded } from '@ringset/operations/cli/input/decoded-input.ts'
-import { listPages } from '@ringset/operations/cli/list-pages.ts'
-import { type ClusterOptions, withCluster, withExample } from '@ringset/operations/cli/options.ts'
-import { withApi } from '@ringset/operations/cli/target.ts'
-import { clean, note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
+import { RingsetError } from '@ringset/base'
+import type { ApiResponse } from '@ringset/net/rpc'
 import {
+  type ClusterOptions,
   type ConversationOptions,
+  clean,
+  destructive,
+  listPages,
+  note,
+  print,
+  printJson,
+  requireDecoded,
   sessionOf,
-  withConversation
-} from '@ringset/operations/cli/user-options.ts'
+  tableLines,
+  withApi,
+  withCluster,
+  withConversation,
+  withExample
+} from '@ringset/operations/cli'
 import type { Command } from 'commander'
 
 interface BotOptions extends ClusterOptions {

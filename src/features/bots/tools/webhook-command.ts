@@ -1,9 +1,18 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { destructive } from '@ringset/operations/cli/confirm.ts'
-import { withCluster, withExample } from '@ringset/operations/cli/options.ts'
-import { clean, note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
-import { type UserOptions, withClient, withUser } from '@ringset/operations/cli/user-options.ts'
-import { Bots } from '@ringset/sdk/client/bots/bots.ts'
+import { RingsetError } from '@ringset/base'
+import {
+  clean,
+  destructive,
+  note,
+  print,
+  printJson,
+  tableLines,
+  type UserOptions,
+  withClient,
+  withCluster,
+  withExample,
+  withUser
+} from '@ringset/operations/cli'
+import { Bots } from '@ringset/sdk/internal/client'
 import type { Command } from 'commander'
 
 export function configureWebhook(command: Command): void {

@@ -1,7 +1,7 @@
 import { createHmac, randomBytes, randomUUID } from 'node:crypto'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { HttpClient } from '@ringset/net/http-client.ts'
-import { callLimits, type EndReason } from '@ringset/protocol/calls/call-types.ts'
+import { RingsetError } from '@ringset/base'
+import type { HttpClient } from '@ringset/net/http'
+import { callLimits, type EndReason } from '@ringset/protocol/features'
 import type {
   DialOptions,
   MediaLink,

@@ -1,4 +1,4 @@
-import type { EndReason, Ingest } from '@ringset/protocol/calls/call-types.ts'
+import type { EndReason, Ingest } from '@ringset/protocol/features'
 
 /** One connection between a device and a media server. All names are chosen by the caller. */
 export interface MediaLink {

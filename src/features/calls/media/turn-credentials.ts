@@ -1,7 +1,6 @@
 import { createHmac } from 'node:crypto'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
-import { readKeyFile } from '@ringset/control/config/secrets.ts'
-import type { IceServer } from '@ringset/protocol/calls/call-types.ts'
+import { type ClusterConfig, readKeyFile } from '@ringset/control/config'
+import type { IceServer } from '@ringset/protocol/features'
 
 /** How long a credential can create allocations. It must exceed the clock skew. */
 const credentialMs = 600_000

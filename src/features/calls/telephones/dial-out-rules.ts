@@ -1,4 +1,4 @@
-import { callLimits, type EndReason } from '@ringset/protocol/calls/call-types.ts'
+import { callLimits, type EndReason } from '@ringset/protocol/features'
 import type { StoredCall, Telephone } from '../records.ts'
 
 /*

@@ -1,6 +1,6 @@
-import { FailureLog } from '@ringset/net/failure-log.ts'
-import type { ServiceContext } from '@ringset/services/foundation/context/context.ts'
-import type { Collection } from '@ringset/services/foundation/records/collection.ts'
+import { FailureLog } from '@ringset/net'
+import type { ServiceContext } from '@ringset/services/foundation'
+import type { Collection } from '@ringset/services/records'
 import type { PhoneProgress } from '../media/media-server.ts'
 import { callRecords } from '../records.ts'
 

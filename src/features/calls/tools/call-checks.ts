@@ -1,7 +1,7 @@
-import { reasonOf } from '@ringset/base/errors.ts'
-import type { Finding } from '@ringset/control/health/finding.ts'
-import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
-import { fail, ok, warn } from '@ringset/operations/doctor/finding.ts'
+import { reasonOf } from '@ringset/base'
+import type { Finding } from '@ringset/control/health'
+import type { ClusterControl } from '@ringset/control/interface'
+import { fail, ok, warn } from '@ringset/operations/doctor'
 import { probeTurn } from './turn-probe.ts'
 
 const check = 'calls'

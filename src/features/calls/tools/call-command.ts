@@ -1,8 +1,15 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { listPages } from '@ringset/operations/cli/list-pages.ts'
-import { type ClusterOptions, withCluster } from '@ringset/operations/cli/options.ts'
-import { withApi } from '@ringset/operations/cli/target.ts'
-import { clean, note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
+import { RingsetError } from '@ringset/base'
+import {
+  type ClusterOptions,
+  clean,
+  listPages,
+  note,
+  print,
+  printJson,
+  tableLines,
+  withApi,
+  withCluster
+} from '@ringset/operations/cli'
 import type { Command } from 'commander'
 import { configureStream } from './stream-command.ts'
 

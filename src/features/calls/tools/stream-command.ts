@@ -1,18 +1,17 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { hostPort } from '@ringset/base/host-port.ts'
-import { pause } from '@ringset/base/wait.ts'
-import { withEntry } from '@ringset/operations/cli/im-session.ts'
-import { type TargetOptions, withExample, withTarget } from '@ringset/operations/cli/options.ts'
-import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
-import { clean, note } from '@ringset/operations/cli/terminal.ts'
+import { errorCodes, hostPort, RingsetError } from '@ringset/base'
+import { pause } from '@ringset/base/async'
 import {
-  type CallUpdate,
-  type Ingest,
-  roomPlacePrefix
-} from '@ringset/protocol/calls/call-types.ts'
+  clean,
+  note,
+  StopSignals,
+  type TargetOptions,
+  withEntry,
+  withExample,
+  withTarget
+} from '@ringset/operations/cli'
+import { type CallUpdate, type Ingest, roomPlacePrefix } from '@ringset/protocol/features'
 import type { Command } from 'commander'
 
 type Post = <T>(name: string, fields: object) => Promise<T>

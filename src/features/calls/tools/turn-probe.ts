@@ -2,7 +2,7 @@ import { createHash, createHmac, randomBytes } from 'node:crypto'
 import { createSocket } from 'node:dgram'
 import { on } from 'node:events'
 import { isIPv6 } from 'node:net'
-import { dialServer } from '@ringset/net/dial/dial-server.ts'
+import { dialServer } from '@ringset/net'
 
 /* The minimal subset of TURN (RFC 8656) needed to probe a server. */
 

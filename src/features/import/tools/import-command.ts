@@ -1,14 +1,21 @@
 import { appendFileSync } from 'node:fs'
 import { basename } from 'node:path'
-import { counted } from '@ringset/base/counted.ts'
-import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
-import { isConfirmed, withPlanOptions } from '@ringset/operations/cli/confirm.ts'
-import { inputText } from '@ringset/operations/cli/input/decoded-input.ts'
-import { withoutSecrets } from '@ringset/operations/cli/input/secrets-in-text.ts'
-import { type ClusterOptions, withCluster, withExample } from '@ringset/operations/cli/options.ts'
-import { ProgressLine } from '@ringset/operations/cli/progress-line.ts'
-import { withApi } from '@ringset/operations/cli/target.ts'
-import { clean, note, printJson, printText } from '@ringset/operations/cli/terminal.ts'
+import { counted, RingsetError, reasonOf } from '@ringset/base'
+import {
+  type ClusterOptions,
+  clean,
+  inputText,
+  isConfirmed,
+  note,
+  ProgressLine,
+  printJson,
+  printText,
+  withApi,
+  withCluster,
+  withExample,
+  withoutSecrets,
+  withPlanOptions
+} from '@ringset/operations/cli'
 import type { Command } from 'commander'
 import type { ImportCounts } from './slack-conversation.ts'
 import { type ImportPlan, importSlack } from './slack-import.ts'

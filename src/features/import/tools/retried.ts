@@ -1,5 +1,4 @@
-import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { errorCodes, RingsetError } from '@ringset/base'
 import pRetry from 'p-retry'
 
 const backoff = { retries: 20, minTimeout: 50, maxTimeout: 5_000 } as const

@@ -1,8 +1,8 @@
-import { hasLoneSurrogate } from '@ringset/base/parse-json.ts'
-import type { ApiRequest, ApiResponse } from '@ringset/net/rpc/api-calls.ts'
-import type { Attachment } from '@ringset/protocol/content/content-types.ts'
-import { fileLimits } from '@ringset/protocol/files.ts'
-import { headerLimits } from '@ringset/protocol/packets/message-header.ts'
+import { hasLoneSurrogate } from '@ringset/base/input'
+import type { ApiRequest, ApiResponse } from '@ringset/net/rpc'
+import { fileLimits } from '@ringset/protocol'
+import type { Attachment } from '@ringset/protocol/content'
+import { headerLimits } from '@ringset/protocol/packets'
 import type { EmojiOf } from '#slack-format/emoji.ts'
 import {
   asFields,

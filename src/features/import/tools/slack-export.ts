@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import { getOrInsert } from '@ringset/base/collections'
 import { asFields, asList, asText, type JsonFields } from '#slack-format/slack-text.ts'
 import { invalidExport, type ZipArchive } from './zip-archive.ts'
 

@@ -1,8 +1,6 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { splitList } from '@ringset/base/input/list.ts'
-import { Unreadable } from '@ringset/base/input/unreadable.ts'
-import { readUser, type TypedUser } from '@ringset/base/input/user.ts'
-import type { ApiCalls } from '@ringset/net/rpc/api-calls.ts'
+import { RingsetError } from '@ringset/base'
+import { readUser, splitList, type TypedUser, Unreadable } from '@ringset/base/input'
+import type { ApiCalls } from '@ringset/net/rpc'
 import type { SlackUser } from './slack-export.ts'
 
 export interface MappedUser extends TypedUser {

@@ -3,9 +3,8 @@ import { open as openFile, stat } from 'node:fs/promises'
 import type { Readable } from 'node:stream'
 import { promisify } from 'node:util'
 import { crc32 } from 'node:zlib'
-import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
-import { fileText } from '@ringset/base/input/file-text.ts'
-import { parseWithLongNumbers } from '@ringset/base/parse-json.ts'
+import { RingsetError, reasonOf } from '@ringset/base'
+import { fileText, parseWithLongNumbers } from '@ringset/base/input'
 import { type Entry, open, type ZipFile } from 'yauzl'
 
 export const zipLimits = {

@@ -1,12 +1,17 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { withEntry } from '@ringset/operations/cli/im-session.ts'
-import { wordList } from '@ringset/operations/cli/input/typed-values.ts'
-import { type ClusterOptions, withCluster } from '@ringset/operations/cli/options.ts'
-import { clean, note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
-import { type Weekday, weekdays } from '@ringset/protocol/push/quiet-hours.ts'
-import { Personal } from '@ringset/sdk/client/conversations/personal.ts'
-import { Push } from '@ringset/sdk/client/push/push.ts'
-import type { PushDevice } from '@ringset/sdk/client/push/push-api.ts'
+import { RingsetError } from '@ringset/base'
+import {
+  type ClusterOptions,
+  clean,
+  note,
+  print,
+  printJson,
+  tableLines,
+  withCluster,
+  withEntry,
+  wordList
+} from '@ringset/operations/cli'
+import { type Weekday, weekdays } from '@ringset/protocol/features'
+import { Personal, Push, type PushDevice } from '@ringset/sdk/internal/client'
 import type { Command } from 'commander'
 
 export function configurePush(command: Command): void {

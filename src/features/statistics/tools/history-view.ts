@@ -1,9 +1,15 @@
-import { exitCodes } from '@ringset/operations/cli/failure.ts'
-import { startTimeMs } from '@ringset/operations/cli/input/typed-values.ts'
-import { type ClusterOptions, wholeNumber } from '@ringset/operations/cli/options.ts'
-import { withApi } from '@ringset/operations/cli/target.ts'
-import { note, noteJson, print, printJson } from '@ringset/operations/cli/terminal.ts'
-import type { StatusView } from '@ringset/operations/cli/tool-feature.ts'
+import {
+  type ClusterOptions,
+  exitCodes,
+  note,
+  noteJson,
+  print,
+  printJson,
+  type StatusView,
+  startTimeMs,
+  wholeNumber,
+  withApi
+} from '@ringset/operations/cli'
 import { Option } from 'commander'
 import { statisticsLines } from './statistics-lines.ts'
 

@@ -1,6 +1,6 @@
-import { grouped } from '@ringset/base/counted.ts'
-import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
-import { bytesText, tableLines } from '@ringset/operations/cli/terminal.ts'
+import { grouped } from '@ringset/base'
+import type { ApiResponse } from '@ringset/net/rpc'
+import { bytesText, tableLines } from '@ringset/operations/cli'
 
 const titles = [
   'day (UTC)',

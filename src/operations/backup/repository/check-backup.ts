@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import { groupFileName } from '../backup-folder.ts'
 import { passedOverError, unsignedError } from './fetch-backup.ts'
 import { filesPrefix, partsOf, type Repository, type StoredBackup } from './repository.ts'

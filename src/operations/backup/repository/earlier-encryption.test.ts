@@ -6,7 +6,7 @@
 import { mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { packagePath } from '@ringset/control/config/package-path.ts'
+import { packagePath } from '@ringset/control/machine'
 import { Decrypter } from 'age-encryption'
 import { expect, it } from 'vitest'
 import { bundleName, decryptBundle } from '#deploy/recovery-key.ts'

@@ -2,7 +2,7 @@ import { mkdirSync } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import { filesName } from '../backup-files.ts'
 import { BackupReader, BackupWriter } from '../backup-folder.ts'
 import {

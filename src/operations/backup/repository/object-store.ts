@@ -9,11 +9,10 @@ import {
 } from 'node:fs'
 import { lchown } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { BackupSettings } from '@ringset/control/config/schema/backup-schema.ts'
-import { readKeyFile } from '@ringset/control/config/secrets.ts'
-import { replaceFile, syncFolder } from '@ringset/control/config/whole-file.ts'
-import { type BucketPlace, S3Client, type S3Failure } from '@ringset/net/s3-client.ts'
+import { RingsetError } from '@ringset/base'
+import { type BackupSettings, readKeyFile } from '@ringset/control/config'
+import { replaceFile, syncFolder } from '@ringset/control/machine'
+import { type BucketPlace, S3Client, type S3Failure } from '@ringset/net/http'
 import { mustHaveRoom } from '../backup-folder.ts'
 
 /** A store for objects that fit in memory. Names consist of letters, digits and `._-/`. */

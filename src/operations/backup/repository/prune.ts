@@ -1,6 +1,6 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { BackupSettings } from '@ringset/control/config/schema/backup-schema.ts'
-import { oldestLevel } from '@ringset/routing-table/feature-level.ts'
+import { RingsetError } from '@ringset/base'
+import type { BackupSettings } from '@ringset/control/config'
+import { oldestLevel } from '@ringset/routing-table'
 import { type BackupIndex, filesPrefix, type Repository, type StoredBackup } from './repository.ts'
 import { isSigned } from './signatures.ts'
 

@@ -1,6 +1,6 @@
 import { createReadStream, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { ignoring, RingsetError } from '@ringset/base/errors.ts'
+import { ignoring, RingsetError } from '@ringset/base'
 import { filesName, type NamedFile } from '../backup-files.ts'
 import {
   type BackupIndex,

@@ -3,8 +3,8 @@
  * number of accounts, groups and bans, so only an operator's command may ask for them.
  */
 
-import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
-import { mustBeCurrent } from '@ringset/routing-table/feature-level.ts'
+import type { ClusterControl } from '@ringset/control/interface'
+import { mustBeCurrent } from '@ringset/routing-table'
 import { bansIn } from './history.ts'
 import { type HistoryWithRows, readRunning } from './sources.ts'
 

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { AccessChange } from '@ringset/protocol/revocations/revocations.ts'
+import type { AccessChange } from '@ringset/protocol/records'
 import { floods, LoggedSet } from '@ringset/test/support/revocations/logged-set.ts'
 import { expect, it, onTestFinished } from 'vitest'
 import { BoundedLog, exactRecordsMax } from './bounded-log.ts'

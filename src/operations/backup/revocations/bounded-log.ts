@@ -8,20 +8,18 @@
  */
 
 import {
-  isOfMessage,
-  newestKeyOf,
-  permissionOf,
-  type RevocationRecord,
-  revocationKeepMs
-} from '@ringset/protocol/revocations/revocations.ts'
-import {
   exactChangesMax,
   exactWindowMs,
   generalized,
   isDispensable,
+  isOfMessage,
   isWildcard,
-  merge
-} from '@ringset/protocol/revocations/summaries.ts'
+  merge,
+  newestKeyOf,
+  permissionOf,
+  type RevocationRecord,
+  revocationKeepMs
+} from '@ringset/protocol/records'
 
 /** The records per name and kind that are kept as they are: as many as a router may log. */
 export const exactRecordsMax = exactChangesMax * (revocationKeepMs / exactWindowMs + 1)

@@ -1,6 +1,5 @@
 import { slotRowKey } from '@ringset/router/rows'
-import { runsOf } from '@ringset/routing-table/runs.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import { type RoutingTable, runsOf } from '@ringset/routing-table'
 import { expect, it } from 'vitest'
 import { bansIn, type ReplicaData } from './history.ts'
 

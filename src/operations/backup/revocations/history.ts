@@ -1,20 +1,20 @@
 import { revocationsInRow, tableRow } from '@ringset/arbiter'
-import { pagesAfter } from '@ringset/base/pages.ts'
-import type { ResponseOf } from '@ringset/control/interface/control-source.ts'
-import { detachedMachine } from '@ringset/node/backup/whole-log.ts'
-import { parseRecordKey } from '@ringset/protocol/packets/record-kinds.ts'
-import { decodeValue, keyIn, recordFields } from '@ringset/protocol/records/declaration.ts'
-import type { RecordFields, RecordPlace } from '@ringset/protocol/revocations/record-permissions.ts'
+import { pagesAfter } from '@ringset/base/async'
+import type { ResponseOf } from '@ringset/control/interface'
+import { detachedMachine } from '@ringset/node'
+import { isGroup, parseSession } from '@ringset/protocol'
+import { parseRecordKey } from '@ringset/protocol/packets'
 import {
+  decodeValue,
   digestOf,
+  keyIn,
   type RevocationRecord,
+  recordFields,
   revocationRecords
-} from '@ringset/protocol/revocations/revocations.ts'
-import { isGroup, parseSession } from '@ringset/protocol/session.ts'
+} from '@ringset/protocol/records'
+import type { RecordFields, RecordPlace } from '@ringset/protocol/server'
 import { decodeRecord, slotRowName } from '@ringset/router/rows'
-import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
-import { ownersOf } from '@ringset/routing-table/runs.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import { featureLevels, hasLevel, ownersOf, type RoutingTable } from '@ringset/routing-table'
 import { BoundedLog } from './bounded-log.ts'
 
 /** The revocation logs of a running cluster, of its data directories, or of a backup. */

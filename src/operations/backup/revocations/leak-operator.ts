@@ -7,15 +7,17 @@
  * is revoked in its own set.
  */
 
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { ArbiterCalls, operatorTimeoutMs } from '@ringset/control/interface/arbiter-calls.ts'
-import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
-import type { ControlClient } from '@ringset/control/interface/control-client.ts'
-import { keyStampsIn } from '@ringset/protocol/revocations/record-permissions.ts'
-import { type AccessChange, revoked } from '@ringset/protocol/revocations/revocations.ts'
-import { isLeaked, keyIdOf, type LeakedKey } from '@ringset/routing-table/access/leaked-keys.ts'
-import { rolesScope } from '@ringset/routing-table/api-keys.ts'
+import { RingsetError } from '@ringset/base'
+import { getOrInsert } from '@ringset/base/collections'
+import {
+  ArbiterCalls,
+  type ClusterControl,
+  type ControlClient,
+  operatorTimeoutMs
+} from '@ringset/control/interface'
+import { type AccessChange, revoked } from '@ringset/protocol/records'
+import { keyStampsIn } from '@ringset/protocol/server'
+import { isLeaked, keyIdOf, type LeakedKey, rolesScope } from '@ringset/routing-table/access'
 import { readAccess } from './access-lists.ts'
 import { type ChosenData, chosenDataOf } from './history.ts'
 import { holderOf } from './remaining-access.ts'

@@ -1,4 +1,4 @@
-import type { RevocationRecord } from '@ringset/protocol/revocations/revocations.ts'
+import type { RevocationRecord } from '@ringset/protocol/records'
 import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { missedRevocations } from './missed-revocations.ts'

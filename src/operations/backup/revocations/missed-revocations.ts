@@ -9,15 +9,15 @@
  * response to the intruder, and so always after the cut-off.
  */
 
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import { getOrInsert } from '@ringset/base/collections'
 import {
+  asOf,
   permissionOf,
   type RevocationKind,
   type RevocationRecord,
   recordIdOf,
   revocationKinds
-} from '@ringset/protocol/revocations/revocations.ts'
-import { asOf } from '@ringset/protocol/revocations/summaries.ts'
+} from '@ringset/protocol/records'
 
 type Log = readonly RevocationRecord[]
 

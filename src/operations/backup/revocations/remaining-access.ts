@@ -1,20 +1,17 @@
 /* Lists the access that works after a restore or a recovery. This file does no I/O. */
 
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import { type Account, userRoles } from '@ringset/protocol/records/account-records.ts'
-import { collections } from '@ringset/protocol/records/collections.ts'
-import {
-  type Permission,
-  solePasswordPath
-} from '@ringset/protocol/revocations/record-permissions.ts'
+import { getOrInsert } from '@ringset/base/collections'
 import {
   type AccessChange,
+  type Account,
   accessLists,
   type ListedItem,
   permissionOf,
-  subjectOfItem
-} from '@ringset/protocol/revocations/revocations.ts'
-import { isLeaked, keyIdOf } from '@ringset/routing-table/access/leaked-keys.ts'
+  subjectOfItem,
+  userRoles
+} from '@ringset/protocol/records'
+import { collections, type Permission, solePasswordPath } from '@ringset/protocol/server'
+import { isLeaked, keyIdOf } from '@ringset/routing-table/access'
 import { type ChosenData, isUnexpired } from './history.ts'
 
 /** A permission of the chosen history, and the record that holds it. */

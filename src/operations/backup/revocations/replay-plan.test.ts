@@ -1,5 +1,5 @@
-import { revocationKeepMs } from '@ringset/protocol/revocations/revocations.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import { revocationKeepMs } from '@ringset/protocol/records'
+import type { RoutingTable } from '@ringset/routing-table'
 import { expect, it } from 'vitest'
 import type { History } from './history.ts'
 import { gapAfter, planOf } from './replay-plan.ts'

@@ -6,25 +6,22 @@
  * single-use links, and lists the remaining credentials for the operator.
  */
 
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import { noOwner } from '@ringset/protocol/packets/group-layouts.ts'
-import {
-  type Account,
-  accountRecords,
-  voidLink
-} from '@ringset/protocol/records/account-records.ts'
-import { permissionsIn } from '@ringset/protocol/revocations/record-permissions.ts'
+import { getOrInsert } from '@ringset/base/collections'
+import { noOwner } from '@ringset/protocol/packets'
 import {
   type AccessChange,
+  type Account,
   accessLists,
+  accountRecords,
+  isWildcard,
   permissionOf,
   type RevocationRecord,
   revocationKeepMs,
-  revoked
-} from '@ringset/protocol/revocations/revocations.ts'
-import { isWildcard } from '@ringset/protocol/revocations/summaries.ts'
-import { ancestorsOf, familyOf, modeOf } from '@ringset/routing-table/lineage.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
+  revoked,
+  voidLink
+} from '@ringset/protocol/records'
+import { permissionsIn } from '@ringset/protocol/server'
+import { ancestorsOf, familyOf, modeOf, type RoutingTable } from '@ringset/routing-table'
 import { backupMarginMs } from './bounded-log.ts'
 import type { ChosenData, History } from './history.ts'
 import { isDeletion, type MissedRevocations, missedRevocations } from './missed-revocations.ts'

@@ -5,8 +5,8 @@
 
 import { mkdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { replaceFile } from '@ringset/control/config/whole-file.ts'
-import type { RevocationRecord } from '@ringset/protocol/revocations/revocations.ts'
+import { replaceFile } from '@ringset/control/machine'
+import type { RevocationRecord } from '@ringset/protocol/records'
 import type { History } from './history.ts'
 import type { ReplayChoices } from './replay-plan.ts'
 

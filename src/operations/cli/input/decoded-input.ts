@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { fileText } from '@ringset/base/input/file-text.ts'
+import { RingsetError } from '@ringset/base'
+import { fileText } from '@ringset/base/input'
 
 /** The text of a file, or of standard input for `-`. Throws USAGE unless it is UTF-8. */
 export const inputText = (file: string): string =>

@@ -1,7 +1,7 @@
 /* People paste secrets where a name belongs, and errors end up in tickets and CI logs. */
 
 import { existsSync } from 'node:fs'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import type { Command } from 'commander'
 
 /** Secrets that have a recognisable form. The first group of each pattern is not secret. */

@@ -1,9 +1,13 @@
 /* The shared parsers of `base/input`, as parsers for options and arguments. */
 
-import { readWords } from '@ringset/base/input/list.ts'
-import { readTime, type TimeMeaning } from '@ringset/base/input/time.ts'
-import { Unreadable } from '@ringset/base/input/unreadable.ts'
-import { readUsers, type TypedUser } from '@ringset/base/input/user.ts'
+import {
+  readTime,
+  readUsers,
+  readWords,
+  type TimeMeaning,
+  type TypedUser,
+  Unreadable
+} from '@ringset/base/input'
 import { InvalidArgumentError } from 'commander'
 
 /** Runs a shared parser, and lets the command line report its error with the option's name. */

@@ -1,7 +1,7 @@
 /** The changes that the page can request. The page imports only the types. */
 
-import { userRoles } from '@ringset/protocol/records/account-records.ts'
-import { isScope } from '@ringset/routing-table/api-keys.ts'
+import { userRoles } from '@ringset/protocol/records'
+import { isScope } from '@ringset/routing-table/access'
 import { z } from 'zod'
 
 const nameRule =

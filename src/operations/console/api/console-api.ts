@@ -3,22 +3,21 @@
  * release, so this is not a stable interface. Times that end in `AtMs` are in ms since 1970.
  */
 
-import type { DiskOutlook, Finding } from '@ringset/control/health/finding.ts'
-import type { TraceEvent } from '@ringset/control/interface/control-source.ts'
 import type {
   ClusterStatus,
-  RaftGroupView,
-  ReplicaView,
-  SetView
-} from '@ringset/control/interface/views/cluster-views.ts'
-import type {
+  DiskOutlook,
+  Finding,
   LogicView,
   NodeView,
+  RaftGroupView,
+  ReplicaView,
+  SetView,
+  TraceEvent,
   TransferView
-} from '@ringset/control/interface/views/node-views.ts'
-import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
-import type { Alert, AuditEntry } from '@ringset/protocol/records/operator-records.ts'
-import type { ApiKey } from '@ringset/routing-table/api-keys.ts'
+} from '@ringset/control/views'
+import type { ApiResponse } from '@ringset/net/rpc'
+import type { Alert, AuditEntry } from '@ringset/protocol/records'
+import type { ApiKey } from '@ringset/routing-table/access'
 import type { Action, ApiAction, Fault, Issue } from './actions.ts'
 
 /** Every call carries this header, which forces a CORS preflight for cross-site requests. */

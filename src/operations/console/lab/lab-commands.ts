@@ -1,6 +1,5 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { sentence } from '@ringset/control/health/check.ts'
-import { interruptionsOf } from '@ringset/control/health/stop-safety.ts'
+import { RingsetError } from '@ringset/base'
+import { interruptionsOf, sentence } from '@ringset/control/health'
 import type { LabCommand } from '../api/actions.ts'
 import type { Plan } from '../api/console-api.ts'
 import type { ConsoleHost } from '../console-host.ts'

@@ -1,6 +1,6 @@
-import { pagesOf } from '@ringset/base/pages.ts'
-import { operatorRecords, webhookOwner } from '@ringset/protocol/records/operator-records.ts'
-import { apiScopes } from '@ringset/routing-table/api-keys.ts'
+import { pagesOf } from '@ringset/base/async'
+import { operatorRecords, webhookOwner } from '@ringset/protocol/records'
+import { apiScopes } from '@ringset/routing-table/access'
 import type {
   Choices,
   ListedCall,

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import { writtenValue } from '@ringset/control/config/settings.ts'
+import { writtenValue } from '@ringset/control/config'
 import type { SettingsVersion } from '../../operators/settings-operator.ts'
 import { withoutSecrets } from '../without-secrets.ts'
 

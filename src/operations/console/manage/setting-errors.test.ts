@@ -1,5 +1,5 @@
-import type { RingsetError } from '@ringset/base/errors.ts'
-import { settingOfYaml } from '@ringset/control/config/settings.ts'
+import type { RingsetError } from '@ringset/base'
+import { settingOfYaml } from '@ringset/control/config'
 import { expect, it } from 'vitest'
 import { inFormWords } from './setting-errors.ts'
 

@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { writtenValue } from '@ringset/control/config/settings.ts'
+import { RingsetError } from '@ringset/base'
+import { writtenValue } from '@ringset/control/config'
 import { titleOfSetting } from '../setting-titles.ts'
 
 /** The labels in the form for a webhook, by field. */

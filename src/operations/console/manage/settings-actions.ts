@@ -1,14 +1,14 @@
-import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
+import { RingsetError, reasonOf } from '@ringset/base'
 import {
+  type ClusterConfig,
   checkSettable,
   settableFields,
   settingOfYaml,
   withOverrides
-} from '@ringset/control/config/settings.ts'
-import { refuseDeletion } from '@ringset/node/control/deleting-settings.ts'
-import { operatorRecords, webhookOwner } from '@ringset/protocol/records/operator-records.ts'
-import type { Setting } from '@ringset/routing-table/table.ts'
+} from '@ringset/control/config'
+import { refuseDeletion } from '@ringset/node/console'
+import { operatorRecords, webhookOwner } from '@ringset/protocol/records'
+import type { Setting } from '@ringset/routing-table'
 import { KeyOperator } from '../../operators/key-operator.ts'
 import { type SettingsChange, SettingsOperator } from '../../operators/settings-operator.ts'
 import type { SettingsAction } from '../api/actions.ts'

@@ -1,11 +1,9 @@
 import { X509Certificate } from 'node:crypto'
 import { isIP } from 'node:net'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { silentLog } from '@ringset/base/ports.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
-import { readCredential } from '@ringset/control/config/secrets.ts'
-import { textOf } from '@ringset/control/config/text-of.ts'
-import { Certificate, type CertificateFiles, chainIn } from '@ringset/net/certificate.ts'
+import { RingsetError, silentLog } from '@ringset/base'
+import { type ClusterConfig, readCredential } from '@ringset/control/config'
+import { textOf } from '@ringset/control/machine'
+import { Certificate, type CertificateFiles, chainIn } from '@ringset/net'
 import { hostOfUrl, pathsOf, write } from '../deploy-folder.ts'
 
 const temporaryDays = 30
@@ -76,7 +74,7 @@ export async function writeTemporaryCertificate(
   publicUrl: string
 ): Promise<void> {
   const paths = pathsOf(directory)
-  const { createAuthority, issueCertificate } = await import('@ringset/control/pki/authority.ts')
+  const { createAuthority, issueCertificate } = await import('@ringset/control/authority')
   const authority = await createAuthority()
   const subject = { role: 'node', name: 'ringset-trial', hosts: [hostOfUrl(publicUrl)] } as const
   const { certificate, key } = await issueCertificate(authority, subject, temporaryDays)

@@ -13,8 +13,7 @@ import {
   X509Certificate
 } from 'node:crypto'
 import { connect, type DetailedPeerCertificate } from 'node:tls'
-import { dial } from '@ringset/net/dial/dial.ts'
-import { secured } from '@ringset/net/dial/dial-server.ts'
+import { dial, secured } from '@ringset/net'
 
 const periodMs = 30 * 86_400_000
 const timeoutMs = 5_000

@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib'
-import { getU32, putU32, putU48 } from '@ringset/base/bytes.ts'
+import { getU32, putU32, putU48 } from '@ringset/base/encoding'
 import { type EntryKind, entryKinds, type LogEntry } from '../../types.ts'
 import { Scratch } from '../rows/scratch.ts'
 

@@ -1,4 +1,4 @@
-import { assert } from '@ringset/base/errors.ts'
+import { assert } from '@ringset/base'
 import type { LogEntry } from '../../types.ts'
 import type { RaftGroupKeys } from '../keys.ts'
 import type { LogStart } from '../rows/state-rows.ts'

@@ -1,4 +1,4 @@
-import { assert } from '@ringset/base/errors.ts'
+import { assert } from '@ringset/base'
 import type { ReplicaWrite } from '../../replica/store.ts'
 import type { HardState, LogEntry, Membership, SnapshotMeta, StandingRecord } from '../../types.ts'
 import { sameMeta } from '../rows/state-rows.ts'

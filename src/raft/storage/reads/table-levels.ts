@@ -1,4 +1,4 @@
-import { firstWhere } from '@ringset/base/collections/lookup.ts'
+import { firstWhere } from '@ringset/base/collections'
 import type { ManifestEdit, PlacedTable } from '../recovery/level-manifest.ts'
 import { compareTo } from './table-search.ts'
 

@@ -1,5 +1,5 @@
-import { ByteReader } from '@ringset/base/bytes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
+import { ByteReader } from '@ringset/base/encoding'
 import { keySuffixBytes, type LiveTable, type PlacedTable } from '../recovery/level-manifest.ts'
 import {
   compressedBlock,

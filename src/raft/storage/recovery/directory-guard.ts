@@ -20,7 +20,7 @@ import {
   writeFileSync
 } from 'node:fs'
 import { basename, dirname, join, relative } from 'node:path'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 
 /**
  * The files that identify the directory. They stay open and are never replaced, so their inode

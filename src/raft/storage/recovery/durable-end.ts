@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import { isSuperKey, sequenceOfSuperKey, superRange } from '../keys.ts'
 import { decodeSuper, type SuperRecord } from '../super-codec.ts'
 import { operationsOf, readLogRecords } from './level-log.ts'

@@ -1,4 +1,4 @@
-import { ByteReader, ByteWriter } from '@ringset/base/bytes.ts'
+import { ByteReader, ByteWriter } from '@ringset/base/encoding'
 import { crc32c, masked, unmasked } from './crc32c.ts'
 
 /**

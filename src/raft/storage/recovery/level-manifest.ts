@@ -1,7 +1,7 @@
 import { open, readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { ByteReader } from '@ringset/base/bytes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
+import { ByteReader } from '@ringset/base/encoding'
 import { logBlockBytes, nextRecordAt, readLogRecords } from './level-log.ts'
 
 /**

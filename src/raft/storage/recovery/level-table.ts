@@ -1,8 +1,8 @@
 import { type FileHandle, open } from 'node:fs/promises'
-import { ByteReader } from '@ringset/base/bytes.ts'
-import { atOnce } from '@ringset/base/collections/turn-budget.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { inSteps } from '@ringset/base/wait.ts'
+import { RingsetError } from '@ringset/base'
+import { inSteps } from '@ringset/base/async'
+import { atOnce } from '@ringset/base/collections'
+import { ByteReader } from '@ringset/base/encoding'
 import { crc32c, unmasked } from './crc32c.ts'
 import { keySuffixBytes, type LiveTable } from './level-manifest.ts'
 

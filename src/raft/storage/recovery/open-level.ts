@@ -1,6 +1,5 @@
 import { readdir, rename, rm, stat, writeFile } from 'node:fs/promises'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { Log } from '@ringset/base/ports.ts'
+import { type Log, RingsetError } from '@ringset/base'
 import { createLevel, type Level } from '../level.ts'
 import { readMetaFile } from '../meta-file.ts'
 import { checkDurableEnd } from './durable-end.ts'

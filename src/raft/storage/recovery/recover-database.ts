@@ -1,5 +1,4 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { Log } from '@ringset/base/ports.ts'
+import { type Log, RingsetError } from '@ringset/base'
 import { groupOfHardStateKey, hardStateRange, identityKey } from '../keys.ts'
 import type { Level } from '../level.ts'
 import { type MetaFound, type MetaState, readMetaFile } from '../meta-file.ts'

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { assert, RingsetError } from '@ringset/base/errors.ts'
+import { assert, RingsetError } from '@ringset/base'
 import { unpack } from 'msgpackr/unpack'
 import type { HardState, Membership, StandingRecord } from '../../types.ts'
 import {

@@ -1,4 +1,4 @@
-import type { Background } from '@ringset/base/collections/turn-budget.ts'
+import type { Background } from '@ringset/base/collections'
 import type { WriteBatch } from '../write-batch.ts'
 import type { StoredRows } from './stored-rows.ts'
 

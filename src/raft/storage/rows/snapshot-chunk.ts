@@ -1,5 +1,5 @@
-import { ByteReader, ByteWriter } from '@ringset/base/bytes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
+import { ByteReader, ByteWriter } from '@ringset/base/encoding'
 
 /**
  * A chunk of a snapshot: a sequence of rows, each with varint length and key, varint length and

@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib'
-import { putU32 } from '@ringset/base/bytes.ts'
+import { putU32 } from '@ringset/base/encoding'
 import type { PointReads } from '../reads/point-reads.ts'
 import { hashOf } from '../reads/table-search.ts'
 import { rowDamaged, unseal } from '../seal.ts'

@@ -1,6 +1,6 @@
 import { createServer, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { pagesOf } from '@ringset/base/pages.ts'
+import { pagesOf } from '@ringset/base/async'
 import { expect, it, onTestFinished } from 'vitest'
 import { createApiClient } from './api-client.ts'
 

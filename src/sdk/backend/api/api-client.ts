@@ -1,12 +1,10 @@
 /* A typed client for the server API, over HTTP. Its types are generated from api.proto. */
 
-import { type ErrorCode, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { parseJson } from '@ringset/base/parse-json.ts'
-import { backoffMs, withJitter } from '@ringset/base/retry/backoff.ts'
-import { pause, signalWithTimeout } from '@ringset/base/wait.ts'
-import { retryAfterMsOf } from '@ringset/net/retry-after.ts'
-import * as rules from '@ringset/protocol/arguments.ts'
+import { backoffMs, type ErrorCode, errorCodes, RingsetError, withJitter } from '@ringset/base'
+import { pause, signalWithTimeout } from '@ringset/base/async'
+import { parseJson } from '@ringset/base/input'
+import { retryAfterMsOf } from '@ringset/net/portable'
+import * as rules from '@ringset/protocol/arguments'
 import { apiMethods } from './api-methods.gen.ts'
 import type { Methods, Problem } from './api-types.gen.ts'
 

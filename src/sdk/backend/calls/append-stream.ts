@@ -1,5 +1,5 @@
-import type { RingsetError } from '@ringset/base/errors.ts'
-import * as rules from '@ringset/protocol/arguments.ts'
+import type { RingsetError } from '@ringset/base'
+import * as rules from '@ringset/protocol/arguments'
 import type { Sent } from '../../client/api.ts'
 import { pipeline, type Source } from '../../client/sending/pipeline.ts'
 import type { AppendOptions } from '../append.ts'

@@ -10,9 +10,8 @@
  * - An unavailable set fills only its own lane.
  */
 
-import { FairQueue } from '@ringset/base/collections/fair-queue.ts'
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
+import { FairQueue, getOrInsert } from '@ringset/base/collections'
 import { AdaptiveWindow } from '@ringset/limits'
 import type { RouteEnv } from '@ringset/route-client'
 

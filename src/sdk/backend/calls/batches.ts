@@ -1,5 +1,5 @@
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
+import { getOrInsert } from '@ringset/base/collections'
 import { slotRefusals } from '@ringset/route-client'
 import type { Call } from './call.ts'
 

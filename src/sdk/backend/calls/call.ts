@@ -10,17 +10,16 @@
  */
 
 import type { TracingChannel } from 'node:diagnostics_channel'
-import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import * as rules from '@ringset/protocol/arguments.ts'
-import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/protocol/packets/kinds.ts'
+import { errorCodes, RingsetError } from '@ringset/base'
+import * as rules from '@ringset/protocol/arguments'
+import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/protocol/packets'
 import {
   outageError,
   type RequestOptions,
   type RouteClient,
   type RouteEnv
 } from '@ringset/route-client'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
+import type { TableView } from '@ringset/routing-table'
 import { callFields } from '../../client/client-arguments.ts'
 import { aborted, refuseIfAborted } from '../../client/client-ended.ts'
 import type { CallOptions } from '../../client/message-api.ts'

@@ -4,11 +4,10 @@
  * queue must drain, and every place must be free.
  */
 
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { Prng } from '@ringset/base/prng.ts'
-import { answer, errorPayload, type Packet } from '@ringset/protocol/packets/packet.ts'
+import { type ErrorCode, Prng } from '@ringset/base'
+import { answer, errorPayload, type Packet } from '@ringset/protocol/packets'
 import { RouteClient, type RouteEnv } from '@ringset/route-client'
-import { compileTable } from '@ringset/routing-table/compile-table.ts'
+import { compileTable } from '@ringset/routing-table/codec'
 import { pick } from '@ringset/test/support/random-cases.ts'
 import { oneSetTable } from '@ringset/test/support/router-table.ts'
 import { sample } from '@ringset/test/support/sample.ts'

@@ -1,5 +1,5 @@
-import * as rules from '@ringset/protocol/arguments.ts'
-import { handlerLimits, isHandlerReason } from '@ringset/protocol/handlers/handler-kinds.ts'
+import * as rules from '@ringset/protocol/arguments'
+import { handlerLimits, isHandlerReason } from '@ringset/protocol/features'
 
 /** A client request. The cluster has verified `uid`, and has derived `tenant` from it. */
 // biome-ignore lint/suspicious/noExplicitAny: a handler may declare the type of its data.

@@ -1,15 +1,8 @@
 import { createHash } from 'node:crypto'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { Log } from '@ringset/base/ports.ts'
-import { handlerLimits } from '@ringset/protocol/handlers/handler-kinds.ts'
-import {
-  type Handle,
-  HandlerRuns,
-  plainResult,
-  type RunResult
-} from '@ringset/protocol/handlers/handler-runs.ts'
-import { exactJson, resultShape } from '@ringset/protocol/handlers/handler-values.ts'
-import { admitJson } from '@ringset/protocol/work/json-shape.ts'
+import { type Log, RingsetError } from '@ringset/base'
+import { exactJson, handlerLimits, resultShape } from '@ringset/protocol/features'
+import { admitJson } from '@ringset/protocol/packets'
+import { type Handle, HandlerRuns, plainResult, type RunResult } from '@ringset/protocol/server'
 import { type Handler, HandlerError, TryAgain } from './handler-api.ts'
 
 /**

@@ -1,4 +1,4 @@
-import type { RingsetError } from '@ringset/base/errors.ts'
+import type { RingsetError } from '@ringset/base'
 import type { CallOptions, EntryClient, Fetch } from '../api.ts'
 import { EntryApi, passwordTimeoutMs } from '../connection/entry-api.ts'
 

@@ -1,4 +1,4 @@
-import type { RingsetError } from '@ringset/base/errors.ts'
+import type { RingsetError } from '@ringset/base'
 import type { CallOptions, Fetch } from '../api.ts'
 import { EntryApi } from '../connection/entry-api.ts'
 import { type BegunSignIn, type Factor, randomSecret } from './accounts.ts'

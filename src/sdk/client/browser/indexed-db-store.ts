@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import { withTimeout } from '../promises.ts'
 import type { ClientStore, StoredValues } from '../store/store.ts'
 

@@ -1,4 +1,4 @@
-import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
+import { type Packet, packet } from '@ringset/protocol/packets'
 
 /**
  * Tracks which tabs are in each room. The tabs share a connection, which stays in a room until the

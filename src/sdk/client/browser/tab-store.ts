@@ -1,4 +1,4 @@
-import { pause } from '@ringset/base/wait.ts'
+import { pause } from '@ringset/base/async'
 import { signInKey } from '../connection/sign-in.ts'
 import { readPrefix } from '../conversations/read-cursor-updates.ts'
 import { unsentIdOf } from '../sending/unsent.ts'

@@ -1,5 +1,4 @@
-import { preferringTcp } from '@ringset/base/host-port.ts'
-import type { Random } from '@ringset/base/ports.ts'
+import { preferringTcp, type Random } from '@ringset/base'
 
 const maxPreferred = 64
 const maxFormer = 2

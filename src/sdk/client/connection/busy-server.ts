@@ -1,8 +1,7 @@
 /* A proxy or a node may refuse any HTTP request with 429 or 503, including a WebSocket upgrade. */
 
-import { RingsetError } from '@ringset/base/errors.ts'
-import { backoffMs, withJitter } from '@ringset/base/retry/backoff.ts'
-import { retryAfterMsOf } from '@ringset/net/retry-after.ts'
+import { backoffMs, RingsetError, withJitter } from '@ringset/base'
+import { retryAfterMsOf } from '@ringset/net/portable'
 
 const retriesMax = 4
 const firstDelayMs = 250

@@ -1,6 +1,5 @@
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import { type ErrorCode, RingsetError } from '@ringset/base'
+import type { PayloadOf } from '@ringset/protocol/packets'
 import type { ConnectionStatus, DeviceClass } from '../api.ts'
 
 const finalErrors = new Set<ErrorCode>([

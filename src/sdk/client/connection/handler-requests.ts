@@ -1,16 +1,15 @@
-import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { platformBytes } from '@ringset/base/platform-bytes.ts'
-import * as rules from '@ringset/protocol/arguments.ts'
-import { handlerLimits, isHandlerName } from '@ringset/protocol/handlers/handler-kinds.ts'
+import { errorCodes, RingsetError } from '@ringset/base'
+import { platformBytes } from '@ringset/base/encoding'
+import * as rules from '@ringset/protocol/arguments'
 import {
   dataShape,
   exactJson,
   exactValue,
+  handlerLimits,
+  isHandlerName,
   resultShape
-} from '@ringset/protocol/handlers/handler-values.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { admitJson } from '@ringset/protocol/work/json-shape.ts'
+} from '@ringset/protocol/features'
+import { admitJson, type PayloadOf } from '@ringset/protocol/packets'
 import type { HandlerRequestOptions, HttpMethod } from '../api.ts'
 import { aborted, refuseIfAborted } from '../client-ended.ts'
 import { onAbort } from '../promises.ts'

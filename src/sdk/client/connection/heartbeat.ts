@@ -1,4 +1,4 @@
-import type { Random } from '@ringset/base/ports.ts'
+import type { Random } from '@ringset/base'
 
 const startMs = 30_000
 const growth = 1.5

@@ -1,14 +1,12 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { platformBytes } from '@ringset/base/platform-bytes.ts'
-import { backoffMs, withJitter } from '@ringset/base/retry/backoff.ts'
-import { pause, signalWithTimeout } from '@ringset/base/wait.ts'
-import type { WriteTurn } from '@ringset/net/packet-stream.ts'
-import { isBusyStatus, retryAfterMsOf } from '@ringset/net/retry-after.ts'
+import { backoffMs, RingsetError, withJitter } from '@ringset/base'
+import { pause, signalWithTimeout } from '@ringset/base/async'
+import { platformBytes } from '@ringset/base/encoding'
 import {
   dropBytes,
   encodePollingRequest,
   exchangeFields,
   firstBytes,
+  isBusyStatus,
   offsetBytes,
   pollingContentType,
   pollingDataBytes,
@@ -18,9 +16,12 @@ import {
   pollingParameter,
   pollingStatuses,
   readOffset,
-  secretBytes
-} from '@ringset/net/transports/polling-protocol.ts'
-import type { Transport, TransportOwner } from '@ringset/net/transports/transport.ts'
+  retryAfterMsOf,
+  secretBytes,
+  type Transport,
+  type TransportOwner,
+  type WriteTurn
+} from '@ringset/net/portable'
 import { busyDelayMs, refusedDial } from './busy-server.ts'
 
 export interface PollingRequest {

@@ -1,5 +1,4 @@
-import type { Clock } from '@ringset/base/ports.ts'
-import { backoffMs } from '@ringset/base/retry/backoff.ts'
+import { backoffMs, type Clock } from '@ringset/base'
 import type { EntryApi } from './entry-api.ts'
 
 /** After this many failed attempts, the client pings the entry point before each attempt. */

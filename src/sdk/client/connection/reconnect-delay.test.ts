@@ -1,6 +1,4 @@
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { Prng } from '@ringset/base/prng.ts'
+import { type ErrorCode, Prng, RingsetError } from '@ringset/base'
 import { describe, expect, it } from 'vitest'
 import { ReconnectDelay } from './reconnect-delay.ts'
 

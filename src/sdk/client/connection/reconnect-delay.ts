@@ -1,7 +1,10 @@
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import type { RingsetError } from '@ringset/base/errors.ts'
-import type { Random } from '@ringset/base/ports.ts'
-import { backoffMs, withJitter } from '@ringset/base/retry/backoff.ts'
+import {
+  backoffMs,
+  type ErrorCode,
+  type Random,
+  type RingsetError,
+  withJitter
+} from '@ringset/base'
 
 const spreadMs = 200
 const firstMs = 100

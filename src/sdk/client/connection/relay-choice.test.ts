@@ -1,5 +1,5 @@
-import { Prng } from '@ringset/base/prng.ts'
-import { packet } from '@ringset/protocol/packets/packet.ts'
+import { Prng } from '@ringset/base'
+import { packet } from '@ringset/protocol/packets'
 import { expect, it } from 'vitest'
 import { AddressBook } from './address-book.ts'
 import { RelayChoice } from './relay-choice.ts'

@@ -1,4 +1,4 @@
-import type { Clock } from '@ringset/base/ports.ts'
+import type { Clock } from '@ringset/base'
 import type { DialEvents, Route } from '../core-env.ts'
 import type { AddressBook } from './address-book.ts'
 

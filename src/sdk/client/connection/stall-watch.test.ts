@@ -1,4 +1,4 @@
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
+import type { Packet } from '@ringset/protocol/packets'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { linkAnswerMs, StallWatch } from './stall-watch.ts'
 

@@ -1,5 +1,5 @@
-import { backoffMs } from '@ringset/base/retry/backoff.ts'
-import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
+import { backoffMs } from '@ringset/base'
+import { type Packet, packet } from '@ringset/protocol/packets'
 
 /** How long a message may go unanswered before the gateway is pinged. */
 const silenceMs = 700

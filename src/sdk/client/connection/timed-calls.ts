@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import { RingsetError } from '@ringset/base'
+import type { PayloadOf } from '@ringset/protocol/packets'
 import type { CallOptions } from '../api.ts'
 import type { CallAnswer, CallKind } from '../calls.ts'
 import { callOptions } from '../client-arguments.ts'

@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { answer, packet } from '@ringset/protocol/packets/packet.ts'
+import { RingsetError } from '@ringset/base'
+import { answer, packet } from '@ringset/protocol/packets'
 import { ClientHarness } from '@ringset/test/support/client-harness.ts'
 import { describe, expect, it } from 'vitest'
 

@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
+import { RingsetError } from '@ringset/base'
+import { type Packet, packet } from '@ringset/protocol/packets'
 import type { CoreEnv } from '../core-env.ts'
 
 /** Delay after a failed fetch or a rejected token. */

@@ -1,4 +1,4 @@
-import { isSession } from '@ringset/protocol/session.ts'
+import { isSession } from '@ringset/protocol'
 
 /**
  * Whether all session ids in the payload of a received packet are well-formed. The decoder checks

@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { WriteTurn } from '@ringset/net/packet-stream.ts'
+import { RingsetError } from '@ringset/base'
+import { WriteTurn } from '@ringset/net/portable'
 import type { PollingMode } from '../api.ts'
 import type { Network, Platform } from '../platform.ts'
 import type { PollingHttp } from './long-polling.ts'

@@ -1,6 +1,6 @@
 import { deflateSync } from 'node:zlib'
-import type { RingsetError } from '@ringset/base/errors.ts'
-import type { TransportOwner } from '@ringset/net/transports/transport.ts'
+import type { RingsetError } from '@ringset/base'
+import type { TransportOwner } from '@ringset/net/portable'
 import { until } from '@ringset/test/support/until.ts'
 import { expect, it } from 'vitest'
 import { openWebSocket, type StandardWebSocket } from './web-sockets.ts'

@@ -1,7 +1,7 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { platformBytes } from '@ringset/base/platform-bytes.ts'
-import type { Transport, TransportOwner } from '@ringset/net/transports/transport.ts'
-import { headerBytes } from '@ringset/protocol/packets/frame.ts'
+import { RingsetError } from '@ringset/base'
+import { platformBytes } from '@ringset/base/encoding'
+import type { Transport, TransportOwner } from '@ringset/net/portable'
+import { headerBytes } from '@ringset/protocol/packets'
 
 /**
  * The subset of the standard `WebSocket` that the SDK uses, as provided by browsers and some Node

@@ -1,25 +1,23 @@
-import { platformBytes } from '@ringset/base/platform-bytes.ts'
-import * as rules from '@ringset/protocol/arguments.ts'
+import { platformBytes } from '@ringset/base/encoding'
+import * as rules from '@ringset/protocol/arguments'
 import {
   contentHeader,
   decodeShown,
   type Encoded,
-  encodeBody
-} from '@ringset/protocol/content/content.ts'
-import { messageTypes } from '@ringset/protocol/content/message-check.ts'
-import { textOf } from '@ringset/protocol/content/message-types.ts'
+  encodeBody,
+  messageTypes,
+  textOf
+} from '@ringset/protocol/content'
 import {
   conversationLimits,
-  type MessageStatus
-} from '@ringset/protocol/packets/conversation-layouts.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import {
   editTimeOf,
   isContent,
+  type Message,
   type MessageHeader,
+  type MessageStatus,
   messageKinds,
   plainHeader
-} from '@ringset/protocol/packets/message-header.ts'
+} from '@ringset/protocol/packets'
 import type { MessageUpdate } from '../message-api.ts'
 
 export type AmendmentKind = MessageUpdate['kind']

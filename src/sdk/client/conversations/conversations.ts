@@ -1,13 +1,19 @@
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import { pagesAfter } from '@ringset/base/pages.ts'
-import type { Clock } from '@ringset/base/ports.ts'
-import { summaryIn } from '@ringset/protocol/content/summary.ts'
-import { chosenLevel, type InboxFilter } from '@ringset/protocol/packets/conversation-layouts.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import type { Message as ProtocolMessage, ReadState } from '@ringset/protocol/packets/layouts.ts'
-import { isContent, isThreadOnly, messageKinds } from '@ringset/protocol/packets/message-header.ts'
-import { isCrowded, levelInForce } from '@ringset/protocol/push/notify-level.ts'
-import { isGroup, parseSession, peerOf } from '@ringset/protocol/session.ts'
+import type { Clock } from '@ringset/base'
+import { pagesAfter } from '@ringset/base/async'
+import { getOrInsert } from '@ringset/base/collections'
+import { isGroup, parseSession, peerOf } from '@ringset/protocol'
+import { summaryIn } from '@ringset/protocol/content'
+import { isCrowded, levelInForce } from '@ringset/protocol/features'
+import {
+  chosenLevel,
+  type InboxFilter,
+  isContent,
+  isThreadOnly,
+  messageKinds,
+  type PayloadOf,
+  type Message as ProtocolMessage,
+  type ReadState
+} from '@ringset/protocol/packets'
 import type {
   CallOptions,
   ClientEvents,

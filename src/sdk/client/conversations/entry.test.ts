@@ -1,4 +1,4 @@
-import { messageKinds, plainHeader } from '@ringset/protocol/packets/message-header.ts'
+import { messageKinds, plainHeader } from '@ringset/protocol/packets'
 import { expect, it } from 'vitest'
 import { KnownConversation } from './known-conversation.ts'
 

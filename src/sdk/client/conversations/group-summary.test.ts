@@ -1,7 +1,11 @@
-import { blankChange, encodeGroupEvent } from '@ringset/protocol/packets/group-layouts.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { messageKinds, plainHeader } from '@ringset/protocol/packets/message-header.ts'
+import {
+  blankChange,
+  type Message,
+  messageKinds,
+  type PayloadOf,
+  plainHeader
+} from '@ringset/protocol/packets'
+import { encodeGroupEvent } from '@ringset/protocol/testing'
 import { expect, it } from 'vitest'
 import type { ClientEvents, Conversation } from '../api.ts'
 import type { Call } from '../calls.ts'

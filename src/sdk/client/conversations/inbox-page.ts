@@ -1,6 +1,5 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { InboxFilter } from '@ringset/protocol/packets/conversation-layouts.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import { RingsetError } from '@ringset/base'
+import type { InboxFilter, PayloadOf } from '@ringset/protocol/packets'
 
 type Page = PayloadOf<'CONVERSATIONS_OK'>
 

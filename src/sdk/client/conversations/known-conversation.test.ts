@@ -1,6 +1,6 @@
-import { ByteWriter } from '@ringset/base/bytes.ts'
-import { messageKinds, plainHeader } from '@ringset/protocol/packets/message-header.ts'
-import { expiry } from '@ringset/protocol/packets/retention-kinds.ts'
+import { ByteWriter } from '@ringset/base/encoding'
+import { messageKinds, plainHeader } from '@ringset/protocol/packets'
+import { expiry } from '@ringset/protocol/testing'
 import { expect, it } from 'vitest'
 import { KnownConversation } from './known-conversation.ts'
 

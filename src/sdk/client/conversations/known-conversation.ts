@@ -1,18 +1,17 @@
-import type { Summary } from '@ringset/protocol/content/summary.ts'
+import { isGroup, parseSession, peerOf } from '@ringset/protocol'
+import type { Summary } from '@ringset/protocol/content'
+import { isCrowded, levelInForce } from '@ringset/protocol/features'
 import {
   chosenLevel,
-  defaultConversationSettings
-} from '@ringset/protocol/packets/conversation-layouts.ts'
-import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
-import type { Message, ReadState } from '@ringset/protocol/packets/layouts.ts'
-import {
+  defaultConversationSettings,
+  groupLimits,
   isContent,
   isErasure,
   isThreadOnly,
-  messageKinds
-} from '@ringset/protocol/packets/message-header.ts'
-import { isCrowded, levelInForce } from '@ringset/protocol/push/notify-level.ts'
-import { isGroup, parseSession, peerOf } from '@ringset/protocol/session.ts'
+  type Message,
+  messageKinds,
+  type ReadState
+} from '@ringset/protocol/packets'
 import type { Conversation } from '../api.ts'
 import type { GroupSummary } from '../groups/group-api.ts'
 import { changesMembership, groupEventOf, summaryAfter, withFacts } from '../groups/group-state.ts'

@@ -1,8 +1,7 @@
-import { ByteWriter } from '@ringset/base/bytes.ts'
-import { breakMessage, eraMessages } from '@ringset/protocol/eras.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { isContent, messageKinds, plainHeader } from '@ringset/protocol/packets/message-header.ts'
-import { disappearance } from '@ringset/protocol/packets/retention-kinds.ts'
+import { ByteWriter } from '@ringset/base/encoding'
+import { eraMessages } from '@ringset/protocol'
+import { isContent, type Message, messageKinds, plainHeader } from '@ringset/protocol/packets'
+import { breakMessage, disappearance } from '@ringset/protocol/testing'
 import { describe, expect, it, vi } from 'vitest'
 import { msgidAt, pageBefore, pageFrom, type Range, type ReadPage } from './page-before.ts'
 

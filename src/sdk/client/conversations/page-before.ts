@@ -1,8 +1,12 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { isBreak, lastBefore } from '@ringset/protocol/eras.ts'
-import type { HistoryPage, Message } from '@ringset/protocol/packets/layouts.ts'
-import { isContent } from '@ringset/protocol/packets/message-header.ts'
-import { type Disappearance, disappearanceIn } from '@ringset/protocol/packets/retention-kinds.ts'
+import { RingsetError } from '@ringset/base'
+import { isBreak, lastBefore } from '@ringset/protocol'
+import {
+  type Disappearance,
+  disappearanceIn,
+  type HistoryPage,
+  isContent,
+  type Message
+} from '@ringset/protocol/packets'
 
 /** Reads one page from `from`. It may have fewer messages than `limit` when they are large. */
 export type ReadPage = (from: number, limit: number) => Promise<HistoryPage>

@@ -1,5 +1,5 @@
-import type { LinkPreview } from '@ringset/protocol/content/content-types.ts'
-import type { QuietHours } from '@ringset/protocol/push/quiet-hours.ts'
+import type { LinkPreview } from '@ringset/protocol/content'
+import type { QuietHours } from '@ringset/protocol/features'
 import type { BasicClient } from '../api.ts'
 import type { CallOptions } from '../message-api.ts'
 

@@ -1,12 +1,8 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { fields, flag, integer, oneOf, optional } from '@ringset/protocol/arguments.ts'
-import type {
-  ConversationPatch,
-  UserLevel
-} from '@ringset/protocol/packets/conversation-layouts.ts'
-import type { ReadState } from '@ringset/protocol/packets/layouts.ts'
-import { type NotifyLevel, notifyLevels } from '@ringset/protocol/push/notify-level.ts'
-import { isGroup, parseSession, peerOf } from '@ringset/protocol/session.ts'
+import { RingsetError } from '@ringset/base'
+import { isGroup, parseSession, peerOf } from '@ringset/protocol'
+import { fields, flag, integer, oneOf, optional } from '@ringset/protocol/arguments'
+import { type NotifyLevel, notifyLevels } from '@ringset/protocol/features'
+import type { ConversationPatch, ReadState, UserLevel } from '@ringset/protocol/packets'
 import type { Call, CallAnswer } from '../calls.ts'
 import type { CallOptions, Privacy } from '../message-api.ts'
 

@@ -1,6 +1,5 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import type { Visibility } from '@ringset/protocol/packets/layouts.ts'
+import { RingsetError } from '@ringset/base'
+import type { PayloadOf, Visibility } from '@ringset/protocol/packets'
 import type { CallOptions, ClientEvents } from '../api.ts'
 import type { ClientCore } from '../client-core.ts'
 import type { Emitter } from '../emitter.ts'

@@ -1,8 +1,6 @@
-import type { RingsetError } from '@ringset/base/errors.ts'
-import type { Clock } from '@ringset/base/ports.ts'
-import { backoffMs, withJitter } from '@ringset/base/retry/backoff.ts'
-import type { HistoryPage, ReadState } from '@ringset/protocol/packets/layouts.ts'
-import { isGroup } from '@ringset/protocol/session.ts'
+import { backoffMs, type Clock, type RingsetError, withJitter } from '@ringset/base'
+import { isGroup } from '@ringset/protocol'
+import type { HistoryPage, ReadState } from '@ringset/protocol/packets'
 import type { SavedState } from '../store/saved-state.ts'
 import type { StoredValues } from '../store/store.ts'
 

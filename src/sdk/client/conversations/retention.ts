@@ -1,13 +1,14 @@
-import { platformBytes } from '@ringset/base/platform-bytes.ts'
-import { fields, integer, invalid, optional } from '@ringset/protocol/arguments.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { messageKinds, plainHeader } from '@ringset/protocol/packets/message-header.ts'
+import { platformBytes } from '@ringset/base/encoding'
+import { fields, integer, invalid, optional } from '@ringset/protocol/arguments'
 import {
   disappearanceIn,
   expiryIn,
+  type Message,
+  messageKinds,
+  type PayloadOf,
+  plainHeader,
   retentionLimits
-} from '@ringset/protocol/packets/retention-kinds.ts'
+} from '@ringset/protocol/packets'
 import type { Patch, Retention, RetentionPolicy } from '../message-api.ts'
 
 type Ask = (

@@ -1,15 +1,8 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import * as rules from '@ringset/protocol/arguments.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { searchLimits } from '@ringset/protocol/packets/user-data-kinds.ts'
-import {
-  compare,
-  parsePlace,
-  placeBefore,
-  placeMsMax,
-  placeText
-} from '@ringset/protocol/search/position.ts'
-import { groupSession, isGroup, parseSession } from '@ringset/protocol/session.ts'
+import { RingsetError } from '@ringset/base'
+import { groupSession, isGroup, parseSession } from '@ringset/protocol'
+import * as rules from '@ringset/protocol/arguments'
+import { compare, parsePlace, placeBefore, placeMsMax, placeText } from '@ringset/protocol/features'
+import { type PayloadOf, searchLimits } from '@ringset/protocol/packets'
 import type { Call } from '../calls.ts'
 import { sessionOf } from '../client-arguments.ts'
 import type { CallOptions, SearchOptions, SearchPage, SearchRange } from '../message-api.ts'

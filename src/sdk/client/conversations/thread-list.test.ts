@@ -1,5 +1,4 @@
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { plainHeader } from '@ringset/protocol/packets/message-header.ts'
+import { type Message, plainHeader } from '@ringset/protocol/packets'
 import { expect, it, vi } from 'vitest'
 import type { ClientEvents } from '../api.ts'
 import type { Call } from '../calls.ts'

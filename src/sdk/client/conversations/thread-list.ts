@@ -1,6 +1,5 @@
-import { type Summary, summaryIn } from '@ringset/protocol/content/summary.ts'
-import type { Message, ReadState } from '@ringset/protocol/packets/layouts.ts'
-import type { MessageHeader } from '@ringset/protocol/packets/message-header.ts'
+import { type Summary, summaryIn } from '@ringset/protocol/content'
+import type { Message, MessageHeader, ReadState } from '@ringset/protocol/packets'
 import type { ClientEvents } from '../api.ts'
 import type { Call } from '../calls.ts'
 import type { Emitter } from '../emitter.ts'

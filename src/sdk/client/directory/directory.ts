@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { OwnProfile, Profile, ProfileChange } from '@ringset/protocol/records/profile.ts'
+import { RingsetError } from '@ringset/base'
+import type { OwnProfile, Profile, ProfileChange } from '@ringset/protocol/features'
 import type { EntryClient } from '../api.ts'
 import type { CallOptions } from '../message-api.ts'
 

@@ -1,5 +1,5 @@
-import { pagesOf } from '@ringset/base/pages.ts'
-import type { OpenGroup } from '@ringset/protocol/records/profile.ts'
+import { pagesOf } from '@ringset/base/async'
+import type { OpenGroup } from '@ringset/protocol/features'
 import type { CallOptions, EntryClient } from '../api.ts'
 
 /** A link with which up to `limit` people create their own accounts. */

@@ -1,5 +1,4 @@
-import { attachments } from '@ringset/protocol/content/attachments.ts'
-import type { Attachment } from '@ringset/protocol/content/content-types.ts'
+import { type Attachment, attachments } from '@ringset/protocol/content'
 import type { BasicClient } from '../api.ts'
 import { sessionOf } from '../client-arguments.ts'
 import type { CallOptions, ConversationId } from '../message-api.ts'

@@ -1,4 +1,4 @@
-import type { Attachment, MediaDetails } from '@ringset/protocol/content/content-types.ts'
+import type { Attachment, MediaDetails } from '@ringset/protocol/content'
 import type { CallOptions } from '../message-api.ts'
 
 export interface UploadProgress {

@@ -1,17 +1,17 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { platformBytes } from '@ringset/base/platform-bytes.ts'
-import { pause, signalWithTimeout, whenAborted } from '@ringset/base/wait.ts'
-import { retryAfterMsOf } from '@ringset/net/retry-after.ts'
-import * as rules from '@ringset/protocol/arguments.ts'
+import { RingsetError } from '@ringset/base'
+import { pause, signalWithTimeout, whenAborted } from '@ringset/base/async'
+import { platformBytes } from '@ringset/base/encoding'
+import { retryAfterMsOf } from '@ringset/net/portable'
+import { fileLimits, isFileId } from '@ringset/protocol'
+import * as rules from '@ringset/protocol/arguments'
 import {
+  type Attachment,
   attachment,
   fileId,
   fileIdsOf,
   mediaDetails,
   pictureSize
-} from '@ringset/protocol/content/attachments.ts'
-import type { Attachment } from '@ringset/protocol/content/content-types.ts'
-import { fileLimits, isFileId } from '@ringset/protocol/files.ts'
+} from '@ringset/protocol/content'
 import type { BasicClient, Fetch, HttpSender } from '../api.ts'
 import { callOptions, sessionOf } from '../client-arguments.ts'
 import type { CallOptions, ConversationId } from '../message-api.ts'

@@ -1,4 +1,4 @@
-import type { GroupData, GroupSettings } from '@ringset/protocol/group-settings.ts'
+import type { GroupData, GroupSettings } from '@ringset/protocol'
 import type { CallOptions, Patch } from '../message-api.ts'
 
 /** A group has exactly one owner. */

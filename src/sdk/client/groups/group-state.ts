@@ -1,13 +1,13 @@
-import type { Summary } from '@ringset/protocol/content/summary.ts'
+import { parseSession } from '@ringset/protocol'
+import type { Summary } from '@ringset/protocol/content'
 import {
   decodeGroupEvent,
   groupRoles,
+  type Message,
   memberCountChange,
+  messageKinds,
   type GroupInfo as StoredInfo
-} from '@ringset/protocol/packets/group-layouts.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { messageKinds } from '@ringset/protocol/packets/message-header.ts'
-import { parseSession } from '@ringset/protocol/session.ts'
+} from '@ringset/protocol/packets'
 import type {
   GroupEvent,
   GroupInfo,

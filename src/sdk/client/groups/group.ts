@@ -1,24 +1,24 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { pagesAfter } from '@ringset/base/pages.ts'
-import * as rules from '@ringset/protocol/arguments.ts'
+import { RingsetError } from '@ringset/base'
+import { pagesAfter } from '@ringset/base/async'
 import {
   type GroupChoice,
   type GroupData,
   type GroupSettings,
+  groupSession,
   mapChoices
-} from '@ringset/protocol/group-settings.ts'
-import { matcherOf } from '@ringset/protocol/packets/group-kinds.ts'
+} from '@ringset/protocol'
+import * as rules from '@ringset/protocol/arguments'
 import {
+  afterEffect,
   blankChange,
   type GroupChange,
   groupLimits,
+  hardLimits,
   isGroupData,
-  memberClasses
-} from '@ringset/protocol/packets/group-layouts.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { hardLimits } from '@ringset/protocol/packets/layouts.ts'
-import { groupSession } from '@ringset/protocol/session.ts'
-import { afterEffect } from '@ringset/protocol/work/effects.ts'
+  matcherOf,
+  memberClasses,
+  type PayloadOf
+} from '@ringset/protocol/packets'
 import type { CallAnswer } from '../calls.ts'
 import type { CallOptions } from '../message-api.ts'
 import { freshStream } from '../sending/message-key.ts'

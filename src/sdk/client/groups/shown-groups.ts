@@ -1,4 +1,4 @@
-import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
+import { groupLimits } from '@ringset/protocol/packets'
 
 /** The groups whose messages a passive device needs. */
 export class ShownGroups {

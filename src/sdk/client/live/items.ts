@@ -1,8 +1,11 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { isBreak, isGap, lastBefore } from '@ringset/protocol/eras.ts'
-import type { Message as ProtocolMessage } from '@ringset/protocol/packets/layouts.ts'
-import { isContent, isThreadOnly } from '@ringset/protocol/packets/message-header.ts'
-import { policyIn } from '@ringset/protocol/packets/retention-kinds.ts'
+import { RingsetError } from '@ringset/base'
+import { isBreak, isGap, lastBefore } from '@ringset/protocol'
+import {
+  isContent,
+  isThreadOnly,
+  type Message as ProtocolMessage,
+  policyIn
+} from '@ringset/protocol/packets'
 import type { Conversation } from '../api.ts'
 import { groupEventOf } from '../groups/group-state.ts'
 import { ReceivedMessage } from '../receiving/received-message.ts'

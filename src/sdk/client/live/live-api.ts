@@ -1,7 +1,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-import type { RingsetError } from '@ringset/base/errors.ts'
-import type { Body, Content, MessageType } from '@ringset/protocol/content/content-types.ts'
-import type { NotifyLevel } from '@ringset/protocol/push/notify-level.ts'
+import type { RingsetError } from '@ringset/base'
+import type { Body, Content, MessageType } from '@ringset/protocol/content'
+import type { NotifyLevel } from '@ringset/protocol/features'
 import type {
   Group,
   GroupEvent,

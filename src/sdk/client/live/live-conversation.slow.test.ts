@@ -1,4 +1,4 @@
-import { encodeBody } from '@ringset/protocol/content/content.ts'
+import { encodeBody } from '@ringset/protocol/content'
 import { ModelCluster } from '@ringset/test/support/model-cluster.ts'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import type { BasicClient } from '../api.ts'

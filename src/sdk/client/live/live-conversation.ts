@@ -1,10 +1,14 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { callable, flag, integer, invalid, oneOf, optional } from '@ringset/protocol/arguments.ts'
-import type { Body } from '@ringset/protocol/content/content-types.ts'
-import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
-import type { Message, Notice } from '@ringset/protocol/packets/layouts.ts'
-import { isContent, isThreadOnly } from '@ringset/protocol/packets/message-header.ts'
-import { isGroup, parseSession, peerOf } from '@ringset/protocol/session.ts'
+import { RingsetError } from '@ringset/base'
+import { isGroup, parseSession, peerOf } from '@ringset/protocol'
+import { callable, flag, integer, invalid, oneOf, optional } from '@ringset/protocol/arguments'
+import type { Body } from '@ringset/protocol/content'
+import {
+  groupLimits,
+  isContent,
+  isThreadOnly,
+  type Message,
+  type Notice
+} from '@ringset/protocol/packets'
 import { sendArguments } from '../client-arguments.ts'
 import { Emitter } from '../emitter.ts'
 import { copyFiles } from '../files/copy-files.ts'

@@ -1,5 +1,5 @@
 import { getEventListeners } from 'node:events'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import { afterEach, expect, it, vi } from 'vitest'
 import { type GroupCall, GroupHandle } from '../groups/group.ts'
 import type { Group, GroupEvent, GroupInfo, GroupMember } from '../groups/group-api.ts'

@@ -1,5 +1,5 @@
-import type { Summary } from '@ringset/protocol/content/summary.ts'
-import { groupLimits, memberCountChange } from '@ringset/protocol/packets/group-layouts.ts'
+import type { Summary } from '@ringset/protocol/content'
+import { groupLimits, memberCountChange } from '@ringset/protocol/packets'
 import type { Group, GroupEvent, GroupInfo, GroupMember, MemberQuery } from '../groups/group-api.ts'
 import {
   changesMembership,

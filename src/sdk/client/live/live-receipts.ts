@@ -1,4 +1,4 @@
-import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
+import { groupLimits } from '@ringset/protocol/packets'
 import type { Group, GroupInfo, Receipt } from '../groups/group-api.ts'
 import { RepeatedRead } from './repeated-read.ts'
 

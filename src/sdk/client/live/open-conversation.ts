@@ -1,15 +1,14 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { backoffMs } from '@ringset/base/retry/backoff.ts'
-import { whenAborted } from '@ringset/base/wait.ts'
-import { summaryIn } from '@ringset/protocol/content/summary.ts'
-import { isBreak, isGap } from '@ringset/protocol/eras.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { isContent } from '@ringset/protocol/packets/message-header.ts'
+import { backoffMs, RingsetError } from '@ringset/base'
+import { whenAborted } from '@ringset/base/async'
+import { isBreak, isGap } from '@ringset/protocol'
+import { summaryIn } from '@ringset/protocol/content'
 import {
   expiryIn,
+  isContent,
+  type Message,
   policyIn,
   type RetentionPolicy
-} from '@ringset/protocol/packets/retention-kinds.ts'
+} from '@ringset/protocol/packets'
 import type { BasicClient } from '../api.ts'
 import type { Call } from '../calls.ts'
 import { type Pins, pinsAfter } from '../conversations/amendments.ts'

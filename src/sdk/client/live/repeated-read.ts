@@ -1,6 +1,5 @@
-import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import type { RingsetError } from '@ringset/base/errors.ts'
-import { whenAborted } from '@ringset/base/wait.ts'
+import { errorCodes, type RingsetError } from '@ringset/base'
+import { whenAborted } from '@ringset/base/async'
 import { asRingsetError } from '../client-ended.ts'
 
 type Read = () => Promise<void>

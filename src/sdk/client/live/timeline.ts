@@ -1,7 +1,6 @@
-import { omitsContent } from '@ringset/protocol/content/summary.ts'
-import { isBreak, isNext } from '@ringset/protocol/eras.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { isContent, isThreadOnly, messageKinds } from '@ringset/protocol/packets/message-header.ts'
+import { isBreak, isNext } from '@ringset/protocol'
+import { omitsContent } from '@ringset/protocol/content'
+import { isContent, isThreadOnly, type Message, messageKinds } from '@ringset/protocol/packets'
 import { amended, withReply } from '../conversations/amendments.ts'
 import type { Range } from '../conversations/page-before.ts'
 

@@ -1,4 +1,4 @@
-import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
+import { groupLimits } from '@ringset/protocol/packets'
 
 /** A user counts as typing for this long after each signal. */
 export const typingMs = 5_000

@@ -3,7 +3,7 @@ import { link, open, readdir, realpath, symlink, unlink } from 'node:fs/promises
 import { connect, createServer, type Server } from 'node:net'
 import { hostname } from 'node:os'
 import { basename, dirname, join, resolve } from 'node:path'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 
 /** How long to wait for the lock holder to respond. */
 const answerMs = 1_000

@@ -1,6 +1,5 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { ClientTransports } from '@ringset/net/clients/client-connection.ts'
-import type { Transport } from '@ringset/net/transports/transport.ts'
+import { RingsetError } from '@ringset/base'
+import type { ClientTransports, Transport } from '@ringset/net/portable'
 import type { BasicClient, ClientOptions } from '../api.ts'
 import { MessengerClient } from '../client.ts'
 import { nodePlatform, nodeTransports } from './node-platform.ts'

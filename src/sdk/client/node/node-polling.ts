@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http'
-import { pollingDataBytes } from '@ringset/net/transports/polling-protocol.ts'
+import { pollingDataBytes } from '@ringset/net/portable'
 import type { PollingHttp, PollingResponse } from '../connection/long-polling.ts'
 import type { OriginFor } from './node-web-sockets.ts'
 import { Outbound } from './outbound.ts'

@@ -4,14 +4,19 @@ import { type RequestOptions, request as secureRequest } from 'node:https'
 import { isIP, type Socket } from 'node:net'
 import { pipeline, Readable } from 'node:stream'
 import { connect as connectTls } from 'node:tls'
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
-import { isWebSocket, preferringTcp } from '@ringset/base/host-port.ts'
-import { contextTrusting } from '@ringset/net/clients/gateway-sockets.ts'
-import { dialServer, secured } from '@ringset/net/dial/dial-server.ts'
-import { type Abortable, DialingAgent } from '@ringset/net/dial/dialing-agent.ts'
-import { HttpConnections, openTunnel, proxyFor } from '@ringset/net/http-proxy.ts'
-import { invalid } from '@ringset/protocol/arguments.ts'
+import { isWebSocket, preferringTcp, RingsetError, reasonOf } from '@ringset/base'
+import { getOrInsert } from '@ringset/base/collections'
+import {
+  type Abortable,
+  contextTrusting,
+  DialingAgent,
+  dialServer,
+  HttpConnections,
+  openTunnel,
+  proxyFor,
+  secured
+} from '@ringset/net'
+import { invalid } from '@ringset/protocol/arguments'
 import type { Fetch } from '../api.ts'
 
 export interface OutboundSettings {

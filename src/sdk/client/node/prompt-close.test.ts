@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { getEventListeners, once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
-import { silentLog } from '@ringset/base/ports.ts'
+import { silentLog } from '@ringset/base'
 import { watchLeftovers } from '@ringset/test/support/leftovers.ts'
 import { until } from '@ringset/test/support/until.ts'
 import { expect, it, onTestFinished, vi } from 'vitest'

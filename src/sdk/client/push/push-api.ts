@@ -1,5 +1,5 @@
-import type { Content } from '@ringset/protocol/content/content-types.ts'
-import type { PushPayload } from '@ringset/protocol/push/payload.ts'
+import type { Content } from '@ringset/protocol/content'
+import type { PushPayload } from '@ringset/protocol/features'
 import type { CallOptions } from '../message-api.ts'
 
 /** Where the notifications of a device go. */

@@ -1,8 +1,7 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { platformBytes } from '@ringset/base/platform-bytes.ts'
-import { decodeBody } from '@ringset/protocol/content/content.ts'
-import { messageTypes } from '@ringset/protocol/content/message-check.ts'
-import type { PushPayload } from '@ringset/protocol/push/payload.ts'
+import { RingsetError } from '@ringset/base'
+import { platformBytes } from '@ringset/base/encoding'
+import { decodeBody, messageTypes } from '@ringset/protocol/content'
+import type { PushPayload } from '@ringset/protocol/features'
 import type { BasicClient } from '../api.ts'
 import type { CallOptions } from '../message-api.ts'
 import type {

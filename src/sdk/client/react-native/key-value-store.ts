@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import { redundantEntries, salvage } from '../store/damage.ts'
 import { applyChanges, type ClientStore, type StoredValues } from '../store/store.ts'
 

@@ -1,6 +1,6 @@
 /** `ringset/react-native`. It has the exports of `ringset/client`. */
 import './globals.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import type { BasicClient, CallOptions, ClientOptions, PollingMode } from '../api.ts'
 import { MessengerClient } from '../client.ts'
 import { connectOn } from '../connect-on.ts'

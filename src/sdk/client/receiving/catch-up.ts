@@ -14,11 +14,9 @@
  * - A catch-up that makes no progress backs off.
  */
 
-import type { Random } from '@ringset/base/ports.ts'
-import { backoffMs } from '@ringset/base/retry/backoff.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import type { Cursor, LogPosition } from '@ringset/protocol/packets/layouts.ts'
-import { shareAfter, wholeShare } from '@ringset/protocol/share.ts'
+import { backoffMs, type Random } from '@ringset/base'
+import { shareAfter, wholeShare } from '@ringset/protocol'
+import type { Cursor, LogPosition, PayloadOf } from '@ringset/protocol/packets'
 import { Heartbeat } from '../connection/heartbeat.ts'
 import type { Inbox } from './inbox.ts'
 

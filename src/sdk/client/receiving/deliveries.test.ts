@@ -1,6 +1,5 @@
-import { type LogFacts, silentLog } from '@ringset/base/ports.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { plainHeader } from '@ringset/protocol/packets/message-header.ts'
+import { type LogFacts, silentLog } from '@ringset/base'
+import { type Message, plainHeader } from '@ringset/protocol/packets'
 import { until } from '@ringset/test/support/until.ts'
 import { describe, expect, it, vi } from 'vitest'
 import { type Consumer, Deliveries, type DeliveriesOptions, unsavedMax } from './deliveries.ts'

@@ -1,4 +1,4 @@
-import type { Cursor, LogPosition } from '@ringset/protocol/packets/layouts.ts'
+import type { Cursor, LogPosition } from '@ringset/protocol/packets'
 
 /** A position that can be stored once the device has processed all messages up to `openHeads`. */
 interface Candidate {

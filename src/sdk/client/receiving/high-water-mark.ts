@@ -1,5 +1,4 @@
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import type { LogPosition } from '@ringset/protocol/packets/layouts.ts'
+import type { LogPosition, PayloadOf } from '@ringset/protocol/packets'
 
 /** The stored form of a device's high-water mark. */
 export interface StoredMark {

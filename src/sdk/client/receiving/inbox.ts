@@ -12,14 +12,16 @@
  * - The buffer is bounded. Messages that do not fit are fetched again.
  */
 
-import { Link, LinkedSet } from '@ringset/base/collections/linked-set.ts'
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import { platformBytes } from '@ringset/base/platform-bytes.ts'
-import { eraMessages, isNext, missedRange, nextEra } from '@ringset/protocol/eras.ts'
-import type { Cursor, LogPosition, Message, Page } from '@ringset/protocol/packets/layouts.ts'
-import { isSummary } from '@ringset/protocol/packets/message-header.ts'
-import { isGroup } from '@ringset/protocol/session.ts'
-import { isInShare } from '@ringset/protocol/share.ts'
+import { getOrInsert, Link, LinkedSet } from '@ringset/base/collections'
+import { platformBytes } from '@ringset/base/encoding'
+import { eraMessages, isGroup, isInShare, isNext, missedRange, nextEra } from '@ringset/protocol'
+import {
+  type Cursor,
+  isSummary,
+  type LogPosition,
+  type Message,
+  type Page
+} from '@ringset/protocol/packets'
 import { DevicePosition } from './device-position.ts'
 import { HighWaterMark } from './high-water-mark.ts'
 

@@ -1,4 +1,4 @@
-import type { RingsetError } from '@ringset/base/errors.ts'
+import type { RingsetError } from '@ringset/base'
 import type { AckableDelivery, Delivery } from '../api.ts'
 import type { Deliveries } from './deliveries.ts'
 

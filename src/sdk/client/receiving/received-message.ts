@@ -1,9 +1,15 @@
-import { decodeShown, type Encoded } from '@ringset/protocol/content/content.ts'
-import { messageTypes } from '@ringset/protocol/content/message-check.ts'
-import { textOf, typeName } from '@ringset/protocol/content/message-types.ts'
-import type { MessageStatus } from '@ringset/protocol/packets/conversation-layouts.ts'
-import type { Message as ProtocolMessage } from '@ringset/protocol/packets/layouts.ts'
-import { isContent } from '@ringset/protocol/packets/message-header.ts'
+import {
+  decodeShown,
+  type Encoded,
+  messageTypes,
+  textOf,
+  typeName
+} from '@ringset/protocol/content'
+import {
+  isContent,
+  type MessageStatus,
+  type Message as ProtocolMessage
+} from '@ringset/protocol/packets'
 import type { Content, Delivery, History, MessageType, Reaction } from '../api.ts'
 import { statusOf } from '../conversations/amendments.ts'
 import { msgidAt, pageBefore, pageFrom, type ReadPage } from '../conversations/page-before.ts'

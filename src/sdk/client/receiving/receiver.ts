@@ -1,5 +1,4 @@
-import type { RingsetError } from '@ringset/base/errors.ts'
-import type { Clock, Log } from '@ringset/base/ports.ts'
+import type { Clock, Log, RingsetError } from '@ringset/base'
 import type { Delivery } from '../api.ts'
 import { withTimeout } from '../promises.ts'
 import {

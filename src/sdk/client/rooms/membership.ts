@@ -1,10 +1,5 @@
-import { errorCodeOf, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { Random } from '@ringset/base/ports.ts'
-import { backoffMs } from '@ringset/base/retry/backoff.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
-import type { RoomMessage } from '@ringset/protocol/packets/room-kinds.ts'
+import { backoffMs, errorCodeOf, errorCodes, type Random, RingsetError } from '@ringset/base'
+import { type Packet, type PayloadOf, packet, type RoomMessage } from '@ringset/protocol/packets'
 import type { ClientCore } from '../client-core.ts'
 import type { RoomSnapshot } from './room-api.ts'
 

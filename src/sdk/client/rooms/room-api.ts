@@ -1,5 +1,5 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-import type { RingsetError } from '@ringset/base/errors.ts'
+import type { RingsetError } from '@ringset/base'
 
 /** A room message, including the user's own messages. */
 export interface RoomMessage {

@@ -1,6 +1,6 @@
-import * as rules from '@ringset/protocol/arguments.ts'
-import { typeOf } from '@ringset/protocol/content/message-types.ts'
-import { checkRoom, checkRoomMessage } from '@ringset/protocol/room.ts'
+import { checkRoom, checkRoomMessage } from '@ringset/protocol'
+import * as rules from '@ringset/protocol/arguments'
+import { typeOf } from '@ringset/protocol/content'
 import type { RoomSendOptions } from './room-api.ts'
 
 export const roomName: rules.Rule<string> = (value, name) => {

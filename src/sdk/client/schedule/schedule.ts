@@ -1,10 +1,5 @@
-import * as rules from '@ringset/protocol/arguments.ts'
-import type { Content } from '@ringset/protocol/content/content-types.ts'
-import type {
-  MessageRef,
-  Scheduled,
-  ScheduleTime
-} from '@ringset/protocol/content/schedule-types.ts'
+import * as rules from '@ringset/protocol/arguments'
+import type { Content, MessageRef, Scheduled, ScheduleTime } from '@ringset/protocol/content'
 import type { BasicClient } from '../api.ts'
 import { sessionOf } from '../client-arguments.ts'
 import type { CallOptions, Recipient } from '../message-api.ts'

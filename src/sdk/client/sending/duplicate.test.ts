@@ -1,4 +1,4 @@
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import type { PayloadOf } from '@ringset/protocol/packets'
 import { expect, it } from 'vitest'
 import { Emitter } from '../emitter.ts'
 import { Sender } from './sender.ts'

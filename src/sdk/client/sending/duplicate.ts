@@ -1,6 +1,6 @@
-import { Tally } from '@ringset/base/collections/tally.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import { RingsetError } from '@ringset/base'
+import { Tally } from '@ringset/base/collections'
+import type { PayloadOf } from '@ringset/protocol/packets'
 import type { Sent } from '../message-api.ts'
 import type { Outgoing, SendResult } from './outbox.ts'
 

@@ -1,6 +1,6 @@
 import { sha256 } from '@noble/hashes/sha2.js'
-import { platformBytes } from '@ringset/base/platform-bytes.ts'
-import { firstKeyId } from '@ringset/protocol/message-key.ts'
+import { platformBytes } from '@ringset/base/encoding'
+import { firstKeyId } from '@ringset/protocol'
 
 /** Derives a clientMsgId from an idempotency key. Every process derives the same id. */
 export function idOfKey(key: string): number {

@@ -1,6 +1,5 @@
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { firstKeyId } from '@ringset/protocol/message-key.ts'
+import { type ErrorCode, RingsetError } from '@ringset/base'
+import { firstKeyId } from '@ringset/protocol'
 import * as fc from 'fast-check'
 import { describe, expect, it, vi } from 'vitest'
 import {

@@ -13,16 +13,17 @@
  * - Sessions whose set does not answer leave the shared window to the others: see `StalledQueues`.
  */
 
-import { Link, LinkedSet } from '@ringset/base/collections/linked-set.ts'
-import { SmallMap } from '@ringset/base/collections/small-map.ts'
-import { type ErrorCode, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { backoffMs } from '@ringset/base/retry/backoff.ts'
-import { TimerWheel, unscheduled, type WheelEntry } from '@ringset/base/timer-wheel.ts'
-import type { MessageOrder } from '@ringset/protocol/message-order.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { hardLimits } from '@ringset/protocol/packets/layouts.ts'
-import type { MessageHeader } from '@ringset/protocol/packets/message-header.ts'
+import { backoffMs, type ErrorCode, errorCodes, RingsetError } from '@ringset/base'
+import {
+  Link,
+  LinkedSet,
+  SmallMap,
+  TimerWheel,
+  unscheduled,
+  type WheelEntry
+} from '@ringset/base/collections'
+import type { MessageOrder } from '@ringset/protocol'
+import { hardLimits, type MessageHeader, type PayloadOf } from '@ringset/protocol/packets'
 import { isOutage, refusal } from '@ringset/route-client/message-refusal.ts'
 import { OrderedMessage, SendWindow } from '@ringset/route-client/send-window.ts'
 import { notSent } from '../client-ended.ts'

@@ -1,4 +1,4 @@
-import { invalid } from '@ringset/protocol/arguments.ts'
+import { invalid } from '@ringset/protocol/arguments'
 import { refuseIfAborted } from '../client-ended.ts'
 import { onAbort } from '../promises.ts'
 

@@ -1,8 +1,7 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { Clock } from '@ringset/base/ports.ts'
-import { contentHeader, decodeBody } from '@ringset/protocol/content/content.ts'
-import { firstKeyId } from '@ringset/protocol/message-key.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import { type Clock, RingsetError } from '@ringset/base'
+import { firstKeyId } from '@ringset/protocol'
+import { contentHeader, decodeBody } from '@ringset/protocol/content'
+import type { PayloadOf } from '@ringset/protocol/packets'
 import { refusal } from '@ringset/route-client/message-refusal.ts'
 import type {
   BasicClient,

@@ -1,5 +1,4 @@
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { TokenBucket } from '@ringset/base/token-bucket.ts'
+import { type ErrorCode, TokenBucket } from '@ringset/base'
 
 /**
  * The send rate of all stalled sessions together, in bytes. It is a quarter of what a gateway reads

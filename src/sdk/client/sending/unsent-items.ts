@@ -1,6 +1,6 @@
-import { Link, LinkedSet } from '@ringset/base/collections/linked-set.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
+import { RingsetError } from '@ringset/base'
+import { Link, LinkedSet } from '@ringset/base/collections'
+import type { Message } from '@ringset/protocol/packets'
 import type { Sent } from '../api.ts'
 import { Outgoing, type SendResult } from './outbox.ts'
 

@@ -2,7 +2,7 @@
  * Recovery from a damaged store. The server has the messages and the list, so those are dropped.
  * Only the device has its sign-in and its outbox, so those are kept where they are readable.
  */
-import { parseJson } from '@ringset/base/parse-json.ts'
+import { parseJson } from '@ringset/base/input'
 import type { StoreDamage } from '../api.ts'
 import { signInKey } from '../connection/sign-in.ts'
 import { isReadableUnsent, unsentIdOf } from '../sending/unsent.ts'

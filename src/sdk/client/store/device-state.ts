@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { Cursor, LogPosition } from '@ringset/protocol/packets/layouts.ts'
+import { RingsetError } from '@ringset/base'
+import type { Cursor, LogPosition } from '@ringset/protocol/packets'
 import { markOf, type StoredMark } from '../receiving/high-water-mark.ts'
 import type { StoredValues } from './store.ts'
 

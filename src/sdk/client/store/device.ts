@@ -1,6 +1,5 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { Log } from '@ringset/base/ports.ts'
-import { eraMessages } from '@ringset/protocol/eras.ts'
+import { type Log, RingsetError } from '@ringset/base'
+import { eraMessages } from '@ringset/protocol'
 import type { ClientEvents } from '../api.ts'
 import type { Conversations } from '../conversations/conversations.ts'
 import type { ConnectedCluster, Start } from '../core-env.ts'

@@ -1,9 +1,14 @@
-import { assert } from '@ringset/base/errors.ts'
-import { platformBytes } from '@ringset/base/platform-bytes.ts'
-import { isBreak } from '@ringset/protocol/eras.ts'
-import { message as layout, type Message } from '@ringset/protocol/packets/layouts.ts'
-import { isContent, plainHeader } from '@ringset/protocol/packets/message-header.ts'
-import { disappearanceIn, expiryIn } from '@ringset/protocol/packets/retention-kinds.ts'
+import { assert } from '@ringset/base'
+import { platformBytes } from '@ringset/base/encoding'
+import { isBreak } from '@ringset/protocol'
+import {
+  disappearanceIn,
+  expiryIn,
+  isContent,
+  message as layout,
+  type Message,
+  plainHeader
+} from '@ringset/protocol/packets'
 import { amended, statusOf, withReply } from '../conversations/amendments.ts'
 import { endOfLifeMs } from '../conversations/retention.ts'
 import { isItem } from '../live/timeline.ts'

@@ -1,6 +1,5 @@
-import { eraMessages } from '@ringset/protocol/eras.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { plainHeader } from '@ringset/protocol/packets/message-header.ts'
+import { eraMessages } from '@ringset/protocol'
+import { type Message, plainHeader } from '@ringset/protocol/packets'
 import { expect, it } from 'vitest'
 import type { Call } from '../calls.ts'
 import { LostMessages, lostPrefix } from './lost-messages.ts'

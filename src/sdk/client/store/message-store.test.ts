@@ -1,5 +1,5 @@
-import { encodeBody } from '@ringset/protocol/content/content.ts'
-import { plainHeader } from '@ringset/protocol/packets/message-header.ts'
+import { encodeBody } from '@ringset/protocol/content'
+import { plainHeader } from '@ringset/protocol/packets'
 import { ModelCluster } from '@ringset/test/support/model-cluster.ts'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import type { BasicClient } from '../api.ts'

@@ -1,11 +1,14 @@
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import { assert, type RingsetError } from '@ringset/base/errors.ts'
-import type { Clock } from '@ringset/base/ports.ts'
-import { omitsContent } from '@ringset/protocol/content/summary.ts'
-import { isBreak, isMissedRange } from '@ringset/protocol/eras.ts'
-import { conversation as listedLayout, type Message } from '@ringset/protocol/packets/layouts.ts'
-import { disappearanceIn, expiryIn } from '@ringset/protocol/packets/retention-kinds.ts'
-import { isCrowded } from '@ringset/protocol/push/notify-level.ts'
+import { assert, type Clock, type RingsetError } from '@ringset/base'
+import { getOrInsert } from '@ringset/base/collections'
+import { isBreak, isMissedRange } from '@ringset/protocol'
+import { omitsContent } from '@ringset/protocol/content'
+import { isCrowded } from '@ringset/protocol/features'
+import {
+  disappearanceIn,
+  expiryIn,
+  conversation as listedLayout,
+  type Message
+} from '@ringset/protocol/packets'
 import type { ClientEvents, FollowedThread, StoredState } from '../api.ts'
 import type { Call } from '../calls.ts'
 import type { Conversations, Listed } from '../conversations/conversations.ts'

@@ -1,5 +1,4 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { Clock } from '@ringset/base/ports.ts'
+import { type Clock, RingsetError } from '@ringset/base'
 import { withTimeout } from '../promises.ts'
 import type { ClientStore, StoredValues } from './store.ts'
 

@@ -1,6 +1,5 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { parseJson } from '@ringset/base/parse-json.ts'
-import type { Log } from '@ringset/base/ports.ts'
+import { type Log, RingsetError } from '@ringset/base'
+import { parseJson } from '@ringset/base/input'
 import type { StoreDamage } from '../api.ts'
 import { signInKey } from '../connection/sign-in.ts'
 import { unsentIdOf } from '../sending/unsent.ts'

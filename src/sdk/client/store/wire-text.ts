@@ -1,6 +1,4 @@
-import { ByteReader, ByteWriter } from '@ringset/base/bytes.ts'
-import type { Codec } from '@ringset/base/fields.ts'
-import { platformBytes } from '@ringset/base/platform-bytes.ts'
+import { ByteReader, ByteWriter, type Codec, platformBytes } from '@ringset/base/encoding'
 
 /** Encodes each byte as one character, because a store holds only strings. */
 export function binaryText(bytes: Uint8Array): string {

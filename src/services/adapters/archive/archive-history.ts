@@ -1,6 +1,6 @@
-import { decodeMessage, encodeMessage } from '@ringset/protocol/content/stored-message.ts'
-import { breakAt } from '@ringset/protocol/eras.ts'
-import { messageKinds } from '@ringset/protocol/packets/message-header.ts'
+import { breakAt } from '@ringset/protocol'
+import { decodeMessage, encodeMessage } from '@ringset/protocol/content'
+import { messageKinds } from '@ringset/protocol/packets'
 import type {
   ArchivedPage,
   ArchiveQuery,

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import { Database, type DatabaseOptions, isMissingTable, type Sql } from './database.ts'
 import {
   checkOwner,

@@ -7,8 +7,8 @@
 import { once } from 'node:events'
 import { isIP, type Socket } from 'node:net'
 import { type ConnectionOptions, checkServerIdentity, connect } from 'node:tls'
-import { readKeyFile } from '@ringset/control/config/secrets.ts'
-import { dialServer, secured } from '@ringset/net/dial/dial-server.ts'
+import { readKeyFile } from '@ringset/control/config'
+import { dialServer, secured } from '@ringset/net'
 import pg from 'pg'
 
 const sslModes = ['disable', 'allow', 'prefer', 'require', 'verify-ca', 'verify-full']

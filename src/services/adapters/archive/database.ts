@@ -1,4 +1,4 @@
-import { addressOf } from '@ringset/control/config/secrets.ts'
+import { addressOf } from '@ringset/control/config'
 import pg from 'pg'
 import { connectionSettings } from './database-connection.ts'
 

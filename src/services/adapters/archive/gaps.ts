@@ -1,6 +1,6 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { decodeMessage } from '@ringset/protocol/content/stored-message.ts'
-import { eraMessages, isBreak, lastBefore } from '@ringset/protocol/eras.ts'
+import { RingsetError } from '@ringset/base'
+import { eraMessages, isBreak, lastBefore } from '@ringset/protocol'
+import { decodeMessage } from '@ringset/protocol/content'
 import type { SessionRange } from '@ringset/router'
 import { arraysOf, type Sql } from './database.ts'
 

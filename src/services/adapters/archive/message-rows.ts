@@ -1,13 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { readableText } from '@ringset/protocol/content/content.ts'
-import {
-  decodeMessage,
-  encodeMessage,
-  isRecalled
-} from '@ringset/protocol/content/stored-message.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { isContent, messageKinds } from '@ringset/protocol/packets/message-header.ts'
-import { messageKeys } from '@ringset/protocol/search/words.ts'
+import { decodeMessage, encodeMessage, isRecalled, readableText } from '@ringset/protocol/content'
+import { messageKeys } from '@ringset/protocol/features'
+import { isContent, type Message, messageKinds } from '@ringset/protocol/packets'
 import type { SessionRange } from '@ringset/router'
 import type { Sql } from './database.ts'
 import { givenRanges, rangeArrays } from './gaps.ts'

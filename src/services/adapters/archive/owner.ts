@@ -1,7 +1,6 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { eraMessages } from '@ringset/protocol/eras.ts'
-import { ancestorsOf } from '@ringset/routing-table/lineage.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import { RingsetError } from '@ringset/base'
+import { eraMessages } from '@ringset/protocol'
+import { ancestorsOf, type RoutingTable } from '@ringset/routing-table'
 import type { Sql } from './database.ts'
 
 /** What the archive needs to know about the cluster that uses it. */

@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { JournalEvent, SinkProgress } from '@ringset/protocol/packets/event-kinds.ts'
+import { RingsetError } from '@ringset/base'
+import type { JournalEvent, SinkProgress } from '@ringset/protocol/packets'
 import { type ArchivePosition, covers } from '@ringset/router'
 import { isSenderTombstone } from '@ringset/router/rows'
 import { arraysOf, type Sql } from './database.ts'

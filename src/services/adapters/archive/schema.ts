@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import pg from 'pg'
 import type { Sql } from './database.ts'
 import { readOwner } from './owner.ts'

@@ -1,11 +1,11 @@
-import { decodeMessage, isRecalled } from '@ringset/protocol/content/stored-message.ts'
-import { isBreak, lastBefore } from '@ringset/protocol/eras.ts'
-import { messageKinds } from '@ringset/protocol/packets/message-header.ts'
+import { isBreak, lastBefore } from '@ringset/protocol'
+import { decodeMessage, isRecalled } from '@ringset/protocol/content'
 import {
   type Disappearance,
   disappearanceIn,
-  expiryIn
-} from '@ringset/protocol/packets/retention-kinds.ts'
+  expiryIn,
+  messageKinds
+} from '@ringset/protocol/packets'
 import type { SessionRange } from '@ringset/router'
 import { erasedBy, erasesReactions, isSenderTombstone, stubOf, voided } from '@ringset/router/rows'
 import type { Sql } from './database.ts'

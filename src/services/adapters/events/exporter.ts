@@ -1,12 +1,15 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { Log } from '@ringset/base/ports.ts'
-import { backoffMs, withJitter } from '@ringset/base/retry/backoff.ts'
-import type { SinkConfig } from '@ringset/control/config/schema/events-schema.ts'
-import type { DeliveryAttempt } from '@ringset/net/rpc/gen/ringset/control/v1/control_pb.ts'
-import type { Plain } from '@ringset/net/rpc/plain.ts'
-import type { EventOutcome, SinkProgress } from '@ringset/protocol/packets/event-kinds.ts'
-import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/protocol/packets/kinds.ts'
+import { backoffMs, type Log, RingsetError, withJitter } from '@ringset/base'
+import type { SinkConfig } from '@ringset/control/config'
+import type { DeliveryAttempt } from '@ringset/net/proto/control'
+import type { Plain } from '@ringset/net/rpc'
+import type {
+  AnswerKind,
+  EventOutcome,
+  PayloadOf,
+  RequestKind,
+  SinkProgress
+} from '@ringset/protocol/packets'
 import type { Sink } from './sink.ts'
 import type { UnreadReminders } from './unread-reminders.ts'
 

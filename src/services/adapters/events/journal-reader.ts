@@ -1,13 +1,12 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { pause } from '@ringset/base/wait.ts'
+import { RingsetError } from '@ringset/base'
+import { pause } from '@ringset/base/async'
 import type {
   DeadLetter,
   DeadLetterAction,
   JournalEvent,
   SlotPosition
-} from '@ringset/protocol/packets/event-kinds.ts'
-import { slotTotal } from '@ringset/routing-table/slot-of.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
+} from '@ringset/protocol/packets'
+import { slotTotal, type TableView } from '@ringset/routing-table'
 import type { CallSet } from './exporter.ts'
 
 /** The maximum number of attempts for slots that are moving to another set. */

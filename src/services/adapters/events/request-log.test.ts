@@ -1,6 +1,5 @@
-import { noMetrics, silentLog } from '@ringset/base/ports.ts'
-import { sinkTypes } from '@ringset/control/config/feature-settings.ts'
-import { eventsSection } from '@ringset/control/config/schema/events-schema.ts'
+import { noMetrics, silentLog } from '@ringset/base'
+import { eventsSection, sinkTypes } from '@ringset/control/testing'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import type { PublicEvent } from '../../foundation/events/event-format.ts'
 import { RequestLog } from './request-log.ts'

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
-import type { SinkConfig } from '@ringset/control/config/schema/events-schema.ts'
-import type { EventOutcome, SinkProgress } from '@ringset/protocol/packets/event-kinds.ts'
+import type { SinkConfig } from '@ringset/control/config'
+import type { EventOutcome, SinkProgress } from '@ringset/protocol/packets'
 import {
   type PublicEvent,
   parseEventId,

@@ -7,11 +7,10 @@
  * failovers and moves, so each reminder is delivered at least once.
  */
 
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { JournalEvent } from '@ringset/protocol/packets/event-kinds.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { notificationLimits } from '@ringset/protocol/push/notification-kinds.ts'
+import { RingsetError } from '@ringset/base'
+import { getOrInsert } from '@ringset/base/collections'
+import { notificationLimits } from '@ringset/protocol/features'
+import type { JournalEvent, PayloadOf } from '@ringset/protocol/packets'
 import type { Reminder, SinkEvent } from '../../foundation/events/event-format.ts'
 
 /**

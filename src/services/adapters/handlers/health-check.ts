@@ -1,4 +1,4 @@
-import { reasonOf } from '@ringset/base/errors.ts'
+import { reasonOf } from '@ringset/base'
 
 /** The delay between two checks, while the endpoint is up and after a failure. */
 const intervalMs = { passing: 2_000, failing: 500 } as const

@@ -1,6 +1,6 @@
-import { silentLog } from '@ringset/base/ports.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
-import { offerMs } from '@ringset/protocol/handlers/handler-runs.ts'
+import { silentLog } from '@ringset/base'
+import type { ClusterConfig } from '@ringset/control/config'
+import { offerMs } from '@ringset/protocol/server'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { HttpEndpoints } from './http-endpoints.ts'
 

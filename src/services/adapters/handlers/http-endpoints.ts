@@ -1,17 +1,11 @@
 import { createHash } from 'node:crypto'
-import type { Log } from '@ringset/base/ports.ts'
-import type { HandlerEndpoint } from '@ringset/control/config/schema/handlers-schema.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
-import { HttpClient, PublicHttpClient } from '@ringset/net/http-client.ts'
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
-import {
-  type EndpointFacts,
-  type HandlerRuns,
-  offerMs
-} from '@ringset/protocol/handlers/handler-runs.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { answer, type Packet } from '@ringset/protocol/packets/packet.ts'
-import { createRuns } from '@ringset/sdk/backend/handlers/handler-runner.ts'
+import type { Log } from '@ringset/base'
+import type { ClusterConfig, HandlerEndpoint } from '@ringset/control/config'
+import { HttpClient, PublicHttpClient } from '@ringset/net/http'
+import type { EndpointId } from '@ringset/protocol'
+import { answer, type Packet, type PayloadOf } from '@ringset/protocol/packets'
+import { type EndpointFacts, type HandlerRuns, offerMs } from '@ringset/protocol/server'
+import { createRuns } from '@ringset/sdk/internal/backend'
 import { HttpHandler } from './http-handler.ts'
 
 /**

@@ -1,22 +1,13 @@
 import { createHash } from 'node:crypto'
-import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
-import { parseJson } from '@ringset/base/parse-json.ts'
-import type { Log } from '@ringset/base/ports.ts'
-import type { HandlerEndpoint } from '@ringset/control/config/schema/handlers-schema.ts'
-import { parseWebhookSecrets, webhookHeaders } from '@ringset/control/config/secrets.ts'
-import { textOfBody } from '@ringset/net/body-text.ts'
-import { FailureLog } from '@ringset/net/failure-log.ts'
-import type { HttpAnswer, HttpClient } from '@ringset/net/http-client.ts'
-import { Reloaded } from '@ringset/net/reloaded.ts'
-import { retryAfterMsOf } from '@ringset/net/retry-after.ts'
-import { handlerLimits, isHandlerReason } from '@ringset/protocol/handlers/handler-kinds.ts'
-import {
-  type Handle,
-  plainResult,
-  type RunResult
-} from '@ringset/protocol/handlers/handler-runs.ts'
-import { exactValue, resultShape } from '@ringset/protocol/handlers/handler-values.ts'
-import { ownBytes, refusalResult } from '@ringset/sdk/backend/handlers/handler-runner.ts'
+import { type Log, RingsetError, reasonOf } from '@ringset/base'
+import { parseJson } from '@ringset/base/input'
+import { type HandlerEndpoint, parseWebhookSecrets, webhookHeaders } from '@ringset/control/config'
+import { FailureLog, Reloaded } from '@ringset/net'
+import { type HttpAnswer, type HttpClient, textOfBody } from '@ringset/net/http'
+import { retryAfterMsOf } from '@ringset/net/portable'
+import { exactValue, handlerLimits, isHandlerReason, resultShape } from '@ringset/protocol/features'
+import { type Handle, plainResult, type RunResult } from '@ringset/protocol/server'
+import { ownBytes, refusalResult } from '@ringset/sdk/internal/backend'
 import { HealthCheck } from './health-check.ts'
 
 /** The timeout for a health check, and for opening a request's connection. */

@@ -1,16 +1,16 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { contentHeader, decodeBody, encodeBody } from '@ringset/protocol/content/content.ts'
+import { RingsetError } from '@ringset/base'
+import { fileLimits, parseSession, peerOf } from '@ringset/protocol'
 import {
   type Content,
+  contentHeader,
+  decodeBody,
+  encodeBody,
   interruptedType,
-  type MessageType
-} from '@ringset/protocol/content/content-types.ts'
-import { messageTypes } from '@ringset/protocol/content/message-check.ts'
-import { fileLimits } from '@ringset/protocol/files.ts'
-import type { HookedField, HookedMessage, HookVerdict } from '@ringset/protocol/hook.ts'
-import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
-import { hardLimits } from '@ringset/protocol/packets/layouts.ts'
-import { parseSession, peerOf } from '@ringset/protocol/session.ts'
+  type MessageType,
+  messageTypes
+} from '@ringset/protocol/content'
+import { groupLimits, hardLimits } from '@ringset/protocol/packets'
+import type { HookedField, HookedMessage, HookVerdict } from '@ringset/protocol/server'
 
 /** The request that a hook receives: see docs/build/hooks.md. */
 export interface HookRequest {

@@ -1,8 +1,8 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { noMetrics, silentLog } from '@ringset/base/ports.ts'
-import { hookBypassed } from '@ringset/control/health/outcome-checks.ts'
+import { noMetrics, silentLog } from '@ringset/base'
+import { hookBypassed } from '@ringset/control/testing'
 import { expect, it, onTestFinished } from 'vitest'
 import { HookService } from './hooks.ts'
 

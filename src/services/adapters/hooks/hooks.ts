@@ -1,16 +1,15 @@
 import { createHash, randomInt } from 'node:crypto'
-import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
-import type { Log, Metrics } from '@ringset/base/ports.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
-import { FailureLog } from '@ringset/net/failure-log.ts'
-import { readableText } from '@ringset/protocol/content/content.ts'
+import { type Log, type Metrics, RingsetError, reasonOf } from '@ringset/base'
+import type { ClusterConfig } from '@ringset/control/config'
+import { FailureLog } from '@ringset/net'
+import { readableText } from '@ringset/protocol/content'
 import {
   type FieldText,
   HookCalls,
   type HookedMessage,
   type HookVerdict,
   messageOfField
-} from '@ringset/protocol/hook.ts'
+} from '@ringset/protocol/server'
 import {
   type HookRequest,
   type Label,

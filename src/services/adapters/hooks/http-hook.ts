@@ -1,10 +1,8 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { parseExactJson, parseJson } from '@ringset/base/parse-json.ts'
-import type { Log } from '@ringset/base/ports.ts'
-import { parseWebhookSecrets, webhookHeaders } from '@ringset/control/config/secrets.ts'
-import { textOfBody } from '@ringset/net/body-text.ts'
-import { HttpClient } from '@ringset/net/http-client.ts'
-import { Reloaded } from '@ringset/net/reloaded.ts'
+import { type Log, RingsetError } from '@ringset/base'
+import { parseExactJson, parseJson } from '@ringset/base/input'
+import { parseWebhookSecrets, webhookHeaders } from '@ringset/control/config'
+import { Reloaded } from '@ringset/net'
+import { HttpClient, textOfBody } from '@ringset/net/http'
 import type { HookRequest } from './hook-format.ts'
 
 /** Size of an HTTP hook response. At the limit: `hook.onFailure` applies. */

@@ -1,7 +1,7 @@
 import { pathToFileURL } from 'node:url'
 import { Worker } from 'node:worker_threads'
-import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
-import { resetHeapFlags } from '@ringset/net/heap-flags.ts'
+import { RingsetError, reasonOf } from '@ringset/base'
+import { resetHeapFlags } from '@ringset/net/server'
 import type { HookRequest } from './hook-format.ts'
 
 /**

@@ -1,6 +1,6 @@
 import type { DescField, DescMessage } from '@bufbuild/protobuf'
-import type { Fields } from '@ringset/net/rpc/plain.ts'
-import { workOfValue } from '@ringset/protocol/work/work.ts'
+import type { Fields } from '@ringset/net/rpc'
+import { workOfValue } from '@ringset/protocol/packets'
 import type { CallWork } from '../../foundation/budgets/call-work.ts'
 import { binaryOf, jsonOf } from '../wire.ts'
 

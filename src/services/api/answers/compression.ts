@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { promisify } from 'node:util'
 import { gzip } from 'node:zlib'
 import type { DescMethod } from '@bufbuild/protobuf'
-import { ServerApi } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
+import { ServerApi } from '@ringset/net/proto/api'
 import Negotiator from 'negotiator'
 import type { Outcome } from '../dispatcher.ts'
 

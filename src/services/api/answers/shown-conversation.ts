@@ -1,13 +1,8 @@
 import { createHash } from 'node:crypto'
-import {
-  type Conversation,
-  ConversationSchema
-} from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
-import type { Plain } from '@ringset/net/rpc/plain.ts'
-import { chosenLevel } from '@ringset/protocol/packets/conversation-layouts.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { isContent } from '@ringset/protocol/packets/message-header.ts'
-import { isGroup, parseSession, peerOf } from '@ringset/protocol/session.ts'
+import { type Conversation, ConversationSchema } from '@ringset/net/proto/api'
+import type { Plain } from '@ringset/net/rpc'
+import { isGroup, parseSession, peerOf } from '@ringset/protocol'
+import { chosenLevel, isContent, type PayloadOf } from '@ringset/protocol/packets'
 import { jsonOf } from '../wire.ts'
 import { shownMessage } from './shown-message.ts'
 

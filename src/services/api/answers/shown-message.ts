@@ -1,8 +1,8 @@
-import type * as api from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
-import type { Plain } from '@ringset/net/rpc/plain.ts'
-import { workOfDecoding } from '@ringset/protocol/content/content.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { ReceivedMessage } from '@ringset/sdk/client/receiving/received-message.ts'
+import type * as api from '@ringset/net/proto/api'
+import type { Plain } from '@ringset/net/rpc'
+import { workOfDecoding } from '@ringset/protocol/content'
+import type { Message } from '@ringset/protocol/packets'
+import { ReceivedMessage } from '@ringset/sdk/internal/client'
 import { currentWork } from '../../foundation/budgets/call-work.ts'
 
 /**

@@ -1,8 +1,8 @@
-import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
-import { maskedNumber } from '@ringset/control/config/schema/phone-numbers.ts'
-import { type Account, voidLink } from '@ringset/protocol/records/account-records.ts'
-import { rolesScope } from '@ringset/routing-table/api-keys.ts'
-import { mustBeProduction } from '@ringset/routing-table/lineage.ts'
+import { RingsetError, reasonOf } from '@ringset/base'
+import { maskedNumber } from '@ringset/control/config'
+import { type Account, voidLink } from '@ringset/protocol/records'
+import { mustBeProduction } from '@ringset/routing-table'
+import { rolesScope } from '@ringset/routing-table/access'
 import {
   type AccountGuard,
   accountNameOrUid,

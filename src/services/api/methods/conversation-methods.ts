@@ -1,14 +1,18 @@
+import { checkUid } from '@ringset/protocol'
 import {
   conversationLimits,
+  hardLimits,
+  messageBytes,
+  type PayloadOf,
   type UnreadTotals
-} from '@ringset/protocol/packets/conversation-layouts.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { hardLimits } from '@ringset/protocol/packets/layouts.ts'
-import { messageBytes } from '@ringset/protocol/packets/message-header.ts'
-import { checkUid } from '@ringset/protocol/session.ts'
-import { inboxFilterOf, readListPage } from '@ringset/sdk/client/conversations/inbox-page.ts'
-import { settingsPatch, storeSettings } from '@ringset/sdk/client/conversations/preferences.ts'
-import { typingSignals } from '@ringset/sdk/client/live/typing.ts'
+} from '@ringset/protocol/packets'
+import {
+  inboxFilterOf,
+  readListPage,
+  settingsPatch,
+  storeSettings,
+  typingSignals
+} from '@ringset/sdk/internal/client'
 import { currentWork } from '../../foundation/budgets/call-work.ts'
 import { type Listed, shownConversation } from '../answers/shown-conversation.ts'
 import { mapPaced } from '../answers/shown-message.ts'

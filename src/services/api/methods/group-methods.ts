@@ -1,13 +1,13 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { pagesAfter } from '@ringset/base/pages.ts'
-import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
-import type {
-  Group,
-  GroupMember,
-  GroupSettings,
-  MemberQuery
-} from '@ringset/sdk/client/groups/group-api.ts'
-import { sortedMembers } from '@ringset/sdk/client/groups/group-state.ts'
+import { RingsetError } from '@ringset/base'
+import { pagesAfter } from '@ringset/base/async'
+import { groupLimits } from '@ringset/protocol/packets'
+import {
+  type Group,
+  type GroupMember,
+  type GroupSettings,
+  type MemberQuery,
+  sortedMembers
+} from '@ringset/sdk/internal/client'
 import { type Call, inRange, type Methods } from '../method.ts'
 import { namePage } from '../name-pages.ts'
 

@@ -1,4 +1,4 @@
-import { ServerApi } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
+import { ServerApi } from '@ringset/net/proto/api'
 import { expect, it } from 'vitest'
 import type { Call } from '../method.ts'
 import { MethodTable } from './methods.ts'

@@ -1,19 +1,16 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type * as api from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
-import type { Plain } from '@ringset/net/rpc/plain.ts'
-import type { Body } from '@ringset/protocol/content/content-types.ts'
-import { fileLimits, isFileId } from '@ringset/protocol/files.ts'
-import { firstKeyId } from '@ringset/protocol/message-key.ts'
-import { isContent } from '@ringset/protocol/packets/message-header.ts'
-import { searchLimits } from '@ringset/protocol/packets/user-data-kinds.ts'
-import { checkUid, namesOfSession } from '@ringset/protocol/session.ts'
-import { emojiRule } from '@ringset/sdk/client/conversations/amendments.ts'
-import type { ReadPage } from '@ringset/sdk/client/conversations/page-before.ts'
+import { RingsetError } from '@ringset/base'
+import type * as api from '@ringset/net/proto/api'
+import type { Plain } from '@ringset/net/rpc'
+import { checkUid, fileLimits, firstKeyId, isFileId, namesOfSession } from '@ringset/protocol'
+import type { Body } from '@ringset/protocol/content'
+import { isContent, searchLimits } from '@ringset/protocol/packets'
 import {
+  emojiRule,
   orAsVisitor,
+  type ReadPage,
   type ReadResults,
   searchResults
-} from '@ringset/sdk/client/conversations/search.ts'
+} from '@ringset/sdk/internal/client'
 import { currentWork } from '../../foundation/budgets/call-work.ts'
 import { mapPaced, shownMessage } from '../answers/shown-message.ts'
 import { contentAfter, contentBefore, type MessagePage } from '../message-pages.ts'

@@ -1,6 +1,6 @@
 import type { DescMethod } from '@bufbuild/protobuf'
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import { assert, RingsetError } from '@ringset/base/errors.ts'
+import { assert, RingsetError } from '@ringset/base'
+import { getOrInsert } from '@ringset/base/collections'
 import { uncharged } from '../../foundation/budgets/call-work.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import type { ApiExtension, Call, Method, Methods, SendText } from '../method.ts'

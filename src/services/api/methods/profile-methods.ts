@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { checkUid } from '@ringset/protocol/session.ts'
+import { RingsetError } from '@ringset/base'
+import { checkUid } from '@ringset/protocol'
 import { directoryLimits } from '../../foundation/directory/directory.ts'
 import { refuseRetired } from '../../foundation/users/retired-uids.ts'
 import { inRange, type Methods, oneOf } from '../method.ts'

@@ -1,5 +1,5 @@
 import { createHash, randomBytes } from 'node:crypto'
-import type { ConnectedCluster } from '@ringset/sdk/client/core-env.ts'
+import type { ConnectedCluster } from '@ringset/sdk/internal/client'
 import type { StoredSession } from '../../foundation/devices/stored-session.ts'
 import type { Revision, SyncPosition } from './position.ts'
 

@@ -1,9 +1,13 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { firstKeyId } from '@ringset/protocol/message-key.ts'
-import type { LogPosition, Message, ReadState } from '@ringset/protocol/packets/layouts.ts'
-import { isContent, messageKinds } from '@ringset/protocol/packets/message-header.ts'
-import { amendmentKind } from '@ringset/sdk/client/conversations/amendments.ts'
-import type { DevicePosition } from '@ringset/sdk/client/receiving/device-position.ts'
+import { RingsetError } from '@ringset/base'
+import { firstKeyId } from '@ringset/protocol'
+import {
+  isContent,
+  type LogPosition,
+  type Message,
+  messageKinds,
+  type ReadState
+} from '@ringset/protocol/packets'
+import { amendmentKind, type DevicePosition } from '@ringset/sdk/internal/client'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import { type Listed, shownConversation } from '../answers/shown-conversation.ts'
 import { mapPaced, shownMessage } from '../answers/shown-message.ts'

@@ -1,12 +1,14 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { GroupReceipt, Signal } from '@ringset/protocol/packets/layouts.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
-import type { ClientEvents } from '@ringset/sdk/client/api.ts'
-import type { ClientCore } from '@ringset/sdk/client/client-core.ts'
-import { Presence } from '@ringset/sdk/client/conversations/presence.ts'
-import { Emitter } from '@ringset/sdk/client/emitter.ts'
-import { typingMs, typingSignals } from '@ringset/sdk/client/live/typing.ts'
-import type { DevicePosition } from '@ringset/sdk/client/receiving/device-position.ts'
+import { RingsetError } from '@ringset/base'
+import type { GroupReceipt, Packet, Signal } from '@ringset/protocol/packets'
+import {
+  type ClientCore,
+  type ClientEvents,
+  type DevicePosition,
+  Emitter,
+  Presence,
+  typingMs,
+  typingSignals
+} from '@ringset/sdk/internal/client'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import type { Presented } from './confirmations.ts'
 import { ConversationChanges } from './conversation-changes.ts'

@@ -1,17 +1,15 @@
-import type * as api from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
-import type { Plain } from '@ringset/net/rpc/plain.ts'
-import { omitsContent } from '@ringset/protocol/content/summary.ts'
-import { isBreak, lastBefore } from '@ringset/protocol/eras.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { isContent } from '@ringset/protocol/packets/message-header.ts'
+import type * as api from '@ringset/net/proto/api'
+import type { Plain } from '@ringset/net/rpc'
+import { isBreak, lastBefore, parseSession, peerOf } from '@ringset/protocol'
+import { omitsContent } from '@ringset/protocol/content'
 import {
   disappearanceIn,
   expiryIn,
-  hasDisappeared
-} from '@ringset/protocol/packets/retention-kinds.ts'
-import { parseSession, peerOf } from '@ringset/protocol/session.ts'
-import { amendmentKind } from '@ringset/sdk/client/conversations/amendments.ts'
-import { groupEventOf } from '@ringset/sdk/client/groups/group-state.ts'
+  hasDisappeared,
+  isContent,
+  type Message
+} from '@ringset/protocol/packets'
+import { amendmentKind, groupEventOf } from '@ringset/sdk/internal/client'
 import { shownMessage } from '../answers/shown-message.ts'
 
 export type SyncEvent = Plain<api.Event>

@@ -1,15 +1,15 @@
 import type { Duplex } from 'node:stream'
-import { ByteWriter } from '@ringset/base/bytes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
+import { ByteWriter } from '@ringset/base/encoding'
 import {
   decodeFrame,
   encodeFrame,
   FrameReader,
-  linkIndex
-} from '@ringset/protocol/packets/frame.ts'
-import { hardLimits } from '@ringset/protocol/packets/layouts.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
-import type { DialEvents } from '@ringset/sdk/client/core-env.ts'
+  hardLimits,
+  linkIndex,
+  type Packet
+} from '@ringset/protocol/packets'
+import type { DialEvents } from '@ringset/sdk/internal/client'
 import { uncharged } from '../../foundation/budgets/call-work.ts'
 
 /**

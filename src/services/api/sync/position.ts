@@ -1,8 +1,8 @@
 import { createHmac, timingSafeEqual } from 'node:crypto'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { LogPosition } from '@ringset/protocol/packets/layouts.ts'
-import type { SessionValue } from '@ringset/protocol/records/device-records.ts'
-import { markOf, markText, type StoredMark } from '@ringset/sdk/client/receiving/high-water-mark.ts'
+import { RingsetError } from '@ringset/base'
+import type { LogPosition } from '@ringset/protocol/packets'
+import type { SessionValue } from '@ringset/protocol/records'
+import { markOf, markText, type StoredMark } from '@ringset/sdk/internal/client'
 
 /** The maximum size of a position's cursors, which must fit in an HTTP header. */
 export const cursorsBytesMax = 1_350

@@ -1,7 +1,6 @@
-import type { SyncRequest } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
-import type { Plain } from '@ringset/net/rpc/plain.ts'
-import type { DeviceClass } from '@ringset/protocol/device-class.ts'
-import { checkUid, groupSession, parseSession } from '@ringset/protocol/session.ts'
+import type { SyncRequest } from '@ringset/net/proto/api'
+import type { Plain } from '@ringset/net/rpc'
+import { checkUid, type DeviceClass, groupSession, parseSession } from '@ringset/protocol'
 
 type Included = 'conversations' | 'typing' | 'presence' | 'profiles'
 

@@ -1,15 +1,19 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { Random } from '@ringset/base/ports.ts'
-import { breakAt, isBreak, lastBefore } from '@ringset/protocol/eras.ts'
-import type { Message, Page } from '@ringset/protocol/packets/layouts.ts'
-import { isSummary } from '@ringset/protocol/packets/message-header.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
-import { ClientCore } from '@ringset/sdk/client/client-core.ts'
-import { AddressBook } from '@ringset/sdk/client/connection/address-book.ts'
-import type { ClientState, ConnectedCluster, DialEvents } from '@ringset/sdk/client/core-env.ts'
-import { HighWaterMark } from '@ringset/sdk/client/receiving/high-water-mark.ts'
-import { type Deliver, defaultInboxOptions, Inbox } from '@ringset/sdk/client/receiving/inbox.ts'
-import { defaultOutboxOptions, Outbox } from '@ringset/sdk/client/sending/outbox.ts'
+import { type Random, RingsetError } from '@ringset/base'
+import { breakAt, isBreak, lastBefore } from '@ringset/protocol'
+import { isSummary, type Message, type Packet, type Page } from '@ringset/protocol/packets'
+import {
+  AddressBook,
+  ClientCore,
+  type ClientState,
+  type ConnectedCluster,
+  type Deliver,
+  type DialEvents,
+  defaultInboxOptions,
+  defaultOutboxOptions,
+  HighWaterMark,
+  Inbox,
+  Outbox
+} from '@ringset/sdk/internal/client'
 import { uncharged } from '../../foundation/budgets/call-work.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import type { Forwarder } from '../../foundation/devices/forwarder.ts'

@@ -1,4 +1,4 @@
-import type { Profile } from '@ringset/protocol/records/profile.ts'
+import type { Profile } from '@ringset/protocol/features'
 import { currentWork, stepBytes, uncharged } from '../../foundation/budgets/call-work.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import { checksumOf } from '../answers/shown-conversation.ts'

@@ -1,18 +1,16 @@
 import { randomBytes } from 'node:crypto'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { accountUid } from '@ringset/base/input/user.ts'
-import type { Clock, Log } from '@ringset/base/ports.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
+import { type Clock, type Log, RingsetError } from '@ringset/base'
+import { accountUid } from '@ringset/base/input'
+import type { ClusterConfig } from '@ringset/control/config'
+import { isUid, readUid, userNameOf } from '@ringset/protocol'
 import {
   type Account,
   accountRecords,
   type Passkey,
   type UserRole
-} from '@ringset/protocol/records/account-records.ts'
-import { isUid, userNameOf } from '@ringset/protocol/session.ts'
-import { readUid } from '@ringset/protocol/token-claim.ts'
-import { isLeaked } from '@ringset/routing-table/access/leaked-keys.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
+} from '@ringset/protocol/records'
+import type { TableView } from '@ringset/routing-table'
+import { isLeaked } from '@ringset/routing-table/access'
 import type { Collection } from '../records/collection.ts'
 import type { Records } from '../records/records.ts'
 import { readAvailable } from '../records/sets.ts'

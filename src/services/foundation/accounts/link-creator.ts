@@ -1,6 +1,5 @@
-import type { KeyStamp } from '@ringset/routing-table/access/leaked-keys.ts'
-import { rolesScope, scopesOfKey } from '@ringset/routing-table/api-keys.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import type { RoutingTable } from '@ringset/routing-table'
+import { type KeyStamp, rolesScope, scopesOfKey } from '@ringset/routing-table/access'
 
 /**
  * The creator of an invitation, a reset link or a team link, who therefore knows its code. The link

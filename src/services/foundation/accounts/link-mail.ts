@@ -1,10 +1,8 @@
 import { isIP } from 'node:net'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { isLoopback, withAsciiDomain } from '@ringset/base/host-port.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
-import { addressOf } from '@ringset/control/config/secrets.ts'
-import { dialServer } from '@ringset/net/dial/dial-server.ts'
-import { userNameOf } from '@ringset/protocol/session.ts'
+import { isLoopback, RingsetError, withAsciiDomain } from '@ringset/base'
+import { addressOf, type ClusterConfig } from '@ringset/control/config'
+import { dialServer } from '@ringset/net'
+import { userNameOf } from '@ringset/protocol'
 
 /** The timeout for each step of the SMTP exchange. */
 const stepMs = 8_000

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { entry } from '@ringset/control/config/schema/entry-schema.ts'
+import { entry } from '@ringset/control/config'
 import { TestProvider } from '@ringset/test/support/oidc-provider.ts'
 import { expect, it, onTestFinished } from 'vitest'
 import { isFresh, scopeParameters } from './oidc-dialects.ts'

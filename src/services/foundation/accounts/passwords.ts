@@ -1,6 +1,6 @@
 import { randomBytes, scrypt, timingSafeEqual } from 'node:crypto'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { userNameOf } from '@ringset/protocol/session.ts'
+import { RingsetError } from '@ringset/base'
+import { userNameOf } from '@ringset/protocol'
 import { PrefixScheduler, type QueuePath } from '../sign-in/guesses/prefix-queue.ts'
 
 /** One of the settings that OWASP recommends for scrypt. It needs 32 MiB. */

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { accountRecords } from '@ringset/protocol/records/account-records.ts'
+import { RingsetError } from '@ringset/base'
+import { accountRecords } from '@ringset/protocol/records'
 import type { Records } from '../records/records.ts'
 
 const keyOf = (address: string): string =>

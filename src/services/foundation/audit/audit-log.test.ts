@@ -1,5 +1,4 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { silentLog } from '@ringset/base/ports.ts'
+import { RingsetError, silentLog } from '@ringset/base'
 import { MemoryRecords } from '@ringset/test/support/memory-records.ts'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { AuditLog, refusalWindowMs, unstoredOfKeysMax } from './audit-log.ts'

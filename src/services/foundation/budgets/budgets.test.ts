@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import { waitMaxMs } from '@ringset/limits'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { Budgets, userPacing } from './budgets.ts'

@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { type Clock, type Metrics, noMetrics } from '@ringset/base/ports.ts'
+import { type Clock, type Metrics, noMetrics } from '@ringset/base'
 import {
   type Budget,
   Limiter,

@@ -1,6 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
-import { Queue } from '@ringset/base/collections/queue.ts'
-import type { RingsetError } from '@ringset/base/errors.ts'
+import type { RingsetError } from '@ringset/base'
+import { Queue } from '@ringset/base/collections'
 import {
   type Budget,
   type Limiter,
@@ -9,7 +9,7 @@ import {
   type Waiter,
   waitMaxMs
 } from '@ringset/limits'
-import { type Effect, type WorkMeter, workOfValue } from '@ringset/protocol/work/work.ts'
+import { type Effect, type WorkMeter, workOfValue } from '@ringset/protocol/packets'
 
 /** The fixed cost of a service's request to a set, added to the work reported in the response. */
 export const stepBytes = 4 * 1024

@@ -1,16 +1,15 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { Clock } from '@ringset/base/ports.ts'
-import { readToken, type TokenCluster } from '@ringset/net/clients/cluster-tokens.ts'
-import type { Current } from '@ringset/net/reloaded.ts'
-import { isClosedTo } from '@ringset/routing-table/access/access-rules.ts'
+import { type Clock, RingsetError } from '@ringset/base'
+import type { Current } from '@ringset/net'
+import { readToken, type TokenCluster } from '@ringset/net/server'
 import {
   type CredentialRefusal,
   credentialRefusal,
   hasOperatorBan,
+  isClosedTo,
   refusalError,
   type UserAccess,
   type UserCredential
-} from '@ringset/routing-table/access/credentials.ts'
+} from '@ringset/routing-table/access'
 import { RecentAnswers } from './recent-answers.ts'
 
 export interface TokenOptions extends TokenCluster {

@@ -1,6 +1,6 @@
 /* A request that makes the same reads for each name outside the scope takes the same time (I-9). */
 
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import type { PayloadOf } from '@ringset/protocol/packets'
 import { MemoryRecords } from '@ringset/test/support/memory-records.ts'
 import { expect, it } from 'vitest'
 import type { ServiceContext } from '../context/context.ts'

@@ -1,9 +1,8 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { guestLimits } from '@ringset/protocol/guests/guest-kinds.ts'
-import { type GuestScope, scopeRefusal } from '@ringset/protocol/guests/guest-rules.ts'
-import type { AnswerKind, PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { groupSession, isBotUid } from '@ringset/protocol/session.ts'
+import { RingsetError } from '@ringset/base'
+import { groupSession, isBotUid } from '@ringset/protocol'
+import type { AnswerKind, PayloadOf } from '@ringset/protocol/packets'
+import { type GuestScope, guestLimits, scopeRefusal } from '@ringset/protocol/server'
 import { RecentAnswers } from './recent-answers.ts'
 
 /** Sends a request to a user's set. */

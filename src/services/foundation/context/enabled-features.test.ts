@@ -1,5 +1,5 @@
-import { parseConfig } from '@ringset/control/config/config.ts'
-import { nodeFeatures } from '@ringset/features/node-features.ts'
+import { parseConfig } from '@ringset/control/config'
+import { nodeFeatures } from '@ringset/features/node'
 import { expect, it } from 'vitest'
 import { enabledFeatures } from './enabled-features.ts'
 

@@ -1,7 +1,9 @@
-import { missingFileStore } from '@ringset/control/config/rules/file-rules.ts'
-import { allowsDirectorySearch } from '@ringset/control/config/schema/permissions-schema.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
-import type { Feature } from '@ringset/protocol/records/profile.ts'
+import {
+  allowsDirectorySearch,
+  type ClusterConfig,
+  missingFileStore
+} from '@ringset/control/config'
+import type { Feature } from '@ringset/protocol/features'
 
 type Switches = Partial<Record<Feature, boolean>>
 

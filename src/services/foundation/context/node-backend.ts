@@ -1,8 +1,6 @@
-import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/protocol/packets/kinds.ts'
-import { allAnswered } from '@ringset/sdk/backend/calls/batches.ts'
-import type { BackendLink } from '@ringset/sdk/backend/calls/call.ts'
-import { BackendCalls } from '@ringset/sdk/backend/logic-client.ts'
-import type { ReadPage } from '@ringset/sdk/client/conversations/page-before.ts'
+import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/protocol/packets'
+import { allAnswered, BackendCalls, type BackendLink } from '@ringset/sdk/internal/backend'
+import type { ReadPage } from '@ringset/sdk/internal/client'
 import { chargedRequest } from '../budgets/call-work.ts'
 
 /** Sends a request to the set of a uid, group, room or slot. */

@@ -1,22 +1,29 @@
-import { isFinalRefusal, RingsetError } from '@ringset/base/errors.ts'
-import type { Body } from '@ringset/protocol/content/content-types.ts'
-import type { GroupRole } from '@ringset/protocol/packets/group-layouts.ts'
-import type { AnswerKind, PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { type MessageHeader, plainHeader } from '@ringset/protocol/packets/message-header.ts'
-import { packet } from '@ringset/protocol/packets/packet.ts'
-import { groupSession, parseSession, peerOf } from '@ringset/protocol/session.ts'
+import { isFinalRefusal, RingsetError } from '@ringset/base'
+import { groupSession, parseSession, peerOf } from '@ringset/protocol'
+import type { Body } from '@ringset/protocol/content'
+import {
+  type AnswerKind,
+  type GroupRole,
+  type MessageHeader,
+  type PayloadOf,
+  packet,
+  plainHeader
+} from '@ringset/protocol/packets'
 import type { BackendMessage } from '@ringset/route-client'
 import type {
   AppendOptions,
   EditOptions,
+  GroupOptions,
   ReactionOptions,
   RecallOptions
-} from '@ringset/sdk/backend/append.ts'
-import type { GroupOptions } from '@ringset/sdk/backend/calls/backend-group.ts'
-import type { Sent } from '@ringset/sdk/client/api.ts'
-import { changeIds } from '@ringset/sdk/client/groups/change-ids.ts'
-import { type GroupCall, GroupHandle } from '@ringset/sdk/client/groups/group.ts'
-import type { Group } from '@ringset/sdk/client/groups/group-api.ts'
+} from '@ringset/sdk/internal/backend'
+import {
+  changeIds,
+  type Group,
+  type GroupCall,
+  GroupHandle,
+  type Sent
+} from '@ringset/sdk/internal/client'
 import type { PageRange } from './node-backend.ts'
 import type { ShownText, UserGateway, UserRequest } from './user-gateway.ts'
 

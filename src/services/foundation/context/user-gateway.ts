@@ -1,17 +1,18 @@
-import { ignoring, RingsetError } from '@ringset/base/errors.ts'
-import type { Metrics } from '@ringset/base/ports.ts'
-import { policyOf } from '@ringset/control/config/schema/permissions-schema.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
+import { ignoring, type Metrics, RingsetError } from '@ringset/base'
+import { type ClusterConfig, policyOf } from '@ringset/control/config'
 import { Limiter } from '@ringset/limits'
-import { scopeQuestion, withinScope } from '@ringset/protocol/guests/guest-rules.ts'
-import type { FieldText } from '@ringset/protocol/hook.ts'
-import type { AnswerKind, PayloadOf, RequestWith } from '@ringset/protocol/packets/kinds.ts'
-import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
-import { authorize } from '@ringset/protocol/permissions.ts'
-import { isBotUid } from '@ringset/protocol/session.ts'
-import type { WorkMeter } from '@ringset/protocol/work/work.ts'
+import { isBotUid } from '@ringset/protocol'
+import {
+  type AnswerKind,
+  type Packet,
+  type PayloadOf,
+  packet,
+  type RequestWith,
+  type WorkMeter
+} from '@ringset/protocol/packets'
+import { authorize, type FieldText, scopeQuestion, withinScope } from '@ringset/protocol/server'
 import { carriesMessage, type RequestOptions, type RouteEnv } from '@ringset/route-client'
-import { AppendIdentity } from '@ringset/sdk/backend/append.ts'
+import { AppendIdentity } from '@ringset/sdk/internal/backend'
 import { signalsPerSecond } from '@ringset/transfer'
 import { LRUCache } from 'lru-cache'
 import { chargedRequest } from '../budgets/call-work.ts'

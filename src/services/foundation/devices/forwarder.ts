@@ -1,14 +1,10 @@
 import { type Duplex, duplexPair } from 'node:stream'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { isTranslated, schemeOf } from '@ringset/base/host-port.ts'
+import { isTranslated, RingsetError, schemeOf } from '@ringset/base'
 import { gatewayRank } from '@ringset/limits'
-import { gatewayTag, type PollingPeers } from '@ringset/net/clients/polling-links.ts'
-import type { PeerNetwork } from '@ringset/net/peers/peer-network.ts'
-import { forwardProtocol } from '@ringset/net/tls/tls-dial.ts'
-import { ignoreError } from '@ringset/net/transports/socket-transport.ts'
-import { transferEndpoint } from '@ringset/protocol/endpoint.ts'
-import type { TransferEntry } from '@ringset/routing-table/table.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
+import { forwardProtocol, ignoreError, type PeerNetwork } from '@ringset/net'
+import { gatewayTag, type PollingPeers } from '@ringset/net/server'
+import { transferEndpoint } from '@ringset/protocol'
+import type { TableView, TransferEntry } from '@ringset/routing-table'
 
 /**
  * The maximum number of simultaneous handshakes. It is low because the links between nodes use the

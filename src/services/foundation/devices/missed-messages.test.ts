@@ -1,5 +1,5 @@
-import { isBreak, lastBefore } from '@ringset/protocol/eras.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
+import { isBreak, lastBefore } from '@ringset/protocol'
+import type { Message } from '@ringset/protocol/packets'
 import { expect, it } from 'vitest'
 import { withoutOutdated } from './missed-messages.ts'
 

@@ -1,5 +1,5 @@
-import { breakAt, isBreak, lastBefore } from '@ringset/protocol/eras.ts'
-import type { HistoryPage, Message } from '@ringset/protocol/packets/layouts.ts'
+import { breakAt, isBreak, lastBefore } from '@ringset/protocol'
+import type { HistoryPage, Message } from '@ringset/protocol/packets'
 
 /** Reads the messages sent while a bot was a member, including archived ones. */
 export type ReadReceived = (from: number, limit: number) => Promise<HistoryPage>

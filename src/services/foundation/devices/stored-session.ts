@@ -1,17 +1,21 @@
 import { randomBytes, randomInt } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { eraMessages } from '@ringset/protocol/eras.ts'
-import type { Cursor, LogPosition } from '@ringset/protocol/packets/layouts.ts'
-import { type RecordChange, recordLimits } from '@ringset/protocol/packets/record-kinds.ts'
-import type { ValueOfCollection } from '@ringset/protocol/records/declaration.ts'
+import { RingsetError } from '@ringset/base'
+import { eraMessages } from '@ringset/protocol'
+import {
+  type Cursor,
+  type LogPosition,
+  prices,
+  type RecordChange,
+  recordLimits
+} from '@ringset/protocol/packets'
 import {
   type MqttSubscription,
   type SessionValue,
-  storedSessionRecords
-} from '@ringset/protocol/records/device-records.ts'
-import { prices } from '@ringset/protocol/work/work.ts'
-import type { ConnectedCluster } from '@ringset/sdk/client/core-env.ts'
+  storedSessionRecords,
+  type ValueOfCollection
+} from '@ringset/protocol/records'
+import type { ConnectedCluster } from '@ringset/sdk/internal/client'
 import { currentWork } from '../budgets/call-work.ts'
 import type { Collection, Item } from '../records/collection.ts'
 import type { Records } from '../records/records.ts'

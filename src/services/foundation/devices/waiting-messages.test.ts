@@ -1,5 +1,5 @@
-import { missedRange } from '@ringset/protocol/eras.ts'
-import { packet } from '@ringset/protocol/packets/packet.ts'
+import { missedRange } from '@ringset/protocol'
+import { packet } from '@ringset/protocol/packets'
 import { describe, expect, it, vi } from 'vitest'
 import { WaitingMessages } from './waiting-messages.ts'
 

@@ -1,6 +1,5 @@
-import type { Message, Page } from '@ringset/protocol/packets/layouts.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
-import type { Inbox } from '@ringset/sdk/client/receiving/inbox.ts'
+import type { Message, Packet, Page } from '@ringset/protocol/packets'
+import type { Inbox } from '@ringset/sdk/internal/client'
 import { pageBytes } from '@ringset/transfer'
 
 /** The size limit for pages queued for a slow client. Further messages are reread later. */

@@ -1,19 +1,18 @@
 import { createHash } from 'node:crypto'
-import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
-import type { Clock, Log } from '@ringset/base/ports.ts'
-import { within } from '@ringset/base/wait.ts'
-import { refusesUnknownUsers } from '@ringset/control/config/schema/directory-schema.ts'
+import { type Clock, type Log, RingsetError, reasonOf } from '@ringset/base'
+import { within } from '@ringset/base/async'
 import {
   allowsDirectorySearch,
+  type ClusterConfig,
+  refusesUnknownUsers,
   requireAction,
   requireDirectorySearch
-} from '@ringset/control/config/schema/permissions-schema.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
+} from '@ringset/control/config'
 import { Limiter } from '@ringset/limits'
-import { FailureLog } from '@ringset/net/failure-log.ts'
-import type { HttpClient } from '@ringset/net/http-client.ts'
-import type { Feature, OwnProfile } from '@ringset/protocol/records/profile.ts'
-import { p2pSession } from '@ringset/protocol/session.ts'
+import { FailureLog } from '@ringset/net'
+import type { HttpClient } from '@ringset/net/http'
+import { p2pSession } from '@ringset/protocol'
+import type { Feature, OwnProfile } from '@ringset/protocol/features'
 import { z } from 'zod'
 import type { Caller } from '../callers/callers.ts'
 import type { ExamineField } from '../routes/examine-field.ts'

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import { MemoryRecords } from '@ringset/test/support/memory-records.ts'
 import { pngOf } from '@ringset/test/support/pictures.ts'
 import * as fc from 'fast-check'

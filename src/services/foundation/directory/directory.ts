@@ -1,14 +1,8 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import {
-  directoryRecords,
-  type StoredProfile
-} from '@ringset/protocol/records/directory-records.ts'
-import type { Profile, ProfileChange } from '@ringset/protocol/records/profile.ts'
-import { nameWords } from '@ringset/protocol/search/words.ts'
-import { checkUid, isUid } from '@ringset/protocol/session.ts'
-import { tenantOf } from '@ringset/routing-table/slot-of.ts'
-import type { Tenant, TenantSplit } from '@ringset/routing-table/table.ts'
-import { noTenant } from '@ringset/routing-table/tenants.ts'
+import { RingsetError } from '@ringset/base'
+import { checkUid, isUid } from '@ringset/protocol'
+import { nameWords, type Profile, type ProfileChange } from '@ringset/protocol/features'
+import { directoryRecords, type StoredProfile } from '@ringset/protocol/records'
+import { noTenant, type Tenant, type TenantSplit, tenantOf } from '@ringset/routing-table'
 import { LRUCache } from 'lru-cache'
 import type { Collection } from '../records/collection.ts'
 import { type Records, taskRetryMs } from '../records/records.ts'

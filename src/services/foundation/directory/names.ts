@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { namesOfAll } from '@ringset/base/input/user.ts'
-import { normalized } from '@ringset/protocol/search/normal-form.ts'
+import { RingsetError } from '@ringset/base'
+import { namesOfAll } from '@ringset/base/input'
+import { normalized } from '@ringset/protocol/features'
 import unhomoglyph from 'unhomoglyph'
 
 /** The length limits, in characters. */

@@ -1,10 +1,6 @@
-import type { RecordChange } from '@ringset/protocol/packets/record-kinds.ts'
-import {
-  directoryRecords,
-  splitPersonKey,
-  termSeparator
-} from '@ringset/protocol/records/directory-records.ts'
-import { nameWords } from '@ringset/protocol/search/words.ts'
+import { nameWords } from '@ringset/protocol/features'
+import type { RecordChange } from '@ringset/protocol/packets'
+import { directoryRecords, splitPersonKey, termSeparator } from '@ringset/protocol/records'
 import anyAscii from 'any-ascii'
 import type { Records } from '../records/records.ts'
 import { SharedIndex } from '../records/shared-index.ts'

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import { imageSize } from 'image-size'
 
 /** Dimensions are limited too, because a small file can take gigabytes to display in a browser. */

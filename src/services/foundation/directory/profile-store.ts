@@ -1,11 +1,7 @@
 import { createHash, randomUUID } from 'node:crypto'
-import { ignoring, RingsetError } from '@ringset/base/errors.ts'
-import type { RecordChange } from '@ringset/protocol/packets/record-kinds.ts'
-import {
-  directoryRecords,
-  type Names,
-  type StoredProfile
-} from '@ringset/protocol/records/directory-records.ts'
+import { ignoring, RingsetError } from '@ringset/base'
+import type { RecordChange } from '@ringset/protocol/packets'
+import { directoryRecords, type Names, type StoredProfile } from '@ringset/protocol/records'
 import type { Collection, Item } from '../records/collection.ts'
 import { compareAndSet, conflict } from '../records/compare-and-set.ts'
 import { type Records, taskRetryMs } from '../records/records.ts'

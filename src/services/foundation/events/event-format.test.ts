@@ -1,5 +1,5 @@
-import { encodeBody } from '@ringset/protocol/content/content.ts'
-import type { EventFact } from '@ringset/protocol/packets/event-kinds.ts'
+import { encodeBody } from '@ringset/protocol/content'
+import type { EventFact } from '@ringset/protocol/testing'
 import { expect, it } from 'vitest'
 import { encodeEvent, messageEvent, parseEventId, passes, publicEvent } from './event-format.ts'
 

@@ -1,29 +1,26 @@
 import { createHash } from 'node:crypto'
+import { type EventType, eventTypes, matchesType, type SinkConfig } from '@ringset/control/config'
+import { isBreak, lastBefore, parseSession } from '@ringset/protocol'
 import {
-  type EventType,
-  eventTypes,
-  matchesType,
-  type SinkConfig
-} from '@ringset/control/config/schema/events-schema.ts'
-import { callStepOf } from '@ringset/protocol/calls/call-messages.ts'
-import { decodeShown, readableText } from '@ringset/protocol/content/content.ts'
-import { withBase64 } from '@ringset/protocol/content/content-json.ts'
-import { messageTypes } from '@ringset/protocol/content/message-check.ts'
-import { decodeMessage, isRecalled } from '@ringset/protocol/content/stored-message.ts'
-import { isBreak, lastBefore } from '@ringset/protocol/eras.ts'
-import type { JournalEvent } from '@ringset/protocol/packets/event-kinds.ts'
-import { decodeGroupEvent } from '@ringset/protocol/packets/group-layouts.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { messageKinds } from '@ringset/protocol/packets/message-header.ts'
+  decodeMessage,
+  decodeShown,
+  isRecalled,
+  messageTypes,
+  readableText
+} from '@ringset/protocol/content'
+import { callStepOf, type Notification } from '@ringset/protocol/features'
 import {
+  decodeGroupEvent,
   disappearanceIn,
   expiryIn,
   hasDisappeared,
+  type JournalEvent,
+  type Message,
+  messageKinds,
   policyIn
-} from '@ringset/protocol/packets/retention-kinds.ts'
-import type { Notification } from '@ringset/protocol/push/notification-kinds.ts'
-import type { Subscription } from '@ringset/protocol/records/device-records.ts'
-import { parseSession } from '@ringset/protocol/session.ts'
+} from '@ringset/protocol/packets'
+import type { Subscription } from '@ringset/protocol/records'
+import { withBase64 } from '@ringset/protocol/server'
 import { payloadOf } from './push-payload.ts'
 
 /** An event as receivers get it: see docs/build/events.md. */

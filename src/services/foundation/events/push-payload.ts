@@ -1,10 +1,12 @@
 import { createHash } from 'node:crypto'
-import { callLimits } from '@ringset/protocol/calls/call-types.ts'
-import { decodeBody } from '@ringset/protocol/content/content.ts'
-import { messageTypes } from '@ringset/protocol/content/message-check.ts'
-import { type Notification, notificationLimits } from '@ringset/protocol/push/notification-kinds.ts'
-import type { PushPayload } from '@ringset/protocol/push/payload.ts'
-import { isGroup, parseSession } from '@ringset/protocol/session.ts'
+import { isGroup, parseSession } from '@ringset/protocol'
+import { decodeBody, messageTypes } from '@ringset/protocol/content'
+import {
+  callLimits,
+  type Notification,
+  notificationLimits,
+  type PushPayload
+} from '@ringset/protocol/features'
 
 /** How long a push service keeps a notification for an unreachable device. */
 const ttlMs = 86_400_000

@@ -1,11 +1,11 @@
 import { join } from 'node:path'
 import { Worker } from 'node:worker_threads'
-import { FairQueue } from '@ringset/base/collections/fair-queue.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { pause } from '@ringset/base/wait.ts'
-import { packagePath } from '@ringset/control/config/package-path.ts'
+import { RingsetError } from '@ringset/base'
+import { pause } from '@ringset/base/async'
+import { FairQueue } from '@ringset/base/collections'
+import { packagePath } from '@ringset/control/machine'
 import { Limiter, type LimiterEnv } from '@ringset/limits'
-import { resetHeapFlags } from '@ringset/net/heap-flags.ts'
+import { resetHeapFlags } from '@ringset/net/server'
 import type { ParseAnswer, ParserTable } from './serve-parsers.ts'
 
 /** The bundled parser file of each feature, keyed by feature name. Defined at build time. */

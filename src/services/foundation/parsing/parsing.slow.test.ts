@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { setFlagsFromString } from 'node:v8'
-import { noMetrics } from '@ringset/base/ports.ts'
+import { noMetrics } from '@ringset/base'
 import type { faultyParsers } from '@ringset/test/support/faulty-parsers.ts'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { ParserThread, parsingLimits } from './parser-thread.ts'

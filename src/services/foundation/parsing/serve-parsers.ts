@@ -1,6 +1,5 @@
 import { parentPort } from 'node:worker_threads'
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { type ErrorCode, RingsetError } from '@ringset/base'
 
 /** Pure functions. Their arguments and results must survive `structuredClone`. */
 export type ParserTable = Readonly<Record<string, (input: Buffer, ...args: never[]) => unknown>>

@@ -1,14 +1,14 @@
 import { randomInt } from 'node:crypto'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { pagesAfter } from '@ringset/base/pages.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import { RingsetError } from '@ringset/base'
+import { pagesAfter } from '@ringset/base/async'
 import {
+  type PayloadOf,
   parseRecordKey,
   type RecordChange,
   recordLimits,
   type StoredRecord
-} from '@ringset/protocol/packets/record-kinds.ts'
-import { type CollectionFormat, encodeValue, keyIn } from '@ringset/protocol/records/declaration.ts'
+} from '@ringset/protocol/packets'
+import { type CollectionFormat, encodeValue, keyIn } from '@ringset/protocol/records'
 import { compareAndSet, conflict } from './compare-and-set.ts'
 import { isHousekeeping } from './housekeeping.ts'
 import { findInSets, type Sets } from './sets.ts'

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import pRetry from 'p-retry'
 
 /** Returned by an attempt whose conditional write hit a version conflict. */

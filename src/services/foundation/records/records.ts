@@ -1,18 +1,17 @@
 import { randomInt } from 'node:crypto'
-import { RingsetError, reasonOf } from '@ringset/base/errors.ts'
-import { pagesAfter } from '@ringset/base/pages.ts'
-import type { Log } from '@ringset/base/ports.ts'
-import { FailureLog } from '@ringset/net/failure-log.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import { type Log, RingsetError, reasonOf } from '@ringset/base'
+import { pagesAfter } from '@ringset/base/async'
+import { FailureLog } from '@ringset/net'
 import {
   erasureTask,
+  type PayloadOf,
   parseRecordKey,
   type RecordChange,
   recordLimits,
   type StoredRecord,
   scopePrefix
-} from '@ringset/protocol/packets/record-kinds.ts'
-import type { CollectionFormat } from '@ringset/protocol/records/declaration.ts'
+} from '@ringset/protocol/packets'
+import type { CollectionFormat } from '@ringset/protocol/records'
 import { Collection, type Item, type RecordPort, writeRecords } from './collection.ts'
 import { asHousekeeping } from './housekeeping.ts'
 import type { Sets } from './sets.ts'

@@ -1,7 +1,5 @@
-import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import type { StoredRecord } from '@ringset/protocol/packets/record-kinds.ts'
+import { errorCodes, RingsetError } from '@ringset/base'
+import type { PayloadOf, StoredRecord } from '@ringset/protocol/packets'
 
 /** The sets of one routing table. */
 export interface Sets {

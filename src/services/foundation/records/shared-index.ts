@@ -1,13 +1,13 @@
 import { randomInt } from 'node:crypto'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { parseRecordKey, type RecordChange } from '@ringset/protocol/packets/record-kinds.ts'
+import { RingsetError } from '@ringset/base'
+import { parseRecordKey, type RecordChange } from '@ringset/protocol/packets'
 import {
   type CollectionFormat,
   encodeValue,
+  indexRecords,
   keyIn,
   type ValueOfCollection
-} from '@ringset/protocol/records/declaration.ts'
-import { indexRecords } from '@ringset/protocol/records/index-records.ts'
+} from '@ringset/protocol/records'
 import type { Collection, FindOptions, FoundPage, Item } from './collection.ts'
 import { compareAndSet, conflict } from './compare-and-set.ts'
 import { type Records, taskRetryMs } from './records.ts'

@@ -1,5 +1,4 @@
-import { FairQueue } from '@ringset/base/collections/fair-queue.ts'
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import { FairQueue, getOrInsert } from '@ringset/base/collections'
 
 /** The maximum number of concurrent tasks per lane. */
 const dueConcurrency = 8

@@ -1,4 +1,4 @@
-import type { FieldText } from '@ringset/protocol/hook.ts'
+import type { FieldText } from '@ringset/protocol/server'
 
 /**
  * Calls the hook. Resolves with the text to store. Rejects with MESSAGE_REFUSED, HOOK_FAILED and

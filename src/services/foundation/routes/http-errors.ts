@@ -1,7 +1,11 @@
-import { type ErrorCode, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { featureRouteStatuses } from '@ringset/base/error-codes/feature-errors.gen.ts'
-import { isFinalRefusal, RingsetError } from '@ringset/base/errors.ts'
-import { clientErrorCodes } from '@ringset/protocol/packets/client-errors.ts'
+import {
+  type ErrorCode,
+  errorCodes,
+  featureRouteStatuses,
+  isFinalRefusal,
+  RingsetError
+} from '@ringset/base'
+import { clientErrorCodes } from '@ringset/protocol/packets'
 import type { FastifyError } from 'fastify'
 
 /** Maps error codes to HTTP statuses. */

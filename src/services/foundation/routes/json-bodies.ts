@@ -1,7 +1,7 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { hasLoneSurrogate, parseExactJson } from '@ringset/base/parse-json.ts'
-import { textOfBody } from '@ringset/net/body-text.ts'
-import { admitJson, type ShapeLimits } from '@ringset/protocol/work/json-shape.ts'
+import { RingsetError } from '@ringset/base'
+import { hasLoneSurrogate, parseExactJson } from '@ringset/base/input'
+import { textOfBody } from '@ringset/net/http'
+import { admitJson, type ShapeLimits } from '@ringset/protocol/packets'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 
 /** The limits are tight, because route schemas validate every value, even after the first error. */

@@ -5,9 +5,9 @@
  */
 
 import { readFileSync } from 'node:fs'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { packagePath } from '@ringset/control/config/package-path.ts'
-import { idempotencyHeader, type MethodName } from '@ringset/net/rpc/api-calls.ts'
+import { RingsetError } from '@ringset/base'
+import { packagePath } from '@ringset/control/machine'
+import { idempotencyHeader, type MethodName } from '@ringset/net/rpc'
 import type { FastifyRequest } from 'fastify'
 import { z } from 'zod'
 import type { Caller } from '../callers/callers.ts'

@@ -1,6 +1,5 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { afterEffect } from '@ringset/protocol/work/effects.ts'
-import { prices, workOfValue } from '@ringset/protocol/work/work.ts'
+import { RingsetError } from '@ringset/base'
+import { afterEffect, prices, workOfValue } from '@ringset/protocol/packets'
 import type { FastifyInstance, FastifyReply, FastifyRequest, RouteShorthandOptions } from 'fastify'
 import type { z } from 'zod'
 import type { CallWork } from '../budgets/call-work.ts'

@@ -1,4 +1,4 @@
-import type { MethodName } from '@ringset/net/rpc/api-calls.ts'
+import type { MethodName } from '@ringset/net/rpc'
 import type { FastifyRequest } from 'fastify'
 import type { Caller, Callers } from '../callers/callers.ts'
 import type { Records } from '../records/records.ts'

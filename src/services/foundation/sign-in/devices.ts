@@ -1,14 +1,14 @@
 import { createHmac } from 'node:crypto'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { Log } from '@ringset/base/ports.ts'
-import { readToken, signToken, type TokenCluster } from '@ringset/net/clients/cluster-tokens.ts'
-import { signInLimits } from '@ringset/protocol/packets/layouts.ts'
+import { type Log, RingsetError } from '@ringset/base'
+import { readToken, signToken, type TokenCluster } from '@ringset/net/server'
+import { signInLimits } from '@ringset/protocol/packets'
 import {
   accountRecords,
   type Generation,
   type StoredSignIn,
   type UserRole
-} from '@ringset/protocol/records/account-records.ts'
+} from '@ringset/protocol/records'
+import type { RoutingTable } from '@ringset/routing-table'
 import {
   credentialRefusal,
   guestOrigin,
@@ -16,8 +16,7 @@ import {
   refusalError,
   requireCredential,
   type UserAccess
-} from '@ringset/routing-table/access/credentials.ts'
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
+} from '@ringset/routing-table/access'
 import { z } from 'zod'
 import type { Caller, CallerOptions } from '../callers/callers.ts'
 import type { Collection } from '../records/collection.ts'

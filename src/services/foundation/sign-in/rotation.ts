@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import type { Generation } from '@ringset/protocol/records/account-records.ts'
+import type { Generation } from '@ringset/protocol/records'
 
 export const firstGeneration: Generation = { step: 0, id: '', atMs: 0 }
 

@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { readKeyFile } from '@ringset/control/config/secrets.ts'
+import { RingsetError } from '@ringset/base'
+import { readKeyFile } from '@ringset/control/config'
 
 const minBytes = 32
 

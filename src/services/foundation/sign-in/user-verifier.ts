@@ -1,5 +1,5 @@
-import type { UserRole } from '@ringset/protocol/records/account-records.ts'
-import type { KeyStamp } from '@ringset/routing-table/access/leaked-keys.ts'
+import type { UserRole } from '@ringset/protocol/records'
+import type { KeyStamp } from '@ringset/routing-table/access'
 import type { QueuePath } from './guesses/prefix-queue.ts'
 import type { UserClaims } from './sign-in-hooks.ts'
 

@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { hardLimits } from '@ringset/protocol/packets/layouts.ts'
+import { RingsetError } from '@ringset/base'
+import { hardLimits } from '@ringset/protocol/packets'
 
 /**
  * Control and invisible characters, those that reorder text or have no fixed shape, and spaces

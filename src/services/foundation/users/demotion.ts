@@ -4,9 +4,9 @@
  * user, which every read honours and which makes devices delete their copies.
  */
 
-import { ignoring, RingsetError } from '@ringset/base/errors.ts'
-import type { ReadState } from '@ringset/protocol/packets/layouts.ts'
-import { parseSession } from '@ringset/protocol/session.ts'
+import { ignoring, RingsetError } from '@ringset/base'
+import { parseSession } from '@ringset/protocol'
+import type { ReadState } from '@ringset/protocol/packets'
 import pRetry from 'p-retry'
 import type { ServiceContext } from '../context/context.ts'
 import { ignoreUnavailable } from '../records/sets.ts'

@@ -1,5 +1,5 @@
-import { userDataPage } from '@ringset/protocol/packets/user-data-kinds.ts'
-import { probePrefix } from '@ringset/protocol/records/directory-records.ts'
+import { userDataPage } from '@ringset/protocol/packets'
+import { probePrefix } from '@ringset/protocol/records'
 import type { ServiceContext } from '../context/context.ts'
 
 /**

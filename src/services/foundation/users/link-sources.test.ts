@@ -1,4 +1,4 @@
-import type { Account } from '@ringset/protocol/records/account-records.ts'
+import type { Account } from '@ringset/protocol/records'
 import { expect, it } from 'vitest'
 import type { ServiceContext } from '../context/context.ts'
 import { hasLinkSource, mayStillInvite } from './link-sources.ts'

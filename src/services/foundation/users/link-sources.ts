@@ -4,9 +4,8 @@
  * key that expires, or of an administrator who leaves. If a lookup fails, so does the use.
  */
 
-import type { Account } from '@ringset/protocol/records/account-records.ts'
-import { teamRecords } from '@ringset/protocol/records/team-records.ts'
-import { requireOpen } from '@ringset/routing-table/access/credentials.ts'
+import { type Account, teamRecords } from '@ringset/protocol/records'
+import { requireOpen } from '@ringset/routing-table/access'
 import { hasLostKey, type LinkCreator } from '../accounts/link-creator.ts'
 import type { ServiceContext } from '../context/context.ts'
 

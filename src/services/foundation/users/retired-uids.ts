@@ -3,10 +3,9 @@
  * functions also reject with the errors of the user's set.
  */
 
-import { RingsetError } from '@ringset/base/errors.ts'
-import { teamRecords } from '@ringset/protocol/records/team-records.ts'
-import { isPermanentBan, uidsOfName } from '@ringset/protocol/revocations/retirement.ts'
-import { checkUid, userNameOf } from '@ringset/protocol/session.ts'
+import { RingsetError } from '@ringset/base'
+import { checkUid, userNameOf } from '@ringset/protocol'
+import { isPermanentBan, teamRecords, uidsOfName } from '@ringset/protocol/records'
 import type { ServiceContext } from '../context/context.ts'
 
 async function bannedSinceMsOf({ asBackend }: ServiceContext, uid: string): Promise<number> {

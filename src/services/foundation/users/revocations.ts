@@ -5,13 +5,13 @@
  */
 
 import { randomInt } from 'node:crypto'
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import { ignoring } from '@ringset/base/errors.ts'
-import { blankChange, type GroupChange, noOwner } from '@ringset/protocol/packets/group-layouts.ts'
-import { accountRecords, userRoles } from '@ringset/protocol/records/account-records.ts'
-import { teamRecords } from '@ringset/protocol/records/team-records.ts'
+import { ignoring } from '@ringset/base'
+import { getOrInsert } from '@ringset/base/collections'
+import { groupSession, p2pSession, parseSession } from '@ringset/protocol'
+import { blankChange, type GroupChange, noOwner } from '@ringset/protocol/packets'
 import {
   type AccessChange,
+  accountRecords,
   digestOf,
   guestLevels,
   newestKeyOf,
@@ -20,9 +20,10 @@ import {
   revocationKeepMs,
   revocationRecords,
   type slotKinds,
-  standings
-} from '@ringset/protocol/revocations/revocations.ts'
-import { groupSession, p2pSession, parseSession } from '@ringset/protocol/session.ts'
+  standings,
+  teamRecords,
+  userRoles
+} from '@ringset/protocol/records'
 import type { ServiceContext } from '../context/context.ts'
 import { compareAndSet, conflict } from '../records/compare-and-set.ts'
 import { Deactivations } from './deactivations.ts'

@@ -1,17 +1,17 @@
 import {
+  type AccessChange,
   type Account,
   accountRecords,
+  type CollectionFormat,
+  pushRecords,
   voidLink
-} from '@ringset/protocol/records/account-records.ts'
-import { collections } from '@ringset/protocol/records/collections.ts'
-import type { CollectionFormat } from '@ringset/protocol/records/declaration.ts'
-import { pushRecords } from '@ringset/protocol/records/device-records.ts'
+} from '@ringset/protocol/records'
 import {
+  collections,
   permissionsIn,
   type RecordFields,
   subjectOfSecret
-} from '@ringset/protocol/revocations/record-permissions.ts'
-import type { AccessChange } from '@ringset/protocol/revocations/revocations.ts'
+} from '@ringset/protocol/server'
 import { newAccountId } from '../accounts/accounts.ts'
 import type { ServiceContext } from '../context/context.ts'
 

@@ -1,4 +1,4 @@
-import type { AnyUserChange, UserChange } from '@ringset/protocol/packets/layouts.ts'
+import type { AnyUserChange, UserChange } from '@ringset/protocol/packets'
 
 /** Restricts a change to the authority of the user's tenant. */
 export function byTenant(change: UserChange): AnyUserChange {

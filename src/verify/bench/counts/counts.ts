@@ -1,6 +1,5 @@
-import { grouped } from '@ringset/base/counted.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { dataFolder } from '@ringset/control/config/data-folder.ts'
+import { grouped, RingsetError } from '@ringset/base'
+import { dataFolder } from '@ringset/control/config'
 import pMap from 'p-map'
 import type { BenchOptions, BenchRun } from '../bench.ts'
 import { type LayoutOptions, startLayout } from '../bench-cluster.ts'

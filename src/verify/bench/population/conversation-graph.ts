@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 
 /** The users and conversations of a benchmark. Users are numbered; the first ones are online. */
 export type PopulationShape =

@@ -1,18 +1,20 @@
 import { randomBytes } from 'node:crypto'
-import { messageTypes } from '@ringset/protocol/content/message-check.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
-import { ClientCore } from '@ringset/sdk/client/client-core.ts'
-import { AddressBook } from '@ringset/sdk/client/connection/address-book.ts'
-import { connectFirst } from '@ringset/sdk/client/connection/gateway-race.ts'
-import type { ClientLink, CoreEnv, DialEvents } from '@ringset/sdk/client/core-env.ts'
-import { Inbox } from '@ringset/sdk/client/receiving/inbox.ts'
-import { freshStream } from '@ringset/sdk/client/sending/message-key.ts'
+import { messageTypes } from '@ringset/protocol/content'
+import type { Packet } from '@ringset/protocol/packets'
 import {
+  AddressBook,
+  ClientCore,
+  type ClientLink,
+  type CoreEnv,
+  connectFirst,
+  type DialEvents,
   defaultOutboxOptions,
+  freshStream,
+  Inbox,
   Outbox,
   Outgoing,
   type SendResult
-} from '@ringset/sdk/client/sending/outbox.ts'
+} from '@ringset/sdk/internal/client'
 import type { ClientHost, PopulationClient } from './population-client.ts'
 
 /** A client is busy for this many ticks after an event. */

@@ -1,6 +1,5 @@
-import type { RingsetError } from '@ringset/base/errors.ts'
-import type { Random } from '@ringset/base/ports.ts'
-import type { ClientTransports } from '@ringset/net/clients/client-connection.ts'
+import type { Random, RingsetError } from '@ringset/base'
+import type { ClientTransports } from '@ringset/net/portable'
 
 /** A new device of a benchmark's user. It starts at the newest messages. */
 export interface PopulationClient {

@@ -1,6 +1,5 @@
-import { grouped } from '@ringset/base/counted.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { pause } from '@ringset/base/wait.ts'
+import { grouped, RingsetError } from '@ringset/base'
+import { pause } from '@ringset/base/async'
 import {
   type BenchOptions,
   type BenchRow,

@@ -1,6 +1,6 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
-import { processFaultMaxMs } from '@ringset/control/interface/control-source.ts'
+import { RingsetError } from '@ringset/base'
+import type { ClusterConfig } from '@ringset/control/config'
+import { processFaultMaxMs } from '@ringset/control/interface'
 import { gatewayAddresses } from '../../traffic/addresses.ts'
 import { namesOf, parseTarget, selectionsOf, targetFields } from '../faults/targets.ts'
 import {

@@ -1,5 +1,5 @@
-import { loadConfig, parseConfig } from '@ringset/control/config/config.ts'
-import { clusterFile } from '@ringset/operations/deploy/templates.ts'
+import { loadConfig, parseConfig } from '@ringset/control/config'
+import { clusterFile } from '@ringset/operations/deploy'
 import { describe, expect, it } from 'vitest'
 import { parse } from 'yaml'
 import { gatewayAddresses } from '../../traffic/addresses.ts'

@@ -1,18 +1,18 @@
 import { randomBytes } from 'node:crypto'
 import { resolve } from 'node:path'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { dataFolder } from '@ringset/control/config/data-folder.ts'
-import { inMaintenance } from '@ringset/operations/cli/maintenance.ts'
-import { withFolderLock } from '@ringset/operations/launch/launch-lock.ts'
+import { RingsetError } from '@ringset/base'
+import { dataFolder } from '@ringset/control/config'
+import { inMaintenance } from '@ringset/operations/cli'
 import {
   changesText,
   drillLives,
   OpenChanges,
-  readDrill
-} from '@ringset/operations/launch/open-changes.ts'
-import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
-import { probePrefix } from '@ringset/protocol/records/directory-records.ts'
-import { createToken } from '@ringset/sdk/backend/create-token.ts'
+  type RunningCluster,
+  readDrill,
+  withFolderLock
+} from '@ringset/operations/launch'
+import { probePrefix } from '@ringset/protocol/records'
+import { createToken } from '@ringset/sdk/internal/backend'
 import type { Scenario } from '../scenario.ts'
 import type { Arena, DrillCluster } from './arena.ts'
 import { consentText, damaging, fitted, obstacle, permanentBlocker } from './attach-rules.ts'

@@ -1,5 +1,5 @@
-import { Prng } from '@ringset/base/prng.ts'
-import { parseConfig } from '@ringset/control/config/config.ts'
+import { Prng } from '@ringset/base'
+import { parseConfig } from '@ringset/control/config'
 import { describe, expect, it } from 'vitest'
 import { userGroups } from '../../traffic/user-names.ts'
 import { gatewaysOn, namesOf, nodesOf, parseTarget, type Target } from '../faults/targets.ts'

@@ -1,11 +1,10 @@
-import { portsOf } from '@ringset/control/config/node-ports.ts'
-import type {
-  ClusterConfigInput,
-  NodeInput,
-  RoleInput
-} from '@ringset/control/config/schema/schema.ts'
-import { freePorts } from '@ringset/operations/launch/free-ports.ts'
-import { wholeClusterConfig } from '@ringset/operations/launch/whole-cluster.ts'
+import {
+  type ClusterConfigInput,
+  type NodeInput,
+  portsOf,
+  type RoleInput
+} from '@ringset/control/config'
+import { freePorts, wholeClusterConfig } from '@ringset/operations/launch'
 import { tenantPrefix } from '../../traffic/user-names.ts'
 import type { ClusterNames, Target } from '../faults/targets.ts'
 import type { Scenario } from '../scenario.ts'

@@ -1,5 +1,5 @@
-import { loadConfig, parseConfig } from '@ringset/control/config/config.ts'
-import { packagePath } from '@ringset/control/config/package-path.ts'
+import { loadConfig, parseConfig } from '@ringset/control/config'
+import { packagePath } from '@ringset/control/machine'
 import { expect, it } from 'vitest'
 import { findScenario } from '../scenario-files.ts'
 import { copyOf, fittedTo } from './config-copy.ts'

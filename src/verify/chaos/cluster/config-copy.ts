@@ -1,11 +1,11 @@
-import { portsOf } from '@ringset/control/config/node-ports.ts'
-import type {
-  ClusterConfig,
-  ClusterConfigInput,
-  NodeInput,
-  RoleInput
-} from '@ringset/control/config/schema/schema.ts'
-import { freePorts } from '@ringset/operations/launch/free-ports.ts'
+import {
+  type ClusterConfig,
+  type ClusterConfigInput,
+  type NodeInput,
+  portsOf,
+  type RoleInput
+} from '@ringset/control/config'
+import { freePorts } from '@ringset/operations/launch'
 import type { Scenario } from '../scenario.ts'
 import { configBlocker, fitted } from './attach-rules.ts'
 import { plannedTenants } from './cluster-plan.ts'

@@ -2,14 +2,8 @@ import { lstatSync, mkdtempSync, rmSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { waitUntil } from '@ringset/base/wait.ts'
-import {
-  allPids,
-  commandLineOf,
-  isRunning,
-  pidNamespace,
-  statOf
-} from '@ringset/control/config/machine/proc.ts'
+import { waitUntil } from '@ringset/base/async'
+import { allPids, commandLineOf, isRunning, pidNamespace, statOf } from '@ringset/control/machine'
 import { detachDisks } from './node-disks.ts'
 
 const folderPrefix = 'ringset-chaos-'

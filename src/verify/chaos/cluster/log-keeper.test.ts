@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import { dataFolder } from '@ringset/control/config/data-folder.ts'
+import { dataFolder } from '@ringset/control/config'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { LogKeeper } from './log-keeper.ts'
 

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readdirSync, readSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { type DataFolder, dataFolder } from '@ringset/control/config/data-folder.ts'
-import { openFile } from '@ringset/control/config/open-file.ts'
+import { type DataFolder, dataFolder } from '@ringset/control/config'
+import { openFile } from '@ringset/control/machine'
 import { logFolder } from '../report/report-folder.ts'
 
 /** How much of the end of each log is kept. A whole log may not fit in memory. */

@@ -12,7 +12,7 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { dataFolder } from '@ringset/control/config/data-folder.ts'
+import { dataFolder } from '@ringset/control/config'
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { detachDisks, NodeDisks } from './node-disks.ts'
 

@@ -9,7 +9,7 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { type DataFolder, dataFolder } from '@ringset/control/config/data-folder.ts'
+import { type DataFolder, dataFolder } from '@ringset/control/config'
 import pRetry from 'p-retry'
 
 /**

@@ -1,10 +1,12 @@
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
-import { readCredential, readSecrets } from '@ringset/control/config/secrets.ts'
-import { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
-import type { ControlClient } from '@ringset/control/interface/control-client.ts'
-import { isLaunched, localNodes, openCluster } from '@ringset/operations/launch/launch.ts'
-import { reportedConfig } from '@ringset/operations/launch/reported-config.ts'
-import { secretsFolder } from '@ringset/operations/launch/supervised.ts'
+import { type ClusterConfig, readCredential, readSecrets } from '@ringset/control/config'
+import { ClusterControl, type ControlClient } from '@ringset/control/interface'
+import {
+  isLaunched,
+  localNodes,
+  openCluster,
+  reportedConfig,
+  secretsFolder
+} from '@ringset/operations/launch'
 import type { Arena, DrillCluster } from './arena.ts'
 import type { Abilities } from './attach-rules.ts'
 import { RemoteCluster } from './remote-cluster.ts'

@@ -1,10 +1,8 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { waitUntil } from '@ringset/base/wait.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
-import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
-import type { ControlClient } from '@ringset/control/interface/control-client.ts'
-import { readiness } from '@ringset/operations/launch/readiness.ts'
-import type { WaitOptions } from '@ringset/operations/launch/running-cluster.ts'
+import { RingsetError } from '@ringset/base'
+import { waitUntil } from '@ringset/base/async'
+import type { ClusterConfig } from '@ringset/control/config'
+import type { ClusterControl, ControlClient } from '@ringset/control/interface'
+import { readiness, type WaitOptions } from '@ringset/operations/launch'
 import type { DrillCluster } from './arena.ts'
 
 const readyTimeoutMs = 60_000

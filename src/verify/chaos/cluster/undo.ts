@@ -1,13 +1,13 @@
 import { rmSync } from 'node:fs'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { dataFolder } from '@ringset/control/config/data-folder.ts'
+import { RingsetError } from '@ringset/base'
+import { dataFolder } from '@ringset/control/config'
 import {
   type DrillRecord,
   drillLives,
   OpenChanges,
+  type RunningCluster,
   readDrill
-} from '@ringset/operations/launch/open-changes.ts'
-import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
+} from '@ringset/operations/launch'
 import { copiesFolder } from '../faults/fault-injector.ts'
 import { putBack } from '../faults/put-back.ts'
 import { alone } from './attach.ts'

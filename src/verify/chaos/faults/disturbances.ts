@@ -1,7 +1,6 @@
-import { hostPort } from '@ringset/base/host-port.ts'
-import { zonesIn } from '@ringset/control/config/rules/zone-rules.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
-import type { RequestOf } from '@ringset/control/interface/control-source.ts'
+import { hostPort } from '@ringset/base'
+import { type ClusterConfig, zonesIn } from '@ringset/control/config'
+import type { RequestOf } from '@ringset/control/interface'
 import { type LinkAction, type NodeAction, plainFault, type ScenarioFault } from '../scenario.ts'
 
 type LinkFault = RequestOf<'setFaults'>['links'][number]

@@ -1,10 +1,14 @@
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { Prng } from '@ringset/base/prng.ts'
-import { dataFolder } from '@ringset/control/config/data-folder.ts'
-import { OpenChanges, readDrill } from '@ringset/operations/launch/open-changes.ts'
-import type { RunningCluster, StopReport } from '@ringset/operations/launch/running-cluster.ts'
+import { Prng } from '@ringset/base'
+import { dataFolder } from '@ringset/control/config'
+import {
+  OpenChanges,
+  type RunningCluster,
+  readDrill,
+  type StopReport
+} from '@ringset/operations/launch'
 import { afterEach, describe, expect, it } from 'vitest'
 import type { ProcessAction } from '../scenario.ts'
 import { FaultInjector } from './fault-injector.ts'

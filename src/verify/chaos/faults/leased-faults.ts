@@ -1,7 +1,7 @@
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { waitUntil } from '@ringset/base/wait.ts'
-import type { Callable } from '@ringset/control/interface/control-source.ts'
+import { RingsetError } from '@ringset/base'
+import { waitUntil } from '@ringset/base/async'
+import { getOrInsert } from '@ringset/base/collections'
+import type { Callable } from '@ringset/control/interface'
 import { failureText } from '../failure-text.ts'
 import { type Disturbance, type Disturbances, faultRequestOf } from './disturbances.ts'
 

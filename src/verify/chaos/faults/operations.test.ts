@@ -1,6 +1,5 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { Prng } from '@ringset/base/prng.ts'
-import { OpenChanges } from '@ringset/operations/launch/open-changes.ts'
+import { Prng, RingsetError } from '@ringset/base'
+import { OpenChanges } from '@ringset/operations/launch'
 import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { describe, expect, it } from 'vitest'
 import { Ledger } from '../../traffic/ledger.ts'

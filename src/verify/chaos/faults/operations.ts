@@ -1,15 +1,14 @@
-import { counted } from '@ringset/base/counted.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { Prng } from '@ringset/base/prng.ts'
-import { waitUntil } from '@ringset/base/wait.ts'
-import type { OpenChanges } from '@ringset/operations/launch/open-changes.ts'
-import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
-import { arbiterGroup, ReplicaOperator } from '@ringset/operations/operators/replica-operator.ts'
-import { SlotOperator } from '@ringset/operations/operators/slot-operator.ts'
-import { TransferOperator } from '@ringset/operations/operators/transfer-operator.ts'
-import { ZoneOperator } from '@ringset/operations/zones/zone-operator.ts'
-import { pinnedSlots } from '@ringset/routing-table/pins.ts'
-import { ownersOf } from '@ringset/routing-table/runs.ts'
+import { counted, type Prng, RingsetError } from '@ringset/base'
+import { waitUntil } from '@ringset/base/async'
+import type { OpenChanges, RunningCluster } from '@ringset/operations/launch'
+import {
+  arbiterGroup,
+  ReplicaOperator,
+  SlotOperator,
+  TransferOperator,
+  ZoneOperator
+} from '@ringset/operations/operators'
+import { ownersOf, pinnedSlots } from '@ringset/routing-table'
 import type { Ledger } from '../../traffic/ledger.ts'
 import type { DrillCluster } from '../cluster/arena.ts'
 import type { ScenarioFault } from '../scenario.ts'

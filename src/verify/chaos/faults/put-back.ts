@@ -1,11 +1,9 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { waitUntil } from '@ringset/base/wait.ts'
-import type { ClusterControl } from '@ringset/control/interface/cluster-control.ts'
-import type { OpenChanges } from '@ringset/operations/launch/open-changes.ts'
-import { SlotOperator } from '@ringset/operations/operators/slot-operator.ts'
-import { TransferOperator } from '@ringset/operations/operators/transfer-operator.ts'
-import { ZoneOperator } from '@ringset/operations/zones/zone-operator.ts'
-import { ownersOf } from '@ringset/routing-table/runs.ts'
+import { RingsetError } from '@ringset/base'
+import { waitUntil } from '@ringset/base/async'
+import type { ClusterControl } from '@ringset/control/interface'
+import type { OpenChanges } from '@ringset/operations/launch'
+import { SlotOperator, TransferOperator, ZoneOperator } from '@ringset/operations/operators'
+import { ownersOf } from '@ringset/routing-table'
 
 const patienceMs = 60_000
 const pollMs = 200

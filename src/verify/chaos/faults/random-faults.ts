@@ -1,4 +1,4 @@
-import { Prng } from '@ringset/base/prng.ts'
+import { Prng } from '@ringset/base'
 import { stringify } from 'yaml'
 import { plannedNames } from '../cluster/cluster-plan.ts'
 import { plainFault, type Scenario, type ScenarioFault, scenarioSchema } from '../scenario.ts'

@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { waitUntil, within } from '@ringset/base/wait.ts'
+import { RingsetError } from '@ringset/base'
+import { waitUntil, within } from '@ringset/base/async'
 import type { DrillCluster } from '../cluster/arena.ts'
 import type { ProcessAction, ScenarioFault } from '../scenario.ts'
 

@@ -1,10 +1,15 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { dataFolder } from '@ringset/control/config/data-folder.ts'
-import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
-import { enlistSet, placeSet, retireSet, startSet } from '@ringset/operations/launch/set-change.ts'
-import { freeSetId, newSetLayout } from '@ringset/operations/launch/set-layout.ts'
-import { type CarriedSlots, SetOperator } from '@ringset/operations/operators/set-operator.ts'
-import type { MovePace } from '@ringset/operations/operators/slot-operator.ts'
+import { RingsetError } from '@ringset/base'
+import { dataFolder } from '@ringset/control/config'
+import {
+  enlistSet,
+  freeSetId,
+  newSetLayout,
+  placeSet,
+  type RunningCluster,
+  retireSet,
+  startSet
+} from '@ringset/operations/launch'
+import { type CarriedSlots, type MovePace, SetOperator } from '@ringset/operations/operators'
 import type { Ledger } from '../../traffic/ledger.ts'
 
 const patienceMs = 60_000

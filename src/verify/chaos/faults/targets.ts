@@ -1,7 +1,6 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { Prng } from '@ringset/base/prng.ts'
-import { waitUntil } from '@ringset/base/wait.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
+import { type Prng, RingsetError } from '@ringset/base'
+import { waitUntil } from '@ringset/base/async'
+import type { ClusterConfig } from '@ringset/control/config'
 import type { ScenarioFault } from '../scenario.ts'
 
 const drawAgainMs = 50

@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { NodeObservation } from '@ringset/control/interface/control-source.ts'
+import { RingsetError } from '@ringset/base'
+import type { NodeObservation } from '@ringset/control/interface'
 import { observationWith } from '@ringset/test/support/control-messages.ts'
 import { until } from '@ringset/test/support/until.ts'
 import { describe, expect, it } from 'vitest'

@@ -1,4 +1,4 @@
-import type { NodeObservation } from '@ringset/control/interface/control-source.ts'
+import type { NodeObservation } from '@ringset/control/interface'
 
 /**
  * A period in which a leader had pending entries but committed none. Times are `performance.now`

@@ -1,11 +1,12 @@
 import { cpus, totalmem } from 'node:os'
-import { counted } from '@ringset/base/counted.ts'
+import { counted } from '@ringset/base'
 import {
   busyShareBetween,
   type MachineCpu,
-  readMachineCpu
-} from '@ringset/control/config/machine/cpu.ts'
-import { type RunTimes, runTimesOf } from '@ringset/control/config/machine/proc.ts'
+  type RunTimes,
+  readMachineCpu,
+  runTimesOf
+} from '@ringset/control/machine'
 
 /** CPU usage of the machine that runs the drill. */
 export interface CpuUsage {

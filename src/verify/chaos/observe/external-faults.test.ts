@@ -1,4 +1,4 @@
-import { loadConfig } from '@ringset/control/config/config.ts'
+import { loadConfig } from '@ringset/control/config'
 import { expect, it } from 'vitest'
 import { externalFaults } from './external-faults.ts'
 

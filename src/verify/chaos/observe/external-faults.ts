@@ -1,4 +1,4 @@
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
+import type { ClusterConfig } from '@ringset/control/config'
 import { setsOn } from '../faults/targets.ts'
 import type { FaultRecord } from '../report/recovery.ts'
 import type { ClusterWatch } from './cluster-watch.ts'

@@ -1,6 +1,6 @@
 import { readSync, statSync } from 'node:fs'
 import { StringDecoder } from 'node:string_decoder'
-import { openFile } from '@ringset/control/config/open-file.ts'
+import { openFile } from '@ringset/control/machine'
 
 const blockBytes = 1024 * 1024
 /** Log and hop lines longer than this are skipped. */

@@ -1,8 +1,4 @@
-import type {
-  ClusterStatus,
-  RaftGroupView,
-  ReplicaView
-} from '@ringset/control/interface/views/cluster-views.ts'
+import type { ClusterStatus, RaftGroupView, ReplicaView } from '@ringset/control/status'
 import { describe, expect, it } from 'vitest'
 import { commitsOf, incompleteReplicas } from './incomplete-replicas.ts'
 

@@ -1,7 +1,4 @@
-import type {
-  ClusterStatus,
-  RaftGroupView
-} from '@ringset/control/interface/views/cluster-views.ts'
+import type { ClusterStatus, RaftGroupView } from '@ringset/control/status'
 
 /** Group → position in its log. */
 export type LogIndexes = ReadonlyMap<string, number>

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import type { JudgeName } from '../../check/check.ts'
 import type { HistoryRecorder } from '../../traffic/history-recorder.ts'
 import type { RunFacts } from '../report/report-checks.ts'

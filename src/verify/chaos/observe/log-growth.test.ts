@@ -1,7 +1,7 @@
 import { appendFileSync, mkdirSync, mkdtempDisposableSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import { dataFolder } from '@ringset/control/config/data-folder.ts'
+import { dataFolder } from '@ringset/control/config'
 import { expect, it } from 'vitest'
 import { LogMeter } from './log-growth.ts'
 

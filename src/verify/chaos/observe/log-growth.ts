@@ -1,6 +1,6 @@
 import { statSync } from 'node:fs'
-import { dataFolder } from '@ringset/control/config/data-folder.ts'
-import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
+import { dataFolder } from '@ringset/control/config'
+import type { RunningCluster } from '@ringset/operations/launch'
 
 /** How much the nodes have logged. */
 export interface LogGrowth {

@@ -1,6 +1,5 @@
-import { pause } from '@ringset/base/wait.ts'
-import { allAnswered } from '@ringset/sdk/backend/calls/batches.ts'
-import { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
+import { pause } from '@ringset/base/async'
+import { allAnswered, LogicClient } from '@ringset/sdk/internal/backend'
 import type { HistoryRecorder } from '../../traffic/history-recorder.ts'
 import type { ReadSample } from '../../traffic/message-sample.ts'
 import type { PresenceLog } from './presence-log.ts'

@@ -1,4 +1,4 @@
-import type { NodeProcess } from '@ringset/operations/launch/node-process.ts'
+import type { NodeProcess } from '@ringset/operations/launch'
 import { until } from '@ringset/test/support/until.ts'
 import { describe, expect, it } from 'vitest'
 import { crashCause, ProcessCrashes } from './process-crashes.ts'

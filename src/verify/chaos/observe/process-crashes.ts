@@ -1,7 +1,6 @@
-import { parseJson } from '@ringset/base/parse-json.ts'
-import { dataFolder } from '@ringset/control/config/data-folder.ts'
-import { logTail, type NodeProcess } from '@ringset/operations/launch/node-process.ts'
-import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
+import { parseJson } from '@ringset/base/input'
+import { dataFolder } from '@ringset/control/config'
+import { logTail, type NodeProcess, type RunningCluster } from '@ringset/operations/launch'
 
 const tailBytes = 64 * 1024
 const causeMaxLength = 400

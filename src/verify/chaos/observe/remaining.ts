@@ -1,4 +1,4 @@
-import { Patience, waitUntil } from '@ringset/base/wait.ts'
+import { Patience, waitUntil } from '@ringset/base/async'
 import { failureText } from '../failure-text.ts'
 
 const pollMs = 500

@@ -1,8 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import { dataFolder } from '@ringset/control/config/data-folder.ts'
-import type { NodeConfig } from '@ringset/control/config/schema/schema.ts'
+import { dataFolder, type NodeConfig } from '@ringset/control/config'
 import { afterAll, describe, expect, it } from 'vitest'
 import { sealedIn, sealedTimes, takings } from './sealed-times.ts'
 

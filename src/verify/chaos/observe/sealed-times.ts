@@ -1,6 +1,5 @@
-import { dataFolder } from '@ringset/control/config/data-folder.ts'
-import type { NodeConfig } from '@ringset/control/config/schema/schema.ts'
-import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
+import { dataFolder, type NodeConfig } from '@ringset/control/config'
+import type { RunningCluster } from '@ringset/operations/launch'
 import type { Arena } from '../cluster/arena.ts'
 import { linesOf } from './file-lines.ts'
 

@@ -1,4 +1,4 @@
-import { clusterStatus } from '@ringset/control/interface/cluster-status.ts'
+import { clusterStatus } from '@ringset/control/status'
 import type { MessageSample } from '../../traffic/message-sample.ts'
 import type { Arena } from '../cluster/arena.ts'
 import { remaining } from './remaining.ts'

@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net'
-import type { Random } from '@ringset/base/ports.ts'
-import { pause } from '@ringset/base/wait.ts'
+import type { Random } from '@ringset/base'
+import { pause } from '@ringset/base/async'
 import type { ProgramFault } from './program-faults.ts'
 
 type Break = 'cut' | 'reset'

@@ -1,5 +1,5 @@
 import { existsSync, readFileSync } from 'node:fs'
-import { counted } from '@ringset/base/counted.ts'
+import { counted } from '@ringset/base'
 import { judge } from '../../check/check.ts'
 import { parseHistory } from '../../check/history.ts'
 import { failureText } from '../failure-text.ts'

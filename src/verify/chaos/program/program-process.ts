@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { appendFileSync, closeSync } from 'node:fs'
 import { StringDecoder } from 'node:string_decoder'
-import { waitUntil, within } from '@ringset/base/wait.ts'
+import { waitUntil, within } from '@ringset/base/async'
 import { OutputPipe } from './output-pipe.ts'
 
 interface ProcessOptions {

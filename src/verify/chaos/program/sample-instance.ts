@@ -1,7 +1,7 @@
 import { once } from 'node:events'
-import { pause } from '@ringset/base/wait.ts'
-import { programArguments } from '@ringset/operations/launch/entry.ts'
-import { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
+import { pause } from '@ringset/base/async'
+import { programArguments } from '@ringset/operations/launch'
+import { LogicClient } from '@ringset/sdk/internal/backend'
 
 const variable = 'RINGSET_SAMPLE_HANDLER'
 const workMs = 20

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import { type Percentiles, percentiles } from './recovery.ts'
 import type { ChaosReport } from './report.ts'
 import { measuresOf, type SuiteMeasures, worstVerdict } from './suite-rows.ts'

@@ -1,4 +1,4 @@
-import { counted, grouped } from '@ringset/base/counted.ts'
+import { counted, grouped } from '@ringset/base'
 import {
   type MessageSample,
   type OperationSample,

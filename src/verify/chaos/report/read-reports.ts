@@ -1,9 +1,8 @@
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { fileText } from '@ringset/base/input/file-text.ts'
-import { parseJson } from '@ringset/base/parse-json.ts'
-import { bytesUpTo } from '@ringset/control/config/text-of.ts'
+import { RingsetError } from '@ringset/base'
+import { fileText, parseJson } from '@ringset/base/input'
+import { bytesUpTo } from '@ringset/control/machine'
 import { z } from 'zod'
 import { type ChaosReport, reportFormat } from './report.ts'
 

@@ -1,5 +1,4 @@
-import { counted } from '@ringset/base/counted.ts'
-import { type ErrorCode, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
+import { counted, type ErrorCode, errorCodes } from '@ringset/base'
 import type { Judgement } from '../../check/check.ts'
 import type { Check } from '../../check/findings.ts'
 import type { Layout } from '../../check/reachability.ts'

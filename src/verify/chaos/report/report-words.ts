@@ -1,4 +1,4 @@
-import { counted, grouped } from '@ringset/base/counted.ts'
+import { counted, grouped } from '@ringset/base'
 import type { JudgeName } from '../../check/check.ts'
 import { isSaturated, useText } from '../observe/cpu-usage.ts'
 import { isFailure } from './checks/verdicts.ts'

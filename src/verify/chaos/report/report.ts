@@ -1,4 +1,4 @@
-import { version } from '@ringset/base/version.ts'
+import { version } from '@ringset/base'
 import { violationsOf } from '../../check/check.ts'
 import type { Journey } from '../../follow/journey.ts'
 import { needsEveryMsgid } from '../../traffic/history-recorder.ts'

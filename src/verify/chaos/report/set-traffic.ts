@@ -1,4 +1,4 @@
-import { firstWhere } from '@ringset/base/collections/lookup.ts'
+import { firstWhere } from '@ringset/base/collections'
 import type { MessageSample } from '../../traffic/message-sample.ts'
 
 type Seen = 'ackedMs' | 'deliveredMs'

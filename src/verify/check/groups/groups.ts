@@ -1,4 +1,4 @@
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import { getOrInsert } from '@ringset/base/collections'
 import { type Check, Findings, quote } from '../findings.ts'
 import { checked, type HistoryLine } from '../history.ts'
 import { keyOf } from '../operations.ts'

@@ -1,5 +1,4 @@
-import type { Prng } from '@ringset/base/prng.ts'
-import { RecurringLag } from '@ringset/base/retry/recurring-lag.ts'
+import { type Prng, RecurringLag } from '@ringset/base'
 import type { Kernel } from '../kernel.ts'
 
 /** The CPU time of an event, such as a packet or a tick. */

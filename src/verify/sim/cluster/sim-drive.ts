@@ -1,4 +1,4 @@
-import type { Prng } from '@ringset/base/prng.ts'
+import type { Prng } from '@ringset/base'
 import type { ReplicaApi } from '@ringset/raft'
 import { MemoryDisk } from '@ringset/raft/storage'
 import type { SimContext } from '../context.ts'

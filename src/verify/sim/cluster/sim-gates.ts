@@ -1,10 +1,12 @@
-import { type ErrorCode, errorCodeOf, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { Prng } from '@ringset/base/prng.ts'
-import type { ClientLinks, TransferRole } from '@ringset/protocol/client-links.ts'
-import { type EndpointId, transferEndpoint } from '@ringset/protocol/endpoint.ts'
-import { errorPayload, type Packet, packet } from '@ringset/protocol/packets/packet.ts'
-import type { ClientLink, DialEvents } from '@ringset/sdk/client/core-env.ts'
+import { type ErrorCode, errorCodeOf, errorCodes, Prng, RingsetError } from '@ringset/base'
+import {
+  type ClientLinks,
+  type EndpointId,
+  type TransferRole,
+  transferEndpoint
+} from '@ringset/protocol'
+import { errorPayload, type Packet, packet } from '@ringset/protocol/packets'
+import type { ClientLink, DialEvents } from '@ringset/sdk/internal/client'
 import { addressesOf } from '@ringset/transfer'
 import type { SimContext } from '../context.ts'
 import { SimFailure } from '../invariants/invariants.ts'

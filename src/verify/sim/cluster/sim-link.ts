@@ -1,9 +1,13 @@
 import type { LinkWindow } from '@ringset/limits'
-import { type CarryMode, TableCarrier } from '@ringset/protocol/carrier.ts'
-import { type EndpointId, observerEndpoint } from '@ringset/protocol/endpoint.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
-import type { PathSelector } from '@ringset/protocol/paths/path-selector.ts'
-import { LinkUse } from '@ringset/routing-table/link-use.ts'
+import {
+  type CarryMode,
+  type EndpointId,
+  observerEndpoint,
+  type PathSelector,
+  TableCarrier
+} from '@ringset/protocol'
+import type { Packet } from '@ringset/protocol/packets'
+import { LinkUse } from '@ringset/routing-table'
 import type { SimProcess } from './sim-process.ts'
 
 /** A packet on a link. If it has no endpoints, it is addressed to the link itself. */

@@ -1,10 +1,15 @@
-import { ByteWriter } from '@ringset/base/bytes.ts'
-import { Prng } from '@ringset/base/prng.ts'
-import { backoffMs, withJitter } from '@ringset/base/retry/backoff.ts'
+import { backoffMs, Prng, withJitter } from '@ringset/base'
+import { ByteWriter } from '@ringset/base/encoding'
 import { LinkWindow } from '@ringset/limits'
-import { type EndpointId, observerEndpoint } from '@ringset/protocol/endpoint.ts'
-import { decodeFrame, encodeFrame } from '@ringset/protocol/packets/frame.ts'
-import { answer, isUrgent, type Packet, packet } from '@ringset/protocol/packets/packet.ts'
+import { type EndpointId, observerEndpoint } from '@ringset/protocol'
+import {
+  answer,
+  decodeFrame,
+  encodeFrame,
+  isUrgent,
+  type Packet,
+  packet
+} from '@ringset/protocol/packets'
 import type { SimContext } from '../context.ts'
 import { SimFailure } from '../invariants/invariants.ts'
 import { type Envelope, Link, type Side } from './sim-link.ts'

@@ -1,8 +1,6 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
-import type { PayloadOf, RequestKind } from '@ringset/protocol/packets/kinds.ts'
-import type { UserChange } from '@ringset/protocol/packets/layouts.ts'
-import type { RoleEnv } from '@ringset/protocol/role.ts'
+import { RingsetError } from '@ringset/base'
+import type { EndpointId, RoleEnv } from '@ringset/protocol'
+import type { PayloadOf, RequestKind, UserChange } from '@ringset/protocol/packets'
 import { RouteRole, UserChanges } from '@ringset/route-client'
 
 export const operatorEndpoint = (nodeId: string): EndpointId => `control/${nodeId}`

@@ -1,11 +1,13 @@
-import { allowsDetours, detourCandidates, peerAddresses } from '@ringset/protocol/paths/machines.ts'
 import {
+  allowsDetours,
+  detourCandidates,
   overdueMs,
   PathSelector,
   type PathState,
+  peerAddresses,
   type Trial,
   type TrialEvents
-} from '@ringset/protocol/paths/path-selector.ts'
+} from '@ringset/protocol'
 import type { SimContext } from '../context.ts'
 import type { Link, Side } from './sim-link.ts'
 import type { SimProcess } from './sim-process.ts'

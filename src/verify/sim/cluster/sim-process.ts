@@ -1,18 +1,16 @@
-import { assert } from '@ringset/base/errors.ts'
-import type { Log, Metrics } from '@ringset/base/ports.ts'
-import { Prng } from '@ringset/base/prng.ts'
-import type { CarryMode } from '@ringset/protocol/carrier.ts'
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
-import type { Role, RoleEnv } from '@ringset/protocol/role.ts'
-import { TickPlan } from '@ringset/protocol/tick-plan.ts'
+import { assert, type Log, type Metrics, Prng } from '@ringset/base'
+import {
+  type CarryMode,
+  type EndpointId,
+  type Role,
+  type RoleEnv,
+  TickPlan
+} from '@ringset/protocol'
+import type { Packet } from '@ringset/protocol/packets'
 import type { ReplicaApi } from '@ringset/raft'
 import type { MemoryDisk } from '@ringset/raft/storage'
-import { createTableKeeper } from '@ringset/routing-table/create-table-keeper.ts'
-import { highestLevel } from '@ringset/routing-table/feature-level.ts'
-import type { SharedTables } from '@ringset/routing-table/shared-tables.ts'
-import type { TableKeeper } from '@ringset/routing-table/table-keeper.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
+import { highestLevel, type TableKeeper, type TableView } from '@ringset/routing-table'
+import { createTableKeeper, type SharedTables } from '@ringset/routing-table/codec'
 import type { SimContext } from '../context.ts'
 import { ProcessObservations, SimFailure } from '../invariants/invariants.ts'
 import { SimCpu } from './sim-cpu.ts'

@@ -1,15 +1,15 @@
 import { Arbiter } from '@ringset/arbiter'
-import { crc32 } from '@ringset/base/crc32.ts'
-import { Prng } from '@ringset/base/prng.ts'
+import { Prng } from '@ringset/base'
+import { crc32 } from '@ringset/base/encoding'
 import { defaultLogicLimits, Logic } from '@ringset/logic'
 import {
   arbiterEndpoint,
   type EndpointId,
   endpointOf,
-  observerEndpoint
-} from '@ringset/protocol/endpoint.ts'
-import { Observer } from '@ringset/protocol/observer.ts'
-import type { RoleEnv } from '@ringset/protocol/role.ts'
+  Observer,
+  observerEndpoint,
+  type RoleEnv
+} from '@ringset/protocol'
 import {
   createReplica,
   type RaftConfig,
@@ -18,8 +18,7 @@ import {
   type StateMachine
 } from '@ringset/raft'
 import { defaultRouterLimits, Router } from '@ringset/router'
-import { featureLevels, hasLevel } from '@ringset/routing-table/feature-level.ts'
-import { isDrainedReplica } from '@ringset/routing-table/zones.ts'
+import { featureLevels, hasLevel, isDrainedReplica } from '@ringset/routing-table'
 import {
   type defaultBalanceSettings,
   defaultTransferLimits,

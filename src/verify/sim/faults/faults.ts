@@ -1,4 +1,4 @@
-import type { Prng } from '@ringset/base/prng.ts'
+import type { Prng } from '@ringset/base'
 import type { MemoryDisk } from '@ringset/raft/storage'
 import { Transfer } from '@ringset/transfer'
 import type { HostedReplica, SimProcess } from '../cluster/sim-process.ts'

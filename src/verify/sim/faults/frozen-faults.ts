@@ -1,4 +1,4 @@
-import { Prng } from '@ringset/base/prng.ts'
+import { Prng } from '@ringset/base'
 import type { Faults } from '../../check/reachability.ts'
 import { pick, shuffled } from '../swarm.ts'
 import type { World } from '../world.ts'

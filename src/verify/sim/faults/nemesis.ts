@@ -1,4 +1,4 @@
-import { Prng } from '@ringset/base/prng.ts'
+import { Prng } from '@ringset/base'
 import { exponential, type FaultKind, pick } from '../swarm.ts'
 import type { World } from '../world.ts'
 import { Fault } from './faults.ts'

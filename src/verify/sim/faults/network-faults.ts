@@ -1,4 +1,4 @@
-import type { Prng } from '@ringset/base/prng.ts'
+import type { Prng } from '@ringset/base'
 import type { SimProcess } from '../cluster/sim-process.ts'
 import { type FaultKind, pick, shuffled } from '../swarm.ts'
 import type { World } from '../world.ts'

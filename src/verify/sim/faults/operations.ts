@@ -1,5 +1,4 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { Random } from '@ringset/base/ports.ts'
+import { type Random, RingsetError } from '@ringset/base'
 import {
   type MembershipTarget,
   type RaftStatus,

@@ -1,5 +1,5 @@
-import { Prng } from '@ringset/base/prng.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
+import { Prng } from '@ringset/base'
+import type { TableView } from '@ringset/routing-table'
 import type { ClusterContext } from '../cluster/sim-process.ts'
 import { exponential, pick } from '../swarm.ts'
 import { arbiterGroup } from '../topology.ts'

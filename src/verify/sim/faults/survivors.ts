@@ -1,4 +1,4 @@
-import type { Random } from '@ringset/base/ports.ts'
+import type { Random } from '@ringset/base'
 import type { SimProcess } from '../cluster/sim-process.ts'
 import { isQuorum } from '../invariants/member-watch.ts'
 import { shuffled } from '../swarm.ts'

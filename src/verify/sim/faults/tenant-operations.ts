@@ -1,5 +1,5 @@
 import type { TenantCommand } from '@ringset/arbiter'
-import type { Prng } from '@ringset/base/prng.ts'
+import type { Prng } from '@ringset/base'
 import type { CoveragePoint } from '../coverage-points.ts'
 import { pick } from '../swarm.ts'
 import { simRooms } from '../users/room-listener.ts'

@@ -1,5 +1,5 @@
-import type { Random } from '@ringset/base/ports.ts'
-import type { UserChange } from '@ringset/protocol/packets/layouts.ts'
+import type { Random } from '@ringset/base'
+import type { UserChange } from '@ringset/protocol/packets'
 import { operatorEndpoint, SimOperator } from '../cluster/sim-operator.ts'
 import { pick } from '../swarm.ts'
 import type { World } from '../world.ts'

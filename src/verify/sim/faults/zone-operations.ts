@@ -1,6 +1,6 @@
 import { Arbiter } from '@ringset/arbiter'
-import type { Prng } from '@ringset/base/prng.ts'
-import { isDrained } from '@ringset/routing-table/zones.ts'
+import type { Prng } from '@ringset/base'
+import { isDrained } from '@ringset/routing-table'
 import { Transfer } from '@ringset/transfer'
 import { pick } from '../swarm.ts'
 import { arbiterGroup, zones } from '../topology.ts'

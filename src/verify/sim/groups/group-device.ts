@@ -1,29 +1,34 @@
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import type { RingsetError } from '@ringset/base/errors.ts'
-import { Prng } from '@ringset/base/prng.ts'
-import { summaryIn } from '@ringset/protocol/content/summary.ts'
-import { isBreak, isMissedRange, lastBefore } from '@ringset/protocol/eras.ts'
-import { firstKeyId } from '@ringset/protocol/message-key.ts'
-import type { ThreadLink } from '@ringset/protocol/packets/conversation-layouts.ts'
+import { Prng, type RingsetError } from '@ringset/base'
+import { getOrInsert } from '@ringset/base/collections'
+import { firstKeyId, isBreak, isMissedRange, lastBefore } from '@ringset/protocol'
+import { summaryIn } from '@ringset/protocol/content'
 import {
   blankChange,
+  type Cursor,
   decodeGroupEvent,
-  type GroupChange
-} from '@ringset/protocol/packets/group-layouts.ts'
-import type { Cursor, LogPosition, Message, ReadState } from '@ringset/protocol/packets/layouts.ts'
-import {
+  type GroupChange,
   isContent,
+  type LogPosition,
+  type Message,
   type MessageHeader,
   messageKinds,
-  plainHeader
-} from '@ringset/protocol/packets/message-header.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
-import type { CallAnswer, CallKind } from '@ringset/sdk/client/calls.ts'
-import { ClientCore } from '@ringset/sdk/client/client-core.ts'
-import { AddressBook } from '@ringset/sdk/client/connection/address-book.ts'
-import type { CoreEnv } from '@ringset/sdk/client/core-env.ts'
-import { defaultInboxOptions, Inbox } from '@ringset/sdk/client/receiving/inbox.ts'
-import { defaultOutboxOptions, Outbox, Outgoing } from '@ringset/sdk/client/sending/outbox.ts'
+  type Packet,
+  plainHeader,
+  type ReadState,
+  type ThreadLink
+} from '@ringset/protocol/packets'
+import {
+  AddressBook,
+  type CallAnswer,
+  type CallKind,
+  ClientCore,
+  type CoreEnv,
+  defaultInboxOptions,
+  defaultOutboxOptions,
+  Inbox,
+  Outbox,
+  Outgoing
+} from '@ringset/sdk/internal/client'
 import type { GroupEntry } from '../../check/groups/group-values.ts'
 import type { ClientEnd, SimGates } from '../cluster/sim-gates.ts'
 import { issueToken } from '../cluster/sim-tokens.ts'

@@ -1,5 +1,5 @@
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import type { UserChange } from '@ringset/protocol/packets/layouts.ts'
+import { getOrInsert } from '@ringset/base/collections'
+import type { UserChange } from '@ringset/protocol/packets'
 import type { SimContext } from '../context.ts'
 import type { FaultKind } from '../swarm.ts'
 import { SimFailure } from './invariants.ts'

@@ -1,6 +1,5 @@
-import { isContent } from '@ringset/protocol/packets/message-header.ts'
-import { hasDisappeared } from '@ringset/protocol/packets/retention-kinds.ts'
-import { isGroup, parseSession } from '@ringset/protocol/session.ts'
+import { isGroup, parseSession } from '@ringset/protocol'
+import { hasDisappeared, isContent } from '@ringset/protocol/packets'
 import {
   getMessage,
   msgidsOf,

@@ -1,4 +1,4 @@
-import { isGroup } from '@ringset/protocol/session.ts'
+import { isGroup } from '@ringset/protocol'
 import {
   getMessage,
   groupPrefix,
@@ -9,7 +9,7 @@ import {
   type RowReader,
   slotRowName
 } from '@ringset/router/rows'
-import { type SlotSpace, slotOfKey } from '@ringset/routing-table/slot-of.ts'
+import { type SlotSpace, slotOfKey } from '@ringset/routing-table'
 import { freshState } from './router-rows.ts'
 
 /** All rows of a group, by their stored keys. */

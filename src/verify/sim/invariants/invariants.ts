@@ -1,5 +1,5 @@
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import { crc32, crc32OfString } from '@ringset/base/crc32.ts'
+import { getOrInsert } from '@ringset/base/collections'
+import { crc32, crc32OfString } from '@ringset/base/encoding'
 import {
   type Attempt,
   jointVote,
@@ -7,8 +7,7 @@ import {
   type Rows,
   type StateMachine
 } from '@ringset/raft'
-import { pinnedSlots } from '@ringset/routing-table/pins.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
+import { pinnedSlots, type TableView } from '@ringset/routing-table'
 
 /**
  * How many ticks a leader may lack a majority. A membership change may leave a leader without a

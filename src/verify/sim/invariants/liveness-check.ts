@@ -1,7 +1,6 @@
-import { Prng } from '@ringset/base/prng.ts'
-import { allowsDetours, peerAddresses } from '@ringset/protocol/paths/machines.ts'
-import { parseSession } from '@ringset/protocol/session.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
+import { Prng } from '@ringset/base'
+import { allowsDetours, parseSession, peerAddresses } from '@ringset/protocol'
+import type { TableView } from '@ringset/routing-table'
 import {
   boundMs,
   judgeLiveness,

@@ -1,4 +1,4 @@
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import { getOrInsert } from '@ringset/base/collections'
 import {
   decodeMembership,
   entryKinds,

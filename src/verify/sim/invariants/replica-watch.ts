@@ -1,5 +1,5 @@
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import { crc32 } from '@ringset/base/crc32.ts'
+import { getOrInsert } from '@ringset/base/collections'
+import { crc32 } from '@ringset/base/encoding'
 import type { Difference, RaftMessage, ReplicaApi, ReplicaId, ReplicaStore } from '@ringset/raft'
 import type { ClusterContext, SimProcess } from '../cluster/sim-process.ts'
 import type { Site } from '../tampering.ts'

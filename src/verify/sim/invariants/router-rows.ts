@@ -1,8 +1,7 @@
 import type { ReplicaApi } from '@ringset/raft'
 import type { RowReader } from '@ringset/router/rows'
 import { groupPrefix, RouterMachine, type RouterState, slotRowName } from '@ringset/router/rows'
-import { type SlotSpace, slotOfKey } from '@ringset/routing-table/slot-of.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
+import { type SlotSpace, slotOfKey, type TableView } from '@ringset/routing-table'
 import { slotCount } from '../topology.ts'
 import { SimFailure } from './invariants.ts'
 

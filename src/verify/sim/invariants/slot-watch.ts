@@ -1,4 +1,4 @@
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import { getOrInsert } from '@ringset/base/collections'
 import type { RouterMachine, SlotState } from '@ringset/router/rows'
 import type { SimContext } from '../context.ts'
 import type { MoveStep } from '../faults/move-steps.ts'

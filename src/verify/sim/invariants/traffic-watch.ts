@@ -1,8 +1,6 @@
-import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { type EndpointId, routerEndpoint } from '@ringset/protocol/endpoint.ts'
-import type { ReadState, Route } from '@ringset/protocol/packets/layouts.ts'
-import { noSlot, type Packet } from '@ringset/protocol/packets/packet.ts'
-import { memberIndexOf, parseSession } from '@ringset/protocol/session.ts'
+import { errorCodes } from '@ringset/base'
+import { type EndpointId, memberIndexOf, parseSession, routerEndpoint } from '@ringset/protocol'
+import { noSlot, type Packet, type ReadState, type Route } from '@ringset/protocol/packets'
 import type { ReplicaApi, StateMachine } from '@ringset/raft'
 import type { SessionRow } from '@ringset/router/rows'
 import {

@@ -1,8 +1,6 @@
-import { crc32 } from '@ringset/base/crc32.ts'
-import { type EndpointId, isFrom } from '@ringset/protocol/endpoint.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { messageBytes } from '@ringset/protocol/packets/message-header.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
+import { crc32 } from '@ringset/base/encoding'
+import { type EndpointId, isFrom } from '@ringset/protocol'
+import { type Message, messageBytes, type Packet } from '@ringset/protocol/packets'
 import type { RaftMessage } from '@ringset/raft'
 import { SimFailure } from './invariants.ts'
 

@@ -1,9 +1,8 @@
-import { isBreak } from '@ringset/protocol/eras.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { parseSession } from '@ringset/protocol/session.ts'
+import { isBreak, parseSession } from '@ringset/protocol'
+import type { Message } from '@ringset/protocol/packets'
 import type { ReplicaApi } from '@ringset/raft'
 import { isPresent, messagesOf } from '@ringset/router/rows'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
+import type { TableView } from '@ringset/routing-table'
 import { freshState, rowsOf } from '../invariants/router-rows.ts'
 import type { World } from '../world.ts'
 

@@ -1,19 +1,18 @@
 import { Arbiter } from '@ringset/arbiter'
-import type { Prng } from '@ringset/base/prng.ts'
-import type { NodeHistories } from '@ringset/control/interface/histories.ts'
-import { replicaStatus } from '@ringset/node/control/node-report.ts'
-import { SessionComparison } from '@ringset/operations/recovery/dropped-messages.ts'
+import type { Prng } from '@ringset/base'
+import type { NodeHistories } from '@ringset/control/status'
+import { replicaStatus } from '@ringset/node'
 import {
   arbiterCommandOf,
   planResume,
   type ResumePlan,
-  resumeCommandOf
-} from '@ringset/operations/recovery/resume-plan.ts'
-import { isBreak } from '@ringset/protocol/eras.ts'
-import { isContent } from '@ringset/protocol/packets/message-header.ts'
-import { parseSession } from '@ringset/protocol/session.ts'
+  resumeCommandOf,
+  SessionComparison
+} from '@ringset/operations/repair-steps'
+import { isBreak, parseSession } from '@ringset/protocol'
+import { isContent } from '@ringset/protocol/packets'
 import { Router } from '@ringset/router'
-import { inRepairOrder } from '@ringset/routing-table/lineage.ts'
+import { inRepairOrder } from '@ringset/routing-table'
 import { atArbiter } from '../faults/slot-operations.ts'
 import { pick } from '../swarm.ts'
 import { arbiterGroup } from '../topology.ts'

@@ -1,12 +1,8 @@
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import { Prng } from '@ringset/base/prng.ts'
-import {
-  type StoppedRaftGroup,
-  stoppedRaftGroups,
-  stoppedText
-} from '@ringset/control/interface/histories.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { isProduction } from '@ringset/routing-table/lineage.ts'
+import { Prng } from '@ringset/base'
+import { getOrInsert } from '@ringset/base/collections'
+import { type StoppedRaftGroup, stoppedRaftGroups, stoppedText } from '@ringset/control/status'
+import type { Message } from '@ringset/protocol/packets'
+import { isProduction } from '@ringset/routing-table'
 import type { SimProcess } from '../cluster/sim-process.ts'
 import type { Rollback } from '../context.ts'
 import { atArbiter, moveSlots, slotsOnTheirWay } from '../faults/slot-operations.ts'

@@ -1,5 +1,5 @@
-import { Prng } from '@ringset/base/prng.ts'
-import type { ClientCore } from '@ringset/sdk/client/client-core.ts'
+import { Prng } from '@ringset/base'
+import type { ClientCore } from '@ringset/sdk/internal/client'
 import type { UserContext } from '../context.ts'
 import { isFailure, recordedPage } from '../history.ts'
 import { SimFailure } from '../invariants/invariants.ts'

@@ -1,5 +1,5 @@
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
-import type { Inbox } from '@ringset/sdk/client/receiving/inbox.ts'
+import type { Packet } from '@ringset/protocol/packets'
+import type { Inbox } from '@ringset/sdk/internal/client'
 import { SimFailure } from '../invariants/invariants.ts'
 
 /** The progress of a user's set in applying messages. */

@@ -1,11 +1,15 @@
-import { Prng } from '@ringset/base/prng.ts'
-import { isBreak } from '@ringset/protocol/eras.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { ClientCore } from '@ringset/sdk/client/client-core.ts'
-import { AddressBook } from '@ringset/sdk/client/connection/address-book.ts'
-import type { CoreEnv } from '@ringset/sdk/client/core-env.ts'
-import { defaultInboxOptions, Inbox } from '@ringset/sdk/client/receiving/inbox.ts'
-import { defaultOutboxOptions, Outbox } from '@ringset/sdk/client/sending/outbox.ts'
+import { Prng } from '@ringset/base'
+import { isBreak } from '@ringset/protocol'
+import type { Message } from '@ringset/protocol/packets'
+import {
+  AddressBook,
+  ClientCore,
+  type CoreEnv,
+  defaultInboxOptions,
+  defaultOutboxOptions,
+  Inbox,
+  Outbox
+} from '@ringset/sdk/internal/client'
 import type { ClientEnd, SimGates } from '../cluster/sim-gates.ts'
 import { issueToken } from '../cluster/sim-tokens.ts'
 import type { SimContext } from '../context.ts'

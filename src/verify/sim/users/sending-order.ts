@@ -1,4 +1,4 @@
-import { eraMessages } from '@ringset/protocol/eras.ts'
+import { eraMessages } from '@ringset/protocol'
 import { type Invariants, SimFailure } from '../invariants/invariants.ts'
 
 interface Stored {

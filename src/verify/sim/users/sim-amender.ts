@@ -1,13 +1,26 @@
-import { type ErrorCode, errorCodeOf, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import { type EndpointId, endpointOf } from '@ringset/protocol/endpoint.ts'
-import { blankChange } from '@ringset/protocol/packets/group-layouts.ts'
-import type { AnswerKind, PayloadOf, RequestWith } from '@ringset/protocol/packets/kinds.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { isContent, messageKinds, plainHeader } from '@ringset/protocol/packets/message-header.ts'
-import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
-import type { RetentionPolicy } from '@ringset/protocol/packets/retention-kinds.ts'
-import type { Role, RoleEnv } from '@ringset/protocol/role.ts'
-import { groupSession, isGroup, p2pSession } from '@ringset/protocol/session.ts'
+import { type ErrorCode, errorCodeOf, errorCodes } from '@ringset/base'
+import {
+  type EndpointId,
+  endpointOf,
+  groupSession,
+  isGroup,
+  p2pSession,
+  type Role,
+  type RoleEnv
+} from '@ringset/protocol'
+import {
+  type AnswerKind,
+  blankChange,
+  isContent,
+  type Message,
+  messageKinds,
+  type Packet,
+  type PayloadOf,
+  packet,
+  plainHeader,
+  type RequestWith,
+  type RetentionPolicy
+} from '@ringset/protocol/packets'
 import type { SimContext } from '../context.ts'
 import { SimFailure } from '../invariants/invariants.ts'
 import { pick } from '../swarm.ts'

@@ -1,27 +1,25 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { Random } from '@ringset/base/ports.ts'
-import { Prng } from '@ringset/base/prng.ts'
-import type { DeviceClass } from '@ringset/protocol/device-class.ts'
-import { isBreak, isMissedRange, isNext } from '@ringset/protocol/eras.ts'
-import { firstKeyId } from '@ringset/protocol/message-key.ts'
-import type { Cursor, LogPosition, Message } from '@ringset/protocol/packets/layouts.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
-import { expiryIn } from '@ringset/protocol/packets/retention-kinds.ts'
-import { ClientCore } from '@ringset/sdk/client/client-core.ts'
-import { AddressBook } from '@ringset/sdk/client/connection/address-book.ts'
-import type { ClientLink } from '@ringset/sdk/client/core-env.ts'
+import { Prng, type Random, RingsetError } from '@ringset/base'
+import { type DeviceClass, firstKeyId, isBreak, isMissedRange, isNext } from '@ringset/protocol'
 import {
+  type Cursor,
+  expiryIn,
+  type LogPosition,
+  type Message,
+  type Packet
+} from '@ringset/protocol/packets'
+import {
+  AddressBook,
+  ClientCore,
+  type ClientLink,
   type Deliver,
   defaultInboxOptions,
-  Inbox,
-  type InboxOptions
-} from '@ringset/sdk/client/receiving/inbox.ts'
-import {
   defaultOutboxOptions,
+  Inbox,
+  type InboxOptions,
   Outbox,
   Outgoing,
   type SendResult
-} from '@ringset/sdk/client/sending/outbox.ts'
+} from '@ringset/sdk/internal/client'
 import { contentOf, numberIn } from '../../check/message-content.ts'
 import type { ClientEnd, SimGates } from '../cluster/sim-gates.ts'
 import { issueToken } from '../cluster/sim-tokens.ts'

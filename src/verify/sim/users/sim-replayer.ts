@@ -1,6 +1,4 @@
-import { firstKeyId } from '@ringset/protocol/message-key.ts'
-import type { RoleEnv } from '@ringset/protocol/role.ts'
-import { p2pSession } from '@ringset/protocol/session.ts'
+import { firstKeyId, p2pSession, type RoleEnv } from '@ringset/protocol'
 import { OrderedAppends, RouteRole } from '@ringset/route-client'
 import type { SimContext } from '../context.ts'
 import { isFailure } from '../history.ts'

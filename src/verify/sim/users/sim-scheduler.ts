@@ -1,10 +1,12 @@
-import { ordinalOf } from '@ringset/protocol/eras.ts'
-import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/protocol/packets/kinds.ts'
-import { plainHeader } from '@ringset/protocol/packets/message-header.ts'
-import { encodeValue, keyIn } from '@ringset/protocol/records/declaration.ts'
-import { scheduleRecords } from '@ringset/protocol/records/schedule-records.ts'
-import type { RoleEnv } from '@ringset/protocol/role.ts'
-import { p2pSession, parseSession } from '@ringset/protocol/session.ts'
+import { ordinalOf, p2pSession, parseSession, type RoleEnv } from '@ringset/protocol'
+import {
+  type AnswerKind,
+  type PayloadOf,
+  plainHeader,
+  type RequestKind
+} from '@ringset/protocol/packets'
+import { encodeValue, keyIn } from '@ringset/protocol/records'
+import { scheduleRecords } from '@ringset/protocol/server'
 import { RouteRole } from '@ringset/route-client'
 import type { SimContext } from '../context.ts'
 import { isFailure } from '../history.ts'

@@ -1,11 +1,14 @@
 import { randomBytes } from 'node:crypto'
-import { silentLog } from '@ringset/base/ports.ts'
-import { p2pSession, parseSession } from '@ringset/protocol/session.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
+import { silentLog } from '@ringset/base'
+import { p2pSession, parseSession } from '@ringset/protocol'
+import type { TableView } from '@ringset/routing-table'
 import { createClient } from '@ringset/sdk/client'
-import type { BasicClient, Credentials } from '@ringset/sdk/client/api.ts'
-import type { FileLimits } from '@ringset/sdk/client/files/file-api.ts'
-import { Files } from '@ringset/sdk/client/files/files.ts'
+import {
+  type BasicClient,
+  type Credentials,
+  type FileLimits,
+  Files
+} from '@ringset/sdk/internal/client'
 import { gatewayAddresses } from '../addresses.ts'
 import { Driver } from '../driver.ts'
 import type { Ledger } from '../ledger.ts'

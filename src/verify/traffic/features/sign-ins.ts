@@ -1,7 +1,6 @@
 import { randomBytes } from 'node:crypto'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
-import { Onboarding } from '@ringset/sdk/client/accounts/accounts.ts'
-import type { Credentials, TokenSource } from '@ringset/sdk/client/api.ts'
+import type { ClusterConfig } from '@ringset/control/config'
+import { type Credentials, Onboarding, type TokenSource } from '@ringset/sdk/internal/client'
 
 export interface SignInOptions {
   readonly config: ClusterConfig

@@ -1,9 +1,8 @@
 import { randomBytes } from 'node:crypto'
-import { pause } from '@ringset/base/wait.ts'
-import { p2pSession } from '@ringset/protocol/session.ts'
-import { createToken } from '@ringset/sdk/backend/create-token.ts'
-import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
-import type { BasicClient } from '@ringset/sdk/client/api.ts'
+import { pause } from '@ringset/base/async'
+import { p2pSession } from '@ringset/protocol'
+import { createToken, type LogicClient } from '@ringset/sdk/internal/backend'
+import type { BasicClient } from '@ringset/sdk/internal/client'
 import { isConnected } from '../driver.ts'
 import { type CheckUser, type CheckUsers, endOf, promptMs, refused } from './check-users.ts'
 

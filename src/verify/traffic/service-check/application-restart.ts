@@ -1,7 +1,7 @@
 import { join } from 'node:path'
-import { silentLog } from '@ringset/base/ports.ts'
-import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
-import type { ClientSettings } from '@ringset/sdk/client/api.ts'
+import { silentLog } from '@ringset/base'
+import type { LogicClient } from '@ringset/sdk/internal/backend'
+import type { ClientSettings } from '@ringset/sdk/internal/client'
 import { type CheckUsers, onMessage } from './check-users.ts'
 
 /**

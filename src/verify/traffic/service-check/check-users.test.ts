@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { pause } from '@ringset/base/wait.ts'
+import { RingsetError } from '@ringset/base'
+import { pause } from '@ringset/base/async'
 import { refusal } from '@ringset/route-client'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { CheckUsers, refused } from './check-users.ts'

@@ -1,22 +1,19 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { RingsetError } from '@ringset/base/errors.ts'
-import { silentLog } from '@ringset/base/ports.ts'
-import { Patience, waitUntil, within } from '@ringset/base/wait.ts'
-import { eraMessages } from '@ringset/protocol/eras.ts'
-import { p2pSession } from '@ringset/protocol/session.ts'
-import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
+import { type RingsetError, silentLog } from '@ringset/base'
+import { Patience, waitUntil, within } from '@ringset/base/async'
+import { eraMessages, p2pSession } from '@ringset/protocol'
 import { createClient } from '@ringset/sdk/client'
-import type {
-  BasicClient,
-  ClientOptions,
-  ClientSettings,
-  Message
-} from '@ringset/sdk/client/api.ts'
-import { MeteredClient } from '@ringset/sdk/client/node/metered-client.ts'
-import { createWebClient } from '@ringset/sdk/client/node/web-client.ts'
-import { MemoryStore } from '@ringset/sdk/client/store/store.ts'
+import type { LogicClient } from '@ringset/sdk/internal/backend'
+import {
+  type BasicClient,
+  type ClientOptions,
+  type ClientSettings,
+  MemoryStore,
+  type Message
+} from '@ringset/sdk/internal/client'
+import { createWebClient, MeteredClient } from '@ringset/sdk/internal/node'
 import { closeAll, longLivedToken, runMs } from '../driver.ts'
 import { SentMessages } from './sent-messages.ts'
 

@@ -1,5 +1,5 @@
-import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
-import type { BasicClient } from '@ringset/sdk/client/api.ts'
+import type { LogicClient } from '@ringset/sdk/internal/backend'
+import type { BasicClient } from '@ringset/sdk/internal/client'
 import { connectPatiently } from '../driver.ts'
 import { type CheckUsers, onMessage, promptMs } from './check-users.ts'
 

@@ -1,7 +1,6 @@
-import type { Route } from '@ringset/protocol/packets/layouts.ts'
-import { allAnswered } from '@ringset/sdk/backend/calls/batches.ts'
-import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
-import type { Conversation } from '@ringset/sdk/client/api.ts'
+import type { Route } from '@ringset/protocol/packets'
+import { allAnswered, type LogicClient } from '@ringset/sdk/internal/backend'
+import type { Conversation } from '@ringset/sdk/internal/client'
 import { isConnected } from '../driver.ts'
 import {
   type CheckUser,

@@ -1,11 +1,9 @@
 import { once } from 'node:events'
 import { type IncomingMessage, request } from 'node:http'
 import { request as secureRequest } from 'node:https'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { isWebSocket } from '@ringset/base/host-port.ts'
+import { isWebSocket, RingsetError } from '@ringset/base'
 import { createClient } from '@ringset/sdk/client'
-import { EntryApi } from '@ringset/sdk/client/connection/entry-api.ts'
-import { MemoryStore } from '@ringset/sdk/client/store/store.ts'
+import { EntryApi, MemoryStore } from '@ringset/sdk/internal/client'
 import { isConnected } from '../driver.ts'
 import { type CheckUsers, promptMs, refused } from './check-users.ts'
 

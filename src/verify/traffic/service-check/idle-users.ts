@@ -1,4 +1,4 @@
-import type { BasicClient } from '@ringset/sdk/client/api.ts'
+import type { BasicClient } from '@ringset/sdk/internal/client'
 import { ConnectionLog, type Outage } from '../connection-log.ts'
 import { connectPatiently, isConnected } from '../driver.ts'
 import type { CheckUsers } from './check-users.ts'

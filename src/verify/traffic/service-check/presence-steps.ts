@@ -1,6 +1,6 @@
-import { pause } from '@ringset/base/wait.ts'
-import { p2pSession } from '@ringset/protocol/session.ts'
-import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
+import { pause } from '@ringset/base/async'
+import { p2pSession } from '@ringset/protocol'
+import type { LogicClient } from '@ringset/sdk/internal/backend'
 import { isConnected } from '../driver.ts'
 import { type CheckUser, type CheckUsers, onMessage, type Pair, sessionOf } from './check-users.ts'
 

@@ -1,9 +1,9 @@
 import { setImmediate as turn } from 'node:timers/promises'
-import { pagesAfter } from '@ringset/base/pages.ts'
-import { p2pSession } from '@ringset/protocol/session.ts'
-import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
-import type { BasicClient, Conversation, History } from '@ringset/sdk/client/api.ts'
-import type { MeteredClient } from '@ringset/sdk/client/node/metered-client.ts'
+import { pagesAfter } from '@ringset/base/async'
+import { p2pSession } from '@ringset/protocol'
+import type { LogicClient } from '@ringset/sdk/internal/backend'
+import type { BasicClient, Conversation, History } from '@ringset/sdk/internal/client'
+import type { MeteredClient } from '@ringset/sdk/internal/node'
 import {
   type CheckUsers,
   isWritten,

@@ -1,7 +1,6 @@
-import { p2pSession } from '@ringset/protocol/session.ts'
-import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
-import type { BasicClient, Conversation } from '@ringset/sdk/client/api.ts'
-import { MemoryStore } from '@ringset/sdk/client/store/store.ts'
+import { p2pSession } from '@ringset/protocol'
+import type { LogicClient } from '@ringset/sdk/internal/backend'
+import { type BasicClient, type Conversation, MemoryStore } from '@ringset/sdk/internal/client'
 import { type CheckUsers, isWritten, numberOf, onMessage } from './check-users.ts'
 import { listAll } from './reading.ts'
 

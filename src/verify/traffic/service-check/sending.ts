@@ -1,6 +1,6 @@
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
-import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
-import type { BasicClient } from '@ringset/sdk/client/api.ts'
+import type { ClusterConfig } from '@ringset/control/config'
+import type { LogicClient } from '@ringset/sdk/internal/backend'
+import type { BasicClient } from '@ringset/sdk/internal/client'
 import { isConnected } from '../driver.ts'
 import {
   type CheckUser,

@@ -1,4 +1,4 @@
-import type { Message, Sent } from '@ringset/sdk/client/api.ts'
+import type { Message, Sent } from '@ringset/sdk/internal/client'
 import { describe, expect, it } from 'vitest'
 import { SentMessages } from './sent-messages.ts'
 

@@ -1,4 +1,4 @@
-import type { BasicClient, Message, Sent } from '@ringset/sdk/client/api.ts'
+import type { BasicClient, Message, Sent } from '@ringset/sdk/internal/client'
 
 const fields = ['from', 'deviceId', 'clientMsgId', 'type', 'text', 'atMs'] as const
 /** The maximum number of characters of a value to quote in a description. */

@@ -1,7 +1,7 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
-import { hardLimits } from '@ringset/protocol/packets/layouts.ts'
-import { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
+import { RingsetError } from '@ringset/base'
+import type { ClusterConfig } from '@ringset/control/config'
+import { hardLimits } from '@ringset/protocol/packets'
+import { LogicClient } from '@ringset/sdk/internal/backend'
 import {
   demoEntryPoint,
   gatewayAddresses,

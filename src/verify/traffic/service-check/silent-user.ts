@@ -1,5 +1,4 @@
-import { allAnswered } from '@ringset/sdk/backend/calls/batches.ts'
-import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
+import { allAnswered, type LogicClient } from '@ringset/sdk/internal/backend'
 import type { CheckUsers } from './check-users.ts'
 
 /** A client announces this interval initially, unless the cluster requires a longer one. */

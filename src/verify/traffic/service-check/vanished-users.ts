@@ -1,6 +1,5 @@
-import { pause } from '@ringset/base/wait.ts'
-import { allAnswered } from '@ringset/sdk/backend/calls/batches.ts'
-import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
+import { pause } from '@ringset/base/async'
+import { allAnswered, type LogicClient } from '@ringset/sdk/internal/backend'
 import type { CheckUsers } from './check-users.ts'
 
 /** Enough users that some are connected to whichever gateway fails. */

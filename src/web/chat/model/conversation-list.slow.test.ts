@@ -1,5 +1,5 @@
 import { effect } from '@preact/signals'
-import { p2pSession } from '@ringset/protocol/session.ts'
+import { p2pSession } from '@ringset/protocol'
 import type { OwnProfile } from '@ringset/sdk/client'
 import { ModelCluster, stateOf } from '@ringset/test/support/model-cluster.ts'
 import { isExploring, repetitions } from '@ringset/test/support/seed.ts'

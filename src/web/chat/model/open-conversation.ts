@@ -1,5 +1,5 @@
 import { computed, effect, type Signal, signal, untracked } from '@preact/signals'
-import { namesOfAll } from '@ringset/base/input/user.ts'
+import { namesOfAll } from '@ringset/base/input'
 import type {
   BasicClient,
   Content,

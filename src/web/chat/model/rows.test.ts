@@ -1,4 +1,4 @@
-import type { ConversationItem, MessageItem } from '@ringset/sdk/client/sdk.ts'
+import type { ConversationItem, MessageItem } from '@ringset/sdk/internal/client'
 import { describe, expect, it } from 'vitest'
 import { loadLanguage } from '../language/language.ts'
 import { eventText } from '../text/event-text.ts'

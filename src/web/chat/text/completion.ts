@@ -1,4 +1,4 @@
-import { splitList } from '@ringset/base/input/list.ts'
+import { splitList } from '@ringset/base/input'
 import { endsInCode } from './code-blocks.ts'
 
 /** A name that the user is typing after an `@`, a `#` or a colon. */

@@ -4,8 +4,7 @@
  */
 
 /// <reference path="./papaparse.d.ts" />
-import { splitList } from '@ringset/base/input/list.ts'
-import { accountUid } from '@ringset/base/input/user.ts'
+import { accountUid, splitList } from '@ringset/base/input'
 import Papa from 'papaparse'
 import { addressParser } from 'postal-mime'
 

@@ -1,6 +1,6 @@
 /* The value of a date field, such as `2027-03-31`, in the time zone of the device. */
 
-import { readTime } from '@ringset/base/input/time.ts'
+import { readTime } from '@ringset/base/input'
 
 /** Returns midnight at the end of `day`, or 0 if the field is empty. */
 export function endOfDay(day: string): number {

@@ -1,6 +1,6 @@
 import { computed, signal } from '@preact/signals'
-import { backoffMs } from '@ringset/base/retry/backoff.ts'
-import type { Greeting, Overview, Ring } from '@ringset/operations/console/api/console-api.ts'
+import { backoffMs } from '@ringset/base'
+import type { Greeting, Overview, Ring } from '@ringset/operations/console-api'
 import {
   endSession,
   type Failure,

@@ -1,4 +1,4 @@
-import type { Statistics } from '@ringset/operations/console/api/console-api.ts'
+import type { Statistics } from '@ringset/operations/console-api'
 
 type Day = Statistics['days'][number]
 export type Metric = Exclude<keyof Day, 'date' | 'isPartial'>

@@ -1,9 +1,5 @@
 import { signal } from '@preact/signals'
-import {
-  consoleHeader,
-  type Reads,
-  type Writes
-} from '@ringset/operations/console/api/console-api.ts'
+import { consoleHeader, type Reads, type Writes } from '@ringset/operations/console-api'
 import pRetry from 'p-retry'
 import { tabValues } from '../../chat/model/browser-storage.ts'
 import { deviceKey } from '../../chat/view/sign-in/device-key.ts'

@@ -1,6 +1,5 @@
 import { signal } from '@preact/signals'
-import type { Action } from '@ringset/operations/console/api/actions.ts'
-import type { Plan, Task } from '@ringset/operations/console/api/console-api.ts'
+import type { Action, Plan, Task } from '@ringset/operations/console-api'
 import type { ComponentChildren } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { mayAct, overview, signOut } from '../model/cluster.ts'

@@ -1,4 +1,4 @@
-import type { Overview } from '@ringset/operations/console/api/console-api.ts'
+import type { Overview } from '@ringset/operations/console-api'
 import { duration, moment, sentence, withoutCommands } from '../model/format.ts'
 import { Badge, Card, Loaded, Prose, Table, useRead } from './parts.tsx'
 

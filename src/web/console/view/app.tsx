@@ -1,5 +1,5 @@
 import { signal } from '@preact/signals'
-import type { Overview } from '@ringset/operations/console/api/console-api.ts'
+import type { Overview } from '@ringset/operations/console-api'
 import { useEffect } from 'preact/hooks'
 import { localValues, preferenceKeys } from '../../chat/model/browser-storage.ts'
 import { failure, greeting, needsSignIn, overview, signOut } from '../model/cluster.ts'

@@ -1,6 +1,5 @@
 import { signal } from '@preact/signals'
-import type { Action, Issue } from '@ringset/operations/console/api/actions.ts'
-import type { Issued } from '@ringset/operations/console/api/console-api.ts'
+import type { Action, Issue, Issued } from '@ringset/operations/console-api'
 import type { ComponentChildren, JSX, VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { mayAct, signOut } from '../model/cluster.ts'

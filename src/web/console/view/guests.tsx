@@ -1,10 +1,5 @@
-import { splitList } from '@ringset/base/input/list.ts'
-import { unquoted } from '@ringset/base/input/unreadable.ts'
-import {
-  apiAction,
-  type ListedGuest,
-  type Person
-} from '@ringset/operations/console/api/console-api.ts'
+import { splitList, unquoted } from '@ringset/base/input'
+import { apiAction, type ListedGuest, type Person } from '@ringset/operations/console-api'
 import { dayOf, endOfDay } from '../../chat/text/last-day.ts'
 import { greeting } from '../model/cluster.ts'
 import { moment } from '../model/format.ts'

@@ -1,4 +1,4 @@
-import type { Task } from '@ringset/operations/console/api/console-api.ts'
+import type { Task } from '@ringset/operations/console-api'
 import { moment } from '../model/format.ts'
 import { entryUrl } from '../model/server.ts'
 import { TaskButton, taskText } from './actions.tsx'

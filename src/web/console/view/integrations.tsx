@@ -1,4 +1,4 @@
-import type { ApiKeyFacts, Choices, Overview } from '@ringset/operations/console/api/console-api.ts'
+import type { ApiKeyFacts, Choices, Overview } from '@ringset/operations/console-api'
 import { duration, moment, number, withoutCommands } from '../model/format.ts'
 import { ActionButton } from './actions.tsx'
 import { Field, FormButton, FormDialog, issue, TenantField } from './forms.tsx'

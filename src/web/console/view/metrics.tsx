@@ -1,4 +1,4 @@
-import type { History, Overview, Resource } from '@ringset/operations/console/api/console-api.ts'
+import type { History, Overview, Resource } from '@ringset/operations/console-api'
 import { useEffect, useState } from 'preact/hooks'
 import { colourOf } from '../model/cluster.ts'
 import { bytes, compact, duration, percent } from '../model/format.ts'

@@ -1,5 +1,5 @@
 import { computed, signal } from '@preact/signals'
-import type { Reads } from '@ringset/operations/console/api/console-api.ts'
+import type { Reads } from '@ringset/operations/console-api'
 import type { ComponentChildren } from 'preact'
 import { useEffect, useId, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { overview } from '../model/cluster.ts'

@@ -1,5 +1,5 @@
-import { parseJson } from '@ringset/base/parse-json.ts'
-import type { SettingsFacts } from '@ringset/operations/console/api/console-api.ts'
+import { parseJson } from '@ringset/base/input'
+import type { SettingsFacts } from '@ringset/operations/console-api'
 import { useState } from 'preact/hooks'
 import { moment, withoutCommands } from '../model/format.ts'
 import { ActionButton } from './actions.tsx'

@@ -1,8 +1,4 @@
-import type {
-  DiskOutlook,
-  Overview,
-  Statistics
-} from '@ringset/operations/console/api/console-api.ts'
+import type { DiskOutlook, Overview, Statistics } from '@ringset/operations/console-api'
 import { useState } from 'preact/hooks'
 import { colourOf } from '../model/cluster.ts'
 import { bytes, compact, counted, number } from '../model/format.ts'

@@ -1,11 +1,11 @@
-import { counted } from '@ringset/base/counted.ts'
-import type { Issue } from '@ringset/operations/console/api/actions.ts'
+import { counted } from '@ringset/base'
 import {
   apiAction,
+  type Issue,
   type ListedPerson,
   type Person,
   type Reads
-} from '@ringset/operations/console/api/console-api.ts'
+} from '@ringset/operations/console-api'
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
 import { inviteesMax, inviteesOf } from '../../chat/text/invitees.ts'

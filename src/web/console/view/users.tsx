@@ -1,11 +1,11 @@
-import { readUser } from '@ringset/base/input/user.ts'
+import { readUser } from '@ringset/base/input'
 import {
   apiAction,
   type Overview,
   type Person,
   type Trace,
   type UserFacts
-} from '@ringset/operations/console/api/console-api.ts'
+} from '@ringset/operations/console-api'
 import { useEffect, useState } from 'preact/hooks'
 import { bytes, clock, duration, moment, number } from '../model/format.ts'
 import { ActionButton, act } from './actions.tsx'

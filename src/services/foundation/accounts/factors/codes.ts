@@ -1,5 +1,5 @@
-import { backoffMs } from '@ringset/base/retry/backoff.ts'
-import type { FactorSecrets } from '@ringset/protocol/records/account-records.ts'
+import { backoffMs } from '@ringset/base'
+import type { FactorSecrets } from '@ringset/protocol/records'
 import { Secret, TOTP } from 'otpauth'
 import { hashOf } from '../../sign-in/guesses/known-sources.ts'
 

@@ -1,4 +1,4 @@
-import { factor } from '@ringset/protocol/records/account-records.ts'
+import { factor } from '@ringset/protocol/records'
 import { z } from 'zod'
 import type { ServiceRoutes } from '../../routes/service-routes.ts'
 import { plainCode } from './codes.ts'

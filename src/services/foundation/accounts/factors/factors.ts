@@ -1,11 +1,11 @@
-import { RingsetError } from '@ringset/base/errors.ts'
+import { RingsetError } from '@ringset/base'
 import {
   type Account,
   accountRecords,
   type Factor,
   type FactorSecrets,
   type TicketFacts
-} from '@ringset/protocol/records/account-records.ts'
+} from '@ringset/protocol/records'
 import type { Caller } from '../../callers/callers.ts'
 import type { Collection } from '../../records/collection.ts'
 import type { EntryContext } from '../../routes/service.ts'

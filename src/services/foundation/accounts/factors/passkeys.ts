@@ -1,6 +1,6 @@
 import { isIP } from 'node:net'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { Passkey } from '@ringset/protocol/records/account-records.ts'
+import { RingsetError } from '@ringset/base'
+import type { Passkey } from '@ringset/protocol/records'
 import type { AuthenticationResponseJSON, RegistrationResponseJSON } from '@simplewebauthn/server'
 
 /** EdDSA, ES256 and RS256. */

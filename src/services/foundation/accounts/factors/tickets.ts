@@ -1,11 +1,7 @@
 import { randomBytes } from 'node:crypto'
-import { RingsetError } from '@ringset/base/errors.ts'
-import {
-  accountRecords,
-  type StoredTicket,
-  type TicketFacts
-} from '@ringset/protocol/records/account-records.ts'
-import { readUid } from '@ringset/protocol/token-claim.ts'
+import { RingsetError } from '@ringset/base'
+import { readUid } from '@ringset/protocol'
+import { accountRecords, type StoredTicket, type TicketFacts } from '@ringset/protocol/records'
 import type { Collection, Item } from '../../records/collection.ts'
 import type { Records } from '../../records/records.ts'
 import { hashOf } from '../../sign-in/guesses/known-sources.ts'

@@ -1,5 +1,5 @@
-import { noMetrics } from '@ringset/base/ports.ts'
-import { entry } from '@ringset/control/config/schema/entry-schema.ts'
+import { noMetrics } from '@ringset/base'
+import { entry } from '@ringset/control/config'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { type Attempt, GuessLimits } from './guess-limits.ts'
 import { PrefixScheduler } from './prefix-queue.ts'

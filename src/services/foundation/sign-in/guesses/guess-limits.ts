@@ -1,5 +1,5 @@
-import { networkOf } from '@ringset/base/network-of.ts'
-import type { ClusterConfig } from '@ringset/control/config/schema/schema.ts'
+import { networkOf } from '@ringset/base'
+import type { ClusterConfig } from '@ringset/control/config'
 import { Limiter, type LimiterEnv } from '@ringset/limits'
 import { PrefixQueue, prefixesOf, type QueuePath, waitMaxMs } from './prefix-queue.ts'
 

@@ -1,5 +1,4 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { networkOf } from '@ringset/base/network-of.ts'
+import { networkOf, RingsetError } from '@ringset/base'
 import { LRUCache } from 'lru-cache'
 
 /** The groups to which a request belongs, widest first. */

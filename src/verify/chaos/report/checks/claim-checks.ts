@@ -1,4 +1,4 @@
-import { counted } from '@ringset/base/counted.ts'
+import { counted } from '@ringset/base'
 import { type LedgerRow, ledgerText } from '#traffic/ledger.ts'
 import { type Claim, claimsOf, livenessClaim } from '../../claims.ts'
 import { isOperation } from '../../scenario.ts'

@@ -1,4 +1,4 @@
-import { counted, grouped } from '@ringset/base/counted.ts'
+import { counted, grouped } from '@ringset/base'
 import type { KeptCount } from '#traffic/kept-data.ts'
 import type { ReportCheck, RunFacts } from '../report-checks.ts'
 

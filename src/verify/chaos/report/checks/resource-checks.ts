@@ -1,4 +1,4 @@
-import { grouped } from '@ringset/base/counted.ts'
+import { grouped } from '@ringset/base'
 import type { LogGrowth } from '../../observe/log-growth.ts'
 import { type MemoryGrowth, memoryGrowth } from '../../observe/memory-growth.ts'
 import { examplesMax, type ReportCheck, type RunFacts } from '../report-checks.ts'

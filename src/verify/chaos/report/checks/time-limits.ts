@@ -1,4 +1,4 @@
-import { counted } from '@ringset/base/counted.ts'
+import { counted } from '@ringset/base'
 import type { MessageSample } from '#traffic/message-sample.ts'
 import { firstRate } from '../../fit-load.ts'
 import { tableSpreads } from '../../observe/table-spread.ts'

@@ -1,4 +1,4 @@
-import { counted, grouped } from '@ringset/base/counted.ts'
+import { counted, grouped } from '@ringset/base'
 import type { MessageSample } from '#traffic/message-sample.ts'
 import { duration } from '../page/report-html.ts'
 import { type FaultRecord, percentiles } from '../recovery.ts'

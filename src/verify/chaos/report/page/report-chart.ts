@@ -1,4 +1,4 @@
-import { grouped } from '@ringset/base/counted.ts'
+import { grouped } from '@ringset/base'
 import type { ChaosReport } from '../report.ts'
 import type { SecondRow } from '../report-seconds.ts'
 import { faultText } from '../report-words.ts'

@@ -1,5 +1,5 @@
 import { signal } from '@preact/signals'
-import { namesOfAll } from '@ringset/base/input/user.ts'
+import { namesOfAll } from '@ringset/base/input'
 import type { Feature, Profile } from '@ringset/sdk/client'
 import { isolated } from '../../text/event-text.ts'
 import { foldedName, type People } from './people.ts'

@@ -1,4 +1,4 @@
-import { searchMessages, withOpenGroups } from '@ringset/sdk/client/conversations/search.ts'
+import { searchMessages, withOpenGroups } from '@ringset/sdk/internal/client'
 import { expect, test, vi } from 'vitest'
 import type { Chat } from '../chat.ts'
 import { MessageSearch } from './message-search.ts'

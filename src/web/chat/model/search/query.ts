@@ -1,4 +1,4 @@
-import { readTime } from '@ringset/base/input/time.ts'
+import { readTime } from '@ringset/base/input'
 
 type Operator = 'from' | 'in' | 'before' | 'after' | 'on' | 'has'
 

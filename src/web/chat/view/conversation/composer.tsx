@@ -1,5 +1,5 @@
 import { useSignal } from '@preact/signals'
-import { namesOfAll } from '@ringset/base/input/user.ts'
+import { namesOfAll } from '@ringset/base/input'
 import type { SlashCommand } from '@ringset/sdk/client'
 import type { ComponentChildren } from 'preact'
 import { useEffect, useId, useLayoutEffect, useRef, useState } from 'preact/hooks'

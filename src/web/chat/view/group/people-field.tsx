@@ -1,6 +1,5 @@
 import { useSignal } from '@preact/signals'
-import { separator } from '@ringset/base/input/list.ts'
-import { readUser, type TypedUser, userText } from '@ringset/base/input/user.ts'
+import { readUser, separator, type TypedUser, userText } from '@ringset/base/input'
 import { useId, useRef } from 'preact/hooks'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'

@@ -1,5 +1,4 @@
-import { readTime } from '@ringset/base/input/time.ts'
-import { namesOfAll } from '@ringset/base/input/user.ts'
+import { namesOfAll, readTime } from '@ringset/base/input'
 import { type Content, type MessageRef, p2pSession, type Scheduled } from '@ringset/sdk/client'
 import type { ComponentChildren } from 'preact'
 import { useId, useState } from 'preact/hooks'

@@ -1,5 +1,5 @@
 import { signal } from '@preact/signals'
-import { namesOfAll } from '@ringset/base/input/user.ts'
+import { namesOfAll } from '@ringset/base/input'
 import { type MessageItem, scheduleNotices } from '@ringset/sdk/client'
 import type { ComponentChildren } from 'preact'
 import { t } from '../../language/language.ts'

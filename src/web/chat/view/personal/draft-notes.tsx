@@ -1,4 +1,4 @@
-import { namesOfAll } from '@ringset/base/input/user.ts'
+import { namesOfAll } from '@ringset/base/input'
 import { Files, type MessageItem } from '@ringset/sdk/client'
 import { t } from '../../language/language.ts'
 import { personalTexts } from '../../language/personal-texts.ts'

@@ -1,5 +1,5 @@
 import { signal } from '@preact/signals'
-import { pagesAfter } from '@ringset/base/pages.ts'
+import { pagesAfter } from '@ringset/base/async'
 import type { FollowedThread } from '@ringset/sdk/client'
 import { Personal } from '@ringset/sdk/client'
 import { useEffect, useState } from 'preact/hooks'

@@ -1,5 +1,5 @@
 import { useSignal } from '@preact/signals'
-import { type ExportPage, writeExport } from '@ringset/base/user-export.ts'
+import { type ExportPage, writeExport } from '@ringset/base/async'
 import { dialogTexts } from '../../language/dialog-texts.ts'
 import type { SectionProps } from './section-props.ts'
 

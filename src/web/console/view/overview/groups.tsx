@@ -1,11 +1,11 @@
-import type { Fault } from '@ringset/operations/console/api/actions.ts'
 import type {
   ClusterNode,
+  Fault,
   Gateway,
   Member,
   Overview,
   RaftGroup
-} from '@ringset/operations/console/api/console-api.ts'
+} from '@ringset/operations/console-api'
 import { useState } from 'preact/hooks'
 import { colourOf, greeting, mayAct } from '../../model/cluster.ts'
 import { bytes, counted, duration, number } from '../../model/format.ts'

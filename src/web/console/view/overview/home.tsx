@@ -1,4 +1,4 @@
-import type { Overview } from '@ringset/operations/console/api/console-api.ts'
+import type { Overview } from '@ringset/operations/console-api'
 import { bytes, percent } from '../../model/format.ts'
 import { ActionButton } from '../actions.tsx'
 import { Card, Facts } from '../parts.tsx'

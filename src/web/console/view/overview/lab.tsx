@@ -1,9 +1,4 @@
-import type {
-  Checked,
-  Incident,
-  LabState,
-  Overview
-} from '@ringset/operations/console/api/console-api.ts'
+import type { Checked, Incident, LabState, Overview } from '@ringset/operations/console-api'
 import { clock, counted, duration, number, sentence } from '../../model/format.ts'
 import { ActionButton, act } from '../actions.tsx'
 import { Chart } from '../chart.tsx'

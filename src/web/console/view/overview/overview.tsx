@@ -1,4 +1,4 @@
-import type { Overview } from '@ringset/operations/console/api/console-api.ts'
+import type { Overview } from '@ringset/operations/console-api'
 import { failure, mayAct, ring } from '../../model/cluster.ts'
 import { clock, duration, number, percent, sentence, withoutCommands } from '../../model/format.ts'
 import { ActionButton, ask } from '../actions.tsx'

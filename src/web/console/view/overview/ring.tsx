@@ -1,9 +1,4 @@
-import type {
-  Member,
-  Overview,
-  RaftGroup,
-  Ring
-} from '@ringset/operations/console/api/console-api.ts'
+import type { Member, Overview, RaftGroup, Ring } from '@ringset/operations/console-api'
 import { useMemo, useRef } from 'preact/hooks'
 import { colourOf } from '../../model/cluster.ts'
 import { counted, duration } from '../../model/format.ts'

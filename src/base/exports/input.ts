@@ -1,0 +1,23 @@
+/** The parsers for what people type or save. */
+
+export { fileText } from '../input/file-text.ts'
+export { foldName } from '../input/fold-name.ts'
+export { readWords, separator, splitList } from '../input/list.ts'
+export { readTime, type TimeMeaning } from '../input/time.ts'
+export { Unreadable, unquoted } from '../input/unreadable.ts'
+export {
+  accountUid,
+  namesOfAll,
+  readUser,
+  readUsers,
+  type TypedUser,
+  userText
+} from '../input/user.ts'
+export {
+  endOfString,
+  hasLoneSurrogate,
+  parseExactJson,
+  parseJson,
+  parseWithLongNumbers,
+  withSortedKeys
+} from '../parse-json.ts'

@@ -1,0 +1,4 @@
+/** Starting a node. */
+
+export { awaitDisk } from '../guards/await-disk.ts'
+export { runNode } from '../run-node.ts'

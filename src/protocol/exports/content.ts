@@ -1,0 +1,42 @@
+/** The types and bodies of messages. */
+
+export {
+  attachment,
+  attachments,
+  fileId,
+  fileIdsOf,
+  mediaDetails,
+  pictureSize
+} from '../content/attachments.ts'
+export {
+  contentHeader,
+  type Decoded,
+  decodeBody,
+  decodeShown,
+  type Encoded,
+  encodeBody,
+  packLimits,
+  readableText,
+  workOfDecoding
+} from '../content/content.ts'
+export {
+  type Attachment,
+  type Body,
+  type Content,
+  type FieldValue,
+  interruptedType,
+  type LinkPreview,
+  type MediaDetails,
+  type MessageType,
+  type Thumbnail
+} from '../content/content-types.ts'
+export { checkMessage, messageTypes } from '../content/message-check.ts'
+export { sentTypes, textOf, typeName, typeNumbers, typeOf } from '../content/message-types.ts'
+export {
+  type MessageRef,
+  type Scheduled,
+  type ScheduleTime,
+  scheduleNotices
+} from '../content/schedule-types.ts'
+export { decodeMessage, encodeMessage, isRecalled } from '../content/stored-message.ts'
+export { omitsContent, type Summary, summaryIn, usersConcerned } from '../content/summary.ts'

@@ -1,0 +1,54 @@
+/**
+ * What browsers cannot use: permissions, hooks, handler runs, scheduled messages, tracing, content
+ * as JSON, and the list of all collections.
+ */
+
+export { withBase64 } from '../content/content-json.ts'
+export { hopFolderVariable, type MessageHop, messageHops } from '../content/message-hop.ts'
+export { guestLimits } from '../guests/guest-kinds.ts'
+export {
+  type GuestScope,
+  mayWatch,
+  presenceQuestion,
+  scopeQuestion,
+  scopeRefusal,
+  withinScope
+} from '../guests/guest-rules.ts'
+export {
+  type EndpointFacts,
+  type Handle,
+  HandlerRuns,
+  type InstanceReport,
+  offerMs,
+  plainResult,
+  type RunResult
+} from '../handlers/handler-runs.ts'
+export {
+  type FieldText,
+  type Hook,
+  HookCalls,
+  type HookedField,
+  type HookedMessage,
+  type HookVerdict,
+  messageOfField,
+  type Rewrite
+} from '../hook.ts'
+export { authorize } from '../permissions.ts'
+export { collections, mayUseRecord } from '../records/collections.ts'
+export {
+  joinParts,
+  partsPrefix,
+  type ScheduledRecord,
+  scheduleLimits,
+  scheduleRecords
+} from '../records/schedule-records.ts'
+export {
+  holdsPermissions,
+  keyStampsIn,
+  type Permission,
+  permissionsIn,
+  type RecordFields,
+  type RecordPlace,
+  solePasswordPath,
+  subjectOfSecret
+} from '../revocations/record-permissions.ts'

@@ -1,0 +1,62 @@
+/** API keys, the checks of credentials, and the permission policy. */
+
+export {
+  hasSlot,
+  isClosed,
+  isClosedTo,
+  isSuspended,
+  slotSetOf,
+  suspendedTenant
+} from '../access/access-rules.ts'
+export {
+  type CredentialRefusal,
+  credentialRefusal,
+  guestOrigin,
+  hasOperatorBan,
+  isGuestOrigin,
+  issuedGuestOrigin,
+  keyRefusal,
+  noAccountId,
+  refusalError,
+  requireCredential,
+  requireOpen,
+  type UserAccess,
+  type UserCredential
+} from '../access/credentials.ts'
+export {
+  anyKey,
+  isKeyId,
+  isLeaked,
+  type KeyStamp,
+  keyIdOf,
+  keyStampOf,
+  type LeakedKey,
+  leakedKeyField,
+  leakedKeysMax,
+  noKey
+} from '../access/leaked-keys.ts'
+export {
+  type Action,
+  actionRefusal,
+  actions,
+  allActions,
+  allows,
+  foldPrefix,
+  openPolicy,
+  type Policy
+} from '../access/policy.ts'
+export {
+  type ApiKey,
+  apiKeyField,
+  apiKeyLimits,
+  apiScopes,
+  dialScope,
+  handlersScope,
+  isScope,
+  mayHandle,
+  rolesScope,
+  scopesOfKey,
+  smsScope,
+  usualScopes,
+  validApiKey
+} from '../api-keys.ts'

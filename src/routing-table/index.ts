@@ -1,0 +1,105 @@
+/** The table, its views and rules, and the lookup of slots, tenants, zones and feature levels. */
+
+export { explainRoute } from './explain-route.ts'
+export {
+  clusterVersionOf,
+  featureLevels,
+  hasLevel,
+  highestLevel,
+  levelFault,
+  mustBeCurrent,
+  oldestLevel,
+  servingLevel,
+  tableLevels
+} from './feature-level.ts'
+export {
+  ancestorsOf,
+  chosenHistory,
+  familyOf,
+  incarnationOf,
+  inRepairOrder,
+  isProduction,
+  modeOf,
+  modeTexts,
+  mustBeProduction,
+  resumptionOf,
+  withAncestorsReplaced,
+  withReplacement,
+  withTakeover
+} from './lineage.ts'
+export { LinkUse } from './link-use.ts'
+export { pinName, pinNames, pinnedSlots, slotsOfPin } from './pins.ts'
+export { placementAgainst, placementText, sharedSets, tenantOfSlot } from './placements.ts'
+export { appendRuns, assignRuns, ownersOf, runsOf, runsWithin, slotEpochsOf } from './runs.ts'
+export {
+  declaredTenants,
+  parentSlot,
+  reserveSlots,
+  type SlotSpace,
+  slotFamily,
+  slotOfKey,
+  slotsOfRange,
+  slotTotal,
+  tenantOf
+} from './slot-of.ts'
+export {
+  type CanaryRule,
+  type ClusterMode,
+  type Cutoff,
+  lacksMajority,
+  nodesInUse,
+  noSettings,
+  type Pin,
+  type Placement,
+  type ProcessEntry,
+  type ReplicaEntry,
+  type RouterEntry,
+  type RoutingTable,
+  type SetEntry,
+  type Setting,
+  type Settings,
+  type SlotMove,
+  type SlotRange,
+  type SlotRun,
+  type StableVersion,
+  type Tenant,
+  type TenantSplit,
+  type TransferEntry
+} from './table.ts'
+export type { TableKeeper } from './table-keeper.ts'
+export {
+  drainedZonesFault,
+  maintenanceLeaseMs,
+  movesMax,
+  poolIdOf,
+  processCount,
+  tableFault,
+  tableLimits,
+  validCanaryRule,
+  validId,
+  validName,
+  validPrefix,
+  validProcess,
+  validReplica,
+  validSettings,
+  validStableVersion,
+  validTransfer
+} from './table-rules.ts'
+export type { TableView } from './table-view.ts'
+export {
+  noTenant,
+  sameTenant,
+  tenantNamed,
+  tenantOfPrefix,
+  tenantRules,
+  tenantUnknown
+} from './tenants.ts'
+export {
+  decisiveZone,
+  drainSubject,
+  isDrained,
+  isDrainedReplica,
+  isDrainedService,
+  nodeOfZone,
+  zoneOfNode
+} from './zones.ts'

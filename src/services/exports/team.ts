@@ -1,0 +1,7 @@
+/** Teams and default groups. */
+
+export { defaultGroups } from '../team/default-groups.ts'
+export type { ChangeSettings } from '../team/new-team.ts'
+export { applyGuestRole } from '../team/provider-guests.ts'
+export { teamService } from '../team/team.ts'
+export { visitTenant } from '../team/visit-tenant.ts'

@@ -1,0 +1,4 @@
+/** What only other packages' unit tests need. */
+
+export type { BudgetRates } from '../foundation/budgets/budgets.ts'
+export type { RecordPort } from '../foundation/records/collection.ts'

@@ -1,0 +1,3 @@
+/** What only other packages' unit tests need. */
+
+export { formatLine } from '../check/history.ts'
