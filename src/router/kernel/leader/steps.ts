@@ -11,6 +11,7 @@ import {
   commandError,
   isCommandError
 } from '../state/commands/command.ts'
+import { DueSlots } from './due-slots.ts'
 import type { KernelHost } from './host.ts'
 import type { CallKind, CallResult, SetCall } from './set-calls.ts'
 import { idle, type Steps, type Wait } from './tasks.ts'
@@ -52,6 +53,26 @@ export function* commit<T>(
   return !isCommandError(result) && !('done' in result && result.done === false)
 }
 
+type Routing = Partial<Pick<PacketHeader, 'slot' | 'slotEpoch' | 'priority'>>
+
+function* send<K extends CallKind>(
+  { calls }: KernelTerm,
+  setId: string,
+  kind: K,
+  payload: PayloadOf<K>,
+  routing: Routing
+): Generator<Wait, CallResult<K>> {
+  let pending: SetCall | undefined
+  try {
+    return yield* resultOf<CallResult<K>>(done => {
+      pending = calls.send(setId, kind, payload, routing, done)
+      if (pending === undefined) done('failed')
+    })
+  } finally {
+    calls.cancel(pending)
+  }
+}
+
 /**
  * Sends a request to the leader of a set, following redirects.
  * @returns the response, or undefined if the call failed.
@@ -61,20 +82,27 @@ export function* call<K extends CallKind>(
   setId: string,
   kind: K,
   payload: PayloadOf<K>,
-  routing: Partial<Pick<PacketHeader, 'slot' | 'slotEpoch' | 'priority'>> = {}
+  routing: Routing = {}
 ): Generator<Wait, PayloadOf<`${K}_OK`> | undefined> {
-  const { calls } = term
-  let pending: SetCall | undefined
-  try {
-    const result = yield* resultOf<CallResult<K>>(done => {
-      pending = calls.send(setId, kind, payload, routing, done)
-      if (pending === undefined) done('failed')
-    })
-    if (result === 'redirected') return yield* call(term, setId, kind, payload, routing)
-    return result === 'failed' ? undefined : result
-  } finally {
-    calls.cancel(pending)
+  for (;;) {
+    const result = yield* send(term, setId, kind, payload, routing)
+    if (result !== 'redirected') return result === 'failed' ? undefined : result
   }
+}
+
+/**
+ * Sends one request to the set that owns a slot. A redirect counts as a failure, so the caller can
+ * count its attempts, and check before each one that it is still wanted.
+ */
+export function* callSlotOnce<K extends CallKind>(
+  term: KernelTerm,
+  slot: number,
+  kind: K,
+  payload: PayloadOf<K>
+): Generator<Wait, PayloadOf<`${K}_OK`> | undefined> {
+  const { setId, slotEpoch } = term.env.table().owner(slot)!
+  const result = yield* send(term, setId, kind, payload, { slot, slotEpoch })
+  return typeof result === 'string' ? undefined : result
 }
 
 /** Like `call`, to the set that owns the slot of a uid or another name. */
@@ -103,13 +131,13 @@ export function* eachPage(
   host: KernelHost,
   prefix: string,
   maxBytes: number,
-  visit: (rows: RowPage['rows']) => Steps<unknown>
+  visit: (rows: RowPage['rows'], isLast: boolean) => Steps<unknown>
 ): Steps<boolean> {
   // The character `0` sorts directly after the slash.
   const before = `${prefix.slice(0, -1)}0`
   for (let after = prefix; ;) {
     const { rows, more } = yield* readPage(host, { after, before, maxBytes })
-    if ((yield* visit(rows)) === false) return false
+    if ((yield* visit(rows, !more)) === false) return false
     if (!more) return true
     after = rows.at(-1)![0]
   }
@@ -144,33 +172,25 @@ export function* concurrently<T>(
  * Visits each slot that the set owns: once in each term, when it arrives, and whenever it is added
  * to `grown`. It never ends.
  * @param grown the slots with new work. This function empties the set.
- * @param visit returns true if the slot has no work left. Otherwise it is visited again.
+ * @param visit returns true if the slot has no work left. Otherwise the next pass visits it again.
+ * @param beginPass is called before each pass over the slots that are due.
  */
 export function* eachSlot(
-  { machine: { ownership }, rows }: KernelHost,
+  host: KernelHost,
   grown: Set<number>,
-  visit: (slot: number) => Steps<boolean>
+  visit: (slot: number) => Steps<boolean>,
+  beginPass?: () => void
 ): Steps {
-  const open = new Set<number>()
-  /** The epoch in which each slot was finished. A slot that leaves and returns has a later one. */
-  const finishedEpochs = new Map<number, number>()
-  for (let changes = -1; ; yield idle()) {
-    for (const slot of grown) open.add(slot)
+  const due = new DueSlots(host)
+  for (; ; yield idle()) {
+    beginPass?.()
+    for (const slot of grown) due.add(slot)
     grown.clear()
-    if (changes !== ownership.changes) {
-      changes = ownership.changes
-      for (const slot of ownership.slotsIn(rows, 'owned')) {
-        if (finishedEpochs.get(slot) !== ownership.slotEpoch(rows, slot)) open.add(slot)
-      }
+    const unfinished: number[] = []
+    for (const slot of due.values()) {
+      due.delete(slot)
+      if (!(yield* visit(slot))) unfinished.push(slot)
     }
-    for (const slot of open) {
-      finishedEpochs.delete(slot)
-      const slotEpoch = ownership.slotEpoch(rows, slot)
-      if (ownership.state(rows, slot) === 'owned') {
-        if (!(yield* visit(slot))) continue
-        finishedEpochs.set(slot, slotEpoch)
-      }
-      open.delete(slot)
-    }
+    for (const slot of unfinished) due.add(slot)
   }
 }
