@@ -2,7 +2,7 @@
  * The list of modules, and what is derived from it. No other file imports a module's declaration.
  */
 
-import { conversation } from './conversation/conversation.ts'
+import { subjects } from './conversation/conversation.ts'
 import type { RouterState } from './conversation/router-state.ts'
 import type { Term } from './conversation/term.ts'
 import type { KernelPorts } from './kernel/kernel.ts'
@@ -33,7 +33,7 @@ const modules = [
 type All<T> = (T extends unknown ? (one: T) => void : never) extends (all: infer I) => void
   ? I
   : never
-type Declared = typeof kernel | typeof conversation | (typeof modules)[number]
+type Declared = typeof kernel | (typeof subjects)[number] | (typeof modules)[number]
 type Built = ReturnType<Declared['leader']>
 type Each<T, K extends string> = T extends { readonly [P in K]: infer V } ? V : never
 
@@ -59,7 +59,7 @@ export type FullTerm = KernelPorts &
   } & All<Each<Built, 'shares'>>
 
 /** The declarations besides the kernel's. They do not compile if one needs what none provides. */
-export const declarations: readonly RouterModule<FullState, FullTerm>[] = [conversation, ...modules]
+export const declarations: readonly RouterModule<FullState, FullTerm>[] = [...subjects, ...modules]
 
 /** All commands of a router's log, by name. */
 export const commands: All<Each<Declared, 'commands'>> = Object.assign(

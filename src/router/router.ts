@@ -4,6 +4,7 @@ import { measureDeletion } from '#conversation/retention/leader/deletion-extent.
 import { leaderRules } from './conversation/conversation.ts'
 import type { Host } from './conversation/host.ts'
 import { BaseReaders } from './conversation/retention/leader/base-readers.ts'
+import { DeletionClock } from './conversation/retention/leader/deletion-clock.ts'
 import type {
   DeletionExtent,
   DeletionLimits
@@ -56,11 +57,12 @@ export class Router extends KernelRole<FullTerm> {
       commands: commandTable,
       modules: [...declarations, { leader: meter }],
       leaderRules,
-      extendHost: ({ limits }): Omit<Host, keyof KernelHost> & ModuleSettings => ({
+      extendHost: (host): Omit<Host, keyof KernelHost> & ModuleSettings => ({
         transferLeaseMs,
         archive,
-        lacksArchive: () => archive === undefined && !limits.retention.archiveRemoved,
+        lacksArchive: () => archive === undefined && !host.limits.retention.archiveRemoved,
         baseReaders: new BaseReaders(env),
+        clock: new DeletionClock({ ...host, machine }),
         eventOptions: options.events ?? { keepMs: 0, backlogMs: 0, sinks: [] },
         notifications,
         searchFiles
@@ -81,7 +83,7 @@ export class Router extends KernelRole<FullTerm> {
 
   /** The state of the sinks; empty unless this replica leads. */
   sinks(): SinkStatus[] {
-    return !this.term.isLeading ? [] : this.term.events.status()
+    return this.term.isLeading ? this.term.events.status() : []
   }
 
   /** The gateways through which users count as online; empty unless this replica leads. */
@@ -130,7 +132,7 @@ export class Router extends KernelRole<FullTerm> {
 
   /** The health of the archive; undefined unless this replica leads, and the set has an archive. */
   archive(): ArchiveHealth | undefined {
-    return !this.term.isLeading ? undefined : this.term.archiveWatch.health()
+    return this.term.isLeading ? this.term.archiveWatch.health() : undefined
   }
 
   /** The size of the search index's segments. */

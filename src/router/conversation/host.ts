@@ -1,6 +1,7 @@
 import type { KernelHost } from '#kernel/leader/host.ts'
 import type { Archive } from './retention/leader/archive.ts'
 import type { BaseReaders } from './retention/leader/base-readers.ts'
+import type { DeletionClock } from './retention/leader/deletion-clock.ts'
 import type { RouterState } from './router-state.ts'
 
 /**
@@ -17,4 +18,5 @@ export interface Host extends KernelHost {
    */
   lacksArchive(): boolean
   readonly baseReaders: BaseReaders
+  readonly clock: DeletionClock
 }

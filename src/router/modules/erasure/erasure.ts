@@ -21,10 +21,10 @@ export const erasureModule = {
   commands: erasureCommands,
 
   leader(term: Ports) {
-    const eraser = new Eraser(term, term.proposals)
+    const eraser = new Eraser(term)
     const erasureRequests = new ErasureRequests({ ...term, eraser })
     return {
-      parts: [eraser],
+      tasks: [eraser],
       handlers: erasureHandlers({ ...term, erasureRequests })
     } satisfies Leader
   }

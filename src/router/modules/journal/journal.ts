@@ -3,10 +3,13 @@ import type { Hooks, JournalView } from '#conversation/hooks.ts'
 import type { RouterState } from '#conversation/router-state.ts'
 import type { Leader, RouterModule } from '#kernel/module.ts'
 import { ArchiveWatch } from './leader/archive-watch.ts'
-import type { EventOptions } from './leader/event-options.ts'
 import { EventSource } from './leader/event-source.ts'
 import { JournalLimits } from './leader/journal-limits.ts'
-import { JournalMaintenance } from './leader/journal-maintenance.ts'
+import {
+  configureJournal,
+  reportLostConnections,
+  trimJournal
+} from './leader/journal-maintenance.ts'
 import type { JournalTerm } from './leader/journal-term.ts'
 import { journalHandlers } from './leader/request-handlers.ts'
 import { deadLetterCommands } from './state/dead-letter-commands.ts'
@@ -14,7 +17,7 @@ import type { JournalState } from './state/journal.ts'
 import { Journal } from './state/journal.ts'
 import { journalCommands } from './state/journal-commands.ts'
 
-type Ports = ModuleTerm & JournalTerm & { readonly eventOptions: EventOptions }
+type Ports = ModuleTerm & JournalTerm
 
 /** The journal of events, from which sinks and the archive are fed: see docs/build/events.md. */
 export const journalModule = {
@@ -34,12 +37,19 @@ export const journalModule = {
   }),
 
   leader(term: Ports) {
-    const journalLimits = new JournalLimits(term, term.limits, term.proposals, term.eventOptions)
+    const journalLimits = new JournalLimits(term)
     const events = new EventSource(term)
-    const archiveWatch = new ArchiveWatch(term, term.proposals)
+    const archiveWatch = new ArchiveWatch(term)
     return {
       shares: { journalLimits, events, archiveWatch },
-      parts: [journalLimits, archiveWatch, new JournalMaintenance(term, journalLimits)],
+      parts: [journalLimits.grace, archiveWatch],
+      tasks: [
+        journalLimits,
+        archiveWatch,
+        { run: () => configureJournal(term, journalLimits), ignoresFence: true },
+        { run: () => trimJournal(term, journalLimits), workKind: 'sweep' },
+        { run: () => reportLostConnections(term), workKind: 'sweep' }
+      ],
       handlers: journalHandlers({ ...term, events })
     } satisfies Leader
   }

@@ -12,7 +12,7 @@ type Ports = ModuleTerm & NotificationTerm
 /** Push notifications for the messages that no device has acknowledged. */
 export const notificationsModule = {
   leader(term: Ports) {
-    const notifier = new Notifier(term, term.transferLeaseMs)
+    const notifier = new Notifier(term)
     return {
       shares: { currentNotification: (ref: NotificationRef) => currentNotification(term, ref) },
       parts: [notifier],

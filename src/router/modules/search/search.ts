@@ -5,15 +5,19 @@ import type { SearchHost } from './leader/index/search-files.ts'
 import { SearchIndex } from './leader/index/search-index.ts'
 import { searchHandlers } from './leader/request-handlers.ts'
 
-type SearchTerm = ModuleTerm & SearchHost
+type Ports = ModuleTerm & SearchHost
 
 /** Searches messages. Its index is a cache on the leader, so it has no rows or commands. */
 export const searchModule = {
-  leader(term: SearchTerm) {
-    const searchIndex = new SearchIndex(term, term.limits)
+  leader(term: Ports) {
+    const searchIndex = new SearchIndex(term)
     return {
       shares: { searchIndex },
       parts: [searchIndex],
+      tasks: [
+        { run: () => searchIndex.purgeRegularly(), workKind: 'search' },
+        { run: () => searchIndex.keepUpRegularly(), workKind: 'search' }
+      ],
       handlers: searchHandlers({ ...term, searchIndex }),
       on: {
         indexed: (_, uid) => searchIndex.listed(uid),
@@ -23,4 +27,4 @@ export const searchModule = {
       }
     } satisfies Leader<MachineListener>
   }
-} satisfies RouterModule<RouterState, SearchTerm>
+} satisfies RouterModule<RouterState, Ports>

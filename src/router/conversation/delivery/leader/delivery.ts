@@ -65,20 +65,20 @@ const recentMessages = ({ env }: Host) => new RecentChanges<MessageRef>(env)
 export class Delivery {
   hasWork = false
   readonly groups: GroupDelivery
-  readonly #host: Term
+  readonly #term: Term
   readonly #routes: SessionRoutes
   readonly #arrivals = new SmallMap<string, Arrivals>()
   readonly #unsent: UnsentChanges<MessageRef>
   /** This turn's pages, keyed by the receiving gateway instance. */
   readonly #outgoing = new SmallMap<string, Outgoing>()
 
-  constructor(host: Term, online: OnlineUsers) {
-    const { routes, limits } = host
-    this.#host = host
+  constructor(term: Term, online: OnlineUsers) {
+    const { routes } = term
+    this.#term = term
     this.#routes = routes
-    this.#unsent = new UnsentChanges(host, host.lasting(recentMessages))
+    this.#unsent = new UnsentChanges(term, term.lasting(recentMessages))
     this.hasWork = this.#unsent.isWaiting
-    this.groups = new GroupDelivery(host, limits, online, {
+    this.groups = new GroupDelivery(term, online, {
       send: (gateway, connIds, page, bytes, interest) => {
         for (let at = 0; at < connIds.length; at += hardLimits.listItems) {
           const some = connIds.slice(at, at + hardLimits.listItems)
@@ -92,7 +92,7 @@ export class Delivery {
 
   /** Called when a message is appended to a timeline. */
   appended(row: SessionRow, msgid: number, message: Message): void {
-    if (this.#host.isLeading) this.#add(row, msgid, message)
+    if (this.#term.isLeading) this.#add(row, msgid, message)
     else this.#unsent.keep({ slot: row.slot, session: row.session, msgid })
   }
 
@@ -124,7 +124,7 @@ export class Delivery {
     const arrivals = this.#arrivals.values()
     this.#arrivals.clear()
     for (const ofSession of arrivals) this.#route(ofSession)
-    if (this.#host.isLeading && this.groups.isWaiting) this.groups.flush()
+    if (this.#term.isLeading && this.groups.isWaiting) this.groups.flush()
     const outgoing = this.#outgoing.values()
     this.#outgoing.clear()
     for (const toGateway of outgoing) this.#send(toGateway)
@@ -137,7 +137,7 @@ export class Delivery {
     const newer = this.#arrivals.values()
     this.#arrivals.clear()
     for (const ref of older) {
-      const message = readMessage(this.#host.rows, ref, ref.msgid)
+      const message = readMessage(this.#term.rows, ref, ref.msgid)
       if (message !== undefined) this.#add(ref, ref.msgid, message)
     }
     for (const arrivals of newer) {
@@ -158,7 +158,7 @@ export class Delivery {
 
   /** Sends the messages as contiguous pages of bounded size. */
   #route({ slot, session, messages }: Arrivals): void {
-    const { machine, rows } = this.#host
+    const { machine, rows } = this.#term
     const row = machine.sessions.get(rows, slot, session)
     const { first, latest } = row
     let start = 0
@@ -215,7 +215,7 @@ export class Delivery {
   #send(outgoing: Outgoing): void {
     const { transferBootId, items } = outgoing
     if (items.length === 0) return
-    const { env, machine, rows } = this.#host
+    const { env, machine, rows } = this.#term
     const branch = machine.branches.current(rows)
     const mark = branch === undefined ? undefined : { index: machine.index, branch }
     const sent = env.send(

@@ -71,7 +71,7 @@ const recentChanges = ({ env }: Host) => new RecentChanges<Change>(env)
 /** Collects the notices of one turn, and sends them in `flush`. */
 export class Notices {
   hasWork = false
-  readonly #host: Term
+  readonly #term: Term
   readonly #routes: SessionRoutes
   readonly #deliveredTo: (viewer: string, session: string) => number
   /** The changes of this turn, by session. */
@@ -85,17 +85,17 @@ export class Notices {
    * Starts with no pending changes.
    * @param deliveredTo returns the msgid of the other member's unstored receipt, or 0 if none.
    */
-  constructor(host: Term, deliveredTo: (viewer: string, session: string) => number) {
-    const { routes } = host
-    this.#host = host
+  constructor(term: Term, deliveredTo: (viewer: string, session: string) => number) {
+    const { routes } = term
+    this.#term = term
     this.#routes = routes
     this.#deliveredTo = deliveredTo
-    this.#unsent = new UnsentChanges(host, host.lasting(recentChanges))
+    this.#unsent = new UnsentChanges(term, term.lasting(recentChanges))
     this.hasWork = this.#unsent.isWaiting
   }
 
   changed({ slot, session }: SessionRow, members: number, sinceMs = 0): void {
-    if (this.#host.isLeading) this.#add({ slot, session, members, sinceMs })
+    if (this.#term.isLeading) this.#add({ slot, session, members, sinceMs })
     else this.#unsent.keep({ slot, session, members })
   }
 
@@ -108,7 +108,7 @@ export class Notices {
 
   ownChanged({ slot, session }: SessionRow, uid: string): void {
     const change = { slot, session, members: 0, uid }
-    if (this.#host.isLeading) this.#add(change)
+    if (this.#term.isLeading) this.#add(change)
     else this.#unsent.keep(change)
   }
 
@@ -127,12 +127,12 @@ export class Notices {
     }
     const uid = peerOf(parseSession(session), sender)
     if (uid === undefined || !isOrigin(from, payload)) throw new RingsetError('FORBIDDEN')
-    const { machine, rows } = this.#host
+    const { machine, rows } = this.#term
     if (this.#signals >= signalsMax) return
     this.#signals++
     const row = machine.sessions.get(rows, this.#routes.route(session).slot, session)
     if (!piece && !isContact(row, memberIndexOf(session, sender))) return
-    if (blocks(this.#host, uid, sender) || isBlocked(this.#host, uid, session, sender)) return
+    if (blocks(this.#term, uid, sender) || isBlocked(this.#term, uid, session, sender)) return
     this.#addSignal(uid, { session, from: sender, name, ...(piece && { piece }) })
   }
 
@@ -143,7 +143,7 @@ export class Notices {
     if (sender === '' || !(isForwarded || isOrigin(from, payload))) {
       throw new RingsetError('FORBIDDEN')
     }
-    const { env, hints, machine, rows, setId } = this.#host
+    const { env, hints, machine, rows, setId } = this.#term
     const { groups } = machine
     const group = { slot: this.#routes.homeSlot(session), session }
     const { memberCount, isLarge } = groups.info(rows, group)
@@ -168,13 +168,13 @@ export class Notices {
 
   /** Tells the other members of a small group how far a user of this set has read. */
   groupRead(receipt: GroupReceipt): void {
-    const { env, hints, setId } = this.#host
+    const { env, hints, setId } = this.#term
     const table = env.table()
     const members = this.#membersOf(receipt.session)
     if (!members.includes(receipt.uid)) return
     const bySet = new Map<string, string[]>()
     for (const viewer of members) {
-      if (viewer === receipt.uid || blocks(this.#host, receipt.uid, viewer)) continue
+      if (viewer === receipt.uid || blocks(this.#term, receipt.uid, viewer)) continue
       getOrInsert(bySet, table.owner(table.slotOf(viewer))!.setId, () => []).push(viewer)
     }
     for (const [owner, viewers] of bySet) {
@@ -196,7 +196,7 @@ export class Notices {
   }
 
   #membersOf(session: string): string[] {
-    return smallGroupMembers(this.#host, session, groupLimits.receiptMembers).map(({ uid }) => uid)
+    return smallGroupMembers(this.#term, session, groupLimits.receiptMembers).map(({ uid }) => uid)
   }
 
   #addReceipt(receipt: GroupReceipt, viewers: readonly string[]): void {
@@ -219,7 +219,7 @@ export class Notices {
 
   /** Yields this turn's notice for each of the user's connections. Several may share one. */
   *#noticesFor(uid: string): Generator<Item['notice']> {
-    const { env, machine, rows } = this.#host
+    const { env, machine, rows } = this.#term
     for (const { transferId, transferBootId, connId } of machine.presence.routes(
       rows,
       env.table().slotOf(uid),
@@ -235,7 +235,7 @@ export class Notices {
   flush(): void {
     const hasSignals = this.#signals > 0
     this.#signals = 0
-    if (this.#host.isLeading) {
+    if (this.#term.isLeading) {
       for (const change of this.#unsent.takeDue()) this.#add(change)
       for (const change of this.#changes.values()) {
         if (change.uid === undefined) this.#addReadStates(change)
@@ -249,7 +249,7 @@ export class Notices {
     if (this.#outgoing.size === 0) return
     const outgoing = this.#outgoing
     this.#outgoing = new Map()
-    const { env } = this.#host
+    const { env } = this.#term
     for (const { transferId, transferBootId, items } of outgoing.values()) {
       const all = [...items.values()]
       const isUrgent = all.some(({ notice }) => notice.reads.length > 0)
@@ -271,7 +271,7 @@ export class Notices {
   }
 
   #addOwnState(change: Change, uid: string): void {
-    const { env } = this.#host
+    const { env } = this.#term
     const routes = this.#unsent.routes(env.table().slotOf(uid), uid, change)
     const state = routes.length > 0 && this.#stateOf(uid, change.session)
     if (!state) return
@@ -284,7 +284,7 @@ export class Notices {
 
   #addReadStates(change: Change): void {
     const { slot, session, members: informed } = change
-    const { machine, rows } = this.#host
+    const { machine, rows } = this.#term
     const row = machine.sessions.get(rows, slot, session)
     const { members, memberSlots } = this.#routes.route(session, row)
     for (let i = 0; i < members.length; i++) {
@@ -302,9 +302,9 @@ export class Notices {
   }
 
   #stateOf(uid: string, session: string): ReadState | undefined {
-    const participant = listedParticipant(this.#host, uid, session)
+    const participant = listedParticipant(this.#term, uid, session)
     if (participant === undefined) return undefined
-    const state = shownState(this.#host, uid, participant)
+    const state = shownState(this.#term, uid, participant)
     const deliveredTo = participant.peer ? this.#deliveredTo(uid, session) : 0
     state.peerDeliveredTo = Math.max(state.peerDeliveredTo, deliveredTo)
     return state

@@ -53,14 +53,14 @@ export class RecentChanges<T> {
  * - those for users whose slot was sealed, if the move is aborted.
  */
 export class UnsentChanges<T extends Subject> {
-  readonly #host: Host
+  readonly #term: Host
   readonly #recent: RecentChanges<T>
   /** The newest change of each session, grouped by sealed slot. */
   readonly #withheld = new Map<number, Map<string, T>>()
   #due: T[] = []
 
   constructor(term: Term, recent: RecentChanges<T>) {
-    this.#host = term
+    this.#term = term
     this.#recent = recent
     if (term.isLeading) this.#due = recent.take()
   }
@@ -76,7 +76,7 @@ export class UnsentChanges<T extends Subject> {
    * set cannot serve.
    */
   routes(userSlot: number, uid: string, change: T): readonly Route[] {
-    const { machine, rows } = this.#host
+    const { machine, rows } = this.#term
     const state = machine.ownership.state(rows, userSlot)
     if (state === 'owned') return machine.presence.routes(rows, userSlot, uid)
     if (state === 'sealed') this.withhold(userSlot, change)
@@ -102,7 +102,7 @@ export class UnsentChanges<T extends Subject> {
 
   /** The changes to send in this turn, oldest first. */
   takeDue(): readonly T[] {
-    const { env, machine, rows } = this.#host
+    const { env, machine, rows } = this.#term
     for (const [slot, changes] of this.#withheld) {
       const state = machine.ownership.state(rows, slot)
       if (state === 'owned') this.#due.push(...changes.values())

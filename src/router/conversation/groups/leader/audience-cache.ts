@@ -85,13 +85,6 @@ export class AudienceCache {
     this.#size -= 1 + audience.size
   }
 
-  clear(): void {
-    this.#audiences.clear()
-    this.#unused.clear()
-    this.#leaving.clear()
-    this.#reserved = this.#size = 0
-  }
-
   /**
    * Evicts audiences while the cache is over its limit, and completes pending evictions whose last
    * digests have been sent.

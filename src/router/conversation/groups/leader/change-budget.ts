@@ -7,7 +7,7 @@ import type { Host } from '#conversation/host.ts'
 import { sessionRowOf } from '#conversation/messages/leader/user-views.ts'
 import type { StorageQuota } from '#conversation/retention/leader/storage-quota.ts'
 import type { TenantQuota } from '#conversation/retention/leader/tenant-quota.ts'
-import type { RouterLimits } from '#kernel/limits.ts'
+import type { Term } from '#conversation/term.ts'
 import { ChangeIds } from '../state/change-ids.ts'
 import { decide } from '../state/group-rules.ts'
 import { isPresent } from '../state/member.ts'
@@ -18,33 +18,35 @@ import { isPresent } from '../state/member.ts'
  */
 const freeActions = new Set(['leave', 'remove', 'decline', 'dissolve', 'invite'])
 
+const newJoins = ({ env, limits }: Host) =>
+  new Limiter('groupJoins', env, () => limits.joinsPerHour)
+
 /**
  * Limits the group events that users can cause, according to their storage quota and
  * `limits.joinsPerHour`.
  */
 export class ChangeBudget {
-  readonly #host: Host
-  readonly #limits: RouterLimits
+  readonly #term: Term
   readonly #storage: StorageQuota
   readonly #tenantQuota: TenantQuota
   /** The recent joins, by group, joining user and adding member. */
   readonly #joins: Limiter
 
-  constructor(host: Host, limits: RouterLimits, storage: StorageQuota, tenantQuota: TenantQuota) {
+  constructor(term: Term, storage: StorageQuota, tenantQuota: TenantQuota) {
     this.#tenantQuota = tenantQuota
-    this.#host = host
-    this.#limits = limits
+    this.#term = term
     this.#storage = storage
-    this.#joins = new Limiter('groupJoins', host.env, () => limits.joinsPerHour)
+    this.#joins = term.lasting(newJoins)
   }
 
   /** Refuses a change by a user or a back end if the group's tenant has reached its quota. */
   tenantRefusal(payload: PayloadOf<'GROUP_CHANGE'>): ErrorCode | undefined {
     const { session, change } = payload
-    if (freeActions.has(change.action) || !this.#limits.retention.quotas?.length) return undefined
+    if (freeActions.has(change.action) || !this.#term.limits.retention.quotas?.length)
+      return undefined
     const isDemotion = change.action === 'role' && change.role === 'member'
     if (isDemotion || this.#isRetry(payload)) return undefined
-    const { slot } = sessionRowOf(this.#host, session)
+    const { slot } = sessionRowOf(this.#term, session)
     // At the quota, ration these actions instead of refusing them. Moderation must keep working,
     // and deactivating an owner must be able to transfer the group.
     const atQuota = ['role', 'mute', 'update'].includes(change.action) ? 'rationed' : 'refused'
@@ -52,9 +54,9 @@ export class ChangeBudget {
   }
 
   #isRetry(payload: PayloadOf<'GROUP_CHANGE'>): boolean {
-    const { machine, rows } = this.#host
+    const { machine, rows } = this.#term
     return (
-      new ChangeIds(machine, rows, sessionRowOf(this.#host, payload.session), payload).find() !== 0
+      new ChangeIds(machine, rows, sessionRowOf(this.#term, payload.session), payload).find() !== 0
     )
   }
 
@@ -69,20 +71,20 @@ export class ChangeBudget {
       env,
       machine: { groups },
       rows
-    } = this.#host
+    } = this.#term
     const taken: string[] = []
     const giveBack = (): void => {
       for (const key of taken) this.#joins.of(key).charge(-1)
     }
     if (uid === '' || freeActions.has(change.action)) return { giveBack }
-    const group = sessionRowOf(this.#host, session)
+    const group = sessionRowOf(this.#term, session)
     if (this.#isRetry(payload)) return { giveBack }
     const request = { uid, change, wallMs: env.wallMs(), membersMax: groupLimits.members }
     if (isSettled && typeof decide({ groups, rows, group }, request) !== 'object')
       return { giveBack }
     const sizeBytes = encodeGroupEvent({ ...change, owner: uid, title: '' }).length
     if (this.#storage.isExceeded(uid, sizeBytes)) return 'STORAGE_QUOTA_EXCEEDED'
-    if (this.#limits.joinsPerHour === 0) return { giveBack }
+    if (this.#term.limits.joinsPerHour === 0) return { giveBack }
 
     const member = (one: string) => groups.member(rows, group, one)
     const isLimitedAdd = change.action === 'add' && member(uid)?.role === 'member'

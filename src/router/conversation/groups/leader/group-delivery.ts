@@ -6,7 +6,6 @@ import type { Message, Page, Route } from '@ringset/protocol/packets/layouts.ts'
 import { messageKinds } from '@ringset/protocol/packets/message-header.ts'
 import type { Host } from '#conversation/host.ts'
 import { MessagePages } from '#conversation/sync/leader/message-pages.ts'
-import type { RouterLimits } from '#kernel/limits.ts'
 import type { GroupRef } from '../state/groups.ts'
 import { endless } from '../state/member.ts'
 import type { Audience, Round } from './audience.ts'
@@ -61,10 +60,10 @@ export class GroupDelivery {
   #lookUpsLeft = 0
   #wakesAtMs = 0
 
-  constructor(host: Host, limits: RouterLimits, online: OnlineUsers, output: GroupOutput) {
+  constructor(host: Host, online: OnlineUsers, output: GroupOutput) {
     this.#host = host
-    this.#pages = new MessagePages(host, limits)
-    this.#audiences = new AudienceCache(host, online, limits.cachedListeners)
+    this.#pages = new MessagePages(host)
+    this.#audiences = new AudienceCache(host, online, host.limits.cachedListeners)
     this.#online = online
     this.#output = output
   }

@@ -7,9 +7,8 @@ import {
 } from '@ringset/protocol/packets/group-layouts.ts'
 import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import { prices } from '@ringset/protocol/work/work.ts'
-import type { Host } from '#conversation/host.ts'
 import { blocks, sessionRowOf, userOf } from '#conversation/messages/leader/user-views.ts'
-import type { SessionRoutes } from '#kernel/leader/session-routes.ts'
+import type { Term } from '#conversation/term.ts'
 import type { GroupRows } from '../state/group-events.ts'
 import { GroupParticipant } from '../state/group-participant.ts'
 import { exclusionOf, isInvitation, mayAdd, memberRefusal } from '../state/group-rules.ts'
@@ -18,12 +17,10 @@ import { isPresent, type Member, stateOf, wasMemberAt } from '../state/member.ts
 
 /** Serves read requests for groups. */
 export class GroupReads {
-  readonly #host: Host
-  readonly #routes: SessionRoutes
+  readonly #term: Term
 
-  constructor(host: Host, routes: SessionRoutes) {
-    this.#host = host
-    this.#routes = routes
+  constructor(term: Term) {
+    this.#term = term
   }
 
   info(request: PayloadOf<'GROUP_INFO'>): PayloadOf<'GROUP_INFO_OK'> | ErrorCode {
@@ -36,7 +33,7 @@ export class GroupReads {
     const member = groups.member(rows, group, uid)
     const isInside = uid === '' || isPresent(member)
     const isRequested = info.requests.includes(uid)
-    const wallMs = this.#host.env.wallMs()
+    const wallMs = this.#term.env.wallMs()
     const isRemoved = !isInside && exclusionOf(at, uid, wallMs) === 'MEMBER_REMOVED'
     if (!isInside && !isRequested && settings.joining === 'closed') {
       if (invite === '') return 'NOT_MEMBER'
@@ -89,7 +86,7 @@ export class GroupReads {
       const page = groups.page(rows, group, next, filter)
       const found = shown(page.members)
       // Charge for the members that were read but filtered out. The response covers the rest.
-      this.#host.work.bytes += prices.value * (page.members.length - found.length)
+      this.#term.work.bytes += prices.value * (page.members.length - found.length)
       members.push(...found)
       next = page.next
       yield
@@ -101,13 +98,13 @@ export class GroupReads {
   readers(request: PayloadOf<'GROUP_READERS'>): PayloadOf<'GROUP_READERS_OK'> {
     const { session, msgid, uids, withCursors, viewer } = request
     const cursors: { uid: string; msgid: number }[] = []
-    const { machine, rows } = this.#host
+    const { machine, rows } = this.#term
     const answer = { read: [] as string[], unread: [] as string[] }
-    const row = sessionRowOf(this.#host, session)
+    const row = sessionRowOf(this.#term, session)
     for (const uid of uids) {
-      const reader = GroupParticipant.of(machine, rows, row, userOf(this.#host, uid))
+      const reader = GroupParticipant.of(machine, rows, row, userOf(this.#term, uid))
       if (!reader?.isListed || !wasMemberAt(reader.member, msgid)) continue
-      const isShown = viewer === undefined || !blocks(this.#host, uid, viewer)
+      const isShown = viewer === undefined || !blocks(this.#term, uid, viewer)
       answer[isShown && reader.hasRead(msgid) ? 'read' : 'unread'].push(uid)
       cursors.push({ uid, msgid: isShown ? reader.seenTo : 0 })
     }
@@ -120,11 +117,11 @@ export class GroupReads {
   }
 
   #rowsOf(session: string): GroupRows {
-    const { machine, rows } = this.#host
+    const { machine, rows } = this.#term
     return {
       groups: machine.groups,
       rows,
-      group: { slot: this.#routes.homeSlot(session), session }
+      group: { slot: this.#term.routes.homeSlot(session), session }
     }
   }
 }

@@ -8,11 +8,10 @@ import { checkUid, isGroup, parseSession } from '@ringset/protocol/session.ts'
 import { isClosedTo } from '@ringset/routing-table/access/access-rules.ts'
 import { hasDeactivated } from '#conversation/messages/leader/append-check.ts'
 import type { Term } from '#conversation/term.ts'
-import type { Proposals } from '#kernel/leader/proposals.ts'
-import type { SessionRoutes } from '#kernel/leader/session-routes.ts'
-import type { RouterLimits } from '#kernel/limits.ts'
+import { propose } from '#kernel/leader/steps.ts'
+import type { Steps } from '#kernel/leader/tasks.ts'
 import type { AppendRouting } from '#kernel/state/commands/append.ts'
-import type { FieldsOf } from '#kernel/state/commands/command.ts'
+import type { CommandError, FieldsOf } from '#kernel/state/commands/command.ts'
 import { commandError, isCommandError } from '#kernel/state/commands/command.ts'
 import type { SlotPlace } from '../state/group-commands.ts'
 import { groupCommands } from '../state/group-commands.ts'
@@ -31,31 +30,15 @@ interface Unapplied {
   introducing: boolean
 }
 
-/**
- * Proposes changes to the groups homed in this set, and routes their messages. Every proposal
- * callback runs exactly once, so no state outlives a term.
- */
+/** Proposes changes to the groups homed in this set, and routes their messages. */
 export class GroupRequests {
-  hasWork = false
   readonly memberSlots: MemberSlots
   readonly #term: Term
-  readonly #proposals: Proposals
-  readonly #limits: RouterLimits
   readonly #unapplied = new Map<string, Unapplied>()
-  /** Changes whose preparation is paused. Each turn resumes one change. */
-  readonly #paused: (() => void)[] = []
 
-  constructor(term: Term, proposals: Proposals, limits: RouterLimits) {
+  constructor(term: Term) {
     this.memberSlots = new MemberSlots(term)
-    this.#limits = limits
     this.#term = term
-    this.#proposals = proposals
-  }
-
-  resume(): boolean {
-    this.#paused.shift()?.()
-    this.hasWork = this.#paused.length > 0
-    return true
   }
 
   /**
@@ -85,10 +68,10 @@ export class GroupRequests {
    * Returns the routing for the next message in a group or direct session. Same calling rules as
    * `targetSets`.
    */
-  routing(routes: SessionRoutes, at: GroupRef & { readonly slotEpoch: number }): AppendRouting {
+  routing(at: GroupRef & { readonly slotEpoch: number }): AppendRouting {
     if (isGroup(at.session))
       return { localMembers: 0, targetSets: this.targetSets(at, at.slotEpoch) }
-    const { localMembers, targetSets } = routes.route(at.session)
+    const { localMembers, targetSets } = this.#term.routes.route(at.session)
     return { localMembers, targetSets }
   }
 
@@ -110,85 +93,64 @@ export class GroupRequests {
       settle(commandError('SET_UNAVAILABLE'), false)
       return
     }
-    const steps = prepareChange(this.#term, request, caller, later => {
-      this.#paused.push(later)
-      this.hasWork = true
-      this.#term.env.flushIn(0)
-    })
-    const resume = (): void => {
-      proceed()
-      this.#term.env.flushIn(0)
-    }
-    const proceed = (): void => {
-      const { done, value } = steps.next()
-      if (!done) value(resume)
-      else if (typeof value === 'string') settle(commandError(value), false)
-      else {
-        const prepared = { ...request, payload: { ...request.payload, change: value } }
-        if (!this.#log(prepared, caller, settle)) settle(commandError('OVERLOADED'), false)
-      }
-    }
-    proceed()
+    this.#term.tasks.start(this.#prepareAndLog(request, caller, settle))
   }
 
-  /**
-   * Adds the command of a prepared change to the next entry.
-   * @returns false if the log has no room.
-   */
-  #log(request: Packet<'GROUP_CHANGE'>, caller: Creator, settle: Settle): boolean {
-    const { env } = this.#term
+  *#prepareAndLog(request: Packet<'GROUP_CHANGE'>, caller: Creator, settle: Settle): Steps {
+    const change = yield* prepareChange(this.#term, request, caller)
+    if (typeof change === 'string') settle(commandError(change), false)
+    else this.#log({ ...request, payload: { ...request.payload, change } }, caller, settle)
+    this.#term.env.flushIn(0)
+  }
+
+  /** Adds the command of a prepared change to the next entry. Its result may outlive the term. */
+  #log(request: Packet<'GROUP_CHANGE'>, caller: Creator, settle: Settle): void {
+    const { env, limits, proposals } = this.#term
     const { slot, slotEpoch, payload } = request
     const { session } = payload
     const slots = new Set(joiningUsers(payload).map(uid => env.table().slotOf(uid)))
     const unapplied = this.#begin(session)
     for (const uid of joiningUsers(payload)) unapplied.uids.add(uid)
     const targetSets = this.targetSets({ slot, session }, slotEpoch)
-    const writer = this.#proposals.open()
-    if (writer === undefined) {
-      this.#end(session, unapplied)
-      return false
-    }
     const routing = { slot, slotEpoch, targetSets, ...this.#placement(slots) }
-    const sizes = { membersMax: groupLimits.members, largeAbove: this.#limits.largeGroupAbove }
-    const fields = { ...routing, ...payload, ...sizes, keysMax: this.#limits.idempotencyKeys }
-    groupCommands.attributedGroupChange.write(writer, { ...fields, caller })
-    this.#proposals.own(result => {
+    const sizes = { membersMax: groupLimits.members, largeAbove: limits.largeGroupAbove }
+    const fields = { ...routing, ...payload, ...sizes, keysMax: limits.idempotencyKeys, caller }
+    const isProposed = proposals.propose(groupCommands.attributedGroupChange, fields, result => {
       this.#end(session, unapplied)
-      const changed = !isCommandError(result) && (result as { changed: boolean }).changed
+      const changed = !isCommandError(result) && result.changed
       if (changed && payload.change.action === 'create') env.metrics.count('groups_created_total')
       settle(result, changed)
     })
-    return true
+    if (isProposed) return
+    this.#end(session, unapplied)
+    settle(commandError('OVERLOADED'), false)
   }
 
   #introduceAgain({ slot, session }: GroupRef, slotEpoch: number, moved: readonly number[]): void {
     if (this.#unapplied.get(session)?.introducing === true) return
-    this.#introduceFrom({ slot, slotEpoch, session, ...this.#placement(moved) }, 0)
+    const command = { slot, slotEpoch, session, ...this.#placement(moved) }
+    this.#term.tasks.start(this.#introduce(command), { ignoresFence: true })
   }
 
   /**
-   * Reintroduces a large group's members in sequential steps. If a step fails, the group's next
-   * message restarts the process.
+   * Reintroduces a group's members, in several steps if it is large. If a step fails, the group's
+   * next message restarts the process.
    */
-  #introduceFrom(command: FieldsOf<typeof groupCommands.introduceAgain>, from: number): void {
-    const { env, machine, rows } = this.#term
-    // After a split, the command's owner list is missing the new slots.
-    const isOutdated = env.table().table!.splits?.some(({ epoch }) => epoch > command.epoch)
-    const writer = isOutdated ? undefined : this.#proposals.open()
-    if (writer === undefined) return
-    if (machine.groups.info(rows, command).isLarge) {
-      groupCommands.introduceSome.write(writer, { ...command, from })
-    } else groupCommands.introduceAgain.write(writer, command)
+  *#introduce(command: FieldsOf<typeof groupCommands.introduceAgain>): Steps {
+    const term = this.#term
     const unapplied = this.#begin(command.session)
     unapplied.introducing = true
-    this.#proposals.own(result => {
-      unapplied.introducing = false
-      this.#end(command.session, unapplied)
-      const { next } = result as { next?: number }
-      if (next === undefined) return
-      this.#introduceFrom(command, next)
-      env.flushIn(0)
-    })
+    for (let from: number | undefined = 0; from !== undefined;) {
+      // After a split, the command's owner list is missing the new slots.
+      if (term.env.table().table!.splits?.some(({ epoch }) => epoch > command.epoch)) break
+      const result: CommandError | { done: boolean; next?: number | undefined } =
+        term.machine.groups.info(term.rows, command).isLarge
+          ? yield* propose(term, groupCommands.introduceSome, { ...command, from })
+          : yield* propose(term, groupCommands.introduceAgain, command)
+      from = isCommandError(result) ? undefined : result.next
+    }
+    unapplied.introducing = false
+    this.#end(command.session, unapplied)
   }
 
   #placement(slots: Iterable<number>): { epoch: number; owners: SlotPlace[] } {

@@ -32,26 +32,14 @@ export class LeftGroups {
   }
 
   tick(): number {
-    this.#markNoted()
-    return restMs
-  }
-
-  #markNoted(): void {
-    if (this.#count === 0) return
-    const { env, machine, rows } = this.#term
+    const { env, machine, proposals, rows } = this.#term
     for (const [uid, left] of this.#noted) {
-      const writer = this.#term.proposals.open()
-      if (writer === undefined) break
       const slot = env.table().slotOf(uid)
       const slotEpoch = machine.ownership.slotEpoch(rows, slot)
-      groupCommands.markLeftGroups.write(writer, { slot, slotEpoch, uid, left })
-      this.#term.proposals.own(() => {})
+      if (!proposals.propose(groupCommands.markLeftGroups, { slot, slotEpoch, uid, left })) break
     }
-    this.#clear()
-  }
-
-  #clear(): void {
     this.#noted.clear()
     this.#count = 0
+    return restMs
   }
 }

@@ -7,8 +7,9 @@ import { groupNameOwner, teamRecords } from '@ringset/protocol/records/team-reco
 import { isBotUid, parseSession } from '@ringset/protocol/session.ts'
 import type { UserAccess } from '@ringset/routing-table/access/credentials.ts'
 import type { Term } from '#conversation/term.ts'
-import type { CallKind, CallResult } from '#kernel/leader/set-calls.ts'
-import type { Wait } from '#kernel/leader/tasks.ts'
+import type { CallKind } from '#kernel/leader/set-calls.ts'
+import { callSlotOnce } from '#kernel/leader/steps.ts'
+import type { Steps } from '#kernel/leader/tasks.ts'
 import type { GroupRows } from '../state/group-events.ts'
 import {
   type Creator,
@@ -19,15 +20,13 @@ import {
 import { bySuccession, mayAdd, memberRefusal, retryLater } from '../state/group-rules.ts'
 import { isPresent, type Member } from '../state/member.ts'
 
-type Steps<T = GroupChange | ErrorCode> = Generator<Wait, T>
-
 /**
  * A call to another set gets this many attempts: enough to try each of three replicas, and to
  * follow a redirect.
  */
 const attemptsMax = 4
 const lookupUsers = 200
-const membersPerTurn = 2_048
+const membersPerStep = 2_048
 
 /**
  * Fetches the facts that a change needs from other sets. Returns the change to log, or a refusal.
@@ -35,9 +34,8 @@ const membersPerTurn = 2_048
 export function* prepareChange(
   term: Term,
   { slot, payload }: Packet<'GROUP_CHANGE'>,
-  caller: Creator,
-  nextTurn: Wait
-): Steps {
+  caller: Creator
+): Steps<GroupChange | ErrorCode> {
   const { machine, rows } = term
   const { uid, session, change } = payload
   const at = { groups: machine.groups, rows, group: { slot, session } }
@@ -56,7 +54,7 @@ export function* prepareChange(
   if (mayTransfer && (yield* isGuestMember(term, at, change.uids[0]!))) return 'FORBIDDEN'
   if (change.action !== 'leave') return change
   const plain = { ...change, uids: [], untilMs: 0 }
-  return uid === owner ? yield* withSuccessor(term, at, plain, nextTurn) : plain
+  return uid === owner ? yield* withSuccessor(term, at, plain) : plain
 }
 
 /**
@@ -128,15 +126,19 @@ function* nameRefusal(term: Term, name: string, caller: Creator): Steps<ErrorCod
  * down are skipped. If there is no successor, `untilMs` is set to the group version for which the
  * search failed.
  */
-function* withSuccessor(term: Term, at: GroupRows, change: GroupChange, nextTurn: Wait): Steps {
+function* withSuccessor(
+  term: Term,
+  at: GroupRows,
+  change: GroupChange
+): Steps<GroupChange | ErrorCode> {
   const { env, machine, rows } = term
   const view = env.table()
   const { version } = at.groups.info(rows, at.group)
   const setOf = (uid: string): string => view.owner(view.slotOf(uid))!.setId
   const mayOwn = new Map<string, boolean>()
   const silentSets = new Set<string>()
-  let batch = yield* successorsAfter(at, undefined, nextTurn)
-  for (; batch.length > 0; batch = yield* successorsAfter(at, batch.at(-1), nextTurn)) {
+  let batch = yield* successorsAfter(at, undefined)
+  for (; batch.length > 0; batch = yield* successorsAfter(at, batch.at(-1))) {
     const candidates = batch.map(({ uid }) => uid)
     for (const uid of candidates) {
       const slot = view.slotOf(uid)
@@ -161,8 +163,7 @@ function* withSuccessor(term: Term, at: GroupRows, change: GroupChange, nextTurn
 /** Returns the next candidates for group ownership, in order of succession. */
 function* successorsAfter(
   { groups, rows, group }: GroupRows,
-  after: Member | undefined,
-  nextTurn: Wait
+  after: Member | undefined
 ): Steps<Member[]> {
   const isCandidate = (member: Member): boolean =>
     isPresent(member) &&
@@ -171,8 +172,8 @@ function* successorsAfter(
     (after === undefined || bySuccession(after, member) < 0)
   let found: Member[] = []
   for (let next: number | undefined = 0; next !== undefined;) {
-    if (next > 0) yield nextTurn
-    for (let count = 0; next !== undefined && count < membersPerTurn;) {
+    if (next > 0) yield
+    for (let count = 0; next !== undefined && count < membersPerStep;) {
       const page = groups.page(rows, group, next)
       found.push(...page.members.filter(isCandidate))
       count += page.members.length
@@ -187,23 +188,14 @@ function* successorsAfter(
  * Sends a request to the set of a routing key. The result is undefined if that set does not answer.
  */
 function* ask<K extends CallKind>(
-  { env, calls }: Term,
+  term: Term,
   key: string,
   kind: K,
   payload: PayloadOf<K>
 ): Steps<PayloadOf<`${K}_OK`> | undefined> {
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
-    const slot = env.table().slotOf(key)
-    const { setId, slotEpoch } = env.table().owner(slot)!
-    let result = 'failed' as CallResult<K>
-    yield resume => {
-      const call = calls.send(setId, kind, payload, { slot, slotEpoch }, answer => {
-        result = answer
-        resume()
-      })
-      if (call === undefined) resume()
-    }
-    if (typeof result !== 'string') return result
+    const answer = yield* callSlotOnce(term, term.env.table().slotOf(key), kind, payload)
+    if (answer !== undefined) return answer
   }
   return undefined
 }

@@ -24,9 +24,9 @@ interface Ports extends Term {
 }
 
 export function groupHandlers(term: Ports) {
-  const { limits, routes, replies } = term
-  const reads = new GroupReads(term, routes)
-  const budget = new ChangeBudget(term, limits, term.storage, term.tenantQuota)
+  const { replies } = term
+  const reads = new GroupReads(term)
+  const budget = new ChangeBudget(term, term.storage, term.tenantQuota)
   return {
     GROUP_CHANGE: {
       admit(request) {

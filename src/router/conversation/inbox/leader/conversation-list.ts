@@ -15,9 +15,8 @@ import {
   shownState,
   userOf
 } from '#conversation/messages/leader/user-views.ts'
-import { readPage } from '#conversation/records/leader/record-reads.ts'
+import { readCharged } from '#conversation/records/leader/record-reads.ts'
 import type { Wait } from '#kernel/leader/tasks.ts'
-import type { RouterLimits } from '#kernel/limits.ts'
 import type { SessionRow, UserRef } from '#kernel/state/sessions/sessions.ts'
 import { firstMessage } from '#kernel/state/sessions/timelines.ts'
 import { type ListPosition, positionIn, positionsAfter } from '../state/stored-orders.ts'
@@ -36,23 +35,15 @@ const typicalPositionBytes = 160
 /** Pages through a user's sessions, ordered by their newest content message. */
 export class ConversationList {
   readonly #host: Host
-  readonly #limits: RouterLimits
   readonly #orders: OrderCache
   readonly #builder: OrderBuilder
   readonly #inboxes: InboxCache
 
-  constructor(
-    host: Host,
-    limits: RouterLimits,
-    orders: OrderCache,
-    builder: OrderBuilder,
-    inboxes: InboxCache
-  ) {
+  constructor(host: Host, orders: OrderCache, builder: OrderBuilder, inboxes: InboxCache) {
     this.#inboxes = inboxes
     this.#builder = builder
     this.#orders = orders
     this.#host = host
-    this.#limits = limits
   }
 
   *page({
@@ -139,7 +130,7 @@ export class ConversationList {
       const stored = this.#preview(row, preview.msgid, preview.atMs)
       const message = messageViewOf(this.#host, row, uid).show(stored)
       bytes += overheadBytes + messageBytes(message)
-      const isFull = Math.max(bytes, work.ofRequest - startBytes) > this.#limits.pageBytes
+      const isFull = Math.max(bytes, work.ofRequest - startBytes) > this.#host.limits.pageBytes
       if (conversations.length > 0 && isFull) break
       const state = shownState(this.#host, uid, participant)
       const group = participant.summary(stored)
@@ -156,7 +147,7 @@ export class ConversationList {
   ): Generator<Wait, ListPosition[]> {
     // Use a single read, so that a conversation that is reordered concurrently is not missed.
     for (let maxBytes = count * typicalPositionBytes; ; maxBytes *= 4) {
-      const page = yield* readPage(this.#host, {
+      const page = yield* readCharged(this.#host, {
         ...positionsAfter(user, begin),
         maxBytes
       })

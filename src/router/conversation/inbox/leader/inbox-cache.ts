@@ -16,7 +16,6 @@ import { LRUCache } from 'lru-cache'
 import type { Host } from '#conversation/host.ts'
 import { shownState } from '#conversation/messages/leader/user-views.ts'
 import type { Participant } from '#conversation/messages/state/participant.ts'
-import type { RouterLimits } from '#kernel/limits.ts'
 import type { UserRef } from '#kernel/state/sessions/sessions.ts'
 import { ConversationOrder } from './conversation-order.ts'
 import type { CachedOrder, OrderCache } from './order-cache.ts'
@@ -71,13 +70,11 @@ export class Inbox {
 /** Caches the inboxes of users with many conversations. */
 export class InboxCache {
   readonly #host: Host
-  readonly #limits: RouterLimits
   readonly #orders: OrderCache
   readonly #cached = new LRUCache<string, Inbox>({ maxSize: cachedSessionsMax })
 
-  constructor(host: Host, limits: RouterLimits, orders: OrderCache) {
+  constructor(host: Host, orders: OrderCache) {
     this.#host = host
-    this.#limits = limits
     this.#orders = orders
   }
 
@@ -101,7 +98,7 @@ export class InboxCache {
         inbox.count(session, atMs, isListed ? this.#countsOf(user, participant) : undefined)
       }
     })
-    let left = this.#limits.inboxSteps
+    let left = this.#host.limits.inboxSteps
     for (; left > 0 && !steps.next().done; left--) yield
     this.#keep(user, key, inbox)
     return left > 0 ? inbox : undefined
@@ -110,7 +107,7 @@ export class InboxCache {
   #keep({ slot, uid }: UserRef, key: string, inbox: Inbox): void {
     const { machine, rows } = this.#host
     const { sessionCount, groupCount } = machine.users.counts(rows, slot, uid)
-    if (sessionCount + groupCount <= this.#limits.scannedSessions) return
+    if (sessionCount + groupCount <= this.#host.limits.scannedSessions) return
     const size = Math.min(inbox.list.order.size + inboxOverhead, cachedSessionsMax)
     // Delete the entry first, because the cache ignores a new size for the same value.
     this.#cached.delete(key)

@@ -1,5 +1,6 @@
-import { restMs } from '@ringset/base/collections/tick-list.ts'
 import type { Term } from '#conversation/term.ts'
+import { propose } from '#kernel/leader/steps.ts'
+import type { Steps, Task } from '#kernel/leader/tasks.ts'
 import { isCommandError } from '#kernel/state/commands/command.ts'
 import type { UserRef } from '#kernel/state/sessions/sessions.ts'
 import { settingsCommands } from '../state/settings-commands.ts'
@@ -8,12 +9,11 @@ import { settingsCommands } from '../state/settings-commands.ts'
 const stepSessions = 128
 
 /** Builds the persistent sort index for users with many conversations, one command per tick. */
-export class OrderBuilder {
+export class OrderBuilder implements Task {
   readonly workKind = 'sweep'
   readonly #term: Term
   /** The users who need a stored order, with their slots. */
   readonly #wanted = new Map<string, number>()
-  #isProposing = false
 
   constructor(term: Term) {
     this.#term = term
@@ -29,26 +29,17 @@ export class OrderBuilder {
     return false
   }
 
-  tick(): number {
-    this.#buildNext()
-    return this.#wanted.size > 0 ? 0 : restMs
-  }
-
-  #buildNext(): void {
-    const [next] = this.#wanted
-    if (next === undefined || this.#isProposing) return
-    const { machine, rows } = this.#term
-    const [uid, slot] = next
-    const writer = this.#term.proposals.open()
-    if (writer === undefined) return
-    const slotEpoch = machine.ownership.slotEpoch(rows, slot)
-    const count = Math.min(stepSessions, this.#term.limits.unorderedSessions)
-    settingsCommands.buildOrder.write(writer, { slot, slotEpoch, uid, count })
-    this.#isProposing = true
-    this.#term.proposals.own(result => {
-      this.#isProposing = false
+  *run(): Steps {
+    const { limits, machine, rows } = this.#term
+    for (const [uid, slot] of this.#wanted) {
+      const slotEpoch = machine.ownership.slotEpoch(rows, slot)
+      const count = Math.min(stepSessions, limits.unorderedSessions)
+      const fields = { slot, slotEpoch, uid, count }
+      const result = yield* propose(this.#term, settingsCommands.buildOrder, fields)
+      // If the order is still incomplete, this puts the user at the back of the queue.
       this.#wanted.delete(uid)
-      if (!isCommandError(result)) this.examine({ slot, uid })
-    })
+      if (!isCommandError(result) || result.error === 'OVERLOADED') this.examine({ slot, uid })
+      yield 0
+    }
   }
 }

@@ -5,7 +5,6 @@ import type { Host } from '#conversation/host.ts'
 import { listedParticipant } from '#conversation/messages/leader/user-views.ts'
 import type { Participant } from '#conversation/messages/state/participant.ts'
 import type { ChangeIndex } from '#conversation/sync/leader/change-index.ts'
-import type { RouterLimits } from '#kernel/limits.ts'
 import type { UserRef } from '#kernel/state/sessions/sessions.ts'
 import { listTimeOf } from '../state/stored-orders.ts'
 import { ConversationOrder } from './conversation-order.ts'
@@ -45,14 +44,12 @@ interface Selection {
  */
 export class OrderCache {
   readonly #host: Host
-  readonly #limits: RouterLimits
   readonly #changes: ChangeIndex
   readonly #leftGroups: LeftGroups
   readonly #cached = new LRUCache<string, CachedOrder>({ maxSize: orderedSessionsMax })
 
-  constructor(host: Host, limits: RouterLimits, changes: ChangeIndex, leftGroups: LeftGroups) {
+  constructor(host: Host, changes: ChangeIndex, leftGroups: LeftGroups) {
     this.#host = host
-    this.#limits = limits
     this.#changes = changes
     this.#leftGroups = leftGroups
   }
@@ -71,7 +68,7 @@ export class OrderCache {
     const size = Math.min((onlyPresentGroups ? 0 : sessionCount) + groupCount, orderedSessionsMax)
     // Delete the entry first, because the cache ignores a new size for the same value.
     this.#cached.delete(uid)
-    if (size > this.#limits.scannedSessions) this.#cached.set(uid, cached, { size })
+    if (size > this.#host.limits.scannedSessions) this.#cached.set(uid, cached, { size })
     yield* this.update(user, cached)
     return cached.order
   }

@@ -7,24 +7,17 @@ import { isPiece } from '#conversation/retention/state/bases.ts'
 import type { MessagePages } from '#conversation/sync/leader/message-pages.ts'
 import type { Term } from '#conversation/term.ts'
 import type { Answer } from '#kernel/leader/requests/handler.ts'
-import type { SessionRoutes } from '#kernel/leader/session-routes.ts'
 import type { Wait } from '#kernel/leader/tasks.ts'
-import type { RouterLimits } from '#kernel/limits.ts'
 import { allMessages } from '../state/pair-participant.ts'
 import { isVisitor, participantOf } from './user-views.ts'
 
 /** Serves HISTORY_READ incrementally, from the local rows and from the archive. */
 export class HistoryAnswers {
   readonly #term: Term
-  readonly #limits: RouterLimits
-  readonly #routes: SessionRoutes
   readonly #pages: MessagePages
 
   constructor(term: Term, pages: MessagePages) {
-    const { limits, routes } = term
     this.#term = term
-    this.#limits = limits
-    this.#routes = routes
     this.#pages = pages
   }
 
@@ -34,8 +27,8 @@ export class HistoryAnswers {
   ): Generator<Wait | undefined, Answer<'HISTORY_READ'>> {
     const stored = yield* this.#stored(from, request)
     if (typeof stored === 'string' || isFrom(from, 'router')) return stored
-    const limit = Math.min(request.limit, this.#limits.pageMessages)
-    const wanted = { ...request, limit, limitBytes: this.#limits.pageBytes }
+    const limit = Math.min(request.limit, this.#term.limits.pageMessages)
+    const wanted = { ...request, limit, limitBytes: this.#term.limits.pageBytes }
     let answer: Answer<'HISTORY_READ'> | undefined
     let resume: (() => void) | undefined
     withArchive(this.#term, wanted, stored, page => {
@@ -60,8 +53,8 @@ export class HistoryAnswers {
   ): Generator<undefined, PayloadOf<'HISTORY_READ_OK'> | ErrorCode> {
     const { uid, session, from, limit } = request
     const { machine, rows } = this.#term
-    const { pageBytes } = this.#limits
-    const row = machine.sessions.get(rows, this.#routes.homeSlot(session), session)
+    const { pageBytes } = this.#term.limits
+    const row = machine.sessions.get(rows, this.#term.routes.homeSlot(session), session)
     const stale = machine.ownership.state(rows, row.slot) !== 'owned'
     if (isFrom(caller, 'router')) {
       const limitBytes = Math.min(pageBytes, this.#term.env.windowBytes(caller))

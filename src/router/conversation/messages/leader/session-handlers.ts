@@ -43,8 +43,8 @@ interface Ports extends SyncPorts {
 
 /** The requests about sessions, their messages and their read cursors. */
 export function sessionHandlers(term: Ports) {
-  const { limits, routes } = term
-  const pages = new MessagePages(term, limits)
+  const { routes } = term
+  const pages = new MessagePages(term)
   const sync = new DeviceSync(term, pages)
   return {
     SYNC: {
@@ -118,8 +118,8 @@ function historyHandler(term: Ports, pages: MessagePages): LongRead<'HISTORY_REA
 }
 
 function conversationListHandler(term: Ports): LongRead<'CONVERSATIONS'> {
-  const { limits, orders, orderBuilder, inboxes } = term
-  const list = new ConversationList(term, limits, orders, orderBuilder, inboxes)
+  const { orders, orderBuilder, inboxes } = term
+  const list = new ConversationList(term, orders, orderBuilder, inboxes)
   const admit = (request: Packet<'CONVERSATIONS'>): Verdict => {
     placeOf(request.payload.after)
     return atUser(term, request)
@@ -194,7 +194,7 @@ function importMessages(term: Ports, { slot, slotEpoch, payload }: Packet<'IMPOR
     ? 'USER_BLOCKED'
     : (admission.room() ?? tenantQuota.refusal(route.slot, workOfValue(payload, 0)))
   if (refusal !== undefined) throw new RingsetError(refusal)
-  const routing = groups.routing(routes, { slot, slotEpoch, session })
+  const routing = groups.routing({ slot, slotEpoch, session })
   const command = { slot, slotEpoch, ...routing, ...payload }
   return writer => importCommands.appendImported.write(writer, command)
 }

@@ -3,8 +3,9 @@ import type { EndpointId } from '@ringset/protocol/endpoint.ts'
 import { isFrom } from '@ringset/protocol/endpoint.ts'
 import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import { withoutSecrets } from '@ringset/protocol/records/collections.ts'
-import type { RowPage } from '@ringset/raft'
+import type { RowPage, RowRange } from '@ringset/raft'
 import type { Host } from '#conversation/host.ts'
+import { readPage } from '#kernel/leader/steps.ts'
 import type { Wait } from '#kernel/leader/tasks.ts'
 import { decodeRecord, localPrefix, recordRowPrefix, recordSeparator } from '../state/records.ts'
 
@@ -53,7 +54,7 @@ function* findRecords(
     before: recordRowPrefix(at, `${key}\x7f`),
     maxBytes: limit * typicalRecordBytes
   }
-  const page = yield* readPage(host, range)
+  const page = yield* readCharged(host, range)
   const records = page.rows.slice(0, limit).map(([rowKey, row]) => decodeRecord(rowKey, row))
   return { records, more: page.more || page.rows.length > limit }
 }
@@ -64,7 +65,7 @@ export function* findLocalRecords(
   { key, after, limit }: PayloadOf<'RECORDS_FIND'>
 ): Generator<Wait, PayloadOf<'RECORDS_FIND_OK'>> {
   const { env, machine, rows } = host
-  const page = yield* readPage(host, {
+  const page = yield* readCharged(host, {
     // Append the character that sorts after the separator, to skip all owners with that key.
     after: localPrefix + (after < key ? key : `${after}\x02`),
     before: `${localPrefix}${key}\x7f`,
@@ -84,18 +85,10 @@ export function* findLocalRecords(
   return { records, next: (more && names.at(-1)?.[0]) || '' }
 }
 
-/** Reads a range of rows, as one step of a long read. */
-export function* readPage(
-  { readRows, work }: Host,
-  range: { after: string; before: string; maxBytes: number }
-): Generator<Wait, RowPage> {
-  let page: RowPage = { rows: [], more: false }
-  if (range.after >= range.before) return page
-  yield resume =>
-    readRows(range, read => {
-      page = read
-      resume()
-    })
-  for (const [, row] of page.rows) work.read(row)
+/** Reads a range of rows as one step of a long read, and charges them to the request. */
+export function* readCharged(host: Host, range: RowRange): Generator<Wait, RowPage> {
+  if (range.after >= range.before) return { rows: [], more: false }
+  const page = yield* readPage(host, range)
+  for (const [, row] of page.rows) host.work.read(row)
   return page
 }

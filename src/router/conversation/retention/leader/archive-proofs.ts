@@ -1,10 +1,14 @@
 import { isProduction } from '@ringset/routing-table/lineage.ts'
 import type { Host } from '#conversation/host.ts'
+import { resultOf } from '#kernel/leader/steps.ts'
+import type { Steps } from '#kernel/leader/tasks.ts'
 import type { SessionRange } from './archive.ts'
 import { pauseAfter } from './expiry-plan.ts'
 
 /** How long to stop querying the archive after a failure, so that it does not delay timers. */
 const failurePauseMs = 5_000
+
+type Proven = ReadonlySet<string>
 
 /** Asks the archive whether it has messages that are about to leave the routers. */
 export class ArchiveProofs {
@@ -16,32 +20,18 @@ export class ArchiveProofs {
     this.#host = host
   }
 
-  /**
-   * Asks the archive for a proof.
-   * @param done receives the proven sessions, and the retry delay for the others. It may be called
-   *   synchronously.
-   */
-  request(
-    ranges: readonly SessionRange[],
-    done: (proven: ReadonlySet<string>, pauseMs: number) => void
-  ): void {
+  /** @returns the proven sessions, and the retry delay for the others. */
+  *request(ranges: readonly SessionRange[]): Steps<{ proven: Proven; pauseMs: number }> {
     const { env, archive } = this.#host
-    const { table } = env.table()
-    const fail = (): void => {
-      this.#failingSinceMs ??= env.nowMs()
-      done(new Set(), pauseAfter(env.nowMs() - this.#failingSinceMs))
-    }
-    if (archive === undefined || !isProduction(table) || env.nowMs() < this.#askAtMs) {
-      fail()
-      return
-    }
-    archive.prove(ranges, proven => {
-      if (proven === undefined) {
-        this.#askAtMs = env.nowMs() + failurePauseMs
-        return fail()
+    if (archive !== undefined && isProduction(env.table().table) && env.nowMs() >= this.#askAtMs) {
+      const proven = yield* resultOf<Proven | undefined>(done => archive.prove(ranges, done))
+      if (proven !== undefined) {
+        this.#failingSinceMs = undefined
+        return { proven, pauseMs: failurePauseMs }
       }
-      this.#failingSinceMs = undefined
-      done(proven, failurePauseMs)
-    })
+      this.#askAtMs = env.nowMs() + failurePauseMs
+    }
+    this.#failingSinceMs ??= env.nowMs()
+    return { proven: new Set(), pauseMs: pauseAfter(env.nowMs() - this.#failingSinceMs) }
   }
 }

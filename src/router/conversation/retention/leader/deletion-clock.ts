@@ -1,6 +1,9 @@
 import { type EndpointId, routerEndpoint } from '@ringset/protocol/endpoint.ts'
 import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
-import type { Host } from '#conversation/host.ts'
+import type { RouterState } from '#conversation/router-state.ts'
+import type { KernelHost } from '#kernel/leader/host.ts'
+
+type ClockHost = KernelHost & { readonly machine: RouterState }
 
 /** A wall-clock step larger than this, relative to the monotonic clock, counts as a jump. */
 const jumpMs = 10_000
@@ -29,10 +32,10 @@ class SteadyClock {
   /** The offset of the wall clock from the monotonic clock, excluding a pending jump. */
   offsetMs: number
   jumpedAtMs: number | undefined
-  readonly #env: Host['env']
+  readonly #env: KernelHost['env']
   readonly #jumpMs: number
 
-  constructor(env: Host['env'], jumpMs: number) {
+  constructor(env: KernelHost['env'], jumpMs: number) {
     this.#env = env
     this.#jumpMs = jumpMs
     this.offsetMs = env.wallMs() - env.nowMs()
@@ -58,14 +61,14 @@ class SteadyClock {
  * how its clock has run as a follower.
  */
 export class DeletionClock {
-  readonly #host: Host
+  readonly #host: ClockHost
   readonly #steady: SteadyClock
   readonly #punctual: SteadyClock
   readonly #readings = new Map<EndpointId, { readonly wallMs: number; readonly atMs: number }>()
   #askAtMs = 0
   #aheadMs = 0
 
-  constructor(host: Host) {
+  constructor(host: ClockHost) {
     this.#host = host
     this.#steady = new SteadyClock(host.env, jumpMs)
     this.#punctual = new SteadyClock(host.env, scheduleJumpMs)

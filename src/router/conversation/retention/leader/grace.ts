@@ -1,5 +1,4 @@
-import type { RoleEnv } from '@ringset/protocol/role.ts'
-import type { RouterLimits } from '#kernel/limits.ts'
+import type { Host } from '#conversation/host.ts'
 
 /** Data that a changed limit will delete after its grace period. */
 export interface PendingDeletion {
@@ -13,32 +12,28 @@ export interface PendingDeletion {
  * each term, so nothing but `retention.graceMs` can shorten it.
  */
 export class Grace {
-  readonly #env: RoleEnv
-  readonly #limits: RouterLimits
+  readonly #host: Host
   readonly #gauge: string
   #wanted = ''
   #sinceMs = 0
   #held: readonly string[] = []
 
-  constructor(env: RoleEnv, limits: RouterLimits, gauge: string) {
-    this.#env = env
-    this.#limits = limits
+  constructor(host: Host, gauge: string) {
+    this.#host = host
     this.#gauge = gauge
   }
 
   get leftMs(): number {
-    return Math.max(
-      Math.ceil(this.#sinceMs + this.#limits.retention.graceMs - this.#env.nowMs()),
-      0
-    )
+    const { env, limits } = this.#host
+    return Math.max(Math.ceil(this.#sinceMs + limits.retention.graceMs - env.nowMs()), 0)
   }
 
   get pending(): PendingDeletion[] {
     return this.#held.map(what => ({ what, leftMs: this.leftMs }))
   }
 
-  reset(): void {
-    this.#wanted = ''
+  /** Resets the gauge, because only a leader postpones deletions. */
+  end(): void {
     this.hold([])
   }
 
@@ -50,7 +45,7 @@ export class Grace {
     const wanted = JSON.stringify(limits)
     if (wanted === this.#wanted) return false
     this.#wanted = wanted
-    this.#sinceMs = this.#env.nowMs()
+    this.#sinceMs = this.#host.env.nowMs()
     return true
   }
 
@@ -60,7 +55,7 @@ export class Grace {
    * @param held descriptions of all postponed deletions. They replace the previous list.
    */
   hold(held: readonly string[]): void {
-    const { log, metrics } = this.#env
+    const { log, metrics } = this.#host.env
     for (const what of held) {
       if (!this.#held.includes(what)) log.warn('deletion_pending', { what, leftMs: this.leftMs })
     }

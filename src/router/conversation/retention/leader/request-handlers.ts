@@ -36,7 +36,7 @@ export function retentionHandlers(term: Ports) {
     },
     STORAGE: {
       admit: request => atUser(term, request),
-      read: ({ payload }) => storageOf(term, limits, payload.uid)
+      read: ({ payload }) => storageOf(term, payload.uid)
     },
     EXTENT: {
       admit: request => atHome(term, request),
@@ -73,7 +73,7 @@ function setPolicy(
     const refusal = tenantQuota.refusal(slot, 0, 'rationed')
     if (refusal !== undefined) throw new RingsetError(refusal)
   }
-  const { targetSets } = groups.routing(routes, { slot, slotEpoch, session })
+  const { targetSets } = groups.routing({ slot, slotEpoch, session })
   const command = { slot, slotEpoch, targetSets, session, uid, version, ...policy }
   proposer.propose(from, request, writer => retentionCommands.sessionTimer.write(writer, command))
 }

@@ -1,4 +1,3 @@
-import { restMs } from '@ringset/base/collections/tick-list.ts'
 import type { RetentionPolicy } from '@ringset/protocol/packets/retention-kinds.ts'
 import {
   milderPolicy,
@@ -10,8 +9,9 @@ import { tenantOfSlot } from '@ringset/routing-table/placements.ts'
 import { slotTotal } from '@ringset/routing-table/slot-of.ts'
 import type { Host } from '#conversation/host.ts'
 import type { Term } from '#conversation/term.ts'
-import { isCommandError } from '#kernel/state/commands/command.ts'
-import { slotPrefix, slotRowName } from '#kernel/state/rows/row-keys.ts'
+import { commit, concurrently, eachPage, propose } from '#kernel/leader/steps.ts'
+import type { Steps, Task } from '#kernel/leader/tasks.ts'
+import { slotRowKey, slotRowName } from '#kernel/state/rows/row-keys.ts'
 import { isLimited } from '../state/retention.ts'
 import { retentionCommands } from '../state/retention-commands.ts'
 import { Grace } from './grace.ts'
@@ -20,7 +20,7 @@ import { Grace } from './grace.ts'
 const pageBytes = 32 * 1024
 /** The maximum number of slots whose sessions are scheduled concurrently. */
 const scansMax = 64
-const checkEveryMs = 250
+const checkEveryMs = 300
 
 function tenantOf({ env }: Host, slot: number): string | undefined {
   const { table } = env.table()
@@ -40,33 +40,27 @@ export function inheritedPolicy(
  * Writes the retention settings into the slots of this set. A slot's sessions are visited only when
  * its policy has changed, or when it has arrived here.
  */
-export class SlotPolicies {
+export class SlotPolicies implements Task {
   readonly grace: Grace
   readonly #term: Term
   /** Identifies the table and settings that have been applied to all slots. */
   #settled: string | undefined
-  #checkAtMs = 0
   /** The table epoch at which the settings arrived if the set had no sessions then, or else -1. */
   #emptyInEpoch = -1
-  /** The number of commands and scans in progress. They always complete, even if the term ends. */
-  #open = 0
 
   constructor(term: Term) {
-    this.grace = new Grace(term.env, term.limits, 'router_pending_policies')
+    this.grace = new Grace(term, 'router_pending_policies')
     this.#term = term
   }
 
-  tick(): number {
-    this.#checkIfDue()
-    return restMs
+  *run(): Steps {
+    for (; ; yield checkEveryMs) yield* this.#check()
   }
 
-  #checkIfDue(): void {
+  *#check(): Steps {
     const { env, machine, rows, setId } = this.#term
     const view = env.table()
     const { epoch, table } = view
-    if (this.#open > 0 || env.nowMs() < this.#checkAtMs) return
-    this.#checkAtMs = env.nowMs() + checkEveryMs
     const { retention, storedBytesPerUser: quotaBytes } = this.#term.limits
     if (table === undefined || slotTotal(table) > slotTotal(machine.ownership.space(rows))) return
     if (
@@ -114,51 +108,24 @@ export class SlotPolicies {
     this.grace.hold([...held])
     const countsBytes = quotaBytes > 0 && !machine.storedBytes.isCounting(rows)
     if (changed.length > 0 || countsBytes) {
-      const writer = this.#term.proposals.open()
-      if (writer === undefined) return
-      retentionCommands.slotPolicies.write(writer, {
-        tableEpoch: epoch,
-        countsBytes,
-        slots: changed
-      })
-      this.#open++
-      this.#term.proposals.own(() => this.#open--)
-    } else if (unscheduled.length > 0) {
-      for (let i = 0; i < scansMax; i++) this.#scanNext(unscheduled)
-    } else if (isComplete) this.#settled = wanted
+      const fields = { tableEpoch: epoch, countsBytes, slots: changed }
+      yield* propose(this.#term, retentionCommands.slotPolicies, fields)
+    } else if (unscheduled.length > 0) yield* scheduleSessions(this.#term, unscheduled)
+    else if (isComplete) this.#settled = wanted
   }
+}
 
-  #scanNext(slots: number[]): void {
-    const slot = slots.pop()
-    if (slot === undefined) return
-    const { machine, rows } = this.#term
-    const owned = { slot, slotEpoch: machine.ownership.slotEpoch(rows, slot) }
-    this.#open++
-    this.#scan(owned, `${slotPrefix(slot)}/session/`, isDone => {
-      this.#open--
-      if (isDone) this.#scanNext(slots)
+/** Puts the sessions of these slots into the expiry schedule. It stops after a failure. */
+function scheduleSessions(term: Term, slots: readonly number[]): Steps {
+  let hasFailed = false
+  return concurrently(slots, scansMax, function* (slot) {
+    if (hasFailed) return
+    const slotEpoch = term.machine.ownership.slotEpoch(term.rows, slot)
+    const prefix = slotRowKey(slot, 'session', '')
+    const isDone = yield* eachPage(term, prefix, pageBytes, (page, isLast) => {
+      const sessions = page.map(([key]) => slotRowName(key).id)
+      return commit(term, retentionCommands.scheduleSessions, { slot, slotEpoch, sessions, isLast })
     })
-  }
-
-  #scan(
-    owned: { slot: number; slotEpoch: number },
-    after: string,
-    done: (isDone: boolean) => void
-  ): void {
-    const { env, readRows, replica } = this.#term
-    const term = replica.term()
-    const before = `${slotPrefix(owned.slot)}/session0`
-    readRows({ after, before, maxBytes: pageBytes }, ({ rows, more }) => {
-      const leads = replica.leading() && replica.term() === term
-      const writer = leads ? this.#term.proposals.open() : undefined
-      if (writer === undefined) return done(false)
-      const sessions = rows.map(([key]) => slotRowName(key).id)
-      retentionCommands.scheduleSessions.write(writer, { ...owned, sessions, isLast: !more })
-      this.#term.proposals.own(result => {
-        if (isCommandError(result) || !more) done(!isCommandError(result))
-        else this.#scan(owned, rows.at(-1)![0], done)
-      })
-      env.flushIn(0)
-    })
-  }
+    hasFailed ||= !isDone
+  })
 }

@@ -1,6 +1,5 @@
 import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import type { Term } from '#conversation/term.ts'
-import type { RouterLimits } from '#kernel/limits.ts'
 import { storedOverheadBytes } from '../state/stored-bytes.ts'
 
 /** The usage of a user in another set. */
@@ -22,12 +21,10 @@ const askEveryMs = 1_000
  */
 export class StorageQuota {
   readonly #term: Term
-  readonly #limits: RouterLimits
   readonly #estimates = new Map<string, Estimate>()
 
-  constructor(term: Term, limits: RouterLimits) {
+  constructor(term: Term) {
     this.#term = term
-    this.#limits = limits
   }
 
   /**
@@ -36,7 +33,7 @@ export class StorageQuota {
    */
   isExceeded(uid: string, bodyBytes: number, { counts } = { counts: true }): boolean {
     const { env, machine, rows } = this.#term
-    const quotaBytes = this.#limits.storedBytesPerUser
+    const quotaBytes = this.#term.limits.storedBytesPerUser
     if (quotaBytes === 0) return false
     const sizeBytes = bodyBytes + storedOverheadBytes
     const slot = env.table().slotOf(uid)
@@ -78,8 +75,7 @@ export class StorageQuota {
 }
 
 export function storageOf(
-  { env, machine, rows }: Term,
-  limits: RouterLimits,
+  { env, limits, machine, rows }: Term,
   uid: string
 ): PayloadOf<'STORAGE_OK'> {
   const usedBytes = machine.storedBytes.of(rows, env.table().slotOf(uid), uid)

@@ -8,7 +8,10 @@ import type { AtQuota } from '@ringset/protocol/records/declaration.ts'
 import { hasSlot } from '@ringset/routing-table/access/access-rules.ts'
 import { tenantOfSlot } from '@ringset/routing-table/placements.ts'
 import type { Tenant } from '@ringset/routing-table/table.ts'
+import type { Host } from '#conversation/host.ts'
 import type { Term } from '#conversation/term.ts'
+import { propose } from '#kernel/leader/steps.ts'
+import { idle, type Steps, type Task } from '#kernel/leader/tasks.ts'
 import { retentionCommands } from '../state/retention-commands.ts'
 import { storedOverheadBytes } from '../state/stored-bytes.ts'
 
@@ -16,6 +19,7 @@ import { storedOverheadBytes } from '../state/stored-bytes.ts'
 const refreshMs = 1_000
 /** The allowance per set for administrative writes by a tenant that has reached its quota. */
 const rationBytesPerHour = 1024 * 1024
+const newRations = ({ env }: Host) => new Limiter('tenantStorage', env, rationBytesPerHour)
 
 /**
  * A leader may accept this fraction of the free quota, divided by the number of sets, before the
@@ -61,38 +65,30 @@ interface Estimate {
  * A tenant thus exceeds its quota by at most one write per set, unless the sets cannot reach each
  * other (I-5).
  */
-export class TenantQuota {
+export class TenantQuota implements Task {
   readonly #term: Term
   /** Keyed by the prefix of the tenant. */
   readonly #estimates = new Map<string, Estimate>()
   readonly #rations: Limiter
-  #isStarting = false
 
   constructor(term: Term) {
     this.#term = term
-    this.#rations = new Limiter('tenantStorage', term.env, rationBytesPerHour)
+    this.#rations = term.lasting(newRations)
   }
 
   /** Starts usage accounting with the first tenant, so that a later quota includes earlier data. */
-  tick(): number {
-    const { proposals } = this.#term
-    const { table } = this.#term.env.table()
-    // Begin the exchange now, so that the first write of a term need not wait for it.
-    for (const quota of this.#term.limits.retention.quotas ?? []) {
-      const tenant = table?.tenants.find(({ id }) => id === quota.tenant)
-      if (tenant && !this.#estimates.has(tenant.prefix)) this.#estimateOf(tenant)
+  *run(): Steps {
+    const { env, limits, machine, rows } = this.#term
+    for (; ; yield idle(undefined, refreshMs)) {
+      const { tenants } = env.table().table!
+      // Begin the exchange now, so that the first write of a term need not wait for it.
+      for (const quota of limits.retention.quotas ?? []) {
+        const tenant = tenants.find(({ id }) => id === quota.tenant)
+        if (tenant && !this.#estimates.has(tenant.prefix)) this.#estimateOf(tenant)
+      }
+      if (tenants.length > 0 && !machine.tenantBytes.isCounting(rows))
+        yield* propose(this.#term, retentionCommands.countTenantBytes, {})
     }
-    const isWanted = table !== undefined && table.tenants.length > 0
-    const isDue =
-      isWanted && !this.#isStarting && !this.#term.machine.tenantBytes.isCounting(this.#term.rows)
-    const writer = isDue ? proposals.open() : undefined
-    if (writer === undefined) return refreshMs
-    this.#isStarting = true
-    retentionCommands.countTenantBytes.write(writer, {})
-    proposals.own(() => {
-      this.#isStarting = false
-    })
-    return refreshMs
   }
 
   /** Checks a write against the tenant's quota, and charges it unless it is refused. */

@@ -16,7 +16,8 @@ import type { Cursor, LogPosition } from '@ringset/protocol/packets/layouts.ts'
 import { isGroup, memberIndexOf } from '@ringset/protocol/session.ts'
 import { LRUCache } from 'lru-cache'
 import type { Term } from '#conversation/term.ts'
-import type { RouterLimits } from '#kernel/limits.ts'
+import { call } from '#kernel/leader/steps.ts'
+import type { Steps } from '#kernel/leader/tasks.ts'
 import type { ChangeIndex, UserChanges } from './change-index.ts'
 
 type Former = NonNullable<PayloadOf<'SYNC'>['former']>
@@ -43,14 +44,12 @@ const questionsMax = 256
 
 export class FormerChanges {
   readonly #term: Term
-  readonly #limits: RouterLimits
   readonly #changes: ChangeIndex
   readonly #origins = new Map<number, Origin>()
   readonly #questions = new LRUCache<string, Question>({ max: questionsMax })
 
-  constructor(term: Term, limits: RouterLimits, changes: ChangeIndex) {
+  constructor(term: Term, changes: ChangeIndex) {
     this.#term = term
-    this.#limits = limits
     this.#changes = changes
   }
 
@@ -68,7 +67,7 @@ export class FormerChanges {
   /** Records that the old set had less of an imported session than this set has. */
   noteAhead(slot: number, session: string): void {
     const ahead = this.#origins.get(slot)?.ahead.add(session)
-    if (ahead && ahead.size > this.#limits.changedSessions) this.forget(slot)
+    if (ahead && ahead.size > this.#term.limits.changedSessions) this.forget(slot)
   }
 
   /**
@@ -83,7 +82,7 @@ export class FormerChanges {
     const slot = env.table().slotOf(uid)
     const origin = this.#origins.get(slot)
     if (origin?.slotEpoch !== since.slotEpoch) return undefined
-    const { changedSessions } = this.#limits
+    const { changedSessions } = this.#term.limits
     const { sessionCount, groupCount } = machine.users.counts(rows, slot, uid)
     // A small account compares faster than it could wait.
     if (sessionCount + groupCount <= changedSessions || groupCount > changedSessions)
@@ -107,23 +106,19 @@ export class FormerChanges {
   }
 
   #ask({ setId }: Origin, uid: string, position: LogPosition, former: Former): Question {
-    const { env, calls } = this.#term
+    const { env, tasks } = this.#term
     const key = `${position.slotEpoch} ${position.branch} ${position.index} ${uid}`
     const known = this.#questions.get(key)
     if (known !== undefined) return known
     const question: Question = { askedAtMs: env.nowMs(), isOpen: true }
     this.#questions.set(key, question)
     const request = { uid, position, former, share: 0, cursors: [], fromNewest: false, skip: 0 }
-    const send = (): void => {
-      const call = calls.send(setId, 'SYNC', request, {}, result => {
-        if (result === 'redirected' && env.nowMs() < question.askedAtMs + patienceMs) return send()
-        question.isOpen = false
-        if (typeof result === 'string' || result.compare) return
-        question.heads = result.heads
-      })
-      question.isOpen = call !== undefined
+    function* ask(term: Term): Steps {
+      const answer = yield* call(term, setId, 'SYNC', request)
+      question.isOpen = false
+      if (answer?.compare === false) question.heads = answer.heads
     }
-    send()
+    tasks.start(ask(this.#term))
     return question
   }
 
@@ -143,7 +138,12 @@ export class FormerChanges {
         machine.branches.contains(rows, { branch: mark.branch, index: mark.index }, machine.index)
     )
     const since = isKnown ? position!.index : Number.POSITIVE_INFINITY
-    const found = yield* this.#changes.changesOf(uid, since, this.#limits.changedSessions, groups)
+    const found = yield* this.#changes.changesOf(
+      uid,
+      since,
+      this.#term.limits.changedSessions,
+      groups
+    )
     const heads = [
       ...[...(found.sessions ?? [])].map(session => ({ session, msgid: 0 })),
       ...found.groups.map(session => ({ session, msgid: 1 }))

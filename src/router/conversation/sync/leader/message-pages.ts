@@ -9,7 +9,6 @@ import type { MessageView } from '#conversation/messages/state/message-view.ts'
 import { allMessages } from '#conversation/messages/state/pair-participant.ts'
 import type { Participant } from '#conversation/messages/state/participant.ts'
 import type { SessionRoute } from '#kernel/leader/session-routes.ts'
-import type { RouterLimits } from '#kernel/limits.ts'
 import { eventWorkFactor } from '#kernel/state/sessions/group-copies.ts'
 import type { SessionRow } from '#kernel/state/sessions/sessions.ts'
 import { firstMessage } from '#kernel/state/sessions/timelines.ts'
@@ -33,11 +32,9 @@ export interface ReadPage {
 /** Reads messages from the rows, in pages of bounded size. */
 export class MessagePages {
   readonly #host: Host
-  readonly #limits: RouterLimits
 
-  constructor(host: Host, limits: RouterLimits) {
+  constructor(host: Host) {
     this.#host = host
-    this.#limits = limits
   }
 
   /**
@@ -61,7 +58,7 @@ export class MessagePages {
     const first = clearedTo === 0 ? oldest : Math.max(oldest, clearedTo + 1)
     const page: Page = { session, first, latest, messages: [] }
     const { messages } = page
-    const count = Math.min(limit, this.#limits.pageMessages)
+    const count = Math.min(limit, this.#host.limits.pageMessages)
     const startBytes = work.bytes
     let sizeBytes = 0
     let bytes = 0
@@ -86,7 +83,7 @@ export class MessagePages {
 
   /** Like `page`, for a copy in another set, which applies the page in one entry. */
   ofCopy(row: SessionRow, from: number, limit: number, limitBytes: number): Page {
-    const { pageBytes } = this.#limits
+    const { pageBytes } = this.#host.limits
     const { page } = this.page(row, row.session, from, limit, limitBytes)
     let workBytes = 0
     const excess = page.messages.findIndex(({ header, body }, i) => {
@@ -142,7 +139,7 @@ export class MessagePages {
     const { machine, rows } = this.#host
     const { slot, session } = participant.row
     const { latest } = participant
-    const count = Math.min(limit, this.#limits.pageMessages)
+    const count = Math.min(limit, this.#host.limits.pageMessages)
     let read = this.ofUser(
       uid,
       participant,

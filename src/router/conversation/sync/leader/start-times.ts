@@ -20,9 +20,8 @@ import { decodeMessage, storedAtMs } from '@ringset/protocol/content/stored-mess
 import { isGroup, memberIndexOf } from '@ringset/protocol/session.ts'
 import type { Host } from '#conversation/host.ts'
 import type { Participant } from '#conversation/messages/state/participant.ts'
-import type { DeletionClock } from '#conversation/retention/leader/deletion-clock.ts'
 import type { CopyBarrier } from '#kernel/leader/channels/copy-barrier.ts'
-import type { Wait } from '#kernel/leader/tasks.ts'
+import type { Steps, Task, Wait } from '#kernel/leader/tasks.ts'
 import type { RowReader } from '#kernel/state/rows/row-table.ts'
 import { firstMessage, readMessage } from '#kernel/state/sessions/timelines.ts'
 
@@ -54,42 +53,37 @@ interface Start {
 const evenBelow = (ms: number): number => 2 * Math.floor(ms / 2)
 export const settledAbove = (ms: number): number => evenBelow(ms) + 1
 
-export class StartTimes {
+export class StartTimes implements Task {
   readonly #host: Host
-  readonly #clock: DeletionClock
   readonly #marginMs: number
   /** How far the log was applied in the last few minutes of this term. */
-  #samples: { readonly atMs: number; readonly index: number; readonly epoch: number }[] = []
-  #starts: Start[] = []
+  readonly #samples: { readonly atMs: number; readonly index: number; readonly epoch: number }[] =
+    []
+  readonly #starts: Start[] = []
   /** The highest `oldToMs`, so that most messages need only one comparison. */
   #newestMs = 0
 
-  constructor(host: Host, clock: DeletionClock, marginMs: number) {
+  constructor(host: Host) {
     this.#host = host
-    this.#clock = clock
-    this.#marginMs = marginMs
+    this.#marginMs = host.limits.clockMarginMs
   }
 
-  tick(): number {
-    this.#sampleIfDue()
-    return restMs
-  }
-
-  #sampleIfDue(): void {
-    const { env, replica } = this.#host
-    const atMs = env.nowMs()
-    const last = this.#samples.at(-1)
-    if (last !== undefined && atMs < last.atMs + this.#marginMs / samplesPerMargin) return
+  /** Samples the log index. */
+  *run(): Steps {
+    const { env, clock, replica } = this.#host
     // Ask for the clocks of the other replicas, so that the first device need not wait for them.
-    if (last === undefined) this.#clock.majorityMs()
-    this.#samples.push({ atMs, index: replica.status().applied, epoch: env.table().epoch })
-    while (this.#isOldEnough(1)) this.#samples.shift()
+    clock.majorityMs()
+    for (; ; yield Math.max(this.#marginMs / samplesPerMargin, restMs)) {
+      const { applied } = replica.status()
+      this.#samples.push({ atMs: env.nowMs(), index: applied, epoch: env.table().epoch })
+      while (this.#isOldEnough(1)) this.#samples.shift()
+    }
   }
 
   /** The start time for a new device. Undefined while no majority confirms the leader's clock. */
   now(slot: number): StartTime | undefined {
     const { env, machine, rows } = this.#host
-    const wallMs = this.#clock.wallMs()
+    const wallMs = this.#host.clock.wallMs()
     if (env.wallMs() - wallMs > this.#marginMs / samplesPerMargin) return undefined
     const sample = this.#isOldEnough(0) ? this.#samples[0] : undefined
     const hasIndex = sample && machine.ownership.slotEpoch(rows, slot) <= sample.epoch

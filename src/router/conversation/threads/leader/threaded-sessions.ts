@@ -3,7 +3,6 @@ import type { Host } from '#conversation/host.ts'
 import type { CachedOrder, OrderCache } from '#conversation/inbox/leader/order-cache.ts'
 import { threadsOf, userOf } from '#conversation/messages/leader/user-views.ts'
 import type { Participant } from '#conversation/messages/state/participant.ts'
-import type { RouterLimits } from '#kernel/limits.ts'
 import { allMembers } from '../state/threads.ts'
 
 /** The maximum number of conversations across all cached users. */
@@ -20,13 +19,11 @@ interface Known {
  */
 export class ThreadedSessions {
   readonly #host: Host
-  readonly #limits: RouterLimits
   readonly #orders: OrderCache
   readonly #cached = new LRUCache<string, Known>({ maxSize: cachedSessionsMax })
 
-  constructor(host: Host, limits: RouterLimits, orders: OrderCache) {
+  constructor(host: Host, orders: OrderCache) {
     this.#host = host
-    this.#limits = limits
     this.#orders = orders
   }
 
@@ -36,7 +33,8 @@ export class ThreadedSessions {
     const user = userOf(this.#host, uid)
     const { sessionCount, groupCount } = machine.users.counts(rows, user.slot, uid)
     const size = Math.min(sessionCount + groupCount, cachedSessionsMax)
-    if (size <= this.#limits.scannedSessions) return machine.users.sessions(rows, user.slot, uid)
+    if (size <= this.#host.limits.scannedSessions)
+      return machine.users.sessions(rows, user.slot, uid)
     const known = this.#cached.get(uid)
     const list = yield* this.#orders.withChanges(user, known?.list, false)
     const threaded = list === known?.list ? known.threaded : new Set<string>()

@@ -7,11 +7,9 @@ import {
 } from '@ringset/routing-table/access/credentials.ts'
 import { tenantOf } from '@ringset/routing-table/slot-of.ts'
 import { smallGroupMembers } from '#conversation/groups/leader/small-groups.ts'
-import type { Host } from '#conversation/host.ts'
 import { isSeparated } from '#conversation/messages/leader/access.ts'
 import { isBlocked } from '#conversation/messages/leader/user-views.ts'
-import type { SessionRoutes } from '#kernel/leader/session-routes.ts'
-import type { RouterLimits } from '#kernel/limits.ts'
+import type { Term } from '#conversation/term.ts'
 
 /**
  * Determines whose presence a user can see: users who have messaged that user and are visible. The
@@ -20,14 +18,10 @@ import type { RouterLimits } from '#kernel/limits.ts'
  * the small groups that a request names; its gateway has checked that the policy allows that.
  */
 export class Contacts {
-  readonly #host: Host
-  readonly #routes: SessionRoutes
-  readonly #limits: RouterLimits
+  readonly #term: Term
 
-  constructor(host: Host, routes: SessionRoutes, limits: RouterLimits) {
-    this.#host = host
-    this.#limits = limits
-    this.#routes = routes
+  constructor(term: Term) {
+    this.#term = term
   }
 
   of({
@@ -36,16 +30,16 @@ export class Contacts {
     issuedAtMs,
     groups = []
   }: PayloadOf<'CONTACTS'>): PayloadOf<'CONTACTS_OK'> | CredentialRefusal {
-    const { env, machine, rows } = this.#host
+    const { env, machine, rows } = this.#term
     const slot = env.table().slotOf(uid)
     if (issuedAtMs !== undefined) {
       const access = machine.access.of(rows, slot, uid, env.wallMs())
       const refusal = credentialRefusal({ uid, issuedAtMs }, env.table().table, access)
       if (refusal !== undefined) return refusal
     }
-    const others = [...new Set(uids)].filter(other => !isSeparated(this.#host, uid, other))
+    const others = [...new Set(uids)].filter(other => !isSeparated(this.#term, uid, other))
     const excluded = others.filter(other =>
-      isBlocked(this.#host, uid, p2pSession(uid, other), other)
+      isBlocked(this.#term, uid, p2pSession(uid, other), other)
     )
     const fellows = new Set(groups.flatMap(session => this.#fellowsIn(session, uid)))
     const isContact = (other: string): boolean =>
@@ -56,7 +50,7 @@ export class Contacts {
   }
 
   online({ uid, others }: PayloadOf<'ONLINE'>): PayloadOf<'ONLINE_OK'> {
-    const { env, machine, rows } = this.#host
+    const { env, machine, rows } = this.#term
     const online = [uid, ...others].filter(one => {
       const slot = env.table().slotOf(one)
       const isOnline = machine.presence.routes(rows, slot, one).length > 0
@@ -67,21 +61,21 @@ export class Contacts {
 
   /** The members of a small group, if the user is one of them. */
   #fellowsIn(session: string, uid: string): string[] {
-    const members = smallGroupMembers(this.#host, session, groupLimits.receiptMembers)
+    const members = smallGroupMembers(this.#term, session, groupLimits.receiptMembers)
     const uids = members.map(member => member.uid)
     return uids.includes(uid) ? uids : []
   }
 
   #isColleague(other: string, uid: string): boolean {
-    if (!this.#limits.hasTeamPresence || isBotUid(uid)) return false
-    const tenants = this.#host.env.table().table?.tenants ?? []
+    if (!this.#term.limits.hasTeamPresence || isBotUid(uid)) return false
+    const tenants = this.#term.env.table().table?.tenants ?? []
     return tenantOf(other, tenants) === tenantOf(uid, tenants)
   }
 
   #hasWritten(from: string, to: string): boolean {
-    const { machine, rows } = this.#host
+    const { machine, rows } = this.#term
     const session = p2pSession(from, to)
-    const { state } = machine.sessions.get(rows, this.#routes.route(session).slot, session)
+    const { state } = machine.sessions.get(rows, this.#term.routes.route(session).slot, session)
     return state.members[memberIndexOf(session, from)]!.sent > 0
   }
 }

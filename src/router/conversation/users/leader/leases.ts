@@ -203,21 +203,18 @@ export class Leases {
   }
 
   #expire(id: string, lease: Lease): void {
-    const { env, machine, rows } = this.#term
+    const { env, machine, proposals, rows } = this.#term
     const { transferId, transferBootId } = lease
     if (!machine.transfers.alive(rows, transferId, transferBootId)) {
       // The instance never registered a route: there is nothing to drop.
       this.#leases.delete(id)
       return
     }
-    const writer = this.#term.proposals.open()
-    if (writer === undefined) return
-    lease.expiring = true
-    env.log.warn('transfer_lease_expired', { transferId, transferBootId })
-    userCommands.expireTransfer.write(writer, { transferId, transferBootId })
-    this.#term.proposals.own(() => {
+    const instance = { transferId, transferBootId }
+    lease.expiring = proposals.propose(userCommands.expireTransfer, instance, () => {
       if (!machine.transfers.alive(rows, transferId, transferBootId)) this.#leases.delete(id)
       else lease.expiring = false
     })
+    if (lease.expiring) env.log.warn('transfer_lease_expired', instance)
   }
 }

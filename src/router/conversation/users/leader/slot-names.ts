@@ -5,8 +5,9 @@ import { directoryRecords, probePrefix } from '@ringset/protocol/records/directo
 import { isUid, readSession } from '@ringset/protocol/session.ts'
 import { groupInfoRows } from '#conversation/groups/state/groups.ts'
 import type { Host } from '#conversation/host.ts'
-import { readPage } from '#conversation/records/leader/record-reads.ts'
+import { readCharged } from '#conversation/records/leader/record-reads.ts'
 import { recordRows, recordSeparator } from '#conversation/records/state/records.ts'
+import { resultOf } from '#kernel/leader/steps.ts'
 import type { Wait } from '#kernel/leader/tasks.ts'
 import { scanAhead } from '#kernel/moves/batches/slot-scan.ts'
 import { type SlotRowName, slotRowKey, slotRowName } from '#kernel/state/rows/row-keys.ts'
@@ -22,11 +23,8 @@ export function* slotNames(
 ): Generator<Wait, PayloadOf<'NAMES_OK'>> {
   const page = yield* namesOfSlot(host, request)
   if (!request.scansAhead) return page
-  yield resume =>
-    scanAhead(host, request.slot, [groupInfoRows, recordRows.name, userRows], scanned => {
-      page.scanned = scanned
-      resume()
-    })
+  const kinds = [groupInfoRows, recordRows.name, userRows]
+  page.scanned = yield* resultOf(done => scanAhead(host, request.slot, kinds, done))
   return page
 }
 
@@ -42,7 +40,7 @@ function* namesOfSlot(
     const before = `${first.slice(0, -1)}0`
     if (after >= before) continue
     const range = { after: after < first ? first : after, before, maxBytes: pageBytes }
-    const page = yield* readPage(host, range)
+    const page = yield* readCharged(host, range)
     for (const [key] of page.rows) {
       const row = slotRowName(key)
       // Skip ids that are not sessions. The base of a group with expired messages also has a row of

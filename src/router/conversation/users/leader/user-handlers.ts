@@ -22,8 +22,8 @@ interface Ports extends Term {
 
 /** The requests about users: their connections, their access and their presence. */
 export function userHandlers(term: Ports) {
-  const { routes, limits, leases } = term
-  const contacts = new Contacts(term, routes, limits)
+  const { leases } = term
+  const contacts = new Contacts(term)
   return {
     REGISTER: {
       admit: request => atConnection(term, request),

@@ -62,7 +62,7 @@ const suspectStart = struct({ index: uint(), messages: uint(), hasAssigned: bool
  * - `startMessages`, `startUncopied`: their values at the last start of the whole set.
  * - `isUnchecked`: whether the set has served since a startup without hearing from all witnesses.
  * - `relistedEra`: the era of the last recovery after which this set has announced its sessions
- *   again, to repair the members' conversation lists (`Relisting`).
+ *   again, to repair the members' conversation lists (relisting.ts).
  */
 const historyFields = struct({
   branch: id48(),

@@ -7,7 +7,7 @@
  * id. Most senders thus need a single row, 100,000 keys need four levels, and no choice of ids can
  * make a row large. The root also stores the number of keys and the depth of the tree.
  *
- * An index orders the set's buckets by their oldest key, so `KeyExpiry` visits only those that are
+ * An index orders the set's buckets by their oldest key, so `keyExpiry` visits only those that are
  * due. Buckets move with their slot, and the index is updated to match.
  *
  * Invariants:

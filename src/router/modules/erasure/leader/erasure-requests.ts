@@ -134,8 +134,7 @@ export class ErasureRequests {
   }
 
   #targetSets({ slot, slotEpoch, payload: { session } }: Packet<'ERASE'>): readonly string[] {
-    const { groups, routes } = this.#term
-    return groups.routing(routes, { slot, slotEpoch, session }).targetSets
+    return this.#term.groups.routing({ slot, slotEpoch, session }).targetSets
   }
 
   #eraseMessages(from: EndpointId, request: Packet<'ERASE'>): void {

@@ -1,5 +1,7 @@
 import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import type { RowRange } from '@ringset/raft'
+import { readPage } from '#kernel/leader/steps.ts'
+import type { Steps } from '#kernel/leader/tasks.ts'
 import { slotRowKey } from '#kernel/state/rows/row-keys.ts'
 import { keepingRoomRows } from '#modules/rooms/state/rooms.ts'
 import type { ErasureTerm } from './erasure-term.ts'
@@ -21,15 +23,15 @@ export function roomsRange(slot: number, after: string, maxBytes: number): RowRa
  * erasure and export visits the other slots. A leader looks into each slot once.
  */
 export class RoomSlots {
-  readonly #host: ErasureTerm
+  readonly #term: ErasureTerm
   /** Slot → `Rooms.startsIn` before the slot was found to have no room, or -1 if it had one. */
   #found = new Map<number, number>()
   #ownershipChanges = -1
   /** The requests that wait while slots are looked into. */
-  #waiting: (() => void)[] | undefined
+  readonly #waiting: (() => void)[] = []
 
-  constructor(host: ErasureTerm) {
-    this.#host = host
+  constructor(term: ErasureTerm) {
+    this.#term = term
   }
 
   /**
@@ -37,7 +39,7 @@ export class RoomSlots {
    * leadership. The result is empty if a slot has moved meanwhile.
    */
   ahead(after: number, done: (scanned: Scanned) => void): void {
-    const { machine, rows } = this.#host
+    const { machine, rows, tasks } = this.#term
     const { changes } = machine.ownership
     if (changes !== this.#ownershipChanges) this.#found = new Map()
     this.#ownershipChanges = changes
@@ -51,25 +53,18 @@ export class RoomSlots {
     }
     const unknown = slots.filter(slot => !found.has(slot)).slice(0, looksMax)
     if (unknown.length === 0) answer()
-    else if (this.#waiting !== undefined) this.#waiting.push(answer)
-    else this.#look(unknown, answer)
+    else if (this.#waiting.push(answer) === 1) tasks.start(this.#look(unknown, found))
   }
 
-  #look(slots: readonly number[], answer: () => void): void {
-    const { machine, readRows } = this.#host
-    const found = this.#found
-    const waiting = [answer]
-    this.#waiting = waiting
-    const lookAt = (index: number): void => {
-      const slot = slots[index]!
-      const starts = machine.rooms.startsIn(slot)
-      readRows(roomsRange(slot, '', 1), ({ rows }) => {
+  *#look(slots: readonly number[], found: Map<number, number>): Steps {
+    try {
+      for (const slot of slots) {
+        const starts = this.#term.machine.rooms.startsIn(slot)
+        const { rows } = yield* readPage(this.#term, roomsRange(slot, '', 1))
         found.set(slot, rows.length === 0 ? starts : -1)
-        if (index + 1 < slots.length) return lookAt(index + 1)
-        if (this.#waiting === waiting) this.#waiting = undefined
-        for (const resume of waiting) resume()
-      })
+      }
+    } finally {
+      for (const answer of this.#waiting.splice(0)) answer()
     }
-    lookAt(0)
   }
 }

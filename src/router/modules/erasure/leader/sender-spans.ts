@@ -27,11 +27,11 @@ interface Spans {
  * leader examines each message once in its term, without a log entry.
  */
 export class SenderSpans {
-  readonly #host: ErasureTerm
+  readonly #term: ErasureTerm
   readonly #sessions = new LRUCache<string, Spans>({ maxSize: sendersMax })
 
-  constructor(host: ErasureTerm) {
-    this.#host = host
+  constructor(term: ErasureTerm) {
+    this.#term = term
   }
 
   /**
@@ -39,7 +39,7 @@ export class SenderSpans {
    * `isDue` means that the command must go on from there. Otherwise the caller asks again.
    */
   next(row: SessionRow, uid: string, from: number): { msgid: number; isDue: boolean } {
-    const { machine, rows } = this.#host
+    const { machine, rows } = this.#term
     const { slot, session, latest } = row
     if (storedMessages(row) <= shortMessages) return { msgid: from, isDue: true }
     const slotEpoch = machine.ownership.slotEpoch(rows, slot)
@@ -61,7 +61,7 @@ export class SenderSpans {
   #extend({ slot, session, first, latest }: SessionRow, spans: Spans): void {
     for (let count = 0, bytes = 0; count < stepMessages && bytes < stepBytes; count++) {
       const found = firstMessage(
-        this.#host.rows,
+        this.#term.rows,
         slot,
         session,
         Math.max(spans.to + 1, first),

@@ -9,17 +9,17 @@ import type { ErasureTerm } from './erasure-term.ts'
 
 /** Builds the response to USER_DATA. Runs in the user's set. */
 export function userDataOf(
-  host: ErasureTerm,
+  term: ErasureTerm,
   { uid, groups, skip, limit }: PayloadOf<'USER_DATA'>
 ): PayloadOf<'USER_DATA_OK'> {
-  const { machine, rows } = host
-  const user = userOf(host, uid)
+  const { machine, rows } = term
+  const user = userOf(term, uid)
   const conversations: PayloadOf<'USER_DATA_OK'>['conversations'] = []
   for (const session of machine.users.ofType(rows, user.slot, uid, groups, skip)) {
     if (conversations.length >= limit) break
-    const participant = listedParticipant(host, uid, session)
+    const participant = listedParticipant(term, uid, session)
     const role = participant?.isPresent ? participant.member?.role : undefined
-    conversations.push({ session, state: participant && shownState(host, uid, participant), role })
+    conversations.push({ session, state: participant && shownState(term, uid, participant), role })
   }
   const running = machine.erasures.of(rows, user)
   const erasure = {
@@ -29,5 +29,5 @@ export function userDataOf(
     isPartial: machine.erasures.isPostponed(rows, user)
   }
   const { visible } = machine.access.visibility(rows, user.slot, uid)
-  return { privacy: privacyOf(host, uid), visible, erasure, conversations }
+  return { privacy: privacyOf(term, uid), visible, erasure, conversations }
 }

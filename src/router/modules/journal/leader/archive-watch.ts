@@ -1,8 +1,8 @@
-import { restMs } from '@ringset/base/collections/tick-list.ts'
 import { isProduction } from '@ringset/routing-table/lineage.ts'
 import type { Inventory } from '#conversation/retention/leader/archive.ts'
 import { type ArchivePosition, covers } from '#conversation/retention/leader/archive-position.ts'
-import type { Proposals } from '#kernel/leader/proposals.ts'
+import { resultOf } from '#kernel/leader/steps.ts'
+import { type Steps, type Task, untilNewTable } from '#kernel/leader/tasks.ts'
 import { journalCommands } from '../state/journal-commands.ts'
 import type { JournalTerm } from './journal-term.ts'
 
@@ -28,19 +28,17 @@ export interface ArchiveHealth {
 }
 
 const neverMs = -(2 ** 40)
-const newProgress = () => ({ checkAtMs: 0, verifiedAtMs: neverMs, error: '', missing: 0 })
+const noChecks = () => ({ nextAtMs: 0, verifiedAtMs: neverMs, error: '', missing: 0 })
 
 /** Compares the positions in the archive with the cursors of its sink, and starts refills. */
-export class ArchiveWatch {
-  readonly #host: JournalTerm
-  readonly #proposals: Proposals
-  /** The state of the current progress. Its `checkAtMs` is infinite during a check. */
-  #progress = newProgress()
-  #isOwner: boolean | undefined
+export class ArchiveWatch implements Task {
+  readonly #term: JournalTerm
+  #checks = noChecks()
+  #isProduction: boolean
 
-  constructor(host: JournalTerm, proposals: Proposals) {
-    this.#host = host
-    this.#proposals = proposals
+  constructor(term: JournalTerm) {
+    this.#term = term
+    this.#isProduction = isProduction(term.env.table().table)
   }
 
   /**
@@ -48,23 +46,17 @@ export class ArchiveWatch {
    * not hold in the other mode.
    */
   onTable(): void {
-    const isOwner = isProduction(this.#host.env.table().table)
-    if (isOwner !== this.#isOwner) this.#progress = newProgress()
-    this.#isOwner = isOwner
+    const wasProduction = this.#isProduction
+    this.#isProduction = isProduction(this.#term.env.table().table)
+    if (this.#isProduction !== wasProduction) this.#checks = noChecks()
   }
 
-  tick(): number {
-    this.#inspectIfDue()
-    return restMs
-  }
-
-  #inspectIfDue(): void {
-    const { env, archive, machine, rows } = this.#host
-    const progress = this.#progress
-    if (archive === undefined || env.nowMs() < progress.checkAtMs) return
-    const { table } = env.table()
+  *run(): Steps {
+    const { env, archive, machine, rows } = this.#term
+    if (archive === undefined) return yield untilNewTable
+    const checks = this.#checks
     const sink = this.#sink()
-    if (sink === undefined || table === undefined) return
+    if (sink === undefined || env.nowMs() < checks.nextAtMs) return
     const slots = [...machine.ownership.slotsIn(rows, 'owned')]
     // Read the cursors before querying the archive. A batch is stored before the cursor advances,
     // so the archive must contain everything up to these cursors.
@@ -73,16 +65,14 @@ export class ArchiveWatch {
       return { ...cursor, slot, era: cursor.scanEra }
     })
     const startMs = env.nowMs()
-    progress.checkAtMs = Number.POSITIVE_INFINITY
-    archive.inspect(slots, found => {
-      progress.checkAtMs = env.nowMs() + checkEveryMs
-      progress.error = typeof found === 'string' ? found : ''
-      if (typeof found === 'string' || progress !== this.#progress) return
-      progress.missing = found.missing
-      if (cursors.every(cursor => covers(found.positions.get(cursor.slot), cursor)))
-        progress.verifiedAtMs = startMs
-      this.#refill(sink, cursors, found)
-    })
+    const found = yield* resultOf<Inventory | string>(done => archive.inspect(slots, done))
+    checks.nextAtMs = env.nowMs() + checkEveryMs
+    checks.error = typeof found === 'string' ? found : ''
+    if (typeof found === 'string' || checks !== this.#checks) return
+    checks.missing = found.missing
+    if (cursors.every(cursor => covers(found.positions.get(cursor.slot), cursor)))
+      checks.verifiedAtMs = startMs
+    this.#refill(sink, cursors, found)
   }
 
   /**
@@ -90,8 +80,8 @@ export class ArchiveWatch {
    * only.
    */
   health(): ArchiveHealth | undefined {
-    const { env, machine, rows, archive, lacksArchive } = this.#host
-    const { error, missing, verifiedAtMs } = this.#progress
+    const { env, machine, rows, archive, lacksArchive } = this.#term
+    const { error, missing, verifiedAtMs } = this.#checks
     const sink = this.#sink() ?? ''
     const verifiedAgoMs = Math.ceil(env.nowMs() - verifiedAtMs)
     const health = {
@@ -114,23 +104,21 @@ export class ArchiveWatch {
   }
 
   #sink(): string | undefined {
-    const { machine, rows } = this.#host
+    const { machine, rows } = this.#term
     return machine.journal.settings.ofGroup(rows).sinks.find(({ isArchive }) => isArchive)?.id
   }
 
   #refill(sink: string, cursors: readonly ArchivePosition[], { positions }: Inventory): void {
-    const { env, machine, rows } = this.#host
+    const { env, machine, proposals, rows } = this.#term
     const isUsed = (slot: number): boolean => machine.retention.archiveUse(rows, slot).isUsed
     const slots = cursors
       .map(cursor => ({ ...cursor, isBehind: !covers(positions.get(cursor.slot), cursor) }))
       .filter(({ slot, isBehind }) => isBehind || !isUsed(slot))
       .slice(0, refilledMax)
-    const writer = slots.length === 0 ? undefined : this.#proposals.open()
-    if (writer === undefined) return
+    if (slots.length === 0 || !proposals.propose(journalCommands.refillArchive, { sink, slots }))
+      return
     const behind = slots.filter(({ slot }) => isUsed(slot)).length
     if (behind > 0) env.log.warn('archive_behind', { slots: behind })
-    journalCommands.refillArchive.write(writer, { sink, slots })
-    this.#proposals.own(() => {})
     env.flushIn(0)
   }
 }

@@ -26,14 +26,14 @@ export class EventPage {
   /** For each slot whose next event is too young for a delayed sink, when it will be due. */
   readonly heldUntilMs = new Map<number, number>()
   readonly #delayMs: number
-  readonly #state: JournalTerm
+  readonly #term: JournalTerm
   readonly #limit: number
   #bytes = 0
 
   /** @param delayMs if not 0, the page is for a delayed sink: see EVENTS_PULL. */
-  constructor(state: JournalTerm, limit: number, delayMs = 0) {
+  constructor(term: JournalTerm, limit: number, delayMs = 0) {
     this.#delayMs = delayMs
-    this.#state = state
+    this.#term = term
     this.#limit = Math.max(limit, 1)
   }
 
@@ -43,16 +43,16 @@ export class EventPage {
 
   add(slot: number, { position, item }: PlacedItem): void {
     const { fact } = item
-    const { rows } = this.#state
+    const { rows } = this.#term
     const message =
       fact.type === 'message' ? getMessage(rows, slot, fact.session, fact.msgid) : undefined
     if (this.#delayMs > 0) {
       const isMessage = fact.type === 'message' && message !== undefined
-      const reminded = isMessage ? remindedMessage(this.#state, fact.session, message) : {}
+      const reminded = isMessage ? remindedMessage(this.#term, fact.session, message) : {}
       this.#push({ slot, position, item, ...reminded })
       return
     }
-    const notification = fact.type === 'push' ? this.#state.currentNotification(fact) : undefined
+    const notification = fact.type === 'push' ? this.#term.currentNotification(fact) : undefined
     this.#push({ slot, position, item, message, notification })
   }
 
@@ -61,7 +61,7 @@ export class EventPage {
    * @returns the sink's new position, or undefined if there is nothing to deliver.
    */
   addFor(sink: string, slot: number, after: number): number | undefined {
-    const deadLetters = this.#state.machine.journal.deadLetters(this.#state.rows, slot, sink)
+    const deadLetters = this.#term.machine.journal.deadLetters(this.#term.rows, slot, sink)
     const { length } = this.events
     for (const event of deadLetters) {
       if (event.isDue && !this.isFull) this.add(slot, event)
@@ -79,12 +79,12 @@ export class EventPage {
   #addAfter(slot: number, after: number): number {
     let position = after
     while (!this.isFull) {
-      const items = nextItems(this.#state, slot, position)
+      const items = nextItems(this.#term, slot, position)
       if (items.length === 0) break
       for (const placed of items) {
         if (this.isFull) break
         const dueAtMs = placed.item.atMs + this.#delayMs
-        if (this.#delayMs > 0 && dueAtMs > this.#state.env.wallMs()) {
+        if (this.#delayMs > 0 && dueAtMs > this.#term.env.wallMs()) {
           this.heldUntilMs.set(slot, dueAtMs)
           return position
         }
@@ -112,7 +112,7 @@ export class EventPage {
   }
 
   #addMessage(slot: number, session: string, message: Buffer): void {
-    const { machine, rows } = this.#state
+    const { machine, rows } = this.#term
     const { msgid } = decodeMessage(message)
     // Skip messages that were never visible. An aborted move from a set that was later lost can
     // leave them behind.
@@ -121,7 +121,7 @@ export class EventPage {
   }
 
   #addArchivedRange(slot: number, session: string): void {
-    const { machine, rows } = this.#state
+    const { machine, rows } = this.#term
     const range = machine.retention.archivedRange(rows, { slot, session })
     if (range) this.#push({ ...scanned(slot, session, range.to), archivedFrom: range.from })
   }
@@ -154,27 +154,27 @@ function nextItems({ machine, rows }: JournalTerm, slot: number, after: number):
  * @param after the position to continue from in each slot. Position 0 starts at `fromMs`.
  */
 export function mergedEvents(
-  state: JournalTerm,
+  term: JournalTerm,
   after: readonly SlotPosition[],
   fromMs: number,
   limit: number
 ): { events: JournalEvent[]; more: boolean } {
-  const { machine, rows } = state
+  const { machine, rows } = term
   /** Each slot's next events, with the slot whose first one is oldest at the end. */
   const heads: { readonly slot: number; items: PlacedItem[] }[] = []
   const timeOf = ({ items }: (typeof heads)[number]): number => items[0]!.item.atMs
   for (const { slot, position } of after) {
     const from = position || machine.journal.positionBefore(rows, slot, fromMs)
-    const items = nextItems(state, slot, from)
+    const items = nextItems(term, slot, from)
     if (items.length > 0) heads.push({ slot, items: [...items] })
   }
   heads.sort((a, b) => timeOf(a) - timeOf(b)).reverse()
-  const page = new EventPage(state, limit)
+  const page = new EventPage(term, limit)
   while (heads.length > 0 && !page.isFull) {
     const head = heads.pop()!
     const placed = head.items.shift()!
     page.add(head.slot, placed)
-    if (head.items.length === 0) head.items = [...nextItems(state, head.slot, placed.position)]
+    if (head.items.length === 0) head.items = [...nextItems(term, head.slot, placed.position)]
     if (head.items.length === 0) continue
     heads.splice(heads.findLastIndex(other => timeOf(other) >= timeOf(head)) + 1, 0, head)
   }

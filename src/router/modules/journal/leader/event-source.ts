@@ -5,6 +5,7 @@ import { eventLimits, type SinkProgress } from '@ringset/protocol/packets/event-
 import type { Packet } from '@ringset/protocol/packets/packet.ts'
 import { isDrainedService } from '@ringset/routing-table/zones.ts'
 import { scannedKinds } from '#conversation/retention/leader/archive-position.ts'
+import { DueSlots } from '#kernel/leader/due-slots.ts'
 import { mayHaveRows, scanSlots } from '#kernel/moves/batches/slot-scan.ts'
 import { slotRowKey, slotRowName } from '#kernel/state/rows/row-keys.ts'
 import { timelineRows } from '#kernel/state/sessions/timelines.ts'
@@ -31,7 +32,7 @@ type Scan = SinkProgress & { readonly scanAfter: string }
 /** What the leader knows about a sink. */
 interface SinkState {
   /** The slots that may have events for the sink, longest-waiting first. */
-  readonly due: Set<number>
+  readonly due: DueSlots
   /** How far the sink lags on purpose, according to its exporter. */
   delayMs: number
   /**
@@ -71,7 +72,6 @@ export interface SinkStatus {
 export class EventSource {
   readonly #term: JournalTerm
   readonly #sinks = new Map<string, SinkState>()
-  #ownershipChanges = 0
 
   constructor(term: JournalTerm) {
     this.#term = term
@@ -103,15 +103,11 @@ export class EventSource {
   }
 
   #stateOf(sink: string): SinkState {
-    const { machine, rows } = this.#term
-    const { ownership, journal } = machine
-    const hasMoved = ownership.changes !== this.#ownershipChanges
-    const news = hasMoved ? ownership.slotsIn(rows, 'owned') : journal.grown
-    this.#ownershipChanges = ownership.changes
-    for (const { due } of this.#sinks.values()) for (const slot of news) due.add(slot)
-    journal.grown.clear()
+    const { grown } = this.#term.machine.journal
+    for (const { due } of this.#sinks.values()) for (const slot of grown) due.add(slot)
+    grown.clear()
     return getOrInsert(this.#sinks, sink, () => ({
-      due: new Set(ownership.slotsIn(rows, 'owned')),
+      due: new DueSlots(this.#term),
       delayMs: 0,
       restsUntilMs: new Map(),
       lease: undefined
@@ -162,13 +158,9 @@ export class EventSource {
     const scans: Scan[] = []
     const isHolder = lease?.holder === from && lease.bootId === bootId
     const hasPositions = journal.isArchive(rows, sink)
-    for (const slot of isHolder ? due : []) {
+    for (const slot of isHolder ? due.values() : []) {
       if (slot % lanes !== lane || (restsUntilMs.get(slot) ?? 0) > wallMs) continue
       if (page.isFull) break
-      if (ownership.state(rows, slot) !== 'owned') {
-        due.delete(slot)
-        continue
-      }
       if (journal.awaitsParent(rows, slot, sink)) continue
       const { generation, position, scanAfter, scanEra: era } = journal.cursor(rows, slot, sink)
       const start = hasPositions ? { era, position, scanAfter } : undefined
@@ -184,7 +176,10 @@ export class EventSource {
       else restsUntilMs.set(slot, Math.min(heldUntilMs, wallMs + restMaxMs))
     }
     // Move each served slot to the back of the queue, so that a busy slot cannot delay others.
-    for (const { slot } of progress) if (due.delete(slot)) due.add(slot)
+    for (const { slot } of progress) {
+      due.delete(slot)
+      due.add(slot)
+    }
     this.#answerAfterScans(from, request, page, { progress, scans })
   }
 
@@ -276,8 +271,8 @@ export class EventSource {
       )
     const write = (writer: ByteWriter): void =>
       journalCommands.moveSink.write(writer, { sink, cursors })
-    this.#term.proposer.propose(from, request, write, result =>
-      replies.ok(from, request, 'EVENTS_REPLAY_OK', result as { slots: number[] })
+    this.#term.proposer.propose<{ slots: number[] }>(from, request, write, result =>
+      replies.ok(from, request, 'EVENTS_REPLAY_OK', result)
     )
   }
 
@@ -311,8 +306,8 @@ export class EventSource {
     else {
       const write = (writer: ByteWriter): void =>
         deadLetterCommands.changeSetAside.write(writer, { sink, action, positions: changed })
-      this.#term.proposer.propose(from, request, write, result =>
-        answer((result as { absent: number[] }).absent)
+      this.#term.proposer.propose<{ absent: number[] }>(from, request, write, result =>
+        answer(result.absent)
       )
     }
   }

@@ -16,7 +16,7 @@ import type { JournalTerm } from './journal-term.ts'
  * whom their sets may have to remind of it. Returns neither if nobody can need a reminder.
  */
 export function remindedMessage(
-  host: JournalTerm,
+  term: JournalTerm,
   session: string,
   stored: Buffer
 ): Pick<JournalEvent, 'message' | 'recipients'> {
@@ -25,13 +25,13 @@ export function remindedMessage(
   if (!isContent(message) || isRecalled(message)) return {}
   if (from === '' || header?.importedAtMs || header?.withheld) return {}
   const members = isGroup(session)
-    ? smallGroupMembers(host, session, eventLimits.remindedMembers)
+    ? smallGroupMembers(term, session, eventLimits.remindedMembers)
         .filter(member => wasMemberAt(member, msgid))
         .map(({ uid }) => uid)
     : namesOfSession(session)
   const recipients = members.filter(uid => uid !== from)
   if (recipients.length === 0) return {}
-  const shown = messageViewOf(host, sessionRowOf(host, session), '').show(message)
+  const shown = messageViewOf(term, sessionRowOf(term, session), '').show(message)
   // In the stored form, only a recalled message has a status.
   const current = { ...shown, header: shown.header && { ...shown.header, status: undefined } }
   return { message: encodeMessage(current), recipients }

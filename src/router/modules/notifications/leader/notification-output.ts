@@ -7,7 +7,6 @@ import {
 } from '@ringset/protocol/push/notification-kinds.ts'
 import type { Subscription } from '@ringset/protocol/records/device-records.ts'
 import { isDrainedService } from '@ringset/routing-table/zones.ts'
-import type { Proposals } from '#kernel/leader/proposals.ts'
 import { journalCommands } from '#modules/journal/state/journal-commands.ts'
 import type { NotificationTerm } from './notification-term.ts'
 import { currentNotification } from './notification-view.ts'
@@ -29,36 +28,34 @@ interface Batch {
   readonly dueAtMs: number
 }
 
+/** Outlives the term, so that a late response cannot acknowledge a batch of the next term. */
+const newCounter = () => ({ sequence: 0 })
+const newSilentSenders = () => new Set<EndpointId>()
+
 /** Hands notifications to Web Push senders, or writes them to the journal for a gateway. */
 export class NotificationOutput {
-  readonly #host: NotificationTerm
-  readonly #proposals: Proposals
-  #forSenders: Notification[] = []
-  #forJournal: NotificationRef[] = []
+  readonly #term: NotificationTerm
+  readonly #forSenders: Notification[] = []
+  readonly #forJournal: NotificationRef[] = []
   /** The unacknowledged batches, keyed by packet sequence number, oldest first. */
   readonly #unanswered = new Map<number, Batch>()
   #unansweredCount = 0
   /** Senders that have not answered their last packet. */
-  readonly #silent = new Set<EndpointId>()
+  readonly #silent: Set<EndpointId>
   /** Senders with a backlog. Each is polled again as soon as it responds. */
   readonly #busy = new Set<EndpointId>()
-  #sequence = 0
+  readonly #counter: { sequence: number }
 
-  constructor(host: NotificationTerm, proposals: Proposals) {
-    this.#host = host
-    this.#proposals = proposals
-  }
-
-  clear(): void {
-    this.#unanswered.clear()
-    this.#unansweredCount = 0
-    this.#busy.clear()
+  constructor(term: NotificationTerm) {
+    this.#term = term
+    this.#counter = term.lasting(newCounter)
+    this.#silent = term.lasting(newSilentSenders)
   }
 
   /** Adds a notification, which the next `tick` sends. */
   add(notification: Notification, service: Subscription['service']): void {
-    this.#host.env.metrics.count('push_notifications_total')
-    if (service === 'web' || this.#host.notifications!.services?.includes(service))
+    this.#term.env.metrics.count('push_notifications_total')
+    if (service === 'web' || this.#term.notifications!.services?.includes(service))
       this.#forSenders.push(notification)
     else this.#forJournal.push(refOf(notification))
   }
@@ -86,7 +83,7 @@ export class NotificationOutput {
     if (this.#unanswered.size === 0) for (const sender of this.#busy) this.#hand(sender, [], 0)
     // Retry only one batch per tick, because each of its notifications must be read again.
     const [oldest] = this.#unanswered
-    if (oldest === undefined || oldest[1].dueAtMs > this.#host.env.nowMs()) return
+    if (oldest === undefined || oldest[1].dueAtMs > this.#term.env.nowMs()) return
     const [sequence, { refs, sender, attempts }] = oldest
     this.#remove(sequence)
     if (sender !== undefined) {
@@ -94,23 +91,19 @@ export class NotificationOutput {
       this.#busy.delete(sender)
     }
     this.#send(
-      refs.flatMap(ref => currentNotification(this.#host, ref) ?? []),
+      refs.flatMap(ref => currentNotification(this.#term, ref) ?? []),
       attempts
     )
   }
 
   #log(notifications: NotificationRef[]): void {
-    const writer = this.#proposals.open()
-    if (writer === undefined) {
-      this.#host.env.metrics.count('push_dropped_total', notifications.length)
-      return
-    }
-    journalCommands.requestPushes.write(writer, { notifications })
-    this.#proposals.own(() => {})
+    const { env, proposals } = this.#term
+    if (!proposals.propose(journalCommands.requestPushes, { notifications }))
+      env.metrics.count('push_dropped_total', notifications.length)
   }
 
   #send(all: Notification[], attempts: number): void {
-    const { env } = this.#host
+    const { env } = this.#term
     while (all.length > 0) {
       let bytes = 0
       const end = all.findIndex(({ subscription, content }, i) => {
@@ -125,8 +118,8 @@ export class NotificationOutput {
   }
 
   #hand(sender: EndpointId | undefined, items: Notification[], attempts: number): void {
-    const { env } = this.#host
-    const sequence = ++this.#sequence
+    const { env } = this.#term
+    const sequence = ++this.#counter.sequence
     if (sender) env.send(sender, packet('WEB_PUSH', { items }, { bootId: env.bootId, sequence }))
     const dueAtMs = env.nowMs() + answerMs
     const refs = items.map(refOf)
@@ -142,15 +135,15 @@ export class NotificationOutput {
     const answering = this.#answering()
     const ready = answering.filter(sender => !this.#busy.has(sender))
     const senders =
-      [ready, answering].find(some => some.length > 0) ?? this.#host.notifications!.senders
-    if (this.#sequence % 64 === 63) this.#silent.clear()
-    return senders[this.#sequence % senders.length]
+      [ready, answering].find(some => some.length > 0) ?? this.#term.notifications!.senders
+    if (this.#counter.sequence % 64 === 63) this.#silent.clear()
+    return senders[this.#counter.sequence % senders.length]
   }
 
   /** Returns the responsive senders. Those in drained zones are used only as a last resort. */
   #answering(): EndpointId[] {
-    const { table } = this.#host.env.table()
-    const all = this.#host.notifications!.senders.filter(sender => !this.#silent.has(sender))
+    const { table } = this.#term.env.table()
+    const all = this.#term.notifications!.senders.filter(sender => !this.#silent.has(sender))
     const inService = all.filter(sender => !isDrainedService(table, sender))
     return inService.length > 0 ? inService : all
   }

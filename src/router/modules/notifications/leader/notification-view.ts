@@ -48,7 +48,7 @@ export const newsAgeMs = 600_000
 
 /** A conversation with unread messages, filtered by its user's notification settings. */
 export class NotificationView {
-  readonly #host: NotificationTerm
+  readonly #term: NotificationTerm
   readonly #uid: string
   readonly #row: SessionRow
   readonly #state: ReadState
@@ -63,36 +63,36 @@ export class NotificationView {
    * A user's view of a conversation. It is undefined for a message request, a blocked user, and a
    * group that the user has left.
    */
-  static of(host: NotificationTerm, uid: string, session: string): NotificationView | undefined {
-    const participant = listedParticipant(host, uid, session)
+  static of(term: NotificationTerm, uid: string, session: string): NotificationView | undefined {
+    const participant = listedParticipant(term, uid, session)
     if (!participant?.isPresent) return undefined
-    const state = shownState(host, uid, participant)
+    const state = shownState(term, uid, participant)
     if (state.isRequest || state.settings?.blocked) return undefined
-    return new NotificationView(host, uid, participant, state)
+    return new NotificationView(term, uid, participant, state)
   }
 
   private constructor(
-    host: NotificationTerm,
+    term: NotificationTerm,
     uid: string,
     participant: Participant,
     state: ReadState
   ) {
-    this.#host = host
+    this.#term = term
     this.#uid = uid
     this.#row = participant.row
     this.#mentions = participant.mentions() ?? []
     this.#state = state
-    this.#threads = state.threadsVersion ? threadsOf(host, participant, uid) : undefined
+    this.#threads = state.threadsVersion ? threadsOf(term, participant, uid) : undefined
     // Assume that a user who sent a message has seen the earlier messages, unless that message was
     // deferred.
     const { sentTo, row } = participant
     const hasWritten =
-      sentTo > state.readTo && !readMessage(host.rows, row, sentTo)?.header?.deferred
+      sentTo > state.readTo && !readMessage(term.rows, row, sentTo)?.header?.deferred
     this.#seenTo = Math.max(hasWritten ? sentTo : state.readTo, state.settings?.clearedTo ?? 0)
     this.#readInThreads = this.#threads?.readBroadcasts(this.#seenTo)
     const ofUser = state.userLevel?.notify ?? 'all'
     const isOfGroup = isGroup(state.session)
-    const count = isOfGroup ? host.machine.groups.info(host.rows, this.#row).memberCount : 0
+    const count = isOfGroup ? term.machine.groups.info(term.rows, this.#row).memberCount : 0
     this.#level = levelInForce(chosenLevel(state.settings), ofUser, isOfGroup, count)
   }
 
@@ -104,7 +104,7 @@ export class NotificationView {
   newsFrom(from: number): number | undefined {
     if (this.#level === 'nothing') return undefined
     const oldest = Math.max(from, this.#seenTo + 1)
-    const sinceMs = this.#host.env.wallMs() - newsAgeMs
+    const sinceMs = this.#term.env.wallMs() - newsAgeMs
     const isNews = (msgid: number): boolean => (this.#wanted(msgid)?.atMs ?? 0) > sinceMs
     const newestOf = (msgids: number[]): number | undefined =>
       msgids
@@ -112,7 +112,7 @@ export class NotificationView {
         .sort((a, b) => a - b)
         .slice(-examinedMessagesMax)
         .findLast(isNews)
-    const { machine, rows } = this.#host
+    const { machine, rows } = this.#term
     // Examine threads only if they can contribute further messages. At the level `all`, the main
     // timeline already includes broadcast replies.
     const hasReplies =
@@ -134,7 +134,7 @@ export class NotificationView {
 
   /** Whether an unread message was recalled or has disappeared, or a call has stopped ringing. */
   isWithdrawn(msgid: number): boolean {
-    const { machine, rows } = this.#host
+    const { machine, rows } = this.#term
     // Messages that have expired count as read.
     if (msgid < this.#row.first) return msgid < machine.retention.base(rows, this.#row).readableFrom
     const message = readMessage(rows, this.#row, msgid)
@@ -151,15 +151,15 @@ export class NotificationView {
     msgid: number,
     mayShowText: boolean
   ): Notification | undefined {
-    const { machine, rows, env } = this.#host
+    const { machine, rows, env } = this.#term
     const { session } = this.#state
     const isWithdrawn = this.isWithdrawn(msgid)
-    if (!isWithdrawn && isInQuietHours(this.#host, this.#uid)) return undefined
+    if (!isWithdrawn && isInQuietHours(this.#term, this.#uid)) return undefined
     const stored = isWithdrawn ? undefined : this.#wanted(msgid)
     const thread = stored && this.#threadOf(stored)
     const isMention = stored !== undefined && this.#isMention(stored)
     if (!isWithdrawn && !(stored && this.#isInLevel(stored, isMention))) return undefined
-    const shown = stored && messageViewOf(this.#host, this.#row, this.#uid).show(stored)
+    const shown = stored && messageViewOf(this.#term, this.#row, this.#uid).show(stored)
     return {
       uid: this.#uid,
       deviceId: subscription.deviceId,
@@ -227,10 +227,10 @@ export class NotificationView {
   #ringingOf(message: Message | undefined): Notification['call'] {
     if (!message || callStepOf(message) !== 'started' || isGroup(this.#row.session))
       return undefined
-    if (this.#host.env.wallMs() - message.atMs > callLimits.ringMs) return 'over'
+    if (this.#term.env.wallMs() - message.atMs > callLimits.ringMs) return 'over'
     const last = Math.min(this.latest, message.msgid + examinedMessagesMax)
     for (let msgid = message.msgid + 1; msgid <= last; msgid++) {
-      const later = readMessage(this.#host.rows, this.#row, msgid)
+      const later = readMessage(this.#term.rows, this.#row, msgid)
       if (later && callStepOf(later)) return 'over'
     }
     return 'ringing'
@@ -250,7 +250,7 @@ export class NotificationView {
   /** Returns the message with its content, if it is an unread message from another user. */
   #wanted(msgid: number): Message | undefined {
     if (msgid < this.#row.first || msgid > this.latest) return undefined
-    const message = readMessage(this.#host.rows, this.#row, msgid)
+    const message = readMessage(this.#term.rows, this.#row, msgid)
     if (message === undefined || !isContent(message) || isRecalled(message)) return undefined
     if (!this.#isUnread(message)) return undefined
     const step = callStepOf(message)
@@ -259,7 +259,7 @@ export class NotificationView {
     const { from, header } = message
     const isOwn = from === this.#uid && !header?.reminder
     const isUnwanted = from === '' || isOwn || header?.withheld || header?.importedAtMs
-    return isUnwanted || blocks(this.#host, this.#uid, from) ? undefined : message
+    return isUnwanted || blocks(this.#term, this.#uid, from) ? undefined : message
   }
 }
 
@@ -274,13 +274,13 @@ function contentOf({ type, body }: Message): Notification['content'] {
 
 /** Refreshes an earlier notification. Undefined if it is no longer wanted. */
 export function currentNotification(
-  host: NotificationTerm,
+  term: NotificationTerm,
   { uid, deviceId, session, msgid }: NotificationRef
 ): Notification | undefined {
-  const options = host.notifications
+  const options = term.notifications
   if (options?.enabled !== true) return undefined
-  const subscriptions = subscriptionsOf(host, userOf(host, uid))
+  const subscriptions = subscriptionsOf(term, userOf(term, uid))
   const subscription = subscriptions.find(subscription => subscription.deviceId === deviceId)
   if (subscription === undefined) return undefined
-  return NotificationView.of(host, uid, session)?.describe(subscription, msgid, options.showsText)
+  return NotificationView.of(term, uid, session)?.describe(subscription, msgid, options.showsText)
 }

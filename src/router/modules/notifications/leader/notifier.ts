@@ -16,7 +16,7 @@ import type { SessionRow } from '#kernel/state/sessions/sessions.ts'
 import { NotificationOutput } from './notification-output.ts'
 import type { NotificationOptions, NotificationTerm } from './notification-term.ts'
 import { NotificationView } from './notification-view.ts'
-import { RecentMessages } from './recent-messages.ts'
+import { recentMessages } from './recent-messages.ts'
 import { GroupRounds, Subscribers, subscriptionsOf } from './subscribers.ts'
 
 /** The maximum number of watches. Beyond it, the watch that has been idle longest is evicted. */
@@ -69,31 +69,25 @@ export class Notifier {
   readonly #term: NotificationTerm
   readonly #options: NotificationOptions | undefined
   readonly #subscribers: Subscribers
-  readonly #recent: RecentMessages
-  readonly #transferLeaseMs: number
   readonly #watches = new Map<string, Watch>()
   /** The watches without a timer, in the order in which they are evicted. */
   readonly #idle = new Set<Watch>()
   readonly #due = new Set<Watch>()
   #wheel: TimerWheel<Watch> | undefined
 
-  constructor(term: NotificationTerm, transferLeaseMs: number) {
-    const { proposals } = term
+  constructor(term: NotificationTerm) {
     this.#term = term
     this.#options = term.notifications
-    this.#transferLeaseMs = transferLeaseMs
     this.#subscribers = new Subscribers(term)
     this.groups = new GroupRounds(term, this.#subscribers, (uid, session, from) =>
       this.#watch(uid, session, from, 0)
     )
-    this.output = new NotificationOutput(term, proposals)
-    this.#recent = new RecentMessages(term, (row, msgid, message) =>
-      this.appended(row, msgid, message)
-    )
+    this.output = new NotificationOutput(term)
   }
 
   start(): void {
-    this.#recent.begin(this.#options?.enabled === true)
+    if (this.#options?.enabled !== true) return
+    this.#term.tasks.start(recentMessages(this.#term, this.appended.bind(this)))
   }
 
   /** Preloads the member data that `appended` needs. */
@@ -165,7 +159,6 @@ export class Notifier {
 
   tick(): number {
     if (this.#options?.enabled !== true) return restMs
-    this.#recent.tick()
     const isBusy = !this.groups.isIdle && this.output.isBusy
     if (this.#due.size < roundBacklog)
       this.groups.tick(isBusy ? busyPassesPerTick : examinationsPerTick)
@@ -182,7 +175,7 @@ export class Notifier {
     if (this.#idle.size === this.#watches.size) this.#wheel = undefined
     this.output.tick()
     const isIdle = this.#wheel === undefined && this.groups.isIdle && this.output.isIdle
-    return isIdle && this.#recent.isDone ? restMs : 0
+    return isIdle ? restMs : 0
   }
 
   #subscribersOfTwo(row: SessionRow): string[] {
@@ -213,7 +206,7 @@ export class Notifier {
     if (watch === undefined) return undefined
     const nowMs = this.#term.env.nowMs()
     watch.from = Math.min(watch.from, from)
-    watch.recheckAtMs = nowMs + this.#transferLeaseMs + acknowledgementMs
+    watch.recheckAtMs = nowMs + this.#term.transferLeaseMs + acknowledgementMs
     this.#schedule(watch, Math.max(nowMs + delayMs, watch.pausedUntilMs))
     return watch
   }

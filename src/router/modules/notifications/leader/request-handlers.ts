@@ -28,17 +28,17 @@ export function notificationHandlers(term: NotificationTerm) {
 }
 
 function* checkUnread(
-  host: NotificationTerm,
+  term: NotificationTerm,
   { delayMs, items }: PayloadOf<'UNREAD_CHECK'>
 ): Generator<void, PayloadOf<'UNREAD_CHECK_OK'>> {
-  const { machine, rows } = host
+  const { machine, rows } = term
   const found: PayloadOf<'UNREAD_CHECK_OK'>['items'] = []
   for (const { uid, session, msgid } of items) {
     // Erased and deactivated users are banned too.
-    const isBanned = machine.access.bannedSinceMs(rows, userOf(host, uid).slot, uid) > 0
+    const isBanned = machine.access.bannedSinceMs(rows, userOf(term, uid).slot, uid) > 0
     const isWanted = !isBanned && readSession(session) !== undefined
-    const isBehind = isWanted && sessionRowOf(host, session).latest < msgid
-    const view = isWanted && !isBehind ? NotificationView.of(host, uid, session) : undefined
+    const isBehind = isWanted && sessionRowOf(term, session).latest < msgid
+    const view = isWanted && !isBehind ? NotificationView.of(term, uid, session) : undefined
     found.push({ unread: view?.reminderCount(msgid, delayMs) ?? 0, isBehind })
     yield
   }

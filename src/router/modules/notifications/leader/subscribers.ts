@@ -32,14 +32,14 @@ const attentionSteps = 3
 const listKey = keyIn(pushRecords.list)
 
 /** A user's active subscriptions. */
-export function subscriptionsOf(host: NotificationTerm, user: UserRef): Subscription[] {
-  const { env, machine, rows } = host
+export function subscriptionsOf(term: NotificationTerm, user: UserRef): Subscription[] {
+  const { env, machine, rows } = term
   const { slot, uid } = user
-  const devices = readRecord(host, user, pushRecords.list)
+  const devices = readRecord(term, user, pushRecords.list)
   if (devices === undefined) return []
   const access = machine.access.of(rows, slot, uid, env.wallMs())
   return devices
-    .flatMap(id => readRecord(host, user, pushRecords.device, id) ?? [])
+    .flatMap(id => readRecord(term, user, pushRecords.device, id) ?? [])
     .filter(({ expiresAtMs }) => expiresAtMs > env.wallMs())
     .filter(
       ({ signInId: issuedAtMs, keyStamp }) =>
@@ -47,9 +47,9 @@ export function subscriptionsOf(host: NotificationTerm, user: UserRef): Subscrip
     )
 }
 
-export function isInQuietHours(host: NotificationTerm, uid: string): boolean {
-  const hours = readRecord(host, userOf(host, uid), personalRecords.quietHours)
-  return hours !== undefined && isQuiet(hours, host.env.wallMs())
+export function isInQuietHours(term: NotificationTerm, uid: string): boolean {
+  const hours = readRecord(term, userOf(term, uid), personalRecords.quietHours)
+  return hours !== undefined && isQuiet(hours, term.env.wallMs())
 }
 
 function readRecord<T>(
@@ -66,25 +66,25 @@ function readRecord<T>(
 
 /** Caches which users may have a subscription, so that a message costs only one lookup. */
 export class Subscribers {
-  readonly #host: NotificationTerm
+  readonly #term: NotificationTerm
   #young = new Map<string, boolean>()
   #old = new Map<string, boolean>()
   #ownershipChanges = 0
 
-  constructor(host: NotificationTerm) {
-    this.#host = host
+  constructor(term: NotificationTerm) {
+    this.#term = term
   }
 
   has(uid: string): boolean {
-    const { ownership } = this.#host.machine
-    if (ownership.changes !== this.#ownershipChanges) this.clear()
+    const { ownership } = this.#term.machine
+    if (ownership.changes !== this.#ownershipChanges) this.#forgetAll()
     const known = this.#young.get(uid)
     if (known !== undefined) return known
     return this.#set(uid, this.#old.get(uid) ?? this.#read(uid))
   }
 
   #read(uid: string): boolean {
-    return readRecord(this.#host, userOf(this.#host, uid), pushRecords.list) !== undefined
+    return readRecord(this.#term, userOf(this.#term, uid), pushRecords.list) !== undefined
   }
 
   /** Handles a record write or deletion. Returns true if the record is a subscription list. */
@@ -93,8 +93,8 @@ export class Subscribers {
     return key === listKey
   }
 
-  clear(): void {
-    this.#ownershipChanges = this.#host.machine.ownership.changes
+  #forgetAll(): void {
+    this.#ownershipChanges = this.#term.machine.ownership.changes
     this.#young.clear()
     this.#old.clear()
   }
@@ -140,7 +140,7 @@ interface Audience extends GroupRef {
  * checks per second, however busy it is.
  */
 export class GroupRounds {
-  readonly #host: NotificationTerm
+  readonly #term: NotificationTerm
   readonly #subscribers: Subscribers
   readonly #pass: (uid: string, session: string, from: number) => void
   readonly #audiences = new Map<string, Audience>()
@@ -154,32 +154,25 @@ export class GroupRounds {
   #passesLeft = 0
 
   constructor(
-    host: NotificationTerm,
+    term: NotificationTerm,
     subscribers: Subscribers,
     pass: (uid: string, session: string, from: number) => void
   ) {
-    this.#host = host
+    this.#term = term
     this.#subscribers = subscribers
     this.#pass = pass
-  }
-
-  clear(): void {
-    this.#audiences.clear()
-    this.#active.clear()
-    this.#changed.clear()
-    this.#cached = 0
   }
 
   /** Whether a group is known to have no subscriber in this set. */
   hasNoSubscriber(session: string): boolean {
     const audience = this.#audiences.get(session)
-    const hasMoved = this.#host.machine.ownership.changes !== this.#ownershipChanges
+    const hasMoved = this.#term.machine.ownership.changes !== this.#ownershipChanges
     if (audience === undefined || hasMoved || this.#changed.size > 0) return false
     return audience.subscribers.size + audience.unread.size === 0 && audience.next === undefined
   }
 
   add(group: GroupRef, from: number, header: MessageHeader | undefined, delayMs: number): void {
-    const { env, machine, rows } = this.#host
+    const { env, machine, rows } = this.#term
     const audience = this.#audiences.get(group.session) ?? this.#newAudience(group)
     if (audience === undefined) return
     if (isCrowded(machine.groups.info(rows, group).memberCount) !== !!audience.attentive) {
@@ -230,7 +223,7 @@ export class GroupRounds {
    * @param passesMax the maximum number of members to pass to the notifier.
    */
   tick(passesMax: number): void {
-    const { env, machine, rows } = this.#host
+    const { env, machine, rows } = this.#term
     if (machine.ownership.changes !== this.#ownershipChanges) {
       // Reread the rosters, because a slot with subscribed users may have moved to this set.
       this.#ownershipChanges = machine.ownership.changes
@@ -266,7 +259,7 @@ export class GroupRounds {
    * @returns false when the round is over.
    */
   #step(audience: Audience): boolean {
-    const { machine, rows } = this.#host
+    const { machine, rows } = this.#term
     const { session, unread, round } = audience
     const [unreadUid] = unread
     if (round !== undefined) {
@@ -290,7 +283,7 @@ export class GroupRounds {
   }
 
   #beginRound(audience: Audience): void {
-    const nowMs = this.#host.env.nowMs()
+    const nowMs = this.#term.env.nowMs()
     if (hasDueAlert(audience, nowMs)) {
       audience.round = { from: audience.alertFrom!, uids: [...audience.subscribers] }
       audience.alertFrom = undefined
@@ -312,7 +305,7 @@ export class GroupRounds {
     else subscribers.delete(uid)
     this.#cached += subscribers.size
     if (attentive === undefined || !subscribers.has(uid)) attentive?.delete(uid)
-    else if (hasDueAlert(audience, this.#host.env.nowMs())) audience.postponed.push(uid)
+    else if (hasDueAlert(audience, this.#term.env.nowMs())) audience.postponed.push(uid)
     else if (this.#isAttentive(audience, uid)) attentive.add(uid)
     else attentive.delete(uid)
   }
@@ -322,10 +315,10 @@ export class GroupRounds {
    * withdrawn.
    */
   #isAttentive(group: GroupRef, uid: string): boolean {
-    const { machine, rows } = this.#host
+    const { machine, rows } = this.#term
     const { activities, threads } = machine.groups
     const { session } = group
-    const user = userOf(this.#host, uid)
+    const user = userOf(this.#term, uid)
     this.#stepsLeft -= attentionSteps
     const mention = activities.peek(rows, group.slot, `${session}/${uid}`).mentions.at(-1)
     return (
@@ -343,7 +336,7 @@ export class GroupRounds {
       if (!this.#active.has(audience)) this.#evict(audience)
     }
     if (this.#cached >= cachedSubscribersMax) {
-      this.#host.env.metrics.count('push_dropped_total')
+      this.#term.env.metrics.count('push_dropped_total')
       return undefined
     }
     const audience: Audience = {

@@ -10,6 +10,7 @@ import type { RoomMessage, RoomSettings } from '@ringset/protocol/packets/room-k
 import { checkRoomMessage, leastCostBytes } from '@ringset/protocol/room.ts'
 import { checkUid } from '@ringset/protocol/session.ts'
 import { workOfValue } from '@ringset/protocol/work/work.ts'
+import type { Host } from '#conversation/host.ts'
 import type { TenantQuota } from '#conversation/retention/leader/tenant-quota.ts'
 import type { Term } from '#conversation/term.ts'
 import { type Published, roomCommands, senderRefusal } from '../state/room-commands.ts'
@@ -23,6 +24,7 @@ import { type Audience, Subscriptions } from './subscriptions.ts'
  * ends → `ROOM_BUSY`; the burst allowance is 1 s
  */
 const roomBytesPerSecond = 100 * 1024
+const newRates = ({ env }: Host) => new Limiter('roomBytes', env, roomBytesPerSecond)
 /** Listener count changes are sent at this interval. */
 const recountMs = 1_000
 
@@ -50,7 +52,7 @@ export class RoomHome {
   constructor(term: RoomTerm, tenantQuota: TenantQuota) {
     this.#tenantQuota = tenantQuota
     this.#term = term
-    this.#rates = new Limiter('roomBytes', term.env, roomBytesPerSecond)
+    this.#rates = term.lasting(newRates)
     this.#subscriptions = new Subscriptions(term.env)
   }
 

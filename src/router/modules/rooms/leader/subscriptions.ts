@@ -80,13 +80,6 @@ export class Subscriptions {
     }
   }
 
-  clear(): void {
-    this.#audiences.clear()
-    this.#leases.clear()
-    this.recounted.clear()
-    this.#count = 0
-  }
-
   #renew(gateway: EndpointId, bootId: number): Lease {
     let lease = this.#leases.get(gateway)
     if (lease?.bootId !== bootId) {

@@ -5,9 +5,10 @@ import type { Host } from '#conversation/host.ts'
 import { unlessWithheld } from '#conversation/messages/state/message-view.ts'
 import type { Candidates } from '#conversation/retention/leader/archive.ts'
 import { archiveAnswer, lacksErasure } from '#conversation/retention/leader/archived-messages.ts'
+import { resultOf } from '#kernel/leader/steps.ts'
+import type { Steps } from '#kernel/leader/tasks.ts'
 import { messagesOf } from '#kernel/state/sessions/timelines.ts'
 import { skewMaxMs } from './candidates.ts'
-import type { Steps } from './index/jobs.ts'
 import type { ArchivedPart } from './index/scope.ts'
 import type { Page } from './page.ts'
 import type { Reach } from './reach.ts'
@@ -74,15 +75,8 @@ export class ArchiveSearch {
       ranges.map(range => ({ ...range, session, first, horizon }))
     )
     const request = { uid, keys: query.keys(), ranges, after, limit: limit + spareCandidates }
-    let found: Candidates | undefined
-    yield resume => {
-      const done = (answer: Candidates | undefined): void => {
-        found = answer
-        resume()
-      }
-      this.#host.archive!.search(request, archiveAnswer(this.#host, done))
-    }
-    return found
+    const host = this.#host
+    return yield* resultOf(done => host.archive!.search(request, archiveAnswer(host, done)))
   }
 
   #isRewound({ archivedTo, candidates }: Candidates): boolean {

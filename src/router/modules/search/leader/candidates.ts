@@ -1,6 +1,6 @@
 import type { Message } from '@ringset/protocol/packets/layouts.ts'
 import type { SearchPosition } from '@ringset/protocol/search/position.ts'
-import type { Steps } from './index/jobs.ts'
+import type { Steps } from '#kernel/leader/tasks.ts'
 import type { SearchedSession } from './searched-session.ts'
 
 /** A stored message that the user may read, and that may match. */

@@ -4,6 +4,7 @@ import { compare, type SearchPosition } from '@ringset/protocol/search/position.
 import type { SearchQuery } from '@ringset/protocol/search/words.ts'
 import { prices } from '@ringset/protocol/work/work.ts'
 import type { Host } from '#conversation/host.ts'
+import type { Steps } from '#kernel/leader/tasks.ts'
 import {
   type Candidate,
   type CandidateSource,
@@ -12,7 +13,6 @@ import {
   startOf,
   usualSkewMs
 } from './candidates.ts'
-import type { Steps } from './index/jobs.ts'
 import type { Document, Postings } from './index/postings.ts'
 import type { Scope, Segment } from './index/scope.ts'
 import type { SearchIndex } from './index/search-index.ts'

@@ -1,7 +1,7 @@
 import { namesOfSession } from '@ringset/protocol/session.ts'
 import type { Member } from '#conversation/groups/state/member.ts'
 import type { Host } from '#conversation/host.ts'
-import type { Steps } from './index/jobs.ts'
+import type { Steps } from '#kernel/leader/tasks.ts'
 import type { ArchivedPart, Scope } from './index/scope.ts'
 import type { SearchIndex } from './index/search-index.ts'
 import { SearchedSession } from './searched-session.ts'

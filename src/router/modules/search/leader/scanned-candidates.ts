@@ -1,8 +1,8 @@
 import { Heap } from '@ringset/base/collections/heap.ts'
 import { isContent } from '@ringset/protocol/packets/message-header.ts'
 import { compare, type SearchPosition } from '@ringset/protocol/search/position.ts'
+import type { Steps } from '#kernel/leader/tasks.ts'
 import { type Candidate, type CandidateSource, type Stop, startOf } from './candidates.ts'
-import type { Steps } from './index/jobs.ts'
 import type { Entry } from './index/scope.ts'
 import type { Reach } from './reach.ts'
 

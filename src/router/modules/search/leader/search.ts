@@ -24,9 +24,9 @@ import type { Host } from '#conversation/host.ts'
 import { isSeparated, mayVisit } from '#conversation/messages/leader/access.ts'
 import { participantOf, sessionRowOf, userOf } from '#conversation/messages/leader/user-views.ts'
 import type { CopyBarrier } from '#kernel/leader/channels/copy-barrier.ts'
+import type { Steps } from '#kernel/leader/tasks.ts'
 import { ArchiveSearch } from './archive-search.ts'
 import type { Candidate, CandidateSource, Stop } from './candidates.ts'
-import type { Steps } from './index/jobs.ts'
 import type { SearchIndex } from './index/search-index.ts'
 import { IndexedCandidates } from './indexed-candidates.ts'
 import { Page } from './page.ts'
@@ -76,29 +76,29 @@ export function checkOpenSearch(request: OpenRequest): void {
 }
 
 /** Serves SEARCH in the user's set. */
-export function* search(ports: SearchPorts, request: Request): Steps<Answer> {
+export function* search(host: SearchPorts, request: Request): Steps<Answer> {
   const { uid, session, prefix } = request
   const sessions = session === '' ? undefined : new Map([[session, undefined]])
-  const hasChannels = yield* ports.barrier.channels(session, uid)
-  const reach = new Reach(ports, ports.index, { uid, sessions, prefix })
-  const outcome = hasChannels ? yield* awaitCopies(ports, reach, request) : 'failed'
+  const hasChannels = yield* host.barrier.channels(session, uid)
+  const reach = new Reach(host, host.index, { uid, sessions, prefix })
+  const outcome = hasChannels ? yield* awaitCopies(host, reach, request) : 'failed'
   if (outcome === 'late') {
     const next = request.after || placeText(placeBefore(Number.POSITIVE_INFINITY))
-    return { results: [], next, isPartial: false, costBytes: Math.ceil(ports.work.ofRequest) }
+    return { results: [], next, isPartial: false, costBytes: Math.ceil(host.work.ofRequest) }
   }
-  const answer = yield* searchIn(ports, reach, request)
+  const answer = yield* searchIn(host, reach, request)
   return { ...answer, isPartial: answer.isPartial || outcome === 'failed' }
 }
 
 /** Waits for the searched copies that lack messages, or that may lack some after a slot move. */
 function* awaitCopies(
-  ports: SearchPorts,
+  host: SearchPorts,
   reach: Reach,
   { uid, session }: Request
 ): Steps<'done' | 'late' | 'failed'> {
-  const { barrier } = ports
-  const { env, machine, rows } = ports
-  const { slot } = userOf(ports, uid)
+  const { barrier } = host
+  const { env, machine, rows } = host
+  const { slot } = userOf(host, uid)
   const isSettled = machine.ownership.move(rows, slot) === 0
   if (isSettled && machine.gaps.all(rows).size === 0) return 'done'
   if (!(yield* reach.update(env.nowMs() + waitMaxMs))) return 'late'
@@ -113,11 +113,11 @@ function* awaitCopies(
 
 /** Serves SEARCH_OPEN in a set that is home to some of the requested groups. */
 export function* searchOpenGroups(
-  ports: SearchPorts,
+  host: SearchPorts,
   request: OpenRequest
 ): Steps<PayloadOf<'SEARCH_OPEN_OK'> | ErrorCode> {
-  const { index } = ports
-  const { env, machine, rows } = ports
+  const { index } = host
+  const { env, machine, rows } = host
   const { uid } = request
   const sessions = new Map<string, Member>()
   const others: string[] = []
@@ -129,51 +129,47 @@ export function* searchOpenGroups(
       others.push(session)
       continue
     }
-    const group = sessionRowOf(ports, session)
-    if (mayVisit(ports, group, uid)) sessions.set(session, newcomer(uid, group.latest))
-    else if (request.isRequired && !participantOf(ports, group, uid)) {
-      if (isSeparated(ports, uid, name)) return 'OUTSIDE_TENANT'
+    const group = sessionRowOf(host, session)
+    if (mayVisit(host, group, uid)) sessions.set(session, newcomer(uid, group.latest))
+    else if (request.isRequired && !participantOf(host, group, uid)) {
+      if (isSeparated(host, uid, name)) return 'OUTSIDE_TENANT'
       return machine.groups.info(rows, group).version === 0 ? 'GROUP_NOT_FOUND' : 'NOT_MEMBER'
     }
   }
   return {
-    ...(yield* searchIn(ports, new Reach(ports, index, { uid, sessions }), request)),
+    ...(yield* searchIn(host, new Reach(host, index, { uid, sessions }), request)),
     others
   }
 }
 
-function* searchIn(
-  ports: SearchPorts,
-  reach: Reach,
-  request: Request | OpenRequest
-): Steps<Answer> {
-  const { limitBytes } = ports
+function* searchIn(host: SearchPorts, reach: Reach, request: Request | OpenRequest): Steps<Answer> {
+  const { limitBytes } = host
   const { uid, limit } = request
   const after = parsePlace(request.after)
   const query = queryOf(request)
-  const page = new Page({ query, after, limit: Math.max(limit, 1), limitBytes }, ports.work)
+  const page = new Page({ query, after, limit: Math.max(limit, 1), limitBytes }, host.work)
   const start = after ?? placeBefore(Number.POSITIVE_INFINITY)
-  const untilMs = ports.env.nowMs() + waitMaxMs
-  if (yield* reach.update(untilMs)) yield* searchStored(ports, reach, page, { start, untilMs })
+  const untilMs = host.env.nowMs() + waitMaxMs
+  if (yield* reach.update(untilMs)) yield* searchStored(host, reach, page, { start, untilMs })
   else page.endAt(start)
   if (page.end === start) return page.answer()
   // Ask the archive second. It then has any message that expired before the routers' part saw it.
-  if (ports.archive === undefined || (yield* reach.update(ports.env.nowMs() + waitMaxMs))) {
-    yield* new ArchiveSearch(ports, reach, page).run(uid)
+  if (host.archive === undefined || (yield* reach.update(host.env.nowMs() + waitMaxMs))) {
+    yield* new ArchiveSearch(host, reach, page).run(uid)
   } else page.endAt(start)
   return page.answer()
 }
 
 /** Adds the messages on the routers to a page. */
 function* searchStored(
-  ports: SearchPorts,
+  host: SearchPorts,
   reach: Reach,
   page: Page,
   { start, untilMs }: { start: SearchPosition; untilMs: number }
 ): Steps {
-  const { index } = ports
+  const { index } = host
   const { query, after } = page.options
-  const indexed = new IndexedCandidates(ports, index, reach, { query, after, untilMs })
+  const indexed = new IndexedCandidates(host, index, reach, { query, after, untilMs })
   let candidates: CandidateSource = indexed
   let reached = start
   const endAt = (end: SearchPosition | undefined): void => {
@@ -189,7 +185,7 @@ function* searchStored(
       return endAt(later(reached, placeBefore(dayEndMs)))
     }
     if (next === 'full') {
-      ports.env.metrics.count('router_search_scans_total')
+      host.env.metrics.count('router_search_scans_total')
       candidates = new ScannedCandidates(reach, reached === start ? after : reached)
       continue
     }

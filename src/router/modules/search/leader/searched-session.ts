@@ -18,6 +18,7 @@ import {
   mayLackAmendment,
   readOneArchived
 } from '#conversation/retention/leader/archived-messages.ts'
+import { resultOf } from '#kernel/leader/steps.ts'
 import type { Wait } from '#kernel/leader/tasks.ts'
 import type { RowReader } from '#kernel/state/rows/row-table.ts'
 import type { SessionRow } from '#kernel/state/sessions/sessions.ts'
@@ -129,14 +130,12 @@ export class SearchedSession {
   }
 
   /** An archived message as the user sees it, if it exists. Undefined if the archive has failed. */
-  *fetch(msgid: number): Generator<Wait, Message[] | undefined> {
-    let shown: Message[] | undefined
-    yield resume =>
-      readOneArchived(this.#host, this.row.session, msgid, found => {
-        shown = found?.shownTo(this.view.reader)
-        resume()
-      })
-    return shown
+  fetch(msgid: number): Generator<Wait, Message[] | undefined> {
+    return resultOf(done =>
+      readOneArchived(this.#host, this.row.session, msgid, found =>
+        done(found?.shownTo(this.view.reader))
+      )
+    )
   }
 
   /** The newest stored and readable message that follows `place` in the results. */

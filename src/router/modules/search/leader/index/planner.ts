@@ -1,9 +1,8 @@
 import type { Host } from '#conversation/host.ts'
-import type { RouterLimits } from '#kernel/limits.ts'
+import type { Steps } from '#kernel/leader/tasks.ts'
 import { type SessionRow, storedMessages } from '#kernel/state/sessions/sessions.ts'
 import { readMessage } from '#kernel/state/sessions/timelines.ts'
 import { peekSession, SearchedSession } from '../searched-session.ts'
-import type { Steps } from './jobs.ts'
 import { type Entry, newestFirst, type Run, type Scope } from './scope.ts'
 
 /** The most sessions in a planned segment, which bounds the time to sort them. */
@@ -17,16 +16,10 @@ const sessionsPerStep = 8
  */
 export class Planner {
   readonly #host: Host
-  readonly #limits: RouterLimits
   readonly #addEntry: (scope: Scope, session: string) => Entry
 
-  constructor(
-    host: Host,
-    limits: RouterLimits,
-    addEntry: (scope: Scope, session: string) => Entry
-  ) {
+  constructor(host: Host, addEntry: (scope: Scope, session: string) => Entry) {
     this.#host = host
-    this.#limits = limits
     this.#addEntry = addEntry
   }
 
@@ -42,7 +35,7 @@ export class Planner {
     const runs: Run[] = []
     const plan = (): void => {
       // The first build is small, so that the first results do not wait for a whole segment.
-      const messagesMax = Math.ceil(this.#limits.searchSegmentMessages / 16)
+      const messagesMax = Math.ceil(this.#host.limits.searchSegmentMessages / 16)
       if (runs.length > 0)
         scope.segments.add({ runs: runs.splice(0).sort(newestFirst), messagesMax })
     }
@@ -94,7 +87,7 @@ export class Planner {
     const row = peekSession(this.#host, session)
     if (scope.user !== undefined) {
       scope.archived.delete(session)
-      if (storedMessages(row) > this.#limits.searchSegmentMessages / 4) {
+      if (storedMessages(row) > this.#host.limits.searchSegmentMessages / 4) {
         scope.long.add(session)
         if (entry.plannedTo > 0) scope.noteRemoved(entry, entry.plannedTo)
         return undefined

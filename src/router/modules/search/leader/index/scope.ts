@@ -1,6 +1,6 @@
 import type { MsgidRange } from '@ringset/protocol/packets/group-layouts.ts'
 import type { UserRef } from '#kernel/state/sessions/sessions.ts'
-import type { Job } from './jobs.ts'
+import type { IndexJob } from './index-job.ts'
 import type { Postings, Range } from './postings.ts'
 import type { SegmentStore, StoredBytes } from './segment-store.ts'
 
@@ -48,7 +48,7 @@ export interface Segment {
   readonly messagesMax: number
   /** For `share`, see `Built`. */
   readonly built?: { readonly postings: Postings; readonly stored: StoredBytes; share: number }
-  job?: Job
+  job?: IndexJob
   /** The oldest time at which a page has ended while this segment was not built. */
   passedMs?: number | undefined
 }
@@ -74,7 +74,7 @@ export class Scope {
   readonly listed = { pairs: 0, groups: 0 }
   /** The messages and sessions that were added since the last update began. */
   news = 0
-  update: Job | undefined
+  update: IndexJob | undefined
   usedMs = 0
   isDropped = false
   readonly #store: SegmentStore

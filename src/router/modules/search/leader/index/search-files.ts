@@ -1,4 +1,5 @@
 import type { Host } from '#conversation/host.ts'
+import type { Term } from '#conversation/term.ts'
 
 /** A file with bytes of the search index. */
 export interface SearchFile {
@@ -14,3 +15,4 @@ export interface SearchFiles {
 }
 
 export type SearchHost = Host & { readonly searchFiles: SearchFiles | undefined }
+export type SearchTerm = Term & SearchHost

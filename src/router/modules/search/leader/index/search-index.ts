@@ -20,14 +20,14 @@
 import type { Message } from '@ringset/protocol/packets/layouts.ts'
 import { messageKinds } from '@ringset/protocol/packets/message-header.ts'
 import { userOf } from '#conversation/messages/leader/user-views.ts'
-import type { RouterLimits } from '#kernel/limits.ts'
+import type { Steps } from '#kernel/leader/tasks.ts'
 import { timelineKeyParts } from '#kernel/state/sessions/timelines.ts'
 import { log2 } from './bits.ts'
-import { type Job, Jobs, type Steps } from './jobs.ts'
+import { IndexJob } from './index-job.ts'
 import { Planner } from './planner.ts'
 import { Postings } from './postings.ts'
 import { type Entry, messagesIn, Scope, type Segment } from './scope.ts'
-import type { SearchHost } from './search-files.ts'
+import type { SearchTerm } from './search-files.ts'
 import { type Built, SegmentBuilder } from './segment-builder.ts'
 import { SegmentStore } from './segment-store.ts'
 
@@ -58,43 +58,34 @@ const waitPrice = 512
 export type Outcome = 'done' | 'late' | 'full'
 
 export class SearchIndex {
-  readonly workKind = 'search'
   readonly store: SegmentStore
-  readonly #host: SearchHost
-  readonly #limits: RouterLimits
-  readonly #jobs: Jobs
+  readonly #term: SearchTerm
   readonly #planner: Planner
   /** By key. The least recently searched comes first. */
   readonly #scopes = new Map<string, Scope>()
   readonly #entriesOf = new Map<string, Entry[]>()
   readonly #needUpkeep = new Set<Scope>()
   /** The large builds that have begun. Each of them waits for the one `buildsMax` places before. */
-  #builds: Job[] = []
+  #builds: IndexJob[] = []
   #weight = 0
   #messages = 0
-  #upkeep: Job | undefined
-  #upkeepAtMs = 0
-  #purgeAtMs = 0
+  #upkeep: IndexJob | undefined
 
-  constructor(host: SearchHost, limits: RouterLimits) {
-    this.#host = host
-    this.#limits = limits
-    this.store = new SegmentStore(host, limits)
-    this.#jobs = new Jobs(host)
-    this.#planner = new Planner(host, limits, (scope, session) => this.#addEntry(scope, session))
+  constructor(term: SearchTerm) {
+    this.#term = term
+    this.store = new SegmentStore(term)
+    this.#planner = new Planner(term, (scope, session) => this.#addEntry(scope, session))
   }
 
   /** Up to this many messages or sessions are read in one step of the request that needs them. */
   get #inlineMax(): number {
-    return Math.ceil(this.#limits.searchSegmentMessages / 512)
+    return Math.ceil(this.#term.limits.searchSegmentMessages / 512)
   }
 
-  /** Deletes the index's files, and ends the searches that wait for it. */
+  /** Deletes the index's files. */
   end(): void {
     this.#entriesOf.clear()
     for (const scope of this.#scopes.values()) this.#drop(scope)
-    this.#jobs.stop()
-    this.#weight = 0
   }
 
   /** Called when a message becomes the newest of its session. */
@@ -137,8 +128,8 @@ export class SearchIndex {
 
   /** Returns the scope with a user's short sessions. Call `update` before using it. */
   ofUser(uid: string): Scope {
-    const { machine, rows } = this.#host
-    const user = userOf(this.#host, uid)
+    const { machine, rows } = this.#term
+    const user = userOf(this.#term, uid)
     const slotEpoch = machine.ownership.slotEpoch(rows, user.slot)
     const known = this.#scopes.get(userKey(uid))
     if (known?.user?.slotEpoch === slotEpoch && known.user.slot === user.slot) {
@@ -179,27 +170,24 @@ export class SearchIndex {
     return (yield* this.#wait(segment.job, untilMs)) ? 'done' : 'late'
   }
 
-  tick(nowMs: number): number {
-    this.#jobs.tick(nowMs)
-    if (nowMs >= this.#purgeAtMs) {
-      // A round takes time too.
-      this.#purgeAtMs = nowMs + 0.9 * purgeEveryMs
-      this.#start(this.#purge())
-    }
-    if (nowMs >= this.#upkeepAtMs) {
-      this.#upkeepAtMs = nowMs + upkeepEveryMs
+  *purgeRegularly(): Steps {
+    // A round takes time too.
+    for (; ; yield 0.9 * purgeEveryMs) this.#start(this.#purge())
+  }
+
+  *keepUpRegularly(): Steps {
+    for (; ; yield upkeepEveryMs) {
       this.#evictWhile(() => this.#weight > weightMax)
       const isDue = this.#needUpkeep.size > 0 && this.#messages <= busyMessages
       if (isDue && this.#upkeep?.isDone !== false) this.#upkeep = this.#start(this.#keepUp())
       this.#messages = 0
     }
-    return this.#jobs.hasWaiters ? 0 : 100
   }
 
   #use(scope: Scope): Scope {
     if (!this.#scopes.delete(scope.key)) this.#weight += scopeWeight
     this.#scopes.set(scope.key, scope)
-    scope.usedMs = this.#host.env.nowMs()
+    scope.usedMs = this.#term.env.nowMs()
     this.#needUpkeep.add(scope)
     return scope
   }
@@ -232,7 +220,7 @@ export class SearchIndex {
   }
 
   #evictWhile(isOver: () => boolean): void {
-    const beforeMs = this.#host.env.nowMs() - protectedMs
+    const beforeMs = this.#term.env.nowMs() - protectedMs
     for (const scope of this.#scopes.values()) {
       if (scope.usedMs > beforeMs || !isOver()) return
       this.#drop(scope)
@@ -254,9 +242,9 @@ export class SearchIndex {
     }
   }
 
-  #startBuild(scope: Scope, old: readonly Segment[], { runs, messagesMax }: Segment): Job {
-    const { searchSegmentMessages } = this.#limits
-    const builder = new SegmentBuilder(this.#host, {
+  #startBuild(scope: Scope, old: readonly Segment[], { runs, messagesMax }: Segment): IndexJob {
+    const { searchSegmentMessages } = this.#term.limits
+    const builder = new SegmentBuilder(this.#term, {
       segmentMessages: searchSegmentMessages,
       messagesMax: Math.min(messagesMax, searchSegmentMessages),
       pointReadsMax: this.#inlineMax,
@@ -272,13 +260,13 @@ export class SearchIndex {
     return job
   }
 
-  *#build(scope: Scope, old: readonly Segment[], steps: Steps<Built>, earlier?: Job): Steps {
-    if (earlier !== undefined) yield* this.#jobs.wait(earlier, Number.POSITIVE_INFINITY)
+  *#build(scope: Scope, old: readonly Segment[], steps: Steps<Built>, earlier?: IndexJob): Steps {
+    if (earlier !== undefined) yield* earlier.wait()
     while (old.every(segment => scope.segments.has(segment))) {
       const step = steps.next()
       if (step.done) {
         const added = this.#segmentsOf(step.value)
-        scope.checkPassed(old[0]!, added, this.#host.env.nowMs())
+        scope.checkPassed(old[0]!, added, this.#term.env.nowMs())
         scope.replace(old, added)
       } else yield step.value
     }
@@ -289,7 +277,7 @@ export class SearchIndex {
     const segments: Segment[] = rest.length > 0 ? [{ runs: rest, messagesMax }] : []
     // A message without keys never gets any, so no segment needs to cover it.
     if (layout.count === 0) return segments
-    this.#host.env.metrics.count('router_search_indexed_messages_total', layout.count)
+    this.#term.env.metrics.count('router_search_indexed_messages_total', layout.count)
     const { store } = this
     const stored = store.add(bytes)
     const postings = new Postings(layout, runs, store.read.bind(store, stored))
@@ -302,32 +290,32 @@ export class SearchIndex {
    */
 
   #uncharged<T>(work: () => T): T {
-    const { bytes } = this.#host.work
+    const { bytes } = this.#term.work
     const result = work()
-    this.#host.work.bytes = bytes
+    this.#term.work.bytes = bytes
     return result
   }
 
-  #start(steps: Steps): Job {
-    return this.#uncharged(() => this.#jobs.start(steps))
+  #start(steps: Steps): IndexJob {
+    return this.#uncharged(() => new IndexJob(this.#term, steps))
   }
 
   /** Runs steps that never wait. */
-  #inline(steps: Steps): Job {
+  #inline(steps: Steps): IndexJob {
     this.#uncharged(() => Array.from(steps))
-    return { isDone: true, waiters: new Set() }
+    return new IndexJob(this.#term)
   }
 
-  *#wait(job: Job, untilMs: number): Steps<boolean> {
-    const { env, work } = this.#host
+  *#wait(job: IndexJob, untilMs: number): Steps<boolean> {
+    const { env, work } = this.#term
     const startMs = env.nowMs()
-    const isDone = yield* this.#jobs.wait(job, untilMs)
+    const isDone = yield* job.wait(untilMs)
     work.bytes += waitPrice * (env.nowMs() - startMs)
     return isDone
   }
 
   *#purge(): Steps {
-    const { env, machine, rows } = this.#host
+    const { env, machine, rows } = this.#term
     for (const scope of [...this.#scopes.values()]) {
       const { user } = scope
       const hasMoved = user !== undefined && machine.ownership.state(rows, user.slot) !== 'owned'
@@ -339,13 +327,12 @@ export class SearchIndex {
 
   /** Does the work that the next search would have to wait for, one build at a time. */
   *#keepUp(): Steps {
-    const never = Number.POSITIVE_INFINITY
     for (const scope of [...this.#needUpkeep]) {
       this.#needUpkeep.delete(scope)
-      if (this.#host.env.nowMs() - scope.usedMs > keptCurrentMs) continue
-      if (scope.news > 0) yield* this.update(scope, never)
+      if (this.#term.env.nowMs() - scope.usedMs > keptCurrentMs) continue
+      if (scope.news > 0) yield* this.update(scope, Number.POSITIVE_INFINITY)
       for (let job = this.#nextBuild(scope); job !== undefined; job = this.#nextBuild(scope)) {
-        yield* this.#jobs.wait(job, never)
+        yield* job.wait()
         if (this.#messages > busyMessages && !scope.isDropped) {
           this.#needUpkeep.add(scope)
           return
@@ -356,7 +343,7 @@ export class SearchIndex {
     }
   }
 
-  #nextBuild(scope: Scope): Job | undefined {
+  #nextBuild(scope: Scope): IndexJob | undefined {
     if (!this.store.hasRoom) return undefined
     const bySize = new Map<number, Segment[]>()
     for (const segment of scope.segments) {

@@ -7,6 +7,7 @@ import { type RowPage, rowContent } from '@ringset/raft'
 import type { Host } from '#conversation/host.ts'
 import { participantOf } from '#conversation/messages/leader/user-views.ts'
 import { viewerBit } from '#conversation/messages/state/amendments.ts'
+import type { Steps } from '#kernel/leader/tasks.ts'
 import type { SessionRow } from '#kernel/state/sessions/sessions.ts'
 import {
   messagesOf,
@@ -15,7 +16,6 @@ import {
   timelineRows
 } from '#kernel/state/sessions/timelines.ts'
 import { lastMessageWith, peekSession } from '../searched-session.ts'
-import type { Steps } from './jobs.ts'
 import { encodePostings, type Layout, type NewDocument } from './postings.ts'
 import { type Entry, newestFirst, type Run } from './scope.ts'
 

@@ -1,4 +1,3 @@
-import type { RouterLimits } from '#kernel/limits.ts'
 import type { SearchFile, SearchHost } from './search-files.ts'
 
 /** Thrown by a read of bytes that no longer exist. The segment must be built again. */
@@ -27,20 +26,18 @@ export class SegmentStore {
   memoryBytes = 0
   diskBytes = 0
   readonly #host: SearchHost
-  readonly #limits: RouterLimits
   /** The least recently used comes first. */
   readonly #inMemory = new Set<StoredBytes>()
   #isWriting = false
   #pausedUntilMs = 0
 
-  constructor(host: SearchHost, limits: RouterLimits) {
+  constructor(host: SearchHost) {
     this.#host = host
-    this.#limits = limits
   }
 
   /** Whether another segment may be built. A few builds at once can exceed the limits slightly. */
   get hasRoom(): boolean {
-    const { searchMemoryBytes } = this.#limits
+    const { searchMemoryBytes } = this.#host.limits
     return this.memoryBytes < (this.#mayWrite() ? 1.25 : 1) * searchMemoryBytes
   }
 
@@ -78,11 +75,11 @@ export class SegmentStore {
   #mayWrite(): boolean {
     const { env, searchFiles, diskLow } = this.#host
     const isUsable = searchFiles !== undefined && !diskLow() && env.nowMs() >= this.#pausedUntilMs
-    return isUsable && this.diskBytes < this.#limits.searchDiskBytes
+    return isUsable && this.diskBytes < this.#host.limits.searchDiskBytes
   }
 
   #spill(): void {
-    const isOver = this.memoryBytes > this.#limits.searchMemoryBytes
+    const isOver = this.memoryBytes > this.#host.limits.searchMemoryBytes
     if (!isOver || this.#isWriting || !this.#mayWrite()) return
     const stored = this.#inMemory.values().next().value!
     this.#isWriting = true
