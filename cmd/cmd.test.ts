@@ -1,6 +1,7 @@
 import { mkdirSync } from 'node:fs'
 import { RingsetError } from '@ringset/base'
 import type { ClusterStatus } from '@ringset/control/status'
+import { fail, ok, warn } from '@ringset/operations/doctor'
 import {
   bytesText,
   clean,
@@ -8,8 +9,7 @@ import {
   durationText,
   reportFailure,
   tableLines
-} from '@ringset/operations/cli'
-import { fail, ok, warn } from '@ringset/operations/doctor'
+} from '@ringset/operations/terminal'
 import type { RoutingTable } from '@ringset/routing-table'
 import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { CommanderError } from 'commander'

@@ -1,4 +1,4 @@
-import { withProgram } from '@ringset/operations/cli'
+import { withProgram } from '@ringset/operations/terminal'
 import { afterEach, expect, it, vi } from 'vitest'
 
 afterEach(() => {

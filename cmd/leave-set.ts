@@ -1,4 +1,4 @@
-import { exitCodes, type JsonOptions, note, print, printJson } from '@ringset/operations/cli'
+import type { JsonOptions } from '@ringset/operations/cli'
 import { nodesOf, type RetiredSet, retireSet, type SetTarget } from '@ringset/operations/launch'
 import type { DeployedSets } from '@ringset/operations/machines'
 import {
@@ -8,6 +8,7 @@ import {
   secondsSince,
   slotsText
 } from '@ringset/operations/operators'
+import { exitCodes, note, print, printJson } from '@ringset/operations/terminal'
 import { pauseText } from './output/plan-lines.ts'
 
 /** Context of a command that changes sets. */

@@ -1,7 +1,7 @@
 import { RingsetError } from '@ringset/base'
 import { readUser, type TypedUser, Unreadable } from '@ringset/base/input'
 import type { ApiCalls } from '@ringset/net/rpc'
-import { clean, note, withoutSecrets } from '@ringset/operations/cli'
+import { clean, note, withoutSecrets } from '@ringset/operations/terminal'
 import type { Argument, Command, Option } from 'commander'
 
 /** An argument or an option that names users. */

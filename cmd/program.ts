@@ -6,7 +6,7 @@ import {
   refusePastedSecrets,
   registerCommandNames,
   tableLines
-} from '@ringset/operations/cli'
+} from '@ringset/operations/terminal'
 import { Command, Help } from 'commander'
 import { commandTable } from './command-table.ts'
 import { beginsWith, refuseGuessedCommand } from './command-words.ts'

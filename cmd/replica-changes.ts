@@ -2,11 +2,7 @@ import { RingsetError } from '@ringset/base'
 import { weakenedByRemoval } from '@ringset/control/health'
 import {
   type ClusterOptions,
-  destructive,
   inMaintenance,
-  note,
-  print,
-  printJson,
   wholeNumber,
   withCluster,
   withControl
@@ -18,6 +14,7 @@ import {
   type PlacedReplica,
   ReplicaOperator
 } from '@ringset/operations/operators'
+import { destructive, note, print, printJson } from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 
 type ForcedOptions = ClusterOptions & { readonly force?: true; readonly acceptRisk?: true }

@@ -1,4 +1,4 @@
-import { outliveTerminal, reportFailure, requireDecoded } from '@ringset/operations/cli'
+import { outliveTerminal, reportFailure, requireDecoded } from '@ringset/operations/terminal'
 import { refuseGuessedCommand } from './command-words.ts'
 import { createProgram } from './program.ts'
 

@@ -1,4 +1,4 @@
-import { reportFailure } from '@ringset/operations/cli'
+import { reportFailure } from '@ringset/operations/terminal'
 import { readText, writtenFiles } from '@ringset/test/tidy/files.ts'
 import type { Argument, Option } from 'commander'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'

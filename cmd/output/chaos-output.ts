@@ -12,7 +12,7 @@ import {
   tableLines,
   widthOf,
   wrap
-} from '@ringset/operations/cli'
+} from '@ringset/operations/terminal'
 import {
   adviceText,
   type ChaosProgress,

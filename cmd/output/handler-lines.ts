@@ -1,5 +1,5 @@
 import type { HandlerStatsView, HandlerView } from '@ringset/control/status'
-import { clean, paint, tableLines } from '@ringset/operations/cli'
+import { clean, paint, tableLines } from '@ringset/operations/terminal'
 
 const errorOutcomes = ['failed', 'timeout', 'lost', 'overloaded', 'unavailable']
 const busiestRows = 30

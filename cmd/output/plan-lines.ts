@@ -1,5 +1,4 @@
 import { getOrInsert } from '@ringset/base/collections'
-import { bytesText, clean, tableLines } from '@ringset/operations/cli'
 import {
   bytesOf,
   type MoveProgress,
@@ -8,6 +7,7 @@ import {
   slotsText,
   usualMs
 } from '@ringset/operations/operators'
+import { bytesText, clean, tableLines } from '@ringset/operations/terminal'
 
 export const nothingToMove = 'nothing to move: every slot is in its target set'
 

@@ -1,6 +1,6 @@
 import { counted, grouped } from '@ringset/base'
-import { canRedraw, clean, durationText, LiveView, note, paint } from '@ringset/operations/cli'
 import type { RolledNode, RollProgress } from '@ringset/operations/roll'
+import { canRedraw, clean, durationText, LiveView, note, paint } from '@ringset/operations/terminal'
 import type { Probe, Proof } from '@ringset/verify/traffic'
 import { drainProgressText } from './drain-progress.ts'
 

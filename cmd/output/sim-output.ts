@@ -1,5 +1,5 @@
 import { grouped } from '@ringset/base'
-import { canRedraw, clean, paint, print } from '@ringset/operations/cli'
+import { canRedraw, clean, paint, print } from '@ringset/operations/terminal'
 import { type CoveragePoint, type SimOptions, type SimVerdict, simulate } from '@ringset/verify/sim'
 
 /** A seed that violated an invariant, and the command that reproduces it. */

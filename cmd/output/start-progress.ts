@@ -1,5 +1,5 @@
-import { canRedraw, LiveView, note } from '@ringset/operations/cli'
 import type { Readiness } from '@ringset/operations/launch'
+import { canRedraw, LiveView, note } from '@ringset/operations/terminal'
 
 const barWidth = 30
 

@@ -13,6 +13,7 @@ import {
   type SetView,
   type SinkView
 } from '@ringset/control/status'
+import { slotsText } from '@ringset/operations/operators'
 import {
   bytesText,
   type Colour,
@@ -23,8 +24,7 @@ import {
   tableLines,
   withProgram,
   wrapLines
-} from '@ringset/operations/cli'
-import { slotsText } from '@ringset/operations/operators'
+} from '@ringset/operations/terminal'
 import { busiestStatsLines, runningText } from './handler-lines.ts'
 import type { Picture, SetRates } from './rates.ts'
 

@@ -1,5 +1,5 @@
-import { durationText, paint } from '@ringset/operations/cli'
 import type { StopReport } from '@ringset/operations/launch'
+import { durationText, paint } from '@ringset/operations/terminal'
 
 /** How a node exited, as one line. */
 export function stopText({ id, pid, how, ms }: StopReport): string {

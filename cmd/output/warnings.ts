@@ -1,5 +1,5 @@
 import { type ConfigProblem, describeProblem } from '@ringset/control/config'
-import { coloured, note, paint } from '@ringset/operations/cli'
+import { coloured, note, paint } from '@ringset/operations/terminal'
 
 /** Prints the warnings of a valid configuration on stderr. */
 export function noteWarnings(file: string, warnings: readonly ConfigProblem[]): void {

@@ -3,7 +3,8 @@
 import { fileURLToPath } from 'node:url'
 import { registerSettings } from '@ringset/control/config'
 import { nodeFeatures } from '@ringset/features/node'
-import { reportFailure, seconds, wholeNumber, withExample } from '@ringset/operations/cli'
+import { seconds, wholeNumber, withExample } from '@ringset/operations/cli'
+import { reportFailure } from '@ringset/operations/terminal'
 import { groupLimits } from '@ringset/protocol/packets'
 import { Command } from 'commander'
 import {

@@ -2,7 +2,7 @@
 
 import { registerSettings } from '@ringset/control/config'
 import { nodeFeatures } from '@ringset/features/node'
-import { registerCommandNames } from '@ringset/operations/cli'
+import { registerCommandNames } from '@ringset/operations/terminal'
 import { commandTable } from '../../cmd/command-table.ts'
 
 registerSettings(nodeFeatures)

@@ -2,13 +2,8 @@ import { RingsetError } from '@ringset/base'
 import { healthOf } from '@ringset/control/health'
 import type { ClusterControl } from '@ringset/control/interface'
 import type { BackupOptions } from '@ringset/operations/backup'
-import {
-  type ClusterOptions,
-  note,
-  StopSignals,
-  wholeNumber,
-  withControl
-} from '@ringset/operations/cli'
+import { type ClusterOptions, wholeNumber, withControl } from '@ringset/operations/cli'
+import { note, StopSignals } from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 
 /** The code that `backup create` and `backup run` share. */

@@ -3,8 +3,9 @@ import { join } from 'node:path'
 import { counted } from '@ringset/base'
 import type { DataFolder } from '@ringset/control/config'
 import { exclusionsOf, type Manifest } from '@ringset/operations/backup'
-import { print, printText, type TargetOptions, tableLines } from '@ringset/operations/cli'
+import type { TargetOptions } from '@ringset/operations/cli'
 import { secretsFolder } from '@ringset/operations/launch'
+import { print, printText, tableLines } from '@ringset/operations/terminal'
 
 const mebibyte = 1024 * 1024
 

@@ -1,6 +1,5 @@
 import { existsSync } from 'node:fs'
 import { openObjectStore, Repository, scratchFolder } from '@ringset/operations/backup'
-import { clean, note } from '@ringset/operations/cli'
 import { deriveSigningKeys, pathsOf } from '@ringset/operations/deploy'
 import { removeAtExit } from '@ringset/operations/launch'
 import {
@@ -12,6 +11,7 @@ import {
   repositoryOnMachines,
   signatureWarnings
 } from '@ringset/operations/machines'
+import { clean, note } from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 import { accessTo, withSsh } from '../machines/site-options.ts'
 import {

@@ -1,13 +1,7 @@
 import { createBackup, exclusionsOf, verifyBackup } from '@ringset/operations/backup'
-import {
-  note,
-  printJson,
-  withCluster,
-  withExample,
-  withFoundData,
-  withJson
-} from '@ringset/operations/cli'
+import { withCluster, withExample, withFoundData, withJson } from '@ringset/operations/cli'
 import { isBackupName } from '@ringset/operations/machines'
+import { note, printJson } from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 import { type CreateOptions, withBackup, withContent } from './backup-content.ts'
 import { clusterFolderOf, printBackup, printContent, reportOf } from './backup-lines.ts'

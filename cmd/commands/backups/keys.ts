@@ -1,16 +1,7 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { RingsetError } from '@ringset/base'
-import {
-  type JsonOptions,
-  note,
-  print,
-  printJson,
-  printText,
-  withExample,
-  withFoundData,
-  withJson
-} from '@ringset/operations/cli'
+import { type JsonOptions, withExample, withFoundData, withJson } from '@ringset/operations/cli'
 import {
   addRecoveryKey,
   bundleName,
@@ -22,6 +13,7 @@ import {
 } from '@ringset/operations/deploy'
 import { secretsFolder } from '@ringset/operations/launch'
 import { isDeployment } from '@ringset/operations/machines'
+import { note, print, printJson, printText } from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 import { type RepositoryOptions, readRecoveryKey, settingsOf } from './repository.ts'
 

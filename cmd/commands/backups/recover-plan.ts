@@ -1,9 +1,9 @@
 import { counted } from '@ringset/base'
 import { type Copy, isEmpty, messagesOf, stoppedText } from '@ringset/control/status'
-import { tableLines } from '@ringset/operations/cli'
 import { slotsText } from '@ringset/operations/operators'
 import { type ArbiterRecoveryPlan, isDamaged, type RepairPlan } from '@ringset/operations/recovery'
 import type { ResumePlan } from '@ringset/operations/repair-steps'
+import { tableLines } from '@ringset/operations/terminal'
 
 const notExported = 'Recalled, erased and disappearing messages are not exported.'
 

@@ -5,17 +5,11 @@ import { dataFolder } from '@ringset/control/config'
 import type { ClusterControl } from '@ringset/control/interface'
 import { savedReplayIn } from '@ringset/operations/backup'
 import {
-  isConfirmed,
-  note,
-  ProgressLine,
-  print,
-  printJson,
   sampleOf,
   targetWords,
   withCluster,
   withControl,
   withPace,
-  withYes,
   wordList
 } from '@ringset/operations/cli'
 import { retireSet } from '@ringset/operations/launch'
@@ -31,6 +25,14 @@ import {
   survivorsOf
 } from '@ringset/operations/recovery'
 import { exportDropped } from '@ringset/operations/repair-steps'
+import {
+  isConfirmed,
+  note,
+  ProgressLine,
+  print,
+  printJson,
+  withYes
+} from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 import { withSetTarget } from '../../set-target.ts'
 import { planLines, planReport } from './recover-plan.ts'

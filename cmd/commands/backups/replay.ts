@@ -12,18 +12,16 @@ import {
   RevocationReplay,
   type Source
 } from '@ringset/operations/backup'
+import { type ClusterOptions, endTimeMs, openTarget } from '@ringset/operations/cli'
+import { refuseStoredBackup } from '@ringset/operations/machines'
 import {
   askYesOrNo,
-  type ClusterOptions,
   clean,
-  endTimeMs,
   isInteractive,
   note,
   noteJson,
-  openTarget,
   printText
-} from '@ringset/operations/cli'
-import { refuseStoredBackup } from '@ringset/operations/machines'
+} from '@ringset/operations/terminal'
 import { type AccessChange, permissionOf } from '@ringset/protocol/records'
 import { type Command, Option } from 'commander'
 import { pageOf } from '../users/user-accounts.ts'

@@ -23,22 +23,10 @@ import {
   runBackup
 } from '@ringset/operations/backup'
 import {
-  bytesText,
-  clean,
   credentialFileOf,
   type DataOptions,
   durationMs,
-  exitCodeOf,
-  exitCodes,
-  inputText,
   type JsonOptions,
-  note,
-  print,
-  printJson,
-  printText,
-  reportFailure,
-  StopSignals,
-  tableLines,
   wholeNumber,
   withCluster,
   withControl,
@@ -64,6 +52,20 @@ import {
   listOnMachines,
   runOnMachine
 } from '@ringset/operations/machines'
+import {
+  bytesText,
+  clean,
+  exitCodeOf,
+  exitCodes,
+  inputText,
+  note,
+  print,
+  printJson,
+  printText,
+  reportFailure,
+  StopSignals,
+  tableLines
+} from '@ringset/operations/terminal'
 import { clusterVersionOf } from '@ringset/routing-table'
 import type { Command } from 'commander'
 import { accessTo, withSsh } from '../machines/site-options.ts'

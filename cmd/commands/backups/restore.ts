@@ -8,19 +8,11 @@ import {
 } from '@ringset/control/config'
 import { planTakeover } from '@ringset/operations/backup'
 import {
-  clean,
-  isConfirmed,
   matching,
-  note,
-  paint,
-  print,
-  printJson,
-  printText,
   sampleOf,
   seconds,
   withCluster,
   withControl,
-  withPlanOptions,
   withSecrets
 } from '@ringset/operations/cli'
 import { keepKeyText } from '@ringset/operations/deploy'
@@ -41,6 +33,16 @@ import {
   trialRefusal,
   withSurvivors
 } from '@ringset/operations/machines'
+import {
+  clean,
+  isConfirmed,
+  note,
+  paint,
+  print,
+  printJson,
+  printText,
+  withPlanOptions
+} from '@ringset/operations/terminal'
 import { modeOf } from '@ringset/routing-table'
 import { isClosed } from '@ringset/routing-table/access'
 import { type Command, Option } from 'commander'

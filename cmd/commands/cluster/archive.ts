@@ -10,19 +10,21 @@ import {
 } from '@ringset/operations/backup'
 import {
   type ClusterOptions,
+  sampleOf,
+  withCluster,
+  withControl,
+  withExample
+} from '@ringset/operations/cli'
+import {
   clean,
   isConfirmed,
   note,
   print,
   printJson,
   printText,
-  sampleOf,
   tableLines,
-  withCluster,
-  withControl,
-  withExample,
   withPlanOptions
-} from '@ringset/operations/cli'
+} from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 import { backupArgument, withBackupFolder, withBackupSource } from '../backups/backup-source.ts'
 

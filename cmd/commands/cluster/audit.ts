@@ -2,17 +2,13 @@ import { RingsetError } from '@ringset/base'
 import type { ClusterControl, ResponseOf } from '@ringset/control/interface'
 import {
   type ClusterOptions,
-  clean,
-  note,
   notePartial,
-  print,
-  printJson,
   startTimeMs,
-  tableLines,
   wholeNumber,
   withCluster,
   withControl
 } from '@ringset/operations/cli'
+import { clean, note, print, printJson, tableLines } from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 
 interface AuditOptions extends ClusterOptions {

@@ -1,18 +1,9 @@
 import { counted } from '@ringset/base'
 import type { ClusterControl } from '@ringset/control/interface'
 import { findingText } from '@ringset/control/status'
-import {
-  type ClusterOptions,
-  exitCodes,
-  note,
-  print,
-  printJson,
-  sampleOf,
-  withCluster,
-  withControl,
-  withProgress
-} from '@ringset/operations/cli'
+import { type ClusterOptions, sampleOf, withCluster, withControl } from '@ringset/operations/cli'
 import { arbiterGroup, type ComparisonReport, ReplicaOperator } from '@ringset/operations/operators'
+import { exitCodes, note, print, printJson, withProgress } from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 
 type Options = ClusterOptions & { readonly arbiters?: true }

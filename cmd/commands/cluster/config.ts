@@ -8,18 +8,16 @@ import {
   fieldDocs,
   readYaml
 } from '@ringset/control/config'
+import { type JsonOptions, withExample, withJson } from '@ringset/operations/cli'
 import {
   exitCodes,
-  type JsonOptions,
   note,
   paint,
   print,
   printJson,
   printText,
-  tableLines,
-  withExample,
-  withJson
-} from '@ringset/operations/cli'
+  tableLines
+} from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 import { noteWarnings } from '../../output/warnings.ts'
 import { addSettingsCommands } from './settings.ts'

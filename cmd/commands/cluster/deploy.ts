@@ -4,16 +4,9 @@ import { defaultDeployDirectory, installed } from '@ringset/control/config'
 import {
   type JsonOptions,
   matching,
-  note,
-  paint,
-  print,
-  printJson,
-  printText,
-  tableLines,
   wholeNumber,
   withExample,
   withJson,
-  withProgram,
   wordList
 } from '@ringset/operations/cli'
 import {
@@ -36,6 +29,15 @@ import {
   webServers
 } from '@ringset/operations/deploy'
 import { isThisMachine, mustKeepGuarantees } from '@ringset/operations/machines'
+import {
+  note,
+  paint,
+  print,
+  printJson,
+  printText,
+  tableLines,
+  withProgram
+} from '@ringset/operations/terminal'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { guaranteeLines } from '../machines/guarantee-lines.ts'
 import { addInstallCommands } from '../machines/install.ts'

@@ -2,22 +2,19 @@ import { counted } from '@ringset/base'
 import { checksOf, type Finding, type Level } from '@ringset/control/health'
 import { nodeFeatures } from '@ringset/features/node'
 import { toolFeatures } from '@ringset/features/tools'
+import { type ClusterOptions, targetWords, withCluster, withSecrets } from '@ringset/operations/cli'
+import { diagnose } from '@ringset/operations/doctor'
+import { defaultSsh, openShell } from '@ringset/operations/machines'
 import {
-  type ClusterOptions,
   type Colour,
   exitCodes,
   paint,
   print,
   printJson,
   tableRows,
-  targetWords,
-  withCluster,
   withProgram,
-  withSecrets,
   wrapLines
-} from '@ringset/operations/cli'
-import { diagnose } from '@ringset/operations/doctor'
-import { defaultSsh, openShell } from '@ringset/operations/machines'
+} from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 import { withSsh } from '../machines/site-options.ts'
 

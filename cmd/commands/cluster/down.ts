@@ -1,15 +1,12 @@
 import {
   type DataOptions,
-  exitCodes,
   type JsonOptions,
-  print,
-  printJson,
-  StopSignals,
   withExample,
   withFoundData,
   withJson
 } from '@ringset/operations/cli'
 import { openCluster } from '@ringset/operations/launch'
+import { exitCodes, print, printJson, StopSignals } from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 import { stopText } from '../../output/stop-text.ts'
 

@@ -5,16 +5,8 @@ import type { ClusterControl } from '@ringset/control/interface'
 import { clusterStatus } from '@ringset/control/status'
 import {
   type ClusterOptions,
-  clean,
-  destructive,
-  note,
-  print,
-  printJson,
-  printJsonLine,
-  StopSignals,
   sampleOf,
   startTimeMs,
-  tableLines,
   wholeNumber,
   withCluster,
   withControl,
@@ -22,6 +14,16 @@ import {
   wordList
 } from '@ringset/operations/cli'
 import { SettingsOperator } from '@ringset/operations/operators'
+import {
+  clean,
+  destructive,
+  note,
+  print,
+  printJson,
+  printJsonLine,
+  StopSignals,
+  tableLines
+} from '@ringset/operations/terminal'
 import type { PublicEvent } from '@ringset/services/foundation'
 import { type Command, InvalidArgumentError } from 'commander'
 import { sinkLines } from '../../output/status-lines.ts'

@@ -1,15 +1,7 @@
 import { type ErrorCode, errorCodes, RingsetError } from '@ringset/base'
 import { nearest } from '@ringset/control/config'
-import {
-  type JsonOptions,
-  paint,
-  print,
-  printJson,
-  printText,
-  tableLines,
-  withExample,
-  withJson
-} from '@ringset/operations/cli'
+import { type JsonOptions, withExample, withJson } from '@ringset/operations/cli'
+import { paint, print, printJson, printText, tableLines } from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 import { errorPage } from '../../output/error-page.ts'
 

@@ -2,19 +2,21 @@ import { RingsetError } from '@ringset/base'
 import {
   type ClusterOptions,
   durationMs,
+  startTimeMs,
+  wholeNumber,
+  withCluster,
+  withControl,
+  wordList
+} from '@ringset/operations/cli'
+import { type KeyChange, KeyOperator } from '@ringset/operations/operators'
+import {
   mustConfirm,
   note,
   print,
   printJson,
-  startTimeMs,
   tableLines,
-  wholeNumber,
-  withCluster,
-  withControl,
-  withYes,
-  wordList
-} from '@ringset/operations/cli'
-import { type KeyChange, KeyOperator } from '@ringset/operations/operators'
+  withYes
+} from '@ringset/operations/terminal'
 import {
   type ApiKey,
   apiScopes,

@@ -2,17 +2,16 @@
 
 import { RingsetError } from '@ringset/base'
 import { LeakOperator, type LeakReport } from '@ringset/operations/backup'
+import { type ClusterOptions, withControl } from '@ringset/operations/cli'
 import {
-  type ClusterOptions,
   type ConfirmOptions,
   clean,
   exitCodes,
   mustConfirm,
   note,
   printJson,
-  printText,
-  withControl
-} from '@ringset/operations/cli'
+  printText
+} from '@ringset/operations/terminal'
 import { section } from '../backups/replay-text.ts'
 
 export interface LeakOptions extends ClusterOptions, Omit<ConfirmOptions, 'json'> {

@@ -25,19 +25,15 @@ import {
   type DataOptions,
   type JsonOptions,
   matching,
-  note,
-  print,
-  printJson,
-  tableLines,
   wholeTime,
   withCluster,
   withControl,
   withData,
   withExample,
   withFoundData,
-  withJson,
-  withProgram
+  withJson
 } from '@ringset/operations/cli'
+import { note, print, printJson, tableLines, withProgram } from '@ringset/operations/terminal'
 import { Argument, type Command, InvalidArgumentError } from 'commander'
 
 type PkiOptions = DataOptions & JsonOptions

@@ -6,16 +6,18 @@ import { dataFolder, loadConfig } from '@ringset/control/config'
 import {
   type DataOptions,
   type JsonOptions,
+  withExample,
+  withFoundData,
+  withJson
+} from '@ringset/operations/cli'
+import {
   note,
   paint,
   print,
   printJson,
   StopSignals,
-  withExample,
-  withFoundData,
-  withJson,
   withProgram
-} from '@ringset/operations/cli'
+} from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 
 interface InitOptions extends DataOptions, JsonOptions {

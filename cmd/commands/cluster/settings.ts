@@ -1,8 +1,13 @@
 import { isDeepStrictEqual } from 'node:util'
 import { counted, RingsetError } from '@ringset/base'
 import { checkSettable, typedValue } from '@ringset/control/config'
+import { type ClusterOptions, wholeNumber, withCluster, withControl } from '@ringset/operations/cli'
 import {
-  type ClusterOptions,
+  type SettingsChange,
+  SettingsOperator,
+  type SettingsVersion
+} from '@ringset/operations/operators'
+import {
   clean,
   confirmingDeletion,
   exitCodes,
@@ -12,16 +17,8 @@ import {
   printJson,
   printText,
   tableLines,
-  wholeNumber,
-  withCluster,
-  withControl,
   withYes
-} from '@ringset/operations/cli'
-import {
-  type SettingsChange,
-  SettingsOperator,
-  type SettingsVersion
-} from '@ringset/operations/operators'
+} from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 import { stringify } from 'yaml'
 

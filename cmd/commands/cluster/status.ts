@@ -5,16 +5,9 @@ import { checksOf, clusterChecks, healthOf, sentence } from '@ringset/control/he
 import type { ClusterControl, ClusterSample } from '@ringset/control/interface'
 import { nodeFeatures } from '@ringset/features/node'
 import { toolFeatures } from '@ringset/features/tools'
-import {
-  type ClusterOptions,
-  exitCodes,
-  print,
-  printJson,
-  sampleOf,
-  withCluster,
-  withControl
-} from '@ringset/operations/cli'
+import { type ClusterOptions, sampleOf, withCluster, withControl } from '@ringset/operations/cli'
 import { deploymentChecks, machineFaults, publicReach } from '@ringset/operations/doctor'
+import { exitCodes, print, printJson } from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 import { pictureOf } from '../../output/rates.ts'
 import { statusLines } from '../../output/status-lines.ts'

@@ -17,19 +17,8 @@ import { fencedRaftGroups } from '@ringset/control/health'
 import { packagePath } from '@ringset/control/machine'
 import { type ClusterStatus, clusterStatus } from '@ringset/control/status'
 import {
-  canRedraw,
   type DataOptions,
-  durationText,
-  exitCodes,
   type JsonOptions,
-  LiveView,
-  note,
-  paint,
-  print,
-  printJson,
-  printText,
-  program,
-  StopSignals,
   withData,
   withExample,
   withJson
@@ -40,6 +29,19 @@ import {
   startCluster,
   unlistedSets
 } from '@ringset/operations/launch'
+import {
+  canRedraw,
+  durationText,
+  exitCodes,
+  LiveView,
+  note,
+  paint,
+  print,
+  printJson,
+  printText,
+  program,
+  StopSignals
+} from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 import { clusterEvents } from '../../output/cluster-events.ts'
 import { type Picture, pictureOf } from '../../output/rates.ts'

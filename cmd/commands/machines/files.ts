@@ -1,14 +1,8 @@
 import { counted, RingsetError } from '@ringset/base'
 import { loadConfig } from '@ringset/control/config'
-import {
-  type ClusterOptions,
-  print,
-  printJson,
-  withCluster,
-  withControl,
-  withExample
-} from '@ringset/operations/cli'
+import { type ClusterOptions, withCluster, withControl, withExample } from '@ringset/operations/cli'
 import { FileMove, openRequest } from '@ringset/operations/machines'
+import { print, printJson } from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 import { type ChangeOptions, change, withChange } from './machine.ts'
 import { storeOf, withStore } from './site-options.ts'

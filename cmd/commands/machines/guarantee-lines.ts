@@ -1,5 +1,5 @@
 import type { Verdict } from '@ringset/control/config'
-import { paint, withProgram } from '@ringset/operations/cli'
+import { paint, withProgram } from '@ringset/operations/terminal'
 
 /** What a deployment guarantees, and how to obtain the missing guarantees. */
 export function guaranteeLines(verdicts: readonly Verdict[]): string[] {

@@ -1,13 +1,6 @@
 import { RingsetError } from '@ringset/base'
 import { defaultDeployDirectory } from '@ringset/control/config'
-import {
-  type JsonOptions,
-  print,
-  printJson,
-  printText,
-  withExample,
-  withJson
-} from '@ringset/operations/cli'
+import { type JsonOptions, withExample, withJson } from '@ringset/operations/cli'
 import { hostsOf, readDeployment, renewCertificate } from '@ringset/operations/deploy'
 import { publicReach } from '@ringset/operations/doctor'
 import {
@@ -21,6 +14,7 @@ import {
   type Site,
   withNodes
 } from '@ringset/operations/machines'
+import { print, printJson, printText } from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 import { guaranteeLines } from './guarantee-lines.ts'
 import { atSite, hostList, type SiteOptions, withSite } from './site-options.ts'

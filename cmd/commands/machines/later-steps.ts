@@ -1,12 +1,5 @@
 import { defaultDeployDirectory } from '@ringset/control/config'
-import {
-  isConfirmed,
-  print,
-  printJson,
-  printText,
-  withExample,
-  withJson
-} from '@ringset/operations/cli'
+import { withExample, withJson } from '@ringset/operations/cli'
 import { hostsOf, readDeployment } from '@ringset/operations/deploy'
 import {
   isThisMachine,
@@ -16,6 +9,7 @@ import {
   surveyOwn,
   uninstall
 } from '@ringset/operations/machines'
+import { isConfirmed, print, printJson, printText } from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 import { type ChangeOptions, change, withChange, withPlan } from './machine.ts'
 import {

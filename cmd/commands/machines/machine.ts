@@ -1,15 +1,9 @@
 import { defaultDeployDirectory } from '@ringset/control/config'
 import {
   inMaintenance,
-  isConfirmed,
   type MaintenanceOptions,
-  note,
-  paint,
-  print,
-  printJson,
   withExample,
-  withLeaseOverride,
-  withPlanOptions
+  withLeaseOverride
 } from '@ringset/operations/cli'
 import {
   type Change,
@@ -20,6 +14,14 @@ import {
   runChange,
   withNodes
 } from '@ringset/operations/machines'
+import {
+  isConfirmed,
+  note,
+  paint,
+  print,
+  printJson,
+  withPlanOptions
+} from '@ringset/operations/terminal'
 import { type Command, Option } from 'commander'
 import {
   atSite,

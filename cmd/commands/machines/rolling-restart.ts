@@ -6,19 +6,10 @@ import type { ClusterControl, ClusterSample } from '@ringset/control/interface'
 import { clusterStatus } from '@ringset/control/status'
 import {
   type ClusterOptions,
-  clean,
-  exitCodes,
-  isInteractive,
-  mustConfirm,
-  note,
-  print,
-  printJson,
-  StopSignals,
   seconds,
   withControl,
   withLeaseOverride,
-  withRate,
-  withYes
+  withRate
 } from '@ringset/operations/cli'
 import {
   isLaunched,
@@ -34,6 +25,17 @@ import {
   restartTimeoutMs,
   rolledCluster
 } from '@ringset/operations/roll'
+import {
+  clean,
+  exitCodes,
+  isInteractive,
+  mustConfirm,
+  note,
+  print,
+  printJson,
+  StopSignals,
+  withYes
+} from '@ringset/operations/terminal'
 import { Probe } from '@ringset/verify/traffic'
 import type { Command } from 'commander'
 import { RollView, rollLines, rollReport } from '../../output/roll-view.ts'

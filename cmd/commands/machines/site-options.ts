@@ -2,19 +2,11 @@ import { existsSync, statSync } from 'node:fs'
 import { posix, resolve } from 'node:path'
 import { RingsetError } from '@ringset/base'
 import { dataFolder } from '@ringset/control/config'
-import {
-  clean,
-  type JsonOptions,
-  note,
-  noteJson,
-  paint,
-  seconds,
-  withJson,
-  wordList
-} from '@ringset/operations/cli'
+import { type JsonOptions, seconds, withJson, wordList } from '@ringset/operations/cli'
 import { isHost, pathsOf, readDeployment, type StoreChoice } from '@ringset/operations/deploy'
 import { withFolderLock } from '@ringset/operations/launch'
 import { defaultSsh, openShell, type Site, withArchive } from '@ringset/operations/machines'
+import { clean, note, noteJson, paint } from '@ringset/operations/terminal'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 
 export interface SiteOptions extends JsonOptions {

@@ -2,16 +2,7 @@ import { RingsetError, version } from '@ringset/base'
 import { installed } from '@ringset/control/config'
 import { stopFault } from '@ringset/control/health'
 import { type ClusterStatus, clusterStatus } from '@ringset/control/status'
-import {
-  clean,
-  inMaintenance,
-  mustConfirm,
-  note,
-  print,
-  printJson,
-  sampleOf,
-  withCluster
-} from '@ringset/operations/cli'
+import { inMaintenance, sampleOf, withCluster } from '@ringset/operations/cli'
 import { RunningCluster } from '@ringset/operations/launch'
 import {
   backUpForUpgrade,
@@ -35,6 +26,7 @@ import {
   runsRelease,
   runsThisProgram
 } from '@ringset/operations/roll'
+import { clean, mustConfirm, note, print, printJson } from '@ringset/operations/terminal'
 import { clusterVersionOf, servingLevel } from '@ringset/routing-table'
 import { type Command, Option } from 'commander'
 import { upgradeLines } from '../../output/status-lines.ts'

@@ -5,9 +5,6 @@ import {
   inOrder,
   messageJson,
   messageLine,
-  note,
-  print,
-  printJson,
   sessionOf,
   staleNote,
   startTimeMs,
@@ -16,6 +13,7 @@ import {
   withCluster,
   withConversation
 } from '@ringset/operations/cli'
+import { note, print, printJson } from '@ringset/operations/terminal'
 import { type Command, Option } from 'commander'
 
 interface HistoryOptions extends ConversationOptions {

@@ -2,15 +2,9 @@ import { waitUntil } from '@ringset/base/async'
 import { readCredential } from '@ringset/control/config'
 import type { ClusterControl } from '@ringset/control/interface'
 import { type Hop, HopTrace, preciseWallMs } from '@ringset/net'
-import {
-  clean,
-  credentialFileOf,
-  note,
-  print,
-  sampleOf,
-  type TargetOptions
-} from '@ringset/operations/cli'
+import { credentialFileOf, sampleOf, type TargetOptions } from '@ringset/operations/cli'
 import { formerTable } from '@ringset/operations/operators'
+import { clean, note, print } from '@ringset/operations/terminal'
 import { parseSession } from '@ringset/protocol'
 import type { RoutingTable } from '@ringset/routing-table'
 import { compileTable, encodeTable } from '@ringset/routing-table/codec'

@@ -4,12 +4,7 @@ import {
   bodyOf,
   type ContentOptions,
   type ConversationOptions,
-  clean,
-  durationText,
   msgidArgument,
-  note,
-  print,
-  printJson,
   sessionOf,
   withClient,
   withCluster,
@@ -17,6 +12,7 @@ import {
   withControl,
   withConversation
 } from '@ringset/operations/cli'
+import { clean, durationText, note, print, printJson } from '@ringset/operations/terminal'
 import {
   type Attachment,
   type BasicClient,

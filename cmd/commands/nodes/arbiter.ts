@@ -2,15 +2,12 @@ import type { ClusterControl } from '@ringset/control/interface'
 import { clusterStatus } from '@ringset/control/status'
 import {
   type ClusterOptions,
-  note,
-  print,
-  printJson,
   sampleOf,
-  tableLines,
   withCluster,
   withControl,
   withExample
 } from '@ringset/operations/cli'
+import { note, print, printJson, tableLines } from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 import { addMemberCommands } from '../../replica-changes.ts'
 

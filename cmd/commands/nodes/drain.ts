@@ -1,18 +1,10 @@
 import { RingsetError } from '@ringset/base'
 import { stopFault } from '@ringset/control/health'
 import type { ClusterControl } from '@ringset/control/interface'
-import {
-  type ClusterOptions,
-  clean,
-  exitCodes,
-  note,
-  print,
-  printJson,
-  withCluster,
-  withControl
-} from '@ringset/operations/cli'
+import { type ClusterOptions, withCluster, withControl } from '@ringset/operations/cli'
 import { neededError, ZoneOperator } from '@ringset/operations/operators'
 import { Stops } from '@ringset/operations/roll'
+import { clean, exitCodes, note, print, printJson } from '@ringset/operations/terminal'
 import { isDrained, zoneOfNode } from '@ringset/routing-table'
 import type { Command } from 'commander'
 import { type DrainOptions, runPlan, showDrain } from './zone.ts'

@@ -1,16 +1,8 @@
 /* `ringset node list` and `ringset set list`: one table of `ringset status` each. */
 
 import { clusterStatus } from '@ringset/control/status'
-import {
-  type ClusterOptions,
-  durationText,
-  print,
-  printJson,
-  sampleOf,
-  tableLines,
-  withCluster,
-  withControl
-} from '@ringset/operations/cli'
+import { type ClusterOptions, sampleOf, withCluster, withControl } from '@ringset/operations/cli'
+import { durationText, print, printJson, tableLines } from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 
 export function configureNodeList(command: Command): void {

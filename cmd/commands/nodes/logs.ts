@@ -3,16 +3,9 @@ import { open } from 'node:fs/promises'
 import { RingsetError } from '@ringset/base'
 import { pause } from '@ringset/base/async'
 import { dataFolder, installed, loadConfig } from '@ringset/control/config'
-import {
-  clean,
-  type DataOptions,
-  StopSignals,
-  wholeNumber,
-  withExample,
-  withFoundData,
-  writeOut
-} from '@ringset/operations/cli'
+import { type DataOptions, wholeNumber, withExample, withFoundData } from '@ringset/operations/cli'
 import { pathsOf, quoted, unitOf } from '@ringset/operations/deploy'
+import { clean, StopSignals, writeOut } from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 import { accessTo, withSsh } from '../machines/site-options.ts'
 

@@ -5,17 +5,9 @@ import { type ClusterConfig, dataFolder, type NodeConfig } from '@ringset/contro
 import { nodeFeatures } from '@ringset/features/node'
 import { toolFeatures } from '@ringset/features/tools'
 import {
-  clean,
   type DataOptions,
-  exitCodes,
   type JsonOptions,
-  note,
-  print,
-  printJson,
-  reportFailure,
-  StopSignals,
   withData,
-  withDiskFault,
   withExample,
   withFoundData,
   withJson,
@@ -31,6 +23,16 @@ import {
   restartsAfterFailure,
   type StopReport
 } from '@ringset/operations/launch'
+import {
+  clean,
+  exitCodes,
+  note,
+  print,
+  printJson,
+  reportFailure,
+  StopSignals,
+  withDiskFault
+} from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 import { interruptionLine, stopText } from '../../output/stop-text.ts'
 

@@ -3,17 +3,19 @@ import { pause } from '@ringset/base/async'
 import type { ClusterControl, ClusterSample } from '@ringset/control/interface'
 import {
   type ClusterOptions,
-  canRedraw,
-  LiveView,
-  paint,
-  print,
-  printJsonLine,
-  StopSignals,
   seconds,
   wholeNumber,
   withCluster,
   withControl
 } from '@ringset/operations/cli'
+import {
+  canRedraw,
+  LiveView,
+  paint,
+  print,
+  printJsonLine,
+  StopSignals
+} from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 import { type Picture, pictureOf } from '../../output/rates.ts'
 import { statusLines } from '../../output/status-lines.ts'

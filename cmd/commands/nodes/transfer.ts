@@ -1,10 +1,6 @@
 import {
   type ClusterOptions,
   type JsonOptions,
-  note,
-  ProgressLine,
-  print,
-  printJson,
   seconds,
   wholeNumber,
   withCluster,
@@ -12,6 +8,7 @@ import {
   withExample
 } from '@ringset/operations/cli'
 import { type DrainReport, TransferOperator } from '@ringset/operations/operators'
+import { note, ProgressLine, print, printJson } from '@ringset/operations/terminal'
 import { type Command, InvalidArgumentError } from 'commander'
 import { drainProgressText } from '../../output/drain-progress.ts'
 

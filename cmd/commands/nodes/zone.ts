@@ -1,21 +1,13 @@
 import { counted } from '@ringset/base'
 import type { ClusterControl } from '@ringset/control/interface'
-import {
-  type ClusterOptions,
-  note,
-  ProgressLine,
-  print,
-  printJson,
-  withCluster,
-  withControl,
-  withExample
-} from '@ringset/operations/cli'
+import { type ClusterOptions, withCluster, withControl, withExample } from '@ringset/operations/cli'
 import {
   type DrainPlan,
   neededError,
   ZoneOperator,
   type ZoneReport
 } from '@ringset/operations/operators'
+import { note, ProgressLine, print, printJson } from '@ringset/operations/terminal'
 import { nodeOfZone } from '@ringset/routing-table'
 import type { Command } from 'commander'
 

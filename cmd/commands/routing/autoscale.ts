@@ -13,12 +13,8 @@ import {
   type ScaleSettings
 } from '@ringset/operations/autoscale'
 import {
-  clean,
   inMaintenance,
   type JsonOptions,
-  note,
-  print,
-  StopSignals,
   sampleOf,
   withExample,
   withFoundData,
@@ -26,6 +22,7 @@ import {
 } from '@ringset/operations/cli'
 import type { SetTarget } from '@ringset/operations/launch'
 import { SettingsOperator } from '@ringset/operations/operators'
+import { clean, note, print, StopSignals } from '@ringset/operations/terminal'
 import { failureText } from '@ringset/services/records'
 import type { Command } from 'commander'
 import { type SetTargetOptions, withSetTarget } from '../../set-target.ts'

@@ -8,11 +8,6 @@ import {
 } from '@ringset/control/status'
 import {
   type ClusterOptions,
-  clean,
-  note,
-  print,
-  printJson,
-  tableLines,
   uidList,
   withCluster,
   withControl,
@@ -25,6 +20,7 @@ import {
   type CanaryReport,
   type RuleView
 } from '@ringset/operations/operators'
+import { clean, note, print, printJson, tableLines } from '@ringset/operations/terminal'
 import { tableLimits, tenantNamed } from '@ringset/routing-table'
 import { serviceOfHandler } from '@ringset/routing-table/handlers'
 import { type Command, InvalidArgumentError } from 'commander'

@@ -3,14 +3,11 @@ import type { ChosenGateway, ResponseOf } from '@ringset/control/interface'
 import {
   type ClusterOptions,
   matching,
-  paint,
-  print,
-  printJson,
-  tableLines,
   withCluster,
   withControl,
   wordList
 } from '@ringset/operations/cli'
+import { paint, print, printJson, tableLines } from '@ringset/operations/terminal'
 import { type Command, InvalidArgumentError } from 'commander'
 
 interface ExplainOptions extends ClusterOptions {

@@ -1,17 +1,5 @@
 import { RingsetError } from '@ringset/base'
-import {
-  type ClusterOptions,
-  exitCodes,
-  note,
-  paint,
-  print,
-  printJson,
-  tableLines,
-  withCluster,
-  withControl,
-  withExample,
-  withProgress
-} from '@ringset/operations/cli'
+import { type ClusterOptions, withCluster, withControl, withExample } from '@ringset/operations/cli'
 import {
   type CarryOptions,
   type Pinned,
@@ -21,6 +9,15 @@ import {
   SlotOperator,
   slotsText
 } from '@ringset/operations/operators'
+import {
+  exitCodes,
+  note,
+  paint,
+  print,
+  printJson,
+  tableLines,
+  withProgress
+} from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 import { pauseText, planLines, progressText } from '../../output/plan-lines.ts'
 

@@ -1,17 +1,8 @@
 import type { ResponseOf } from '@ringset/control/interface'
 import { type HandlerRoute, handlerRoutes, handlerViews } from '@ringset/control/status'
-import {
-  type ClusterOptions,
-  clean,
-  exitCodes,
-  paint,
-  print,
-  printJson,
-  tableLines,
-  withCluster,
-  withControl
-} from '@ringset/operations/cli'
+import { type ClusterOptions, withCluster, withControl } from '@ringset/operations/cli'
 import { CanaryOperator } from '@ringset/operations/operators'
+import { clean, exitCodes, paint, print, printJson, tableLines } from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 
 export function configureRoute(command: Command): void {

@@ -2,19 +2,13 @@ import { existsSync } from 'node:fs'
 import { RingsetError } from '@ringset/base'
 import { clientPorts, dataFolder } from '@ringset/control/config'
 import {
-  clean,
   inMaintenance,
   type JsonOptions,
   matching,
-  mustConfirm,
-  print,
-  printJson,
   wholeNumber,
   withExample,
   withFoundData,
-  withPace,
-  withPlanOptions,
-  withProgress
+  withPace
 } from '@ringset/operations/cli'
 import { type ProcessLayout, pathsOf, processLayouts } from '@ringset/operations/deploy'
 import {
@@ -33,6 +27,14 @@ import {
   SetOperator,
   secondsSince
 } from '@ringset/operations/operators'
+import {
+  clean,
+  mustConfirm,
+  print,
+  printJson,
+  withPlanOptions,
+  withProgress
+} from '@ringset/operations/terminal'
 import { type Command, Option } from 'commander'
 import {
   leaveCluster,

@@ -1,16 +1,11 @@
 import {
   type ClusterOptions,
-  exitCodes,
   type JsonOptions,
-  note,
   parsed,
-  print,
-  printJson,
   withCluster,
   withControl,
   withExample,
-  withPace,
-  withProgress
+  withPace
 } from '@ringset/operations/cli'
 import {
   type AbortReport,
@@ -23,6 +18,7 @@ import {
   SlotOperator,
   slotsText
 } from '@ringset/operations/operators'
+import { exitCodes, note, print, printJson, withProgress } from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 import { nothingToMove, pauseText, planLines, progressText } from '../../output/plan-lines.ts'
 

@@ -4,19 +4,21 @@ import { getOrInsert } from '@ringset/base/collections'
 import type { ClusterControl } from '@ringset/control/interface'
 import {
   type ClusterOptions,
-  clean,
-  note,
-  paint,
-  print,
-  printJson,
-  StopSignals,
-  tableLines,
   wholeNumber,
   wholeTime,
   withCluster,
   withControl
 } from '@ringset/operations/cli'
 import { type Adoption, formerTable, watchAdoptions } from '@ringset/operations/operators'
+import {
+  clean,
+  note,
+  paint,
+  print,
+  printJson,
+  StopSignals,
+  tableLines
+} from '@ringset/operations/terminal'
 import { placementText, type RoutingTable, slotTotal } from '@ringset/routing-table'
 import { type Command, Option } from 'commander'
 import { arrivalText, tableChanges } from '../../output/table-changes.ts'

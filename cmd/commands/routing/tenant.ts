@@ -1,18 +1,10 @@
 import { counted, RingsetError } from '@ringset/base'
 import {
   type ClusterOptions,
-  clean,
-  confirmingDeletion,
-  exitCodes,
-  note,
-  print,
-  printJson,
-  tableLines,
   withCluster,
   withControl,
   withExample,
   withPace,
-  withProgress,
   wordList
 } from '@ringset/operations/cli'
 import {
@@ -24,6 +16,16 @@ import {
   type TenantPlan,
   type TenantReport
 } from '@ringset/operations/operators'
+import {
+  clean,
+  confirmingDeletion,
+  exitCodes,
+  note,
+  print,
+  printJson,
+  tableLines,
+  withProgress
+} from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 import { pauseText, planLines, progressText } from '../../output/plan-lines.ts'
 

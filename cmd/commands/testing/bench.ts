@@ -1,21 +1,23 @@
 import { grouped } from '@ringset/base'
 import {
-  coloured,
-  exitCodes,
   type JsonOptions,
-  note,
-  paint,
-  print,
-  printJson,
-  StopSignals,
   seconds,
-  tableLines,
   wholeNumber,
   withExample,
   withJson,
   wordList
 } from '@ringset/operations/cli'
 import { processLayouts, setsMax } from '@ringset/operations/deploy'
+import {
+  coloured,
+  exitCodes,
+  note,
+  paint,
+  print,
+  printJson,
+  StopSignals,
+  tableLines
+} from '@ringset/operations/terminal'
 import {
   type BenchOptions,
   type BenchReport,

@@ -2,20 +2,11 @@ import { join } from 'node:path'
 import { counted, RingsetError } from '@ringset/base'
 import { loadConfig } from '@ringset/control/config'
 import {
-  clean,
   type DataOptions,
-  exitCodes,
   type JsonOptions,
   minutes,
-  note,
-  noteText,
-  print,
-  printJson,
-  printText,
-  StopSignals,
   seconds,
   type TargetOptions,
-  tableLines,
   wholeNumber,
   withCluster,
   withExample,
@@ -26,6 +17,17 @@ import {
 } from '@ringset/operations/cli'
 import { changesText } from '@ringset/operations/launch'
 import { Roll, restartTimeoutMs } from '@ringset/operations/roll'
+import {
+  clean,
+  exitCodes,
+  note,
+  noteText,
+  print,
+  printJson,
+  printText,
+  StopSignals,
+  tableLines
+} from '@ringset/operations/terminal'
 import {
   type AttachOptions,
   blockersOn,

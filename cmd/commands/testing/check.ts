@@ -1,17 +1,15 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
 import { grouped, RingsetError } from '@ringset/base'
+import { type JsonOptions, withExample, withJson } from '@ringset/operations/cli'
 import {
   type Colour,
   canRedraw,
   clean,
   exitCodes,
-  type JsonOptions,
   paint,
   print,
-  printJson,
-  withExample,
-  withJson
-} from '@ringset/operations/cli'
+  printJson
+} from '@ringset/operations/terminal'
 import {
   type Judgement,
   type JudgeName,

@@ -1,4 +1,5 @@
-import { type DataOptions, StopSignals, withExample, withFoundData } from '@ringset/operations/cli'
+import { type DataOptions, withExample, withFoundData } from '@ringset/operations/cli'
+import { StopSignals } from '@ringset/operations/terminal'
 import { runLab } from '@ringset/verify/chaos'
 import type { Command } from 'commander'
 

@@ -1,5 +1,5 @@
 import { counted, RingsetError } from '@ringset/base'
-import { type Colour, clean, paint, print, printJson } from '@ringset/operations/cli'
+import { type Colour, clean, paint, print, printJson } from '@ringset/operations/terminal'
 import { follow, type Recording, type Step } from '@ringset/verify/check'
 
 export const messageHelp = 'its number, SESSION#MSGID, or the text of a violation that names it'

@@ -4,17 +4,15 @@ import { setImmediate as breath } from 'node:timers/promises'
 import { RingsetError } from '@ringset/base'
 import { parseJson } from '@ringset/base/input'
 import {
-  exitCodes,
   type JsonOptions,
   minutes,
-  print,
-  printJson,
   seconds,
   wholeNumber,
   withExample,
   withJson,
   wordList
 } from '@ringset/operations/cli'
+import { exitCodes, print, printJson } from '@ringset/operations/terminal'
 import type { HistoryLine } from '@ringset/verify/check'
 import {
   Coverage,

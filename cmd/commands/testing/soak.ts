@@ -1,14 +1,5 @@
-import {
-  exitCodes,
-  type JsonOptions,
-  print,
-  printJson,
-  tableRows,
-  wholeNumber,
-  withExample,
-  withJson,
-  withProgress
-} from '@ringset/operations/cli'
+import { type JsonOptions, wholeNumber, withExample, withJson } from '@ringset/operations/cli'
+import { exitCodes, print, printJson, tableRows, withProgress } from '@ringset/operations/terminal'
 import type { SoakReport } from '@ringset/verify/bench'
 import type { Command } from 'commander'
 import { makeReportFolder } from '../../report-folder.ts'

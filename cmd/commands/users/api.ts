@@ -2,17 +2,15 @@ import { type DescField, type DescMessage, type DescMethod, ScalarType } from '@
 import { RingsetError } from '@ringset/base'
 import { ServerApi } from '@ringset/net/proto/api'
 import { isStruct, type MethodName } from '@ringset/net/rpc'
+import { type ClusterOptions, withApi, withCluster } from '@ringset/operations/cli'
 import {
-  type ClusterOptions,
   inputText,
   mustConfirm,
   print,
   printJson,
   tableLines,
-  withApi,
-  withCluster,
   withYes
-} from '@ringset/operations/cli'
+} from '@ringset/operations/terminal'
 import { jsonOf, requestOfJson } from '@ringset/services/api'
 import type { Command } from 'commander'
 

@@ -3,20 +3,16 @@ import { RingsetError } from '@ringset/base'
 import {
   asUser,
   type ConversationOptions,
-  canRedraw,
   changeLine,
   inOrder,
   messageLine,
-  note,
-  paint,
-  print,
-  requireDecoded,
   sessionOf,
   staleNote,
   withConversation,
   withExample,
   withTarget
 } from '@ringset/operations/cli'
+import { canRedraw, note, paint, print, requireDecoded } from '@ringset/operations/terminal'
 import {
   type BasicClient,
   Bots,

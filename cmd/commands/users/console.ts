@@ -2,15 +2,9 @@ import { RingsetError } from '@ringset/base'
 import { readSecrets } from '@ringset/control/config'
 import { type ClusterStatus, clusterStatus } from '@ringset/control/status'
 import { consoleSecret } from '@ringset/net'
-import {
-  type ClusterOptions,
-  print,
-  printJson,
-  sampleOf,
-  withCluster,
-  withControl
-} from '@ringset/operations/cli'
+import { type ClusterOptions, sampleOf, withCluster, withControl } from '@ringset/operations/cli'
 import { isLaunched, openCluster, type RunningCluster } from '@ringset/operations/launch'
+import { print, printJson } from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 import { webAddresses } from '../../output/status-lines.ts'
 

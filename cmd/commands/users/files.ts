@@ -4,19 +4,15 @@ import { basename, join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { RingsetError } from '@ringset/base'
 import {
-  bytesText,
   type ConversationOptions,
-  clean,
   msgidArgument,
-  print,
-  printJson,
   sessionOf,
   withClient,
   withCluster,
-  withConversation,
-  withProgress
+  withConversation
 } from '@ringset/operations/cli'
 import { atExit } from '@ringset/operations/launch'
+import { bytesText, clean, print, printJson, withProgress } from '@ringset/operations/terminal'
 import { fileLimits } from '@ringset/protocol'
 import { type Attachment, type BasicClient, Files } from '@ringset/sdk/internal/client'
 import { safeName, typeOfName } from '@ringset/services/files'

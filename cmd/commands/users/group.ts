@@ -4,15 +4,9 @@ import { unquoted } from '@ringset/base/input'
 import type { ApiResponse } from '@ringset/net/rpc'
 import {
   type ClusterOptions,
-  clean,
-  destructive,
   listPages,
   msgidArgument,
-  note,
-  print,
-  printJson,
   seconds,
-  tableLines,
   type UserOptions,
   uidList,
   untilText,
@@ -24,6 +18,14 @@ import {
   withExample,
   withUser
 } from '@ringset/operations/cli'
+import {
+  clean,
+  destructive,
+  note,
+  print,
+  printJson,
+  tableLines
+} from '@ringset/operations/terminal'
 import {
   defaultGroupSettings,
   groupChoiceFacts,

@@ -6,14 +6,11 @@ import {
   changeLine,
   messageJson,
   messageLine,
-  note,
-  print,
-  printJsonLine,
-  StopSignals,
   seconds,
   wholeNumber,
   withCluster
 } from '@ringset/operations/cli'
+import { note, print, printJsonLine, StopSignals } from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 
 interface ListenOptions extends ClusterOptions {

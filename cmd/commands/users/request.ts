@@ -1,12 +1,7 @@
 import { RingsetError } from '@ringset/base'
 import { parseExactJson, parseJson } from '@ringset/base/input'
-import {
-  type ClusterOptions,
-  clean,
-  printJson,
-  withApi,
-  withCluster
-} from '@ringset/operations/cli'
+import { type ClusterOptions, withApi, withCluster } from '@ringset/operations/cli'
+import { clean, printJson } from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 
 type RequestOptions = ClusterOptions & { readonly as: string }

@@ -3,14 +3,8 @@ import type { ApiResponse } from '@ringset/net/rpc'
 import {
   asUser,
   type ClusterOptions,
-  clean,
-  note,
-  print,
-  printJson,
-  printJsonLine,
   roomMessageJson,
   roomMessageLine,
-  StopSignals,
   seconds,
   uidList,
   wholeNumber,
@@ -19,6 +13,14 @@ import {
   withControl,
   withExample
 } from '@ringset/operations/cli'
+import {
+  clean,
+  note,
+  print,
+  printJson,
+  printJsonLine,
+  StopSignals
+} from '@ringset/operations/terminal'
 import { checkRoom } from '@ringset/protocol'
 import { roomLimits } from '@ringset/protocol/packets'
 import { compileTable } from '@ringset/routing-table/codec'

@@ -2,22 +2,24 @@ import { counted, RingsetError } from '@ringset/base'
 import {
   bodyText,
   type ConversationOptions,
-  clean,
-  exitCodes,
   messageJson,
-  note,
-  type ProgressLine,
-  paint,
-  print,
-  printJson,
   sessionOf,
   startTimeMs,
   wholeNumber,
   withClient,
   withCluster,
-  withProgress,
   withUser
 } from '@ringset/operations/cli'
+import {
+  clean,
+  exitCodes,
+  note,
+  type ProgressLine,
+  paint,
+  print,
+  printJson,
+  withProgress
+} from '@ringset/operations/terminal'
 import { parseSession, peerOf } from '@ringset/protocol'
 import { searchLimits } from '@ringset/protocol/packets'
 import { type BasicClient, type Message, type SearchPage, Team } from '@ringset/sdk/internal/client'

@@ -1,11 +1,5 @@
-import {
-  type ClusterOptions,
-  print,
-  printJson,
-  wholeTime,
-  withCluster,
-  withControl
-} from '@ringset/operations/cli'
+import { type ClusterOptions, wholeTime, withCluster, withControl } from '@ringset/operations/cli'
+import { print, printJson } from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 
 type TokenOptions = ClusterOptions & { readonly ttl: number }

@@ -3,13 +3,8 @@ import type { ClusterControl } from '@ringset/control/interface'
 import type { ApiResponse } from '@ringset/net/rpc'
 import {
   type ClusterOptions,
-  exitCodes,
   listPages,
-  note,
   notePartial,
-  print,
-  printJson,
-  tableLines,
   wholeNumber,
   wholeTime,
   withApi,
@@ -17,6 +12,7 @@ import {
   withControl,
   withEntry
 } from '@ringset/operations/cli'
+import { exitCodes, note, print, printJson, tableLines } from '@ringset/operations/terminal'
 import { userNameOf } from '@ringset/protocol'
 import { Account } from '@ringset/sdk/internal/client'
 import { Argument, type Command, Option } from 'commander'

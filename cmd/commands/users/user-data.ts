@@ -7,17 +7,8 @@ import { counted, RingsetError } from '@ringset/base'
 import { type ExportPage, pause, waitUntil, writeExport } from '@ringset/base/async'
 import { HttpConnections } from '@ringset/net'
 import type { ApiCalls } from '@ringset/net/rpc'
-import {
-  type ClusterOptions,
-  clean,
-  destructive,
-  exitCodes,
-  note,
-  print,
-  printJson,
-  withApi,
-  withCluster
-} from '@ringset/operations/cli'
+import { type ClusterOptions, withApi, withCluster } from '@ringset/operations/cli'
+import { clean, destructive, exitCodes, note, print, printJson } from '@ringset/operations/terminal'
 import { checkUid, isFileId } from '@ringset/protocol'
 import type { Command } from 'commander'
 import { saveFile } from './files.ts'

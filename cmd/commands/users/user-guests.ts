@@ -1,15 +1,12 @@
 import type { ApiResponse } from '@ringset/net/rpc'
 import {
   type ClusterOptions,
-  clean,
   expiryMs,
   listPages,
-  print,
-  printJson,
-  tableLines,
   withApi,
   withCluster
 } from '@ringset/operations/cli'
+import { clean, print, printJson, tableLines } from '@ringset/operations/terminal'
 import { type Command, Option } from 'commander'
 
 interface GuestOptions extends ClusterOptions {

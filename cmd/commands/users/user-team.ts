@@ -1,18 +1,14 @@
 import type { ApiResponse } from '@ringset/net/rpc'
 import {
   type ClusterOptions,
-  clean,
   listPages,
-  note,
-  print,
-  printJson,
-  tableLines,
   wholeNumber,
   wholeTime,
   withApi,
   withCluster,
   withControl
 } from '@ringset/operations/cli'
+import { clean, note, print, printJson, tableLines } from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 import { pageOf, timeOf } from './user-accounts.ts'
 import type { UidOptions } from './user-data.ts'

@@ -1,16 +1,13 @@
 import { pause } from '@ringset/base/async'
 import {
   type ClusterOptions,
-  clean,
-  note,
-  print,
-  StopSignals,
   sampleOf,
   wholeTime,
   withCluster,
   withControl
 } from '@ringset/operations/cli'
 import { TraceOperator, type UserTrace } from '@ringset/operations/operators'
+import { clean, note, print, StopSignals } from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 
 const pollMs = 500

@@ -3,17 +3,19 @@ import { ArbiterCalls, operatorTimeoutMs, type ResponseOf } from '@ringset/contr
 import {
   type ClusterOptions,
   lookUpUser,
+  withApi,
+  withCluster,
+  withControl,
+  withExample
+} from '@ringset/operations/cli'
+import {
   mustConfirm,
   note,
   print,
   printJson,
   tableLines,
-  withApi,
-  withCluster,
-  withControl,
-  withExample,
   withYes
-} from '@ringset/operations/cli'
+} from '@ringset/operations/terminal'
 import { isBotUid } from '@ringset/protocol'
 import type { UserChange } from '@ringset/protocol/packets'
 import type { Command } from 'commander'

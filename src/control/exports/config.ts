@@ -43,15 +43,6 @@ export {
   idleChanges
 } from '../config/guarantees/configuration.ts'
 export {
-  type DiskFault,
-  diskFaultAt,
-  diskFaults,
-  diskFaultText,
-  diskRemedy,
-  faultOf,
-  nearestExisting
-} from '../config/guarantees/disk-faults.ts'
-export {
   evaluateGuarantees,
   type Facts,
   isDeployment,

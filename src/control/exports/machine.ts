@@ -1,5 +1,14 @@
-/** The machine's files, CPU counters and `/proc`. */
+/** The machine's files, disk faults, CPU counters and `/proc`. */
 
+export {
+  type DiskFault,
+  diskFaultAt,
+  diskFaults,
+  diskFaultText,
+  diskRemedy,
+  faultOf,
+  nearestExisting
+} from '../config/guarantees/disk-faults.ts'
 export {
   busyShareBetween,
   type MachineCpu,

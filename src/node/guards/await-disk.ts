@@ -6,14 +6,9 @@
 
 import { noMetrics, RingsetError } from '@ringset/base'
 import { pause } from '@ringset/base/async'
-import {
-  type ClusterConfig,
-  diskFaultAt,
-  diskFaultText,
-  listenHostOf,
-  type NodeConfig
-} from '@ringset/control/config'
+import { type ClusterConfig, listenHostOf, type NodeConfig } from '@ringset/control/config'
 import { forEachCall, startControlServer } from '@ringset/control/interface'
+import { diskFaultAt, diskFaultText } from '@ringset/control/machine'
 import { metricHelp } from '../monitor/metric-help.ts'
 import { openMonitorPort } from '../monitor/monitor-port.ts'
 import { NodeSecrets } from '../node-secrets.ts'

@@ -1,6 +1,6 @@
 import { access, constants, statfs } from 'node:fs/promises'
 import type { Log, Metrics } from '@ringset/base'
-import { type DiskFault, diskFaults, faultOf } from '@ringset/control/config'
+import { type DiskFault, diskFaults, faultOf } from '@ringset/control/machine'
 
 export interface DiskGuardOptions {
   readonly directory: string

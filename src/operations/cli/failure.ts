@@ -1,6 +1,6 @@
 import { type ErrorCode, lacksDescriptors, RingsetError } from '@ringset/base'
 import { Unreadable } from '@ringset/base/input'
-import { diskFaultAt, diskFaultText, diskRemedy } from '@ringset/control/config'
+import { diskFaultAt, diskFaultText, diskRemedy } from '@ringset/control/machine'
 import { CommanderError } from 'commander'
 import { withoutSecrets } from './input/secrets-in-text.ts'
 import { clean, coloured, note, noteJson, paint } from './terminal.ts'

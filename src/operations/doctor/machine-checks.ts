@@ -5,14 +5,18 @@ import {
   checkConfigText,
   type DataFolder,
   describeProblem,
-  diskFaultAt,
   isLocalOnly,
-  nearestExisting,
   readYaml
 } from '@ringset/control/config'
 import { type Finding, healthOf, machineChecks, mebibytes } from '@ringset/control/health'
 import type { ClusterSample } from '@ringset/control/interface'
-import { descriptorLimit, shareDescriptors, textOf } from '@ringset/control/machine'
+import {
+  descriptorLimit,
+  diskFaultAt,
+  nearestExisting,
+  shareDescriptors,
+  textOf
+} from '@ringset/control/machine'
 import { holderLives } from '../launch/launch-lock.ts'
 import { logTail } from '../launch/node-process.ts'
 import { changesText, type DrillRecord, drillLives, readDrill } from '../launch/open-changes.ts'

@@ -6,9 +6,6 @@ import {
   checkConfigText,
   type DataFolder,
   dataFolder,
-  diskFaultAt,
-  diskFaultText,
-  diskRemedy,
   loadConfig,
   type NodeConfig,
   readCredential,
@@ -24,6 +21,7 @@ import {
   issuedTable,
   type NodePlace
 } from '@ringset/control/interface'
+import { diskFaultAt, diskFaultText, diskRemedy } from '@ringset/control/machine'
 import { type ClusterStatus, clusterStatus } from '@ringset/control/status'
 import { type ClusterRecord, readRecord, removeRecord, writeRecord } from './cluster-record.ts'
 import { programArguments } from './entry.ts'

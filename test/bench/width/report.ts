@@ -1,4 +1,4 @@
-import { print, tableLines } from '@ringset/operations/cli'
+import { print, tableLines } from '@ringset/operations/terminal'
 import type { Cost } from './meter.ts'
 import { inArchiveSuffix, type Operation } from './operation.ts'
 import { labelOf } from './operations.ts'

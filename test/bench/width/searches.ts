@@ -1,6 +1,6 @@
 /* Searches in each kind of account: the first one, indexed ones, and the same in the archive. */
 
-import { note } from '@ringset/operations/cli'
+import { note } from '@ringset/operations/terminal'
 import { groupSession } from '@ringset/protocol'
 import { messageKinds } from '@ringset/protocol/packets'
 import pMap from 'p-map'

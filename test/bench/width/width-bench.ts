@@ -8,7 +8,8 @@
 
 import { resolve } from 'node:path'
 import { within } from '@ringset/base/async'
-import { note, print, printJson, wholeNumber, withExample, withJson } from '@ringset/operations/cli'
+import { wholeNumber, withExample, withJson } from '@ringset/operations/cli'
+import { note, print, printJson } from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 import { describeEnvironment } from '../../../src/verify/bench/bench.ts'
 import { calmDown, measure } from './meter.ts'

@@ -4,20 +4,22 @@ import type { ApiResponse } from '@ringset/net/rpc'
 import {
   type ClusterOptions,
   type ConversationOptions,
-  clean,
-  destructive,
   listPages,
-  note,
-  print,
-  printJson,
-  requireDecoded,
   sessionOf,
-  tableLines,
   withApi,
   withCluster,
   withConversation,
   withExample
 } from '@ringset/operations/cli'
+import {
+  clean,
+  destructive,
+  note,
+  print,
+  printJson,
+  requireDecoded,
+  tableLines
+} from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 
 interface BotOptions extends ClusterOptions {

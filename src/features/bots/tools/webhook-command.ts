@@ -1,17 +1,19 @@
 import { RingsetError } from '@ringset/base'
 import {
-  clean,
-  destructive,
-  note,
-  print,
-  printJson,
-  tableLines,
   type UserOptions,
   withClient,
   withCluster,
   withExample,
   withUser
 } from '@ringset/operations/cli'
+import {
+  clean,
+  destructive,
+  note,
+  print,
+  printJson,
+  tableLines
+} from '@ringset/operations/terminal'
 import { Bots } from '@ringset/sdk/internal/client'
 import type { Command } from 'commander'
 

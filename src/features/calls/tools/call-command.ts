@@ -1,15 +1,6 @@
 import { RingsetError } from '@ringset/base'
-import {
-  type ClusterOptions,
-  clean,
-  listPages,
-  note,
-  print,
-  printJson,
-  tableLines,
-  withApi,
-  withCluster
-} from '@ringset/operations/cli'
+import { type ClusterOptions, listPages, withApi, withCluster } from '@ringset/operations/cli'
+import { clean, note, print, printJson, tableLines } from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 import { configureStream } from './stream-command.ts'
 

@@ -2,15 +2,8 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { errorCodes, hostPort, RingsetError } from '@ringset/base'
 import { pause } from '@ringset/base/async'
-import {
-  clean,
-  note,
-  StopSignals,
-  type TargetOptions,
-  withEntry,
-  withExample,
-  withTarget
-} from '@ringset/operations/cli'
+import { type TargetOptions, withEntry, withExample, withTarget } from '@ringset/operations/cli'
+import { clean, note, StopSignals } from '@ringset/operations/terminal'
 import { type CallUpdate, type Ingest, roomPlacePrefix } from '@ringset/protocol/features'
 import type { Command } from 'commander'
 

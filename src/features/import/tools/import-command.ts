@@ -1,8 +1,8 @@
 import { appendFileSync } from 'node:fs'
 import { basename } from 'node:path'
 import { counted, RingsetError, reasonOf } from '@ringset/base'
+import { type ClusterOptions, withApi, withCluster, withExample } from '@ringset/operations/cli'
 import {
-  type ClusterOptions,
   clean,
   inputText,
   isConfirmed,
@@ -10,12 +10,9 @@ import {
   ProgressLine,
   printJson,
   printText,
-  withApi,
-  withCluster,
-  withExample,
   withoutSecrets,
   withPlanOptions
-} from '@ringset/operations/cli'
+} from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 import type { ImportCounts } from './slack-conversation.ts'
 import { type ImportPlan, importSlack } from './slack-import.ts'

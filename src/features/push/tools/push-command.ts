@@ -1,15 +1,6 @@
 import { RingsetError } from '@ringset/base'
-import {
-  type ClusterOptions,
-  clean,
-  note,
-  print,
-  printJson,
-  tableLines,
-  withCluster,
-  withEntry,
-  wordList
-} from '@ringset/operations/cli'
+import { type ClusterOptions, withCluster, withEntry, wordList } from '@ringset/operations/cli'
+import { clean, note, print, printJson, tableLines } from '@ringset/operations/terminal'
 import { type Weekday, weekdays } from '@ringset/protocol/features'
 import { Personal, Push, type PushDevice } from '@ringset/sdk/internal/client'
 import type { Command } from 'commander'

@@ -1,15 +1,11 @@
 import {
   type ClusterOptions,
-  exitCodes,
-  note,
-  noteJson,
-  print,
-  printJson,
   type StatusView,
   startTimeMs,
   wholeNumber,
   withApi
 } from '@ringset/operations/cli'
+import { exitCodes, note, noteJson, print, printJson } from '@ringset/operations/terminal'
 import { Option } from 'commander'
 import { statisticsLines } from './statistics-lines.ts'
 

@@ -1,6 +1,6 @@
 import { grouped } from '@ringset/base'
 import type { ApiResponse } from '@ringset/net/rpc'
-import { bytesText, tableLines } from '@ringset/operations/cli'
+import { bytesText, tableLines } from '@ringset/operations/terminal'
 
 const titles = [
   'day (UTC)',
