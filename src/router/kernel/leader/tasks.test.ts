@@ -13,7 +13,12 @@ function harness() {
     },
     run: (_: string, step: () => boolean) => void queued.push(step)
   }
-  const env = { nowMs: () => world.nowMs, table: () => ({ table: world.table }), background }
+  const env = {
+    nowMs: () => world.nowMs,
+    table: () => ({ table: world.table }),
+    background,
+    flushIn() {}
+  }
   const tasks = new Tasks(env as never, () => world.isOpen)
   const seen: unknown[] = []
   /** Ticks every 10 ms. */
@@ -159,6 +164,35 @@ describe('a task', () => {
     tasks.resume()
     pass(1_000)
     expect([seen.length, tasks.hasWork]).toEqual([3, false])
+  })
+
+  it('shares a signal with others, and may wake another task in the same turn', () => {
+    const { tasks, seen } = harness()
+    const [first, second] = [new Signal(), new Signal()]
+    function* run(name: string, signal: Signal): Steps {
+      yield idle(signal)
+      seen.push(name)
+      second.raise()
+    }
+    for (const steps of [run('c', second), run('a', first), run('b', first)]) tasks.start(steps)
+    first.raise()
+    tasks.resume()
+    expect([seen, tasks.hasWork]).toEqual([['a', 'b', 'c'], false])
+  })
+
+  it.each([
+    ['its steps end', 20, 100, 20],
+    ['the timeout', 90, 100, 50],
+    ['the end of the term', 90, 30, 30]
+  ])('keeps a caller waiting until %s', (_, stepsMs, termMs, resumedMs) => {
+    const { world, tasks, seen, pass } = harness()
+    function* run(): Steps {
+      yield stepsMs
+    }
+    tasks.within(50, run()).next().value!(() => seen.push(world.nowMs))
+    pass(termMs)
+    tasks.end()
+    expect(seen).toEqual([resumedMs])
   })
 
   it('yields to messages for one tick at most, and continues in the budget', () => {

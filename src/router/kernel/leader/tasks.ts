@@ -19,16 +19,17 @@ import type { RoleEnv } from '@ringset/protocol/role.ts'
 /** Waits for an event. It must call `resume` once. */
 export type Wait = (resume: () => void) => void
 
-/** Wakes a task that is `idle`. If the task is busy, its next `idle` returns at once. */
+/** Wakes the tasks that are `idle` with it. If there are none, the next `idle` returns at once. */
 export class Signal {
   isRaised = false
-  /** Set by `Tasks` while a task waits for this signal. */
-  wake: (() => void) | undefined
+  /** Maintained by `Tasks`: the function that wakes each waiting task. */
+  readonly waiters = new Map<Job, () => void>()
 
-  /** Safe to call while an entry is applied: the task continues later in the turn. */
+  /** Safe to call while an entry is applied: the tasks continue later in the turn. */
   raise(): void {
     this.isRaised = true
-    this.wake?.()
+    for (const wake of this.waiters.values()) wake()
+    this.waiters.clear()
   }
 }
 
@@ -88,6 +89,8 @@ class Run implements Job {
   readonly steps: Steps<unknown>
   readonly options: TaskOptions
   readonly onDone: () => void
+  /** Continues a caller of `Tasks.within`. */
+  resumeCaller: (() => void) | undefined
 
   constructor(steps: Steps<unknown>, options: TaskOptions, onDone: () => void) {
     this.steps = steps
@@ -101,6 +104,7 @@ class Run implements Job {
     for (const branch of this.branches) branch.cancel()
     if (!this.isStepping) this.steps.return(undefined)
     this.onDone()
+    this.resumeCaller?.()
   }
 }
 
@@ -114,7 +118,7 @@ export class Tasks {
   readonly #jobs = new Set<Run>()
   readonly #paused = new Set<Run>()
   /** The idle runs whose signal was raised. */
-  #woken: Run[] = []
+  readonly #woken = new Set<Run>()
   /** No paused run is due before this time. */
   #nextDueAtMs = Number.POSITIVE_INFINITY
   #hasEnded = false
@@ -128,7 +132,7 @@ export class Tasks {
 
   /** Runs a task until the term ends. */
   add(task: Task): void {
-    const run = new Run(repeated(task), task, () => {})
+    const run: Run = new Run(repeated(task), task, () => this.#paused.delete(run))
     this.#tasks.set(task, run)
     if (task.ignoresFence) this.#continue(run)
     else this.#pause(run, 0)
@@ -141,6 +145,23 @@ export class Tasks {
     if (this.#hasEnded) run.cancel()
     else this.#continue(run)
     return run
+  }
+
+  /**
+   * Runs steps for a caller that is not a task, such as a long read. The caller waits until they
+   * end, or are cancelled by the timeout or the end of the term.
+   */
+  *within(timeoutMs: number, steps: Steps<unknown>): Generator<Wait, void> {
+    const run = this.start(steps) as Run
+    if (run.isDone) return
+    const timer = this.start(cancelAfter(timeoutMs, run), { ignoresFence: true })
+    yield resume => {
+      run.resumeCaller = () => {
+        timer.cancel()
+        resume()
+        this.#env.flushIn(0)
+      }
+    }
   }
 
   tick(nowMs: number): void {
@@ -156,14 +177,15 @@ export class Tasks {
 
   /** Whether `resume` has something to do. */
   get hasWork(): boolean {
-    return this.#woken.length > 0
+    return this.#woken.size > 0
   }
 
-  /** Continues the tasks whose signal was raised. @returns true, because they may have proposed. */
+  /**
+   * Continues the tasks whose signal was raised, and those that they wake in turn.
+   * @returns true, because they may have proposed.
+   */
   resume(): boolean {
-    const woken = this.#woken
-    this.#woken = []
-    for (const run of woken) if (run.idle !== undefined) this.#endPause(run)
+    for (const run of this.#woken) this.#endPause(run)
     return true
   }
 
@@ -196,18 +218,19 @@ export class Tasks {
     this.#nextDueAtMs = Math.min(this.#nextDueAtMs, run.dueAtMs)
     const signal = idle?.signal
     if (signal === undefined) return
-    signal.wake = () => {
-      signal.wake = undefined
-      this.#woken.push(run)
+    signal.waiters.set(run, () => {
+      this.#woken.add(run)
       this.#nextDueAtMs = run.dueAtMs = 0
-    }
-    if (signal.isRaised) signal.wake()
+    })
+    if (signal.isRaised) signal.raise()
   }
 
   #endPause(run: Run): void {
-    if (!this.#paused.delete(run) || run.isDone) return
     const signal = run.idle?.signal
-    if (signal !== undefined) Object.assign(signal, { isRaised: false, wake: undefined })
+    signal?.waiters.delete(run)
+    this.#woken.delete(run)
+    if (!this.#paused.delete(run) || run.isDone) return
+    if (signal !== undefined) signal.isRaised = false
     run.idle = undefined
     // No run waits for two ticks, so that a busy process does not starve it.
     const mayWait = run.options.workKind !== undefined && !run.isPostponed
@@ -270,6 +293,11 @@ export class Tasks {
       onDone()
     }
   }
+}
+
+function* cancelAfter(timeoutMs: number, job: Job): Steps {
+  yield timeoutMs
+  job.cancel()
 }
 
 function* repeated(task: Task): Steps {
