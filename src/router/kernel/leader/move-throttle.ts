@@ -5,15 +5,7 @@
  * is to seal the slot with a large backlog, which would also stop its readers.
  */
 
-import type { RoleEnv } from '@ringset/protocol/role.ts'
-import type { KernelState } from '../state/kernel-state.ts'
-import type { RowReader } from '../state/rows/row-table.ts'
-
-interface Parts {
-  readonly env: RoleEnv
-  readonly machine: KernelState
-  readonly rows: RowReader
-}
+import type { KernelHost } from './host.ts'
 
 interface Throttled {
   /** The backlog at the last review, in keys. */
@@ -42,11 +34,11 @@ const silenceMaxMs = 5_000
 
 /** The rate limits of the slots that are moving out, on the leader. */
 export class MoveThrottle {
-  readonly #parts: Parts
+  readonly #host: KernelHost
   readonly #slots = new Map<number, Throttled>()
 
-  constructor(parts: Parts) {
-    this.#parts = parts
+  constructor(host: KernelHost) {
+    this.#host = host
   }
 
   /**
@@ -59,7 +51,7 @@ export class MoveThrottle {
       this.#slots.delete(slot)
       return
     }
-    const { env } = this.#parts
+    const { env } = this.#host
     const nowMs = env.nowMs()
     const times = { reviewAtMs: nowMs + reviewMs, endsAtMs: nowMs + silenceMaxMs }
     const known = this.#slots.get(slot)
@@ -83,13 +75,13 @@ export class MoveThrottle {
 
   /** Admits one message for each of these sessions, or none of them. */
   admitsMessages(sessions: readonly string[]): boolean {
-    const { machine, rows } = this.#parts
+    const { machine, rows } = this.#host
     return this.admits(sessions.flatMap(session => machine.writeLog.slotsOf(rows, session)))
   }
 
   /** Admits one write to each of these slots, or returns false if the caller must retry. */
   admits(slots: readonly number[]): boolean {
-    const { env } = this.#parts
+    const { env } = this.#host
     const nowMs = env.nowMs()
     for (const [slot, { endsAtMs }] of this.#slots) {
       if (nowMs >= endsAtMs || env.table().move(slot) === undefined) this.#slots.delete(slot)

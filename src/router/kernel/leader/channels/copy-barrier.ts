@@ -84,14 +84,10 @@ export class CopyBarrier {
     return this.#waiters.size > 0
   }
 
-  end(): void {
-    for (const waiter of this.#waiters) this.#release(waiter)
-  }
-
   /** Answers CHANNEL_END. Throws FORBIDDEN. */
   onQuestion(from: EndpointId, request: Packet<'CHANNEL_END'>): void {
     if (!isFrom(from, 'router')) throw new RingsetError('FORBIDDEN')
-    const { admission, replies } = this.#term
+    const { machine, rows, admission, replies } = this.#term
     const refuse = (): void => {
       const code = admission.leadership() ?? 'NO_LEADER'
       replies.error(from, request, code, admission.hint(code, request.slot))
@@ -99,10 +95,7 @@ export class CopyBarrier {
     const refusal = this.#term.replica.read(confirmed => {
       if (!confirmed) return refuse()
       const epoch = this.#oldRoutes.flushedEpoch(request.payload.epoch)
-      const { last, acked } = this.#term.machine.channels.outbox(
-        this.#term.rows,
-        from.split('/')[1]!
-      )
+      const { last, acked } = machine.channels.outbox(rows, from.split('/')[1]!)
       replies.ok(from, request, 'CHANNEL_END_OK', { position: last > acked ? last : 0, epoch })
     })
     if (refusal !== undefined) refuse()
@@ -115,8 +108,7 @@ export class CopyBarrier {
    * @returns false if a set is down or too far behind.
    */
   *channels(session: string, uid?: string): Generator<Wait, boolean> {
-    const { routes } = this.#term
-    const { env, machine, rows } = this.#term
+    const { env, machine, rows, routes } = this.#term
     const homeSlot = session === '' ? undefined : routes.homeSlot(session)
     if (homeSlot !== undefined && machine.ownership.state(rows, homeSlot) === 'owned') return true
     // A response may bring a newer table, with a move or a set that was unknown.

@@ -12,20 +12,17 @@ import type { ChannelSender } from './channel-sender.ts'
  * proposes that, provided that this process has the table.
  */
 export function routeEpochCheck(term: KernelTerm): (epoch: number) => boolean {
-  const { proposals } = term
-  const { env, machine, rows } = term
+  const { env, machine, rows, proposals } = term
   /** The epoch that is being written to the log. */
   let raising = 0
   return wanted => {
     if (wanted <= machine.ownership.routeEpoch(rows)) return true
     const { epoch } = env.table()
-    const writer = wanted <= epoch && raising < epoch ? proposals.open() : undefined
-    if (writer === undefined) return false
-    raising = epoch
-    slotCommands.routeEpoch.write(writer, { epoch })
-    proposals.own(() => {
+    if (wanted > epoch || raising >= epoch) return false
+    const onResult = (): void => {
       raising = 0
-    })
+    }
+    if (proposals.propose(slotCommands.routeEpoch, { epoch }, onResult)) raising = epoch
     return false
   }
 }
@@ -43,11 +40,6 @@ export class OldRoutes {
     this.#term = term
     this.#sender = sender
     this.#routesBy = routeEpochCheck(term)
-  }
-
-  reset(): void {
-    this.#flushedEpoch = 0
-    this.#marks = undefined
   }
 
   /**

@@ -33,6 +33,8 @@ import type { SetMark } from '@ringset/protocol/set-marks.ts'
 import type { FieldsOf } from '#kernel/state/commands/command.ts'
 import { isCommandError } from '#kernel/state/commands/command.ts'
 import { fenceCommands } from '#kernel/state/fence/fence-commands.ts'
+import { propose } from '../steps.ts'
+import type { Job, Steps } from '../tasks.ts'
 import type { KernelTerm } from '../term.ts'
 import { ArbiterWitness, markReportMs } from './arbiter-witness.ts'
 import type { BranchStart } from './branch-start.ts'
@@ -65,7 +67,7 @@ export class Fence {
    *   it.
    * - `fenced`: the log contains such a proof, belongs to an abandoned history, or contradicts the
    *   routing table.
-   * - `resuming`: an operator has chosen this history, and `SetResumption` has not ended.
+   * - `resuming`: an operator has chosen this history, and `resumeSet` has not ended.
    */
   state: 'open' | 'waiting' | 'fenced' | 'resuming' = 'open'
   readonly #term: KernelTerm
@@ -74,8 +76,8 @@ export class Fence {
   readonly #ofArbiters: ArbiterWitness
   readonly #tableCheck: TableCheck
   readonly #questions = new Map<string, Question>()
-  /** The proofs that have not been proposed yet, keyed by witness. */
-  readonly #proofs = new Map<string, FieldsOf<typeof fenceCommands.fence>>()
+  /** The job that logs each witness's newest proof. */
+  readonly #proofs = new Map<string, Job>()
   /** The witnesses whose last response contained a mark that is missing from this log. */
   readonly #accusers = new Set<string>()
   /**
@@ -90,7 +92,8 @@ export class Fence {
   #isReported = false
   /** Whether this leader stopped waiting before all witnesses answered. */
   #hasGivenUp = false
-  #isProposingCheck = false
+  /** The job that logs the last `setUnchecked` or `liftFence`. */
+  #proposal: Job | undefined
   /** The deadline for the witnesses to respond, or 0 if the leader is not waiting. */
   #waitsUntilMs = 0
 
@@ -112,11 +115,6 @@ export class Fence {
     this.#era = env.table().table?.recovery?.era ?? 0
     if (!this.#warmUp.isWarm) this.#waitsUntilMs = env.nowMs() + limits.witnessWaitMs
     this.#update()
-  }
-
-  /** A late result of a proposal must not count as a completed wait. */
-  end(): void {
-    this.#waitsUntilMs = 0
   }
 
   onTable(): void {
@@ -143,9 +141,10 @@ export class Fence {
   tick(nowMs: number): number {
     this.#update()
     if (!this.#branchStart.isWitnessed) return restMs
-    this.#proposeProofs()
-    this.#proposeCheck()
-    this.#proposeLift()
+    if (this.#proposal?.isDone !== false) {
+      if (this.state === 'open') this.#proposeCheck()
+      else if (this.state === 'fenced') this.#proposeLift()
+    }
     for (const setId of this.#otherSets()) this.#ask(setId, nowMs)
     this.#ofArbiters.ask(
       this.#markForArbiters(),
@@ -273,23 +272,18 @@ export class Fence {
   #addProof(proof: FieldsOf<typeof fenceCommands.fence>): void {
     this.#hasProof = true
     this.#accusers.add(proof.witness)
-    this.#proofs.set(proof.witness, proof)
     this.#update()
-    this.#proposeProofs()
+    this.#proofs.get(proof.witness)?.cancel()
+    this.#proofs.set(proof.witness, this.#start(this.#logProof(proof)))
   }
 
-  #proposeProofs(): void {
-    const { proposals } = this.#term
-    for (const [witness, proof] of this.#proofs) {
-      const writer = proposals.open()
-      if (writer === undefined) return
-      this.#proofs.delete(witness)
-      fenceCommands.fence.write(writer, proof)
-      proposals.own(result => {
-        if (isCommandError(result)) this.#proofs.set(witness, proof)
-        this.#update()
-      })
-    }
+  *#logProof(proof: FieldsOf<typeof fenceCommands.fence>): Steps {
+    while (isCommandError(yield* propose(this.#term, fenceCommands.fence, proof))) yield 0
+    this.#update()
+  }
+
+  #start(steps: Steps<unknown>): Job {
+    return this.#term.tasks.start(steps, { ignoresFence: true })
   }
 
   /**
@@ -297,35 +291,25 @@ export class Fence {
    * Otherwise a second restart would hide that the rollback may have happened at the first restart.
    */
   #proposeCheck(): void {
-    if (this.state !== 'open' || this.#isProposingCheck) return
-    const { proposals } = this.#term
     const wasUnchecked = this.#term.machine.history.isUnchecked(this.#term.rows)
     const isUnchecked = (wasUnchecked || this.#hasGivenUp) && this.#silentWitnesses().length > 0
     if (!isUnchecked) this.#hasGivenUp = false
-    const writer = isUnchecked === wasUnchecked ? undefined : proposals.open()
-    if (writer === undefined) return
-    this.#isProposingCheck = true
-    fenceCommands.setUnchecked.write(writer, { isUnchecked })
-    proposals.own(() => {
-      this.#isProposingCheck = false
-    })
+    if (isUnchecked === wasUnchecked) return
+    this.#proposal = this.#start(propose(this.#term, fenceCommands.setUnchecked, { isUnchecked }))
   }
 
   /** Lifts a fence when its witnesses have returned to the history of this set. */
   #proposeLift(): void {
-    if (this.state !== 'fenced' || this.#isProposingCheck) return
-    const { proposals } = this.#term
-    const isCleared = this.#accusers.size + this.#proofs.size + this.#silentWitnesses().length === 0
-    if (!isCleared || !this.#term.machine.history.mayLiftFence(this.#term.rows)) return
-    const writer = proposals.open()
-    if (writer === undefined) return
-    this.#isProposingCheck = true
+    if (this.#accusers.size + this.#silentWitnesses().length > 0) return
+    if (!this.#proofs.values().every(({ isDone }) => isDone)) return
+    if (!this.#term.machine.history.mayLiftFence(this.#term.rows)) return
+    this.#proposal = this.#start(this.#lift())
+  }
+
+  *#lift(): Steps {
     this.#hasProof = false
-    fenceCommands.liftFence.write(writer, {})
-    proposals.own(() => {
-      this.#isProposingCheck = false
-      this.#update()
-    })
+    yield* propose(this.#term, fenceCommands.liftFence, {})
+    this.#update()
   }
 
   /** The witnesses that have not answered in this term. */

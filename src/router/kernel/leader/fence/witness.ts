@@ -33,16 +33,11 @@ export class Witness {
    * @returns false if too many commands are pending.
    */
   store(setId: string): boolean {
-    const { proposals } = this.#term
     const mark = this.#newestOf(setId)
     const clusterId = this.#scopeOf(setId)
     if (mark === undefined || clusterId === undefined) return true
     if (covers(this.#stored(setId), mark)) return true
-    const writer = proposals.open()
-    if (writer === undefined) return false
-    fenceCommands.witness.write(writer, { setId, clusterId, mark })
-    proposals.own(ignore)
-    return true
+    return this.#term.proposals.propose(fenceCommands.witness, { setId, clusterId, mark })
   }
 
   /** Answers WITNESS, even while this set is fenced. Throws FORBIDDEN. */
@@ -78,5 +73,3 @@ export class Witness {
     return machine.history.marksOf(rows, setId, this.#scopeOf(setId) ?? '')
   }
 }
-
-function ignore(): void {}
