@@ -4,7 +4,8 @@ import type { TableView } from '@ringset/routing-table/table-view.ts'
 import { routerTable, twoSetTable, uidsOf } from '@ringset/test/support/router-table.ts'
 import { ownershipRows, RouterWorld } from '@ringset/test/support/router-world.ts'
 import { describe, expect, it } from 'vitest'
-import { EmptySetDetector } from './kernel/moves/empty-set-detector.ts'
+import { Tasks } from './kernel/leader/tasks.ts'
+import { detectEmptySet } from './kernel/moves/empty-set-detector.ts'
 import type { SlotState } from './kernel/state/ownership.ts'
 
 const allOf = (setId: string, slotEpoch: number) => [{ first: 0, count: 64, setId, slotEpoch }]
@@ -60,19 +61,20 @@ describe('a set that drains', () => {
     let nowMs = 0
     let confirmed = true
     const reported: number[] = []
-    const parts = {
-      env: { nowMs: () => nowMs },
+    const host = {
+      env: { nowMs: () => nowMs, table: () => emptyTable() },
       replica: { read: (done: (confirmed: boolean) => void) => done(confirmed) },
       machine: {
-        ownership: { count: () => 0, unsettled: () => [] },
+        ownership: { count: () => 0, unsettled: () => [], routeEpoch: () => 0 },
         channels: { targetSets: () => ['s1'], outbox: () => outbox }
       },
       setId: 's2'
     }
-    const farewell = new EmptySetDetector(parts as never, epoch => reported.push(epoch))
+    const tasks = new Tasks(host.env as never, () => true)
+    tasks.add({ run: () => detectEmptySet(host as never, epoch => reported.push(epoch)) })
     const look = (): number[] => {
       nowMs += 1_000
-      farewell.tick(emptyTable())
+      tasks.tick(nowMs)
       return reported
     }
     expect(look()).toEqual([])

@@ -75,7 +75,9 @@ test.each(['', 'one conversation'])('finds what only the former set has got: %s'
   const local = p2pSession(writer, peer)
   world.write(local, writer, 'word first')
   // As in a large slot, the settler has not reached the conversation.
-  vi.spyOn(SlotSettler.prototype, 'tick').mockImplementation(() => {})
+  vi.spyOn(SlotSettler.prototype, 'run').mockImplementation(function* () {
+    yield Number.POSITIVE_INFINITY
+  })
   world.move(peer, other, () => world.write(local, writer, 'word sealed'))
   expect(foundWith(world, peer, scope && local)).toEqual(complete('word sealed', 'word first'))
 })

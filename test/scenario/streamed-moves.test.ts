@@ -89,6 +89,9 @@ it('the plan counts the copies that move, and the new set reports its progress a
   move.end('done')
   world.pass(20)
   expect(arrival()).toMatchObject({ isArriving: false, pauseMs: expect.closeTo(90, -1.7) })
+  const reported = arrival()
+  for (const replicaId of [2, 1]) world.lead(move.to, replicaId)
+  expect(arrival(), 'the pause outlives the term').toEqual(reported)
 })
 
 describe('a write log', () => {

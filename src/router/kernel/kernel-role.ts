@@ -38,6 +38,7 @@ import type { LeaderRules } from './leader/term.ts'
 import { entryTimeMs } from './leader/time-cuts.ts'
 import { defaultRouterLimits } from './limits.ts'
 import type { Leader, RouterModule } from './module.ts'
+import { refoundIfChosen } from './moves/recovery/set-resumption.ts'
 import type { KernelOptions } from './options.ts'
 import type { CommandTable } from './state/commands/command-table.ts'
 import type { KernelState } from './state/kernel-state.ts'
@@ -79,6 +80,8 @@ export class KernelRole<Term extends KernelPorts & KernelShares> implements Role
   /** This set's router endpoints, indexed by replica id. Cached for sending Raft messages. */
   readonly #endpoints: EndpointId[] = []
   #isQuiet = false
+  /** Whether the current table has been checked for a resumption of this set. */
+  #isTableChecked = false
   #splitCount = 0
   #stoppingSinceMs: number | undefined
 
@@ -180,21 +183,19 @@ export class KernelRole<Term extends KernelPorts & KernelShares> implements Role
 
   tick(): void {
     this.tickRaft()
-    this.term.resumption.followTable()
+    this.#isTableChecked ||= refoundIfChosen(this.#host)
     if (this.#ledTerm !== 0) this.#tickLeader(this.#env.nowMs())
     if (!this.#isQuiet) this.#announcer.tick()
   }
 
   /** A leader whose log may be stale only queries its witnesses. */
   #tickLeader(nowMs: number): void {
-    const { calls, fence, tasks, resumption, dropper } = this.term
+    const { calls, fence, tasks } = this.term
     // Calls time out first, so that the parts and tasks can retry them in this tick.
     calls.tick(nowMs)
     if (fence.state === 'open') this.#running.tick(nowMs)
     else fence.tick(nowMs)
     tasks.tick(nowMs)
-    if (fence.state === 'resuming') resumption.advance(nowMs)
-    dropper.advance()
   }
 
   tickRaft(): void {
@@ -287,6 +288,7 @@ export class KernelRole<Term extends KernelPorts & KernelShares> implements Role
   }
 
   onTable(): void {
+    this.#isTableChecked = false
     this.#host.hints.prune(this.#env.table())
     this.#followSpace()
     this.#running.onTable()

@@ -14,12 +14,13 @@ import type { HandlerTable } from './leader/requests/handler.ts'
 import { Reads } from './leader/requests/reads.ts'
 import { SequenceAllocator, sequenceHandler } from './leader/requests/sequence-allocator.ts'
 import { Writes } from './leader/requests/writes.ts'
+import { Signal } from './leader/tasks.ts'
 import type { KernelTerm } from './leader/term.ts'
 import { TimeCuts } from './leader/time-cuts.ts'
 import type { Leader, RouterModule } from './module.ts'
-import { CopyDropper } from './moves/recovery/copy-dropper.ts'
-import { SetResumption } from './moves/recovery/set-resumption.ts'
-import { SlotDivider } from './moves/slot-divider.ts'
+import { dropCopies } from './moves/recovery/copy-dropper.ts'
+import { resumeSet } from './moves/recovery/set-resumption.ts'
+import { divideSlots } from './moves/slot-divider.ts'
 import { SlotMover } from './moves/slot-mover.ts'
 import { amendArchived, append, appendKeyed, appendWide } from './state/commands/append.ts'
 import { channelCommands } from './state/commands/channel-commands.ts'
@@ -75,13 +76,12 @@ export const kernel = {
 
     const sender = new ChannelSender(term, { fence, witness })
     const receiver = new ChannelReceiver(term, { fence, witness })
-    const puller = new GapPuller(term, term.routes, term.proposals)
+    const puller = new GapPuller(term)
     const barrier = new CopyBarrier(term, sender, puller)
     const timeCuts = new TimeCuts(term)
 
-    const mover = new SlotMover({ ...term, fence }, puller, arbiters)
-    const resumption = new SetResumption(term)
-    const dropper = new CopyDropper(term)
+    const withFence = { ...term, fence, dropBegun: new Signal() }
+    const mover = new SlotMover(withFence, puller)
     return {
       parts: [
         // Its command is the first of the term.
@@ -92,15 +92,17 @@ export const kernel = {
         sender,
         receiver,
         barrier,
-        timeCuts,
         puller,
-        new LeaderBalancer(term, term.balance),
-        new SlotDivider(term),
-        resumption,
-        dropper,
         mover
       ],
-      tasks: [{ run: () => takeInitialSlots(term), ignoresFence: true }],
+      tasks: [
+        { run: () => takeInitialSlots(term), ignoresFence: true },
+        { run: () => resumeSet(withFence), ignoresFence: true },
+        { run: () => dropCopies(term, withFence.dropBegun), ignoresFence: true },
+        { run: () => divideSlots(term) },
+        new LeaderBalancer(term, term.balance),
+        ...mover.tasks
+      ],
       handlers: { SEQUENCE: sequenceHandler(term, sequences) },
       packets: {
         CHANNEL: (from, received) => receiver.onChannel(from, received),
@@ -115,7 +117,7 @@ export const kernel = {
               sender.queued(targetSet, position, session, message)
           }
         : {},
-      shares: { reads, writes, fence, sender, barrier, timeCuts, mover, resumption, dropper }
+      shares: { reads, writes, fence, sender, barrier, timeCuts, mover }
     } satisfies Leader<KernelListener>
   }
 } satisfies RouterModule<KernelState, KernelPorts>

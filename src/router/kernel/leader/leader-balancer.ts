@@ -1,9 +1,9 @@
-import { restMs } from '@ringset/base/collections/tick-list.ts'
 import { canTakeOver } from '@ringset/raft'
 import type { RouterEntry, RoutingTable } from '@ringset/routing-table/table.ts'
 import { isDrained } from '@ringset/routing-table/zones.ts'
-import type { KernelHost } from './host.ts'
 import { planLeaders } from './leader-plan.ts'
+import type { Steps, Task } from './tasks.ts'
+import type { KernelTerm } from './term.ts'
 
 export interface BalanceOptions {
   /** How long an imbalance must last before leadership is transferred. 0 disables balancing. */
@@ -14,11 +14,14 @@ export interface BalanceOptions {
   readonly homeNodes?: readonly string[]
 }
 
-const checkEveryMs = 250
+const checkEveryMs = 300
 /** The maximum backoff factor. Each leadership transfer doubles the wait before the next. */
 const backoffMax = 32
 /** The backoff resets after this multiple of `afterMs` passes without a leadership transfer. */
 const forgetAfter = 4 * backoffMax
+
+/** Outlives the term, because each transfer ends one. */
+const newBackoff = () => ({ factor: 1, handedOverAtMs: Number.NEGATIVE_INFINITY })
 
 /**
  * Spreads the leaders of sets that share nodes. A node transfers leadership of one set to another
@@ -26,50 +29,42 @@ const forgetAfter = 4 * backoffMax
  * terminates. Sets that share only machines follow `planLeaders`. The home site of a set has
  * priority.
  */
-export class LeaderBalancer {
-  readonly #host: KernelHost
+export class LeaderBalancer implements Task {
+  readonly #term: KernelTerm
   readonly #options: BalanceOptions | undefined
-  #checkAtMs = 0
-  /** The replica that every check since `#targetSinceMs` has chosen as the better leader. */
-  #target: number | undefined
-  #targetSinceMs = 0
-  #backoff = 1
   #planned: { readonly epoch: number; readonly replicaId: number | undefined } | undefined
-  #handedOverAtMs = Number.NEGATIVE_INFINITY
 
-  constructor(host: KernelHost, options: BalanceOptions | undefined) {
-    this.#host = host
+  constructor(term: KernelTerm, options: BalanceOptions | undefined) {
+    this.#term = term
     this.#options = options
   }
 
-  tick(): number {
-    this.#checkIfDue()
-    return restMs
-  }
-
-  #checkIfDue(): void {
-    const { env, replica, setId } = this.#host
+  *run(): Steps {
+    const { env, replica, setId } = this.#term
     const options = this.#options
-    const nowMs = env.nowMs()
-    if (options === undefined || options.afterMs === 0 || nowMs < this.#checkAtMs) return
-    this.#checkAtMs = nowMs + checkEveryMs
-    const better = this.#choose(options)
-    const target = better === undefined || replica.comparison().isDiffering ? undefined : better
-    if (target !== this.#target) this.#targetSinceMs = nowMs
-    this.#target = target
-    if (nowMs > this.#handedOverAtMs + forgetAfter * options.afterMs) this.#backoff = 1
-    if (target === undefined || nowMs < this.#targetSinceMs + this.#backoff * options.afterMs)
-      return
-    this.#target = undefined
-    this.#backoff = Math.min(2 * this.#backoff, backoffMax)
-    this.#handedOverAtMs = nowMs
-    const refusal = replica.handOverLeadership(target)
-    if (refusal === undefined) env.log.info('leader_balanced', { setId, to: target })
+    const backoff = this.#term.lasting(newBackoff)
+    /** The replica that every check since `sinceMs` has chosen as the better leader. */
+    let chosen: number | undefined
+    for (let sinceMs = 0; ; yield checkEveryMs) {
+      if (options === undefined || options.afterMs === 0) continue
+      const nowMs = env.nowMs()
+      const better = this.#choose(options)
+      const target = better === undefined || replica.comparison().isDiffering ? undefined : better
+      if (target !== chosen) sinceMs = nowMs
+      chosen = target
+      if (nowMs > backoff.handedOverAtMs + forgetAfter * options.afterMs) backoff.factor = 1
+      if (target === undefined || nowMs < sinceMs + backoff.factor * options.afterMs) continue
+      chosen = undefined
+      backoff.factor = Math.min(2 * backoff.factor, backoffMax)
+      backoff.handedOverAtMs = nowMs
+      const refusal = replica.handOverLeadership(target)
+      if (refusal === undefined) env.log.info('leader_balanced', { setId, to: target })
+    }
   }
 
   /** The replica that should lead this set instead, if there is one. */
   #choose(options: BalanceOptions): number | undefined {
-    const { env, replica, setId, replicaId } = this.#host
+    const { env, replica, setId, replicaId } = this.#term
     const view = env.table()
     const atHome = view
       .set(setId)

@@ -38,12 +38,6 @@ export class ArbiterReports {
     this.#nextSequence = nextSequence
   }
 
-  clear(): void {
-    this.#reportedMs.clear()
-    this.#open.clear()
-    this.#silentSinceMs = Number.POSITIVE_INFINITY
-  }
-
   /**
    * Clears the last-report time of every slot not in `slots`, so that its next report is sent
    * without delay.

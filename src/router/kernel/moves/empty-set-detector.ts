@@ -1,5 +1,7 @@
 import type { TableView } from '@ringset/routing-table/table-view.ts'
-import type { KernelHost } from '../leader/host.ts'
+import { isBehind, type KernelHost } from '../leader/host.ts'
+import { resultOf } from '../leader/steps.ts'
+import { idle, type Steps, untilNewTable } from '../leader/tasks.ts'
 
 const everyMs = 200
 
@@ -8,49 +10,35 @@ const everyMs = 200
  * progress, no rows of a slot that left, and no message for another set. A draining set receives no
  * slots, so it stays empty after a leader has confirmed it. The arbiters may then remove it from
  * the table.
+ * @param report tells the arbiters that the set is empty as of the given table epoch.
  */
-export class EmptySetDetector {
-  readonly #host: KernelHost
-  readonly #report: (epoch: number) => void
-  #busy = false
-  #restUntilMs = 0
-
-  /**
-   * Starts watching the set.
-   * @param report tells the arbiters that the set is empty as of the given table epoch.
-   */
-  constructor(host: KernelHost, report: (epoch: number) => void) {
-    this.#host = host
-    this.#report = report
-  }
-
-  tick(view: TableView): void {
-    const { env, replica } = this.#host
-    if (this.#busy || env.nowMs() < this.#restUntilMs || !this.#isEmpty(view)) return
-    this.#restUntilMs = env.nowMs() + everyMs
-    this.#busy = true
+export function* detectEmptySet(host: KernelHost, report: (epoch: number) => void): Steps {
+  const { env, replica, setId } = host
+  for (let view = env.table(); view.set(setId)?.state === 'draining'; view = env.table()) {
+    if (isBehind(host) || !isEmpty(host, view)) {
+      yield idle()
+      continue
+    }
     // Confirm leadership, because a deposed leader may have missed slots that came and went.
-    const refusal = replica.read(confirmed => {
-      this.#busy = false
-      if (confirmed && this.#isEmpty(view)) this.#report(view.epoch)
+    const isConfirmed = yield* resultOf<boolean>(done => {
+      if (replica.read(done) !== undefined) done(false)
     })
-    if (refusal !== undefined) this.#busy = false
+    if (isConfirmed && isEmpty(host, view)) report(view.epoch)
+    yield everyMs
   }
+  yield untilNewTable
+}
 
-  #isEmpty({ table }: TableView): boolean {
-    const { machine, rows, setId } = this.#host
-    const set = table?.sets.find(({ id }) => id === setId)
-    if (table === undefined || set?.state !== 'draining') return false
-    if (table.runs.some(run => run.setId === setId)) return false
-    if (table.moves.some(({ to }) => to === setId)) return false
-    const { ownership, channels } = machine
-    return (
-      ownership.count(rows, 'owned') === 0 &&
-      ownership.unsettled(rows).length === 0 &&
-      channels.targetSets(rows).every(target => {
-        const { acked, last } = channels.outbox(rows, target)
-        return acked === last
-      })
-    )
-  }
+function isEmpty({ machine, rows, setId }: KernelHost, { table }: TableView): boolean {
+  if (table === undefined || table.runs.some(run => run.setId === setId)) return false
+  if (table.moves.some(({ to }) => to === setId)) return false
+  const { ownership, channels } = machine
+  return (
+    ownership.count(rows, 'owned') === 0 &&
+    ownership.unsettled(rows).length === 0 &&
+    channels.targetSets(rows).every(target => {
+      const { acked, last } = channels.outbox(rows, target)
+      return acked === last
+    })
+  )
 }

@@ -29,7 +29,7 @@ export class OutboxScanner {
     this.#host = host
   }
 
-  /** Continues reading. The result of `drained` is valid until an entry is applied. */
+  /** Continues reading. Call it once in each tick. */
   read(): void {
     const { machine, rows } = this.#host
     const { channels } = machine
@@ -63,6 +63,8 @@ export class OutboxScanner {
    * deletion is applied. The result is also false while the outboxes are not completely read.
    */
   drained(slots: Iterable<number>): boolean {
+    // Add the items that were queued in this tick. A longer backlog is left to the next ticks.
+    if (this.#isCaughtUp) this.read()
     if (!this.#isCaughtUp) return false
     const { machine, rows } = this.#host
     const outboxes = [...this.#outboxes].map(([targetSet, { newest }]) => {

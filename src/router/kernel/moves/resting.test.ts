@@ -1,11 +1,11 @@
-import { ByteWriter } from '@ringset/base/bytes.ts'
 import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
 import { describe, expect, it } from 'vitest'
 import { SetCalls, SetLinks } from '../leader/set-calls.ts'
+import { Signal, Tasks } from '../leader/tasks.ts'
 import { newState } from '../state/sessions/sessions.ts'
 import { BackgroundWork } from './background-work.ts'
-import { type BatchOrigin, type BatchPorts, SlotBatch } from './batches/slot-batch.ts'
+import { type BatchOrigin, type BatchTerm, SlotBatch } from './batches/slot-batch.ts'
 import type { OutboxScanner } from './outbox-scanner.ts'
 import { SlotCleaner } from './slot-cleaner.ts'
 
@@ -21,7 +21,7 @@ class Stage {
   nowMs = 1_000
   readonly asked: Packet<'SLOT_READ'>[] = []
   readonly logged: ((result: unknown) => void)[] = []
-  readonly ports: BatchPorts
+  readonly term: BatchTerm
   /** Slots with messages that wait in an outbox. */
   waiting = new Set<number>()
   #isSealed = false
@@ -32,25 +32,28 @@ class Stage {
       nowMs: () => this.nowMs,
       table: () => ({ table: { sets: [] }, set: () => undefined }),
       send: (_: string, sent: Packet<'SLOT_READ'>) => this.asked.push(sent) > 0,
+      flushIn: () => {},
       log: { info: () => {} }
     }
     const keys = Array.from({ length: 1_200 }, (_, i) => `0007/dedup/${i}`)
     const hints = { endpoint: () => 'router/s1/1', failed: () => {}, note: () => {} }
-    const ports = {
+    const term = {
       env,
       calls: new SetCalls(env as never, hints as never, 'own', new SetLinks()),
+      tasks: new Tasks(env as never, () => true),
       rows: new Map(),
       readRows: (_: unknown, found: (page: unknown) => void) =>
         found({ rows: keys.map(key => [key, Buffer.alloc(0)]), more: false }),
       machine: {
         sessions: { get: () => ({ latest: 0 }) },
+        ownership: { routeEpoch: () => 0, count: () => 0 },
         catalog: { namesOf: () => [] }
       },
       limits: { movedChanges: 0 },
       routes: { route: () => ({ slot, localMembers: 0, targetSets: [] }), homeSlot: () => slot },
       proposals: {
-        open: () => new ByteWriter(64),
-        own: (done: (result: unknown) => void) => this.logged.push(done)
+        propose: (_: unknown, __: unknown, done: (result: unknown) => void) =>
+          this.logged.push(done) > 0
       },
       background: new BackgroundWork(() => 1_000),
       rules: {
@@ -59,27 +62,27 @@ class Stage {
         bases: { cursorOf() {} }
       },
       reserveSeal: () => true,
-      turn: () => {},
+      progress: new Signal(),
       replan: () => {}
     }
-    this.ports = ports as unknown as BatchPorts
+    this.term = term as unknown as BatchTerm
   }
 
-  /** A batch with one slot that has sessions. */
-  batch(origin: Partial<BatchOrigin> = {}, sizeBytes = 50_000): SlotBatch {
-    const slots = [{ slot, sizeBytes }]
-    return new SlotBatch(
-      { setId: 's1', lost: false, move: 3, isResumed: false, ...origin },
-      slots,
-      this.ports
-    )
+  tick(): void {
+    this.term.tasks.tick(this.nowMs)
   }
 
-  cleaner(of: number): SlotCleaner {
+  /** Begins a batch with one slot that has sessions. */
+  beginBatch(given: Partial<BatchOrigin> = {}, sizeBytes = 50_000): void {
+    const origin = { setId: 's1', lost: false, move: 3, isResumed: false, ...given }
+    new SlotBatch(this.term, origin, [{ slot, sizeBytes }]).update(() => true)
+  }
+
+  beginCleaner(of: number): void {
     const drained = (slots: Iterable<number>): boolean => {
       return [...slots].every(slot => !this.waiting.has(slot))
     }
-    return new SlotCleaner(of, 4, this.ports, { drained } as OutboxScanner)
+    this.term.tasks.start(new SlotCleaner(this.term, of, 4, { drained } as OutboxScanner).run())
   }
 
   /** Answers the last request. */
@@ -90,7 +93,7 @@ class Stage {
 
   #reply({ sequence }: Packet<'SLOT_READ'>, given: Partial<PayloadOf<'SLOT_READ_OK'>>): void {
     const none = { sealed: false, next: '', sessions: [], messages: [], rows: [] }
-    this.ports.calls.onAnswer(
+    this.term.calls.onAnswer(
       'router/s1/1',
       packet('SLOT_READ_OK', { ...none, ...given }, { bootId: 1, sequence })
     )
@@ -128,22 +131,21 @@ const pageOf = (msgid: number) => ({
 describe('copying a slot', () => {
   it('pauses between pages while the slot is served elsewhere', () => {
     const stage = new Stage()
-    const arrival = stage.batch()
-    arrival.tick()
+    stage.beginBatch()
     stage.answer({
       sessions: [{ session, msgid: latest, state: newState(), senders: Buffer.alloc(0) }]
     })
     expect(stage.parts).toEqual(['sessions', 'messages'])
     stage.nowMs += 20
     stage.answer(pageOf(1))
-    arrival.tick()
+    stage.tick()
     expect(stage.parts, 'nothing is asked for before the page is logged').toHaveLength(2)
     stage.log()
     stage.nowMs += 59
-    arrival.tick()
+    stage.tick()
     expect(stage.parts, 'nor before the rest is over').toHaveLength(2)
     stage.nowMs += 1
-    arrival.tick()
+    stage.tick()
     expect(stage.parts).toEqual(['sessions', 'messages', 'messages'])
   })
 
@@ -152,9 +154,8 @@ describe('copying a slot', () => {
     [2, 'smaller', 30_000]
   ])('copies %i of three %s slots at a time', (count, _size, sizeBytes) => {
     const stage = new Stage()
-    const arrivals = [1, 2, 3].map(move => stage.batch({ move }, sizeBytes))
-    for (const arrival of arrivals) {
-      arrival.tick()
+    for (const move of [1, 2, 3]) {
+      stage.beginBatch({ move }, sizeBytes)
       stage.answer({
         sessions: [{ session, msgid: latest, state: newState(), senders: Buffer.alloc(0) }]
       })
@@ -167,8 +168,7 @@ describe('copying a slot', () => {
     ['from a lost set', true]
   ])('does not rest %s', (_when, lost) => {
     const stage = new Stage()
-    const arrival = stage.batch({ lost })
-    arrival.tick()
+    stage.beginBatch({ lost })
     stage.answer({ sealed: lost })
     if (!lost) {
       expect(stage.parts).toEqual(['sessions', 'seal'])
@@ -176,7 +176,7 @@ describe('copying a slot', () => {
       // The rows are requested along with the sessions, but are irrelevant to this test.
       expect(stage.asked.pop()!.payload.part).toBe('rows')
     } else stage.log()
-    arrival.tick()
+    stage.tick()
     stage.answer({
       sealed: true,
       sessions: [{ session, msgid: latest, state: newState(), senders: Buffer.alloc(0) }]
@@ -190,10 +190,23 @@ describe('copying a slot', () => {
     }
   })
 
+  it('proposes `imported` together with the last import, so that they share a log entry', () => {
+    const stage = new Stage()
+    stage.beginBatch()
+    stage.answer({})
+    stage.answer({ sealed: true })
+    stage.answer({ sealed: true })
+    expect(stage.asked.pop()!.payload.part).toBe('rows')
+    stage.answer({
+      sealed: true,
+      sessions: [{ session, msgid: 0, state: newState(), senders: Buffer.alloc(0) }]
+    })
+    expect(stage.logged).toHaveLength(2)
+  })
+
   it('accepts no answer after the seal from a replica that does not know of it', () => {
     const stage = new Stage()
-    const arrival = stage.batch()
-    arrival.tick()
+    stage.beginBatch()
     stage.answer({})
     stage.answer({ sealed: true })
     // The rows are requested along with the sessions, but are irrelevant to this test.
@@ -206,7 +219,7 @@ describe('copying a slot', () => {
     expect(stage.parts.at(-1)).toBe('sessions')
     expect(stage.logged).toHaveLength(0)
     stage.nowMs += 30
-    arrival.tick()
+    stage.tick()
     expect(stage.parts.slice(-2)).toEqual(['sessions', 'sessions'])
     stage.answer({
       sealed: true,
@@ -219,26 +232,25 @@ describe('copying a slot', () => {
 describe('deleting what a slot left behind', () => {
   it('pauses between entries', () => {
     const stage = new Stage()
-    const cleaner = stage.cleaner(slot)
-    cleaner.tick()
-    cleaner.tick()
+    stage.beginCleaner(slot)
+    stage.tick()
     expect(stage.logged).toHaveLength(1)
     stage.nowMs += 10
     stage.log()
     stage.nowMs += 29
-    cleaner.tick()
+    stage.tick()
     expect(stage.logged).toHaveLength(0)
     stage.nowMs += 1
-    cleaner.tick()
+    stage.tick()
     expect(stage.logged).toHaveLength(1)
   })
 
   it('continues with slots that wait for nothing while others wait', () => {
     const stage = new Stage()
     stage.waiting = new Set([8, 9])
-    const cleaners = [7, 8, 9].map(of => stage.cleaner(of))
+    for (const of of [7, 8, 9]) stage.beginCleaner(of)
     for (let ticks = 0; ticks < 10; ticks++) {
-      for (const cleaner of cleaners) cleaner.tick()
+      stage.tick()
       stage.nowMs += 20
     }
     expect(stage.logged).toHaveLength(1)
@@ -246,12 +258,11 @@ describe('deleting what a slot left behind', () => {
 
   it('leaves its turn to others while it waits', () => {
     const stage = new Stage()
-    const cleaner = stage.cleaner(7)
-    cleaner.tick()
+    stage.beginCleaner(7)
     stage.waiting = new Set([7])
     stage.nowMs += 200
-    cleaner.tick()
+    stage.tick()
     expect(stage.logged).toEqual([])
-    expect(stage.ports.background.begin({}, stage.nowMs)).toBe(true)
+    expect(stage.term.background.begin({}, stage.nowMs)).toBe(true)
   })
 })

@@ -12,7 +12,10 @@
  * - A row is deleted after the copies that it refers to, so a new leader can find what is left.
  */
 
-import type { RowPage, RowRange } from '@ringset/raft'
+import type { RowPage } from '@ringset/raft'
+import { isBehind, type KernelHost } from '../leader/host.ts'
+import { commit, eachPage } from '../leader/steps.ts'
+import type { Steps } from '../leader/tasks.ts'
 import { slotCommands } from '../state/commands/slot-commands.ts'
 import { numberOf, slotPrefix, slotRowName } from '../state/rows/row-keys.ts'
 import { slotGroupRows } from '../state/sessions/group-copies.ts'
@@ -20,90 +23,105 @@ import { importedCopyRows, moveOfImportedCopy } from '../state/sessions/imported
 import { sessionKey } from '../state/sessions/sessions.ts'
 import { getMessage, msgidsOf, timelineKey } from '../state/sessions/timelines.ts'
 import { sessionsOfPage } from '../state/sessions/user-index.ts'
-import type { ArrivalPorts } from './arrival/arrival.ts'
+import type { MoveTerm } from './move-term.ts'
 import type { OutboxScanner } from './outbox-scanner.ts'
-import { isDone, proposeStep } from './step-proposal.ts'
+import { commitStep } from './step-proposal.ts'
 
 const keysPerEntry = 500
 const pageBytes = 64 * 1024
-const restMs = 100
+const retryMs = 100
+
+/** Rows are deleted only while no slots are being imported, and with a current routing table. */
+export function mayDeleteRows(host: KernelHost): boolean {
+  const count = (state: 'importing' | 'imported') => host.machine.ownership.count(host.rows, state)
+  return count('importing') + count('imported') === 0 && !isBehind(host)
+}
 
 /** Deletes the rows of a slot that has moved to another set. Runs on the leader. */
 export class SlotCleaner {
-  readonly slot: number
+  readonly #term: MoveTerm
+  readonly #slot: number
   readonly #epoch: number
-  readonly #term: ArrivalPorts
   readonly #outboxes: OutboxScanner
   /** Home slots of the data to delete. */
   readonly #slots = new Set<number>()
-  /**
-   * The keys that the last page of rows refers to. This is a generator, because a page of the user
-   * index can name millions of messages.
-   */
-  #found: Iterator<string> = [].values()
   /** The next keys to delete. */
-  #keys: string[] = []
+  readonly #keys: string[] = []
   /**
-   * The key range to scan for a copy's leftover messages. Its session row is already deleted,
-   * perhaps by an earlier leader.
+   * The key prefixes to scan for the leftover messages of copies. Their session rows do not list
+   * those messages, or are already deleted, perhaps by an earlier leader.
    */
-  #leftOver: RowRange | undefined
-  /** More ranges like `#leftOver`, for copies that were still needed when keys were listed. */
-  readonly #unlisted: RowRange[] = []
-  #after: string
-  #ended = false
-  #busy = false
-  #restUntilMs = 0
+  readonly #leftOver = new Set<string>()
 
-  /**
-   * Starts cleaning a slot.
-   * @param outboxes the outbox scanner that all cleaners share.
-   */
-  constructor(slot: number, epoch: number, term: ArrivalPorts, outboxes: OutboxScanner) {
-    this.slot = slot
-    this.#epoch = epoch
+  /** @param outboxes the outbox scanner that all cleaners share. */
+  constructor(term: MoveTerm, slot: number, epoch: number, outboxes: OutboxScanner) {
     this.#term = term
+    this.#slot = slot
+    this.#epoch = epoch
     this.#outboxes = outboxes
-    this.#after = `${slotPrefix(slot)}/`
     this.#slots.add(slot)
   }
 
-  tick(): void {
-    const { background } = this.#term
-    const { env } = this.#term
-    const nowMs = env.nowMs()
-    if (this.#busy || nowMs < this.#restUntilMs) return
-    this.#leftOver ??= this.#unlisted.pop()
-    this.#gather()
-    const drops = this.#keys.length > 0
-    if (drops && !background.begin(this, nowMs, this.#keys.length / keysPerEntry)) return
-    // Outbox items refer to timeline messages, so wait until those items are acknowledged.
-    if (!this.#outboxes.drained(this.#slots)) this.#restUntilMs = nowMs + restMs
-    else if (drops) this.#drop()
-    else if (this.#leftOver !== undefined) this.#readLeftOver(this.#leftOver)
-    else if (this.#ended) this.#forget()
-    else this.#read()
-    if (!this.#busy) background.end(this, nowMs)
-  }
-
-  #gather(): void {
-    while (this.#keys.length < keysPerEntry && this.#leftOver === undefined) {
-      const next = this.#found.next()
-      if (next.done === true) return
-      this.#keys.push(next.value)
+  *run(): Steps {
+    const term = this.#term
+    yield* eachPage(term, `${slotPrefix(this.#slot)}/`, pageBytes, rows => this.#dropPage(rows))
+    const step = { step: 'forget', slots: [this.#slot], move: 0, epoch: this.#epoch } as const
+    while (!(this.#outboxes.drained(this.#slots) && (yield* commitStep(term, step)))) {
+      yield* this.#pause(retryMs)
     }
   }
 
-  #read(): void {
-    this.#busy = true
-    const before = `${slotPrefix(this.slot)}0`
-    const range = { after: this.#after, before, maxBytes: pageBytes }
-    this.#term.readRows(range, ({ rows, more }) => {
-      this.#busy = false
-      this.#found = this.#keysOf(rows)
-      this.#after = rows.at(-1)?.[0] ?? this.#after
-      this.#ended = !more
-    })
+  *#pause(pauseMs: number): Steps {
+    do yield pauseMs
+    while (!mayDeleteRows(this.#term))
+  }
+
+  /** Lists the keys lazily, because a page of the user index can name millions of messages. */
+  *#dropPage(rows: RowPage['rows']): Steps {
+    yield* this.#pause(0)
+    for (const key of this.#keysOf(rows)) {
+      if (this.#keys.push(key) >= keysPerEntry || this.#leftOver.size > 0) yield* this.#dropAll()
+    }
+    yield* this.#dropAll()
+  }
+
+  *#dropAll(): Steps {
+    yield* this.#dropKeys()
+    for (const prefix of this.#leftOver) {
+      this.#leftOver.delete(prefix)
+      yield* eachPage(this.#term, prefix, pageBytes, rows => {
+        for (const [key] of rows) this.#keys.push(key)
+        return this.#dropKeys()
+      })
+    }
+  }
+
+  /** Deletes `#keys`, with at most one entry in each tick. */
+  *#dropKeys(): Steps {
+    while (this.#keys.length > 0) {
+      const keys = this.#keys.slice(0, keysPerEntry)
+      const isDropped = yield* this.#drop(keys)
+      if (isDropped) {
+        this.#keys.splice(0, keys.length)
+        this.#addLateMessages(keys)
+        this.#addUnlisted(keys)
+      }
+      yield* this.#pause(isDropped ? 0 : retryMs)
+    }
+  }
+
+  *#drop(keys: readonly string[]): Steps<boolean> {
+    const { env, background } = this.#term
+    const share = keys.length / keysPerEntry
+    while (!(mayDeleteRows(this.#term) && background.begin(this, env.nowMs(), share))) yield 0
+    try {
+      // Outbox items refer to timeline messages, so wait until those items are acknowledged.
+      if (!this.#outboxes.drained(this.#slots)) return false
+      const fields = { slot: this.#slot, epoch: this.#epoch, keys }
+      return yield* commit(this.#term, slotCommands.dropRows, fields)
+    } finally {
+      background.end(this, env.nowMs())
+    }
   }
 
   /**
@@ -132,48 +150,20 @@ export class SlotCleaner {
   *#keysOfCopy(session: string): Generator<string, void> {
     const { routes } = this.#term
     const { slot, localMembers } = routes.route(session)
-    if (slot === this.slot) return
+    if (slot === this.#slot) return
     const { first, latest } = this.#term.machine.sessions.get(this.#term.rows, slot, session)
     if (localMembers === 0) {
       this.#slots.add(slot)
       // An aborted move may have stored messages beyond `latest`.
       const hasMore =
         latest === 0 || getMessage(this.#term.rows, slot, session, latest + 1) !== undefined
-      if (hasMore) this.#leftOver = timelineRange(slot, session)
+      if (hasMore) this.#leftOver.add(timelinePrefix(slot, session))
     }
     yield sessionKey(slot, session)
     if (localMembers !== 0) return
     for (const msgid of msgidsOf(this.#term.rows, slot, session, latest, first)) {
       yield timelineKey(slot, session, msgid)
     }
-  }
-
-  #readLeftOver(range: RowRange): void {
-    this.#busy = true
-    this.#term.readRows(range, ({ rows, more }) => {
-      this.#busy = false
-      for (const [key] of rows) this.#keys.push(key)
-      this.#leftOver = more ? { ...range, after: rows.at(-1)![0] } : undefined
-    })
-  }
-
-  #drop(): void {
-    const { proposals, background } = this.#term
-    const { env } = this.#term
-    const writer = proposals.open()
-    if (writer === undefined) return
-    const keys = this.#keys.slice(0, keysPerEntry)
-    slotCommands.dropRows.write(writer, { slot: this.slot, epoch: this.#epoch, keys })
-    this.#busy = true
-    proposals.own(result => {
-      this.#busy = false
-      background.end(this, env.nowMs())
-      if (isDone(result)) {
-        this.#keys.splice(0, keys.length)
-        this.#addLateMessages(keys)
-        this.#addUnlisted(keys)
-      } else this.#restUntilMs = env.nowMs() + restMs
-    })
   }
 
   /**
@@ -184,12 +174,12 @@ export class SlotCleaner {
     const { machine, rows } = this.#term
     for (const [i, key] of dropped.entries()) {
       const { slot, kind, id } = slotRowName(key)
-      if (kind !== 'session' || slot === this.slot) continue
-      const range = timelineRange(slot, id)
-      const isListed = dropped[i + 1]?.startsWith(range.after) === true
+      if (kind !== 'session' || slot === this.#slot) continue
+      const prefix = timelinePrefix(slot, id)
+      const isListed = dropped[i + 1]?.startsWith(prefix) === true
       if (isListed || machine.sessions.peek(rows, slot, id).latest > 0) continue
       this.#slots.add(slot)
-      this.#unlisted.push(range)
+      this.#leftOver.add(prefix)
     }
   }
 
@@ -216,17 +206,7 @@ export class SlotCleaner {
       }
     }
   }
-
-  #forget(): void {
-    const step = { step: 'forget', slots: [this.slot], move: 0, epoch: this.#epoch } as const
-    this.#busy = proposeStep(this.#term, step, () => {
-      this.#busy = false
-      this.#restUntilMs = this.#term.env.nowMs() + restMs
-    })
-  }
 }
 
-const timelineRange = (slot: number, session: string): RowRange => {
-  const timeline = `${slotPrefix(slot)}/timeline/${session}`
-  return { after: `${timeline}/`, before: `${timeline}0`, maxBytes: pageBytes }
-}
+const timelinePrefix = (slot: number, session: string): string =>
+  `${slotPrefix(slot)}/timeline/${session}/`

@@ -14,9 +14,10 @@
  * - Additions are logged before removals, so some slot always refers to a needed copy.
  */
 
-import { restMs } from '@ringset/base/collections/tick-list.ts'
 import { parseSession } from '@ringset/protocol/session.ts'
 import { slotOfKey, slotTotal } from '@ringset/routing-table/slot-of.ts'
+import { commit, concurrently, readPage } from '../leader/steps.ts'
+import type { Steps } from '../leader/tasks.ts'
 import type { KernelTerm } from '../leader/term.ts'
 import type { FieldsOf } from '../state/commands/command.ts'
 import { slotCommands } from '../state/commands/slot-commands.ts'
@@ -24,10 +25,11 @@ import { slotRowKey } from '../state/rows/row-keys.ts'
 import { listingRows, slotGroupRows } from '../state/sessions/group-copies.ts'
 import { divisionCommands, mayEndDivision } from '../state/splits/division-commands.ts'
 import { divisionPrefix } from '../state/splits/divisions.ts'
-import { type PrefixPage, propose, readPage, type Steps, slotsWithRows } from './steps.ts'
+import { slotsWithRows } from './batches/slot-scan.ts'
 
 /** The maximum number of concurrent divisions. Each has one read or command in flight. */
-const runsMax = 8
+const divisionsMax = 8
+const pageBytes = 16 * 1024
 const needsPerEntry = 200
 /** The number of slot families scanned together. One command divides all that have no groups. */
 const familiesPerEntry = 1_024
@@ -36,151 +38,118 @@ const passPauseMs = 200
 
 type Need = FieldsOf<typeof divisionCommands.divideGroups>['needs'][number]
 
-/** The in-memory progress of one Raft term. Replacing the object cancels its running work. */
-const newProgress = () => ({
-  /** The total number of slots when a pass last found no division. A new split raises the total. */
-  dividedTotal: 0,
-  /** The original slots that this pass has yet to visit. */
-  queue: [] as number[],
-  runs: 0,
-  passAtMs: 0
-})
-type Progress = ReturnType<typeof newProgress>
-
-/** Logs the splits of the routing table, and carries out their divisions. */
-export class SlotDivider {
-  readonly #term: KernelTerm
-  readonly #progress = newProgress()
-
-  constructor(term: KernelTerm) {
-    this.#term = term
-  }
-
-  tick(): number {
-    const { env, machine, rows } = this.#term
-    const progress = this.#progress
-    const space = machine.ownership.newestSpace(rows)
-    if (space.splits === undefined || slotTotal(space) === progress.dividedTotal) return restMs
-    const isIdle = progress.runs + progress.queue.length === 0
-    if (isIdle && env.nowMs() >= progress.passAtMs) this.#run(progress, this.#beginPass(progress))
-    for (let left = runsMax - progress.runs; left > 0 && progress.queue.length > 0; left--) {
-      this.#run(progress, this.#divide(progress.queue.shift()!))
-    }
-    return progress.runs + progress.queue.length > 0 ? 0 : restMs
-  }
-
-  #run(progress: Progress, steps: Steps): void {
-    const resume = (): void => {
-      const step = progress === this.#progress ? steps.next().value : undefined
-      if (step !== undefined) step(resume)
-      else {
-        progress.runs--
-        progress.passAtMs = this.#term.env.nowMs() + passPauseMs
-      }
-    }
-    progress.runs++
-    resume()
-  }
-
-  *#beginPass(progress: Progress): Steps {
-    const { machine, rows } = this.#term
-    const total = slotTotal(machine.ownership.space(rows))
-    if (total < slotTotal(machine.ownership.newestSpace(rows))) {
+/** The task that logs the splits of the routing table, and carries out their divisions. */
+export function* divideSlots(term: KernelTerm): Steps {
+  const { ownership } = term.machine
+  const space = ownership.newestSpace(term.rows)
+  for (; space.splits !== undefined; yield passPauseMs) {
+    if (slotTotal(ownership.space(term.rows)) < slotTotal(space)) {
       // Every log entry carries the splits, but an idle set writes none, so propose an entry.
-      yield* propose(this.#term, slotCommands.routeEpoch, { epoch: 0 })
-      return
+      yield* commit(term, slotCommands.routeEpoch, { epoch: 0 })
+      continue
     }
-    const originals = [...(yield* this.#ids(divisionPrefix, id => id))].map(Number)
-    if (originals.length === 0) progress.dividedTotal = total
-    originals.sort((a, b) => a - b)
+    const originals = [...(yield* idsUnder(term, divisionPrefix))].map(Number).sort((a, b) => a - b)
+    if (originals.length === 0) break
+    const left: number[] = []
     while (originals.length > 0) {
-      progress.queue.push(...(yield* this.#divideTogether(originals.splice(0, familiesPerEntry))))
+      left.push(...(yield* divideTogether(term, originals.splice(0, familiesPerEntry))))
     }
-  }
-
-  /** Returns a division's slots, or undefined while any of them is moving. */
-  #slotsAtRest(original: number): number[] | undefined {
-    const { machine, rows } = this.#term
-    const { divisions, ownership } = machine
-    const { parts } = divisions.of(rows, original)
-    const slots = [...new Set(parts.flatMap(({ parent, slot }) => [parent, slot]))]
-    // Also wait for `SlotSettler`, which finds a slot's groups by the rows that a division changes.
-    const isAtRest = (slot: number): boolean =>
-      ownership.state(rows, slot) === 'owned' && ownership.move(rows, slot) === 0
-    return slots.every(isAtRest) ? slots : undefined
-  }
-
-  /** Divides the families that need no correction, and returns the remaining families. */
-  *#divideTogether(originals: readonly number[]): Steps<number[]> {
-    const { machine, rows } = this.#term
-    const due = originals.flatMap(original => {
-      const { changedIndex, hasGroups } = machine.divisions.of(rows, original)
-      const slots = this.#slotsAtRest(original)
-      if (slots === undefined || (hasGroups && !mayEndDivision(machine, rows, original))) return []
-      return { original, changedIndex, slots: hasGroups ? [] : slots }
+    yield* concurrently(left, divisionsMax, function* (original) {
+      yield 0
+      yield* divide(term, original)
     })
-    const withGroups = yield* slotsWithRows(
-      this.#term,
-      due.flatMap(({ slots }) => slots),
-      [slotGroupRows.name]
-    )
-    const families = due.filter(({ slots }) => !slots.some(slot => withGroups.has(slot)))
-    if (families.length > 0) yield* propose(this.#term, divisionCommands.endDivisions, { families })
-    const divided = new Set(families)
-    return due.flatMap(family => (divided.has(family) ? [] : family.original))
   }
+  // The next split restarts this task.
+  yield Number.POSITIVE_INFINITY
+}
 
-  *#divide(original: number): Steps {
-    const { machine, rows } = this.#term
+/** Returns a division's slots, or undefined while any of them is moving. */
+function slotsAtRest(term: KernelTerm, original: number): number[] | undefined {
+  const { machine, rows } = term
+  const { divisions, ownership } = machine
+  const { parts } = divisions.of(rows, original)
+  const slots = [...new Set(parts.flatMap(({ parent, slot }) => [parent, slot]))]
+  // Also wait for `SlotSettler`, which finds a slot's groups by the rows that a division changes.
+  const isAtRest = (slot: number): boolean =>
+    ownership.state(rows, slot) === 'owned' && ownership.move(rows, slot) === 0
+  return slots.every(isAtRest) ? slots : undefined
+}
+
+/** Divides the families that need no correction, and returns the remaining families. */
+function* divideTogether(term: KernelTerm, originals: readonly number[]): Steps<number[]> {
+  const { machine, rows } = term
+  const due = originals.flatMap(original => {
     const { changedIndex, hasGroups } = machine.divisions.of(rows, original)
-    const slots = this.#slotsAtRest(original)
-    if (slots === undefined) return
-    const needs = hasGroups ? [] : yield* this.#corrections(slots)
-    for (let isLast = hasGroups; !isLast;) {
-      const some = needs.splice(0, needsPerEntry)
-      isLast = needs.length === 0
-      const command = { original, changedIndex, needs: some, isLast }
-      if (!(yield* propose(this.#term, divisionCommands.divideGroups, command))) return
-    }
-    if (mayEndDivision(machine, rows, original))
-      yield* propose(this.#term, divisionCommands.endDivision, { original })
-  }
+    const slots = slotsAtRest(term, original)
+    if (slots === undefined || (hasGroups && !mayEndDivision(machine, rows, original))) return []
+    return { original, changedIndex, slots: hasGroups ? [] : slots }
+  })
+  const withGroups = yield* slotsWithRows(
+    term,
+    due.flatMap(({ slots }) => slots),
+    slotGroupRows.name
+  )
+  const families = due.filter(({ slots }) => !slots.some(slot => withGroups.has(slot)))
+  if (families.length > 0) yield* commit(term, divisionCommands.endDivisions, { families })
+  const divided = new Set(families)
+  return due.flatMap(family => (divided.has(family) ? [] : family.original))
+}
 
-  /**
-   * Compares the groups that these slots list with the groups that they need, and returns the
-   * corrections. Additions come first, so that a copy always belongs to at least one slot.
-   */
-  *#corrections(slots: readonly number[]): Steps<Need[]> {
-    const { machine, rows } = this.#term
-    const space = machine.ownership.space(rows)
-    const named = new Map<number, Set<string>>()
-    for (const slot of slots) {
-      named.set(slot, yield* this.#ids(slotRowKey(slot, slotGroupRows.name, ''), id => id))
-    }
-    const all = new Set([...named.values()].flatMap(sessions => [...sessions]))
-    const needs: Need[] = []
-    for (const [slot, sessions] of all.size === 0 ? [] : named) {
-      const prefix = slotRowKey(slot, listingRows, '')
-      const listed = yield* this.#ids(prefix, id => id.split('/', 2).join('/'))
-      for (const session of all) {
-        const isHome = slotOfKey(parseSession(session).routingKey, space) === slot
-        const isNeeded = isHome || listed.has(session)
-        if (isNeeded !== sessions.has(session)) needs.push({ slot, session, isNeeded })
-      }
-    }
-    // If the table has received another split meanwhile, the listings lack its users. The command
-    // then comes after that split in the log, and has no effect.
-    return needs.sort((a, b) => Number(b.isNeeded) - Number(a.isNeeded))
+function* divide(term: KernelTerm, original: number): Steps {
+  const { machine, rows } = term
+  const { changedIndex, hasGroups } = machine.divisions.of(rows, original)
+  const slots = slotsAtRest(term, original)
+  if (slots === undefined) return
+  const needs = hasGroups ? [] : yield* corrections(term, slots)
+  for (let isLast = hasGroups; !isLast;) {
+    const some = needs.splice(0, needsPerEntry)
+    isLast = needs.length === 0
+    const command = { original, changedIndex, needs: some, isLast }
+    if (!(yield* commit(term, divisionCommands.divideGroups, command))) return
   }
+  if (mayEndDivision(machine, rows, original))
+    yield* commit(term, divisionCommands.endDivision, { original })
+}
 
-  /** The distinct results of `convert` for the ids of all rows with a prefix. */
-  *#ids(prefix: string, convert: (id: string) => string): Steps<Set<string>> {
-    const found = new Set<string>()
-    for (let after: string | undefined = prefix; after !== undefined;) {
-      const page: PrefixPage = yield* readPage(this.#term, prefix, after)
-      for (const [key] of page.rows) found.add(convert(key.slice(prefix.length)))
-      after = page.next
+/**
+ * Compares the groups that these slots list with the groups that they need, and returns the
+ * corrections. Additions come first, so that a copy always belongs to at least one slot.
+ */
+function* corrections(term: KernelTerm, slots: readonly number[]): Steps<Need[]> {
+  const { machine, rows } = term
+  const space = machine.ownership.space(rows)
+  const named = new Map<number, Set<string>>()
+  for (const slot of slots) {
+    named.set(slot, yield* idsUnder(term, slotRowKey(slot, slotGroupRows.name, '')))
+  }
+  const all = new Set([...named.values()].flatMap(sessions => [...sessions]))
+  const needs: Need[] = []
+  for (const [slot, sessions] of all.size === 0 ? [] : named) {
+    const prefix = slotRowKey(slot, listingRows, '')
+    const listed = yield* idsUnder(term, prefix, id => id.split('/', 2).join('/'))
+    for (const session of all) {
+      const isHome = slotOfKey(parseSession(session).routingKey, space) === slot
+      const isNeeded = isHome || listed.has(session)
+      if (isNeeded !== sessions.has(session)) needs.push({ slot, session, isNeeded })
     }
-    return found
+  }
+  // If the table has received another split meanwhile, the listings lack its users. The command
+  // then comes after that split in the log, and has no effect.
+  return needs.sort((a, b) => Number(b.isNeeded) - Number(a.isNeeded))
+}
+
+/** The distinct results of `convert` for the ids of all rows with a prefix. */
+function* idsUnder(
+  term: KernelTerm,
+  prefix: string,
+  convert = (id: string) => id
+): Steps<Set<string>> {
+  const found = new Set<string>()
+  for (let after = prefix; ;) {
+    const range = { after, before: `${prefix.slice(0, -1)}0`, maxBytes: pageBytes }
+    const { rows, more } = yield* readPage(term, range)
+    for (const [key] of rows) found.add(convert(key.slice(prefix.length)))
+    if (!more) return found
+    after = rows.at(-1)![0]
   }
 }

@@ -33,20 +33,21 @@ import { type EndpointId, routerEndpoint } from '@ringset/protocol/endpoint.ts'
 import type { Packet } from '@ringset/protocol/packets/packet.ts'
 import type { TableView } from '@ringset/routing-table/table-view.ts'
 import type { GapPuller } from '../leader/channels/gap-puller.ts'
-import type { FieldsOf } from '../state/commands/command.ts'
-import type { slotCommands } from '../state/commands/slot-commands.ts'
+import { isBehind } from '../leader/host.ts'
+import { propose } from '../leader/steps.ts'
+import { idle, type Job, Signal, type Steps, type Task } from '../leader/tasks.ts'
 import { progressOf } from '../state/moves/arrival-progress.ts'
 import { streamingCommands } from '../state/moves/streaming-commands.ts'
 import { ArbiterReports } from './arbiter-reports.ts'
-import type { ArrivalPorts } from './arrival/arrival.ts'
 import { BackgroundWork } from './background-work.ts'
 import { FinishedMoves } from './batches/finished-moves.ts'
-import { IncomingBatches, type SlotPauses } from './batches/incoming-batches.ts'
+import { IncomingBatches, slotPauses } from './batches/incoming-batches.ts'
 import { batchRead } from './batches/slot-batch.ts'
-import { EmptySetDetector } from './empty-set-detector.ts'
+import { detectEmptySet } from './empty-set-detector.ts'
+import type { MoveTerm } from './move-term.ts'
 import { type LoggedSlot, lastSteps } from './next-step.ts'
-import { SlotSource, type SourcePorts } from './slot-source.ts'
-import { proposeStep } from './step-proposal.ts'
+import { SlotSource, type SourceTerm } from './slot-source.ts'
+import { commitStep, type MoveStep } from './step-proposal.ts'
 
 /**
  * The old set of a sealed slot asks the arbiters to cancel the move if the new set has been silent
@@ -62,7 +63,8 @@ const reminderMs = 1_000
  */
 const comparePause = { leastMs: 50, mostMs: 400, msPerSlot: 0.1 }
 
-export interface MoverPorts extends SourcePorts {
+export interface MoverTerm extends SourceTerm {
+  arbiters(): readonly EndpointId[]
   /** Whether an arbiter that could complete a move is reachable. */
   arbiterReachable(): boolean
 }
@@ -79,86 +81,58 @@ export interface SlotArrival {
 export class SlotMover {
   /** Serves requests from other sets. */
   readonly source: SlotSource
-  readonly #term: ArrivalPorts & MoverPorts
+  readonly tasks: readonly Task[] = [
+    { run: () => this.#reconcile() },
+    { run: () => detectEmptySet(this.#term, epoch => this.#reports.report([0], epoch, 'clean')) }
+  ]
+  readonly #term: MoveTerm
   readonly #puller: GapPuller
   readonly #reports: ArbiterReports
-  readonly #pauses: SlotPauses = new Map()
-  #incoming: IncomingBatches
-  #ended: FinishedMoves
-  #emptySet: EmptySetDetector
+  readonly #incoming: IncomingBatches
+  /** Starts a comparison in this turn. Waiting for the next tick would prolong a seal. */
+  readonly #replanned = new Signal()
   /** Slots whose final step (`take`, `leave` …) is proposed but not yet applied. */
   readonly #stepping = new Set<number>()
+  #untracking: Job | undefined
   #remindsAtMs = 0
   #comparesAtMs = 0
-  /** The value of `Ownership.changes` at the last comparison with the table. */
-  #comparedChanges = -1
-  #hasUnsettled = false
-  #isUntracking = false
-  /**
-   * Asks the router to call `resume` in this turn. Waiting for the next tick would prolong a seal.
-   */
-  hasWork = false
 
-  constructor(term: MoverPorts, puller: GapPuller, arbiters: () => readonly EndpointId[]) {
-    const turn = (): void => {
-      this.hasWork = true
-    }
+  constructor(term: MoverTerm, puller: GapPuller) {
     const background = new BackgroundWork(() => term.admission.requestRate())
-    this.#term = { ...term, background, turn, replan: this.#replan }
+    this.#term = { ...term, background, progress: new Signal(), replan: () => this.#replan() }
     this.source = new SlotSource(term)
     this.#puller = puller
-    const { env, calls } = term
-    this.#reports = new ArbiterReports(env, arbiters, () => calls.nextSequence())
-    this.#incoming = new IncomingBatches(this.#term, term.arbiterReachable, this.#pauses)
-    this.#ended = new FinishedMoves(this.#term, puller)
-    this.#emptySet = this.#newDetector()
-  }
-
-  end(): void {
-    this.#incoming.stop()
-    this.#ended.stop()
+    this.#reports = new ArbiterReports(term.env, term.arbiters, () => term.calls.nextSequence())
+    this.#incoming = new IncomingBatches(this.#term, term.arbiterReachable)
   }
 
   onTable(): void {
     this.#replan()
   }
 
-  readonly #replan = (): void => {
+  #replan(): void {
     this.#comparesAtMs = 0
-    this.hasWork = true
+    this.#replanned.raise()
   }
 
-  /** Restarts cleaning and settling, because a split changes which slot a session belongs to. */
-  onSplit(): void {
-    this.#ended.stop()
-    this.#ended = new FinishedMoves(this.#term, this.#puller)
-    this.#comparesAtMs = 0
-  }
-
-  /**
-   * Takes the steps that have become possible in this turn.
-   * @returns always true, because any step may have proposed commands.
-   */
-  resume(): boolean {
-    this.tick()
-    return true
-  }
-
-  tick(): number {
-    const { env, machine, rows } = this.#term
-    const view = env.table()
-    const hasEvent = machine.ownership.changes !== this.#comparedChanges
-    this.hasWork = false
-    if (view.table === undefined) return 0
-    if (view.epoch < machine.ownership.routeEpoch(rows)) {
-      this.#reports.pullTable()
-      return 0
+  *#reconcile(): Steps {
+    const { env, machine } = this.#term
+    // A split restarts cleaning and settling, because it changes which slot a session belongs to.
+    const finished = new FinishedMoves(this.#term, this.#puller)
+    let comparedChanges = -1
+    let isMoving = false
+    try {
+      for (; ; yield idle(this.#replanned, isMoving ? 0 : restMs)) {
+        for (; isBehind(this.#term); yield idle(this.#replanned, 0)) this.#reports.pullTable()
+        if (machine.ownership.changes !== comparedChanges || env.nowMs() >= this.#comparesAtMs) {
+          comparedChanges = machine.ownership.changes
+          isMoving = this.#compare(env.table(), finished)
+        }
+        finished.readOutboxes()
+      }
+    } finally {
+      finished.cancel()
     }
-    if (hasEvent || env.nowMs() >= this.#comparesAtMs) this.#compare(view)
-    this.#incoming.tick()
-    this.#ended.tick()
-    this.#emptySet.tick(view)
-    return view.table.moves.length > 0 || this.#hasUnsettled ? 0 : restMs
   }
 
   /** What this replica knows about the moves of these slots into its set. */
@@ -169,7 +143,7 @@ export class SlotMover {
       const isArriving = state === 'importing' || state === 'imported'
       const move = machine.ownership.move(rows, slot)
       const progress = isArriving ? progressOf(rows, slot, move) : undefined
-      const pause = isArriving ? undefined : this.#pauses.get(slot)
+      const pause = isArriving ? undefined : this.#term.lasting(slotPauses).get(slot)
       const isCurrent = pause?.slotEpoch === machine.ownership.slotEpoch(rows, slot)
       const pauseMs = isCurrent ? Math.ceil(pause.sealedMs) : 0
       const copiedBytes = progress?.copiedBytes ?? 0
@@ -182,28 +156,24 @@ export class SlotMover {
     if (this.#reports.onAnswer(answer) === true) this.#replan()
   }
 
-  #newDetector(): EmptySetDetector {
-    const report = (epoch: number): void => this.#reports.report([0], epoch, 'clean')
-    return new EmptySetDetector(this.#term, report)
-  }
-
-  /** Compares every moving slot with the table, and starts the steps and reports that are due. */
-  #compare(view: TableView): void {
-    const { env, machine, rows, setId } = this.#term
+  /**
+   * Compares every moving slot with the table, and starts the steps and reports that are due.
+   * @returns whether any slot is moving.
+   */
+  #compare(view: TableView, finished: FinishedMoves): boolean {
+    const { env, machine, rows, setId, tasks, progress } = this.#term
     const { ownership } = machine
-    this.#comparedChanges = ownership.changes
     const unsettled = ownership.unsettled(rows).map(slot => ({
       slot,
       state: ownership.state(rows, slot),
       slotEpoch: ownership.slotEpoch(rows, slot),
       move: ownership.move(rows, slot)
     }))
-    this.#hasUnsettled = unsettled.length > 0
     const { leastMs, mostMs, msPerSlot } = comparePause
     const count = Math.max(unsettled.length, view.table!.moves.length)
     this.#comparesAtMs = env.nowMs() + Math.min(leastMs + count * msPerSlot, mostMs)
     const waiting = unsettled.filter(({ slot }) => !this.#stepping.has(slot))
-    for (const step of lastSteps(view, setId, waiting)) this.#propose(step)
+    for (const step of lastSteps(view, setId, waiting)) tasks.start(this.#takeStep(step))
     const listed = unsettled.filter(({ slot, move }) => view.move(slot)?.epoch === move)
     const imported = listed.flatMap(({ slot, state }) => (state === 'imported' ? slot : []))
     this.source.keep(slot => ownership.state(rows, slot) === 'sealed')
@@ -212,34 +182,28 @@ export class SlotMover {
     this.#report(view, this.#stuck(view, listed), 'stuck')
     this.#incoming.update(view)
     this.#remind(view, imported)
-    this.#ended.update(unsettled)
+    finished.update(unsettled)
     this.#untrack(view)
+    progress.raise()
+    return count > 0
   }
 
   /** Ends the write logs whose moves are over in both the table and the log. */
   #untrack(view: TableView): void {
-    const { proposals } = this.#term
-    const { machine, rows } = this.#term
+    const { machine, rows, tasks } = this.#term
     const slots = machine.writeLog.tracked(rows).filter(({ slot, move }) => {
       const isOver = view.epoch > move && view.move(slot)?.epoch !== move
       return isOver && machine.ownership.state(rows, slot) !== 'sealed'
     })
-    const writer = slots.length === 0 || this.#isUntracking ? undefined : proposals.open()
-    if (writer === undefined) return
-    streamingCommands.untrackSlots.write(writer, { slots })
-    this.#isUntracking = true
-    proposals.own(() => {
-      this.#isUntracking = false
-    })
+    if (slots.length === 0 || this.#untracking?.isDone === false) return
+    this.#untracking = tasks.start(propose(this.#term, streamingCommands.untrackSlots, { slots }))
   }
 
-  #propose(step: FieldsOf<typeof slotCommands.slotSteps>): void {
-    const { slots } = step
-    const isProposed = proposeStep(this.#term, step, () => {
-      for (const slot of slots) this.#stepping.delete(slot)
-      this.#replan()
-    })
-    if (isProposed) for (const slot of slots) this.#stepping.add(slot)
+  *#takeStep(step: MoveStep): Steps {
+    for (const slot of step.slots) this.#stepping.add(slot)
+    if (!(yield* commitStep(this.#term, step))) yield 0
+    for (const slot of step.slots) this.#stepping.delete(slot)
+    this.#replan()
   }
 
   #report(view: TableView, slots: readonly number[], outcome: 'imported' | 'stuck'): void {

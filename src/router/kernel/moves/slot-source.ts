@@ -27,17 +27,14 @@ import { RingsetError } from '@ringset/base/errors.ts'
 import { decodeMessage } from '@ringset/protocol/content/stored-message.ts'
 import type { EndpointId } from '@ringset/protocol/endpoint.ts'
 import { nextOrBreak } from '@ringset/protocol/eras.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import { hardLimits, type Message } from '@ringset/protocol/packets/layouts.ts'
 import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
 import type { RowPage } from '@ringset/raft'
 import { resumptionOf } from '@ringset/routing-table/lineage.ts'
 import { parentSlot, slotTotal } from '@ringset/routing-table/slot-of.ts'
 import { lacksMajority } from '@ringset/routing-table/table.ts'
-import type { Fence } from '../leader/fence/fence.ts'
 import { isAbandoned } from '../leader/fence/table-check.ts'
 import { headerOf } from '../leader/replies.ts'
-import type { KernelTerm } from '../leader/term.ts'
 import { isCommandError } from '../state/commands/command.ts'
 import { dropCommands } from '../state/fence/drop-commands.ts'
 import { streamingCommands } from '../state/moves/streaming-commands.ts'
@@ -48,19 +45,18 @@ import { firstMessage } from '../state/sessions/timelines.ts'
 import { sessionsOfPage } from '../state/sessions/user-index.ts'
 import { inheritedRows } from '../state/splits/apply-splits.ts'
 import { type SlotContents, scanSlots } from './batches/slot-scan.ts'
-import { setsMovingCopies } from './recovery/session-repair.ts'
+import type { Answer } from './move-term.ts'
+import { type RepairTerm, setsMovingCopies } from './recovery/session-repair.ts'
 import { proposeStep } from './step-proposal.ts'
 import { canContinue, isNearEnd, readChanges } from './write-log-reader.ts'
 
 type SlotRead = Packet<'SLOT_READ'>
-type Answer = PayloadOf<'SLOT_READ_OK'>
 
-export interface SourcePorts extends KernelTerm {
+export interface SourceTerm extends RepairTerm {
   /**
    * Whether the set is lost, and this replica provides its remaining data, which no longer changes.
    */
   survives(): boolean
-  readonly fence: Pick<Fence, 'state' | 'maySendTo'>
 }
 
 /**
@@ -90,12 +86,12 @@ const empty: Answer = { sealed: false, next: '', sessions: [], messages: [], row
 
 /** Answers the SLOT_READ requests of other sets. */
 export class SlotSource {
-  readonly #term: SourcePorts
+  readonly #term: SourceTerm
   #reading = 0
   /** The activity of the new set, for each sealed slot. */
   readonly #seals = new Map<number, SealActivity>()
 
-  constructor(term: SourcePorts) {
+  constructor(term: SourceTerm) {
     this.#term = term
   }
 
@@ -215,7 +211,7 @@ export class SlotSource {
     const state = machine.ownership.state(rows, slot)
     if (state === 'sealed' && machine.ownership.move(rows, slot) === move.epoch) return undefined
     if (state !== 'owned') return 'MOVED'
-    // After a split, make the caller retry until `SlotDivider` has finished. Until then the slot
+    // After a split, make the caller retry until `divideSlots` has finished. Until then the slot
     // lists groups that its users do not need, and the new set must not copy those.
     const isLogged = slotTotal(machine.ownership.space(rows)) >= slotTotal(view.table!)
     if (!isLogged || machine.divisions.holds(rows, slot)) return 'OVERLOADED'
@@ -227,8 +223,7 @@ export class SlotSource {
    * sessions, and checks its copies of sessions whose home is here.
    */
   #repairRefusal(callerSet: string, slot: number): ErrorCode | undefined {
-    const { fence, survives } = this.#term
-    const { env, machine, rows } = this.#term
+    const { env, machine, rows, fence, survives } = this.#term
     if (!survives()) {
       // Only the leader knows all conflicts. The caller also must not serve until a drop finishes.
       if (isAbandoned(this.#term) || !this.#term.replica.leading()) return 'NO_LEADER'
@@ -244,13 +239,8 @@ export class SlotSource {
   }
 
   #refuse(from: EndpointId, request: SlotRead, code: ErrorCode): void {
-    const { env } = this.#term
-    this.#term.replies.error(
-      from,
-      request,
-      code,
-      this.#term.admission.hint(code, request.payload.slot)
-    )
+    const { env, replies, admission } = this.#term
+    replies.error(from, request, code, admission.hint(code, request.payload.slot))
     if (code === 'ROUTER_BEHIND') env.send(from, packet('TABLE_PULL', {}))
   }
 
@@ -352,8 +342,7 @@ export class SlotSource {
    * response.
    */
   #drop(from: EndpointId, request: SlotRead): void {
-    const { routes, proposals, survives } = this.#term
-    const { env, machine, rows, setId } = this.#term
+    const { env, machine, rows, setId, routes, proposals, survives, dropBegun } = this.#term
     const { epoch, ranges } = request.payload
     const { session, from: forkMsgid } = ranges[0]!
     const slot = routes.homeSlot(session)
@@ -363,12 +352,10 @@ export class SlotSource {
       this.#answer(from, request, {})
       return
     }
-    const writer = setsMovingCopies(env.table(), epoch).includes(setId)
-      ? undefined
-      : proposals.open()
-    if (writer !== undefined) {
-      dropCommands.dropCopy.write(writer, { slot, session, forkMsgid })
-      proposals.own(() => {})
+    if (!setsMovingCopies(env.table(), epoch).includes(setId)) {
+      proposals.propose(dropCommands.dropCopy, { slot, session, forkMsgid }, () =>
+        dropBegun.raise()
+      )
     }
     this.#refuse(from, request, 'OVERLOADED')
   }
@@ -431,22 +418,17 @@ export class SlotSource {
   }
 
   #track(from: EndpointId, request: SlotRead): void {
-    const { proposals, limits } = this.#term
+    const { machine, rows, proposals, limits } = this.#term
     const { slot, epoch: move } = request.payload
     const header = detached(request)
-    const writer = proposals.open()
-    if (writer === undefined) {
-      this.#refuse(from, request, 'OVERLOADED')
-      return
-    }
-    streamingCommands.trackSlot.write(writer, { slot, move, capacity: limits.movedChanges })
-    proposals.own(() => {
-      const isTracked =
-        this.#term.machine.writeLog.head(this.#term.rows, { slot, move }) !== undefined
+    const fields = { slot, move, capacity: limits.movedChanges }
+    const isProposed = proposals.propose(streamingCommands.trackSlot, fields, () => {
+      const isTracked = machine.writeLog.head(rows, { slot, move }) !== undefined
       const refusal = this.#refusal(from, header) ?? (isTracked ? undefined : 'OVERLOADED')
       if (refusal === undefined) this.#answerChanges(from, header)
       else this.#refuse(from, header, refusal)
     })
+    if (!isProposed) this.#refuse(from, request, 'OVERLOADED')
   }
 
   /** Names a page of sessions that changed after the seal, as the keys of empty rows. */

@@ -1,44 +1,41 @@
 import type { RoleEnv } from '@ringset/protocol/role.ts'
+import { resultOf } from '../leader/steps.ts'
+import type { Steps } from '../leader/tasks.ts'
 import type { KernelTerm } from '../leader/term.ts'
-import type { FieldsOf } from '../state/commands/command.ts'
-import { isCommandError } from '../state/commands/command.ts'
+import { type CommandError, type FieldsOf, isCommandError } from '../state/commands/command.ts'
 import { slotCommands } from '../state/commands/slot-commands.ts'
 
-/** Whether a move command was applied in full. */
-export function isDone(result: unknown): boolean {
-  return !isCommandError(result) && (result as { readonly done: boolean }).done
-}
+export type MoveStep = FieldsOf<typeof slotCommands.slotSteps>
+type Result = { readonly done: boolean } | CommandError
 
-/**
- * Proposes a step of a move.
- * @param onResult receives the result of its command.
- * @returns false, without proposing anything, if the log has no room.
- */
+/** Whether a move command was applied in full. */
+export const isDone = (result: Result): boolean => !isCommandError(result) && result.done
+
+/** Like `Proposals.propose`, for a step of a move. */
 export function proposeStep(
   { env, proposals }: KernelTerm,
-  command: FieldsOf<typeof slotCommands.slotSteps>,
-  onResult: (result: unknown) => void
+  command: MoveStep,
+  onResult: (result: Result) => void
 ): boolean {
-  const writer = proposals.open()
-  if (writer === undefined) return false
   const { slots, ...step } = command
-  if (slots.length === 1) slotCommands.slotStep.write(writer, { ...step, slot: slots[0]! })
-  else slotCommands.slotSteps.write(writer, command)
-  proposals.own(result => {
-    logSlotStep(env, command, result)
+  const done = (result: Result): void => {
+    if (isDone(result)) logSlotStep(env, command)
     onResult(result)
-  })
-  return true
+  }
+  return slots.length === 1
+    ? proposals.propose(slotCommands.slotStep, { ...step, slot: slots[0]! }, done)
+    : proposals.propose(slotCommands.slotSteps, command, done)
 }
 
-/** Logs that a step of a move was applied. @param result the result of its command. */
-export function logSlotStep(
-  { log }: RoleEnv,
-  command: FieldsOf<typeof slotCommands.slotSteps>,
-  result: unknown
-): void {
-  if (!isDone(result)) return
-  const { step, slots, move, epoch } = command
+/** Like `commit`, for a step of a move. */
+export function commitStep(term: KernelTerm, command: MoveStep): Steps<boolean> {
+  return resultOf(done => {
+    if (!proposeStep(term, command, result => done(isDone(result)))) done(false)
+  })
+}
+
+/** Logs that a step of a move was applied. */
+export function logSlotStep({ log }: RoleEnv, { step, slots, move, epoch }: MoveStep): void {
   // Log the full slot list only for the step that changes the owner, because the list may be long.
   const all = step === 'take' && slots.length > 1 && { slots: slots.join() }
   log.info('slot_step', { step, slot: slots[0]!, count: slots.length, ...all, move, epoch })

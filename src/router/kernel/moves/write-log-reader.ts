@@ -1,14 +1,12 @@
 /* Turns the keys in a slot's write log into responses for its new set. See `SlotSource`. */
 
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import type { WriteLogCursor } from '@ringset/protocol/packets/layouts.ts'
 import { isGroup } from '@ringset/protocol/session.ts'
 import type { KernelHost } from '../leader/host.ts'
 import type { WriteLogHead } from '../state/moves/write-log.ts'
 import { slotRowName } from '../state/rows/row-keys.ts'
 import { membersIn } from '../state/sessions/members.ts'
-
-type Answer = PayloadOf<'SLOT_READ_OK'>
+import type { Answer } from './move-term.ts'
 
 /** Each key costs a point read in this turn of the event loop. */
 const pageKeys = 512

@@ -1,20 +1,18 @@
-import { ByteReader, ByteWriter } from '@ringset/base/bytes.ts'
+import { ByteWriter } from '@ringset/base/bytes.ts'
 import type { EndpointId } from '@ringset/protocol/endpoint.ts'
 import { answer, type Packet } from '@ringset/protocol/packets/packet.ts'
 import { p2pSession } from '@ringset/protocol/session.ts'
 import { FakeRoleEnv } from '@ringset/test/support/fake-role-env.ts'
 import { message } from '@ringset/test/support/router-entries.ts'
 import { routerTable } from '@ringset/test/support/router-table.ts'
-import { describe, expect, it } from 'vitest'
-import type { ArrivalPorts } from '#kernel/moves/arrival/arrival.ts'
+import { describe, expect, it, vi } from 'vitest'
 import { SlotMover } from '#kernel/moves/slot-mover.ts'
 import type { SlotState } from '#kernel/state/ownership.ts'
 import type { Gap } from '#kernel/state/sessions/gaps.ts'
 import { commands } from '#modules.ts'
 import { LeaderHints } from '../leader-hints.ts'
-import type { Proposals } from '../proposals.ts'
-import type { SessionRoutes } from '../session-routes.ts'
 import { SetCalls, SetLinks } from '../set-calls.ts'
+import { Tasks } from '../tasks.ts'
 import type { KernelTerm } from '../term.ts'
 import { GapPuller } from './gap-puller.ts'
 
@@ -41,24 +39,21 @@ class Stage {
   localMembers = 1
   readonly filled: { localMembers: number; messages: number }[] = []
   readonly term: KernelTerm
-  readonly routes: SessionRoutes
-  readonly proposals: Proposals
   readonly puller: GapPuller
 
   constructor() {
     this.env.view = () => table
-    const writer = new ByteWriter()
-    this.proposals = {
-      open: () => {
-        writer.reset()
-        return writer
-      },
-      own: (done: () => void) => {
-        this.filled.push(fillIn(writer))
-        done()
-      }
-    } as unknown as Proposals
-    this.routes = {
+    const propose = (
+      command: unknown,
+      { localMembers, messages },
+      done: (result: object) => void
+    ) => {
+      expect(command).toBe(commands.fill)
+      this.filled.push({ localMembers, messages: messages.length })
+      done({})
+      return true
+    }
+    const routes = {
       homeSlot: (session: string) => this.slots.get(session),
       route: (session: string) => ({
         slot: this.slots.get(session),
@@ -66,7 +61,7 @@ class Stage {
         localMembers: this.localMembers,
         targetSets: []
       })
-    } as unknown as SessionRoutes
+    }
     const hints = new LeaderHints()
     this.term = {
       env: this.env,
@@ -75,13 +70,15 @@ class Stage {
       hints,
       rules: { bases: { cursorOf() {} } },
       calls: new SetCalls(this.env, hints, 'own', new SetLinks()),
-      replica: { leading: () => true },
+      routes,
+      proposals: { propose },
+      tasks: new Tasks(this.env, () => true),
       machine: {
         gaps: { all: () => this.gaps },
         sessions: { get: () => ({ latest: 1 }) }
       }
     } as never
-    this.puller = new GapPuller(this.term, this.routes, this.proposals)
+    this.puller = new GapPuller(this.term)
   }
 
   gap(slot: number, name: string): string {
@@ -101,6 +98,7 @@ class Stage {
     this.env.now += passMs
     this.term.calls.tick(this.env.now)
     this.puller.tick()
+    this.term.tasks.tick(this.env.now)
     return this.env.take() as { to: EndpointId; packet: Packet<'HISTORY_READ'> }[]
   }
 
@@ -110,16 +108,6 @@ class Stage {
     const page = { session, first: 1, latest: 9, messages, stale: false }
     this.term.calls.onAnswer(asked.to, answer(asked.packet, 'HISTORY_READ_OK', page))
   }
-}
-
-/** Decodes a `fill` command with up to 127 messages. */
-function fillIn(writer: ByteWriter): { localMembers: number; messages: number } {
-  const reader = new ByteReader(writer.copy())
-  expect(reader.u8()).toBe(commands.fill.number)
-  reader.u16()
-  const localMembers = reader.varint()
-  reader.string(999)
-  return { localMembers, messages: reader.varint() }
 }
 
 const setsOf = (asked: readonly { to: EndpointId }[]): string[] =>
@@ -210,19 +198,19 @@ describe('copies to bring up to date with their home set', () => {
     }
     const catalog = { slotRows: (name: string) => ({ kind: { name } }) }
     Object.assign(stage.term.machine, { ownership, catalog, writeLog: { tracked: () => [] } })
+    const row = ['0001/user-page/0/a', Buffer.from([1, ...page.copy()])]
     Object.assign(stage.term, {
-      readRows: (_: unknown, found: (read: unknown) => void) =>
-        found({ rows: [['0001/user-page/0/a', Buffer.from([1, ...page.copy()])]], more: false })
+      readRows: ({ after, before }, found: (read: unknown) => void) =>
+        found({ rows: [row].filter(([key]) => key! > after && key! < before), more: false })
     })
-    const { term, routes, proposals } = stage
-    const ports = { ...term, routes, proposals }
-    const mover = new SlotMover(ports as unknown as ArrivalPorts & never, stage.puller, () => [])
-    // The first tick scans the slot, and the second one requests its copies.
-    mover.tick()
-    mover.tick()
+    const { tasks } = stage.term
+    const renew = vi.spyOn(stage.puller, 'renew')
+    for (const task of new SlotMover(stage.term as never, stage.puller).tasks) tasks.add(task)
+    for (let ticks = 0; ticks < 2; ticks++) tasks.tick(stage.env.now)
+    expect(renew).toHaveBeenCalledWith(session, expect.anything())
     state = 'imported'
     ownership.changes++
-    mover.tick()
+    tasks.tick(stage.env.now)
     expect(stage.tick()).toEqual([])
   })
 })

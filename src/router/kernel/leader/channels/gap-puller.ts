@@ -16,11 +16,10 @@ import { encodeMessage } from '@ringset/protocol/content/stored-message.ts'
 import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import { isGroup } from '@ringset/protocol/session.ts'
 import { channelCommands } from '#kernel/state/commands/channel-commands.ts'
-import type { FieldsOf } from '#kernel/state/commands/command.ts'
+import { isCommandError } from '#kernel/state/commands/command.ts'
 import type { Gap } from '#kernel/state/sessions/gaps.ts'
-import type { Proposals } from '../proposals.ts'
-import type { SessionRoutes } from '../session-routes.ts'
-import type { SetCall } from '../set-calls.ts'
+import { call, propose } from '../steps.ts'
+import type { Job, Steps } from '../tasks.ts'
 import type { KernelTerm } from '../term.ts'
 
 type Copy = Pick<Gap, 'slot' | 'session'>
@@ -39,15 +38,13 @@ interface Renewal {
 interface Pull {
   readonly session: string
   readonly homeSet: string
-  call: SetCall | undefined
+  job?: Job
   /**
    * `Gap.renewal` and the pending `renew` calls at the time the request was sent. The response may
    * be too old for a renewal that was requested later.
    */
   readonly gapRenewal: number | undefined
   readonly renewal: Renewal | undefined
-  /** When the pull is retried after a failure. */
-  retryAtMs: number
   state: 'requested' | 'filling' | 'resting'
 }
 
@@ -61,18 +58,14 @@ const pullMessages = 500
 /** Schedules the pulls round-robin over the sessions, and retries those that fail. */
 export class GapPuller {
   readonly #term: KernelTerm
-  readonly #routes: SessionRoutes
-  readonly #proposals: Proposals
   readonly #pulls = new Map<string, Pull>()
   /** Copies to bring up to date, whether they have a gap or not. */
   readonly #renewals = new Map<string, Renewal>()
   /** The round-robin queue of sessions to pull. A session moves to the back after each request. */
   readonly #queue = new Set<string>()
 
-  constructor(term: KernelTerm, routes: SessionRoutes, proposals: Proposals) {
+  constructor(term: KernelTerm) {
     this.#term = term
-    this.#routes = routes
-    this.#proposals = proposals
   }
 
   /** Brings a copy up to date with the state of its home set at the time of the call. */
@@ -83,7 +76,7 @@ export class GapPuller {
     // Cancel any in-flight pull, because the home set may answer it using an older table.
     const pull = this.#pulls.get(session)
     if (pull?.state !== 'requested') return
-    this.#term.calls.cancel(pull.call)
+    pull.job?.cancel()
     this.#pulls.delete(session)
   }
 
@@ -106,10 +99,7 @@ export class GapPuller {
   }
 
   #beginPulls(): void {
-    const { env, replica } = this.#term
-    if (!replica.leading() || env.table().table === undefined) return
-    const nowMs = env.nowMs()
-    this.#expire(nowMs)
+    if (this.#term.env.table().table === undefined) return
     const places = this.#places()
     for (const session of this.#gaps().keys()) this.#queue.add(session)
     for (const session of this.#queue) {
@@ -128,7 +118,7 @@ export class GapPuller {
 
   #wanted(session: string): Copy | undefined {
     const isWanted = this.#gaps().has(session) || this.#renewals.has(session)
-    return isWanted ? { slot: this.#routes.homeSlot(session), session } : undefined
+    return isWanted ? { slot: this.#term.routes.homeSlot(session), session } : undefined
   }
 
   /**
@@ -141,13 +131,7 @@ export class GapPuller {
     const owner = env.table().owner(slot)
     if (owner === undefined) return false
     if (owner.setId === setId) return true
-    return !this.#gaps().has(session) && this.#routes.route(session).localMembers === 0
-  }
-
-  #expire(nowMs: number): void {
-    for (const pull of this.#pulls.values()) {
-      if (pull.state === 'resting' && pull.retryAtMs <= nowMs) this.#pulls.delete(pull.session)
-    }
+    return !this.#gaps().has(session) && this.#term.routes.route(session).localMembers === 0
   }
 
   /** Counts the pulls in progress, for the limits. */
@@ -171,72 +155,57 @@ export class GapPuller {
     takePlace(places, owner.setId)
     this.#queue.delete(session)
     this.#queue.add(session)
-    this.#ask(copy, owner.setId, owner.slotEpoch)
-  }
-
-  #ask({ slot, session }: Copy, homeSet: string, slotEpoch: number): void {
-    const { machine, rows, calls } = this.#term
     const pull: Pull = {
       session,
-      homeSet,
-      call: undefined,
+      homeSet: owner.setId,
       gapRenewal: this.#gaps().get(session)?.renewal,
       renewal: this.#renewals.get(session),
-      retryAtMs: 0,
       state: 'requested'
     }
     this.#pulls.set(session, pull)
-    const uid = this.#routes.route(session).members[0] ?? ''
-    const from = machine.sessions.get(rows, slot, session).latest + 1
-    const staged = this.#term.rules.bases.cursorOf({ slot, session })
-    const range = { uid, session, from, limit: pullMessages, copy: false, staged }
-    pull.call = calls.send(homeSet, 'HISTORY_READ', range, { slot, slotEpoch }, result => {
-      if (typeof result === 'string') this.#rest(pull)
-      else this.#fill(pull, result)
-    })
-    if (pull.call === undefined) this.#rest(pull)
+    pull.job = this.#term.tasks.start(this.#pull(pull, slot, owner.slotEpoch))
   }
 
-  #fill(pull: Pull, { session, messages, latest, base }: PayloadOf<'HISTORY_READ_OK'>): void {
+  *#pull(pull: Pull, slot: number, slotEpoch: number): Steps {
+    const { machine, rows, routes, rules } = this.#term
+    const { session, homeSet } = pull
+    const uid = routes.route(session).members[0] ?? ''
+    const from = machine.sessions.get(rows, slot, session).latest + 1
+    const staged = rules.bases.cursorOf({ slot, session })
+    const range = { uid, session, from, limit: pullMessages, copy: false, staged }
+    const page = yield* call(this.#term, homeSet, 'HISTORY_READ', range, { slot, slotEpoch })
+    if (page === undefined || !(yield* this.#fill(pull, page))) {
+      pull.state = 'resting'
+      yield restMs
+    }
+    this.#pulls.delete(session)
+  }
+
+  /** @returns whether the session may be pulled again without a pause. */
+  *#fill(
+    pull: Pull,
+    { session, messages, latest, base }: PayloadOf<'HISTORY_READ_OK'>
+  ): Steps<boolean> {
+    const { machine, rows, routes, proposals } = this.#term
     const wanted = this.#wanted(pull.session)
     if (session === pull.session && wanted !== undefined) this.#confirm(pull, wanted.slot, latest)
     const isCurrent = messages.length === 0 || (wanted !== undefined && this.#needsNoPull(wanted))
     if (isCurrent) this.#renewed(pull.session)
-    if (session !== pull.session || wanted === undefined || isCurrent) {
-      this.#rest(pull)
-      return
-    }
-    const { localMembers } = this.#routes.route(session)
-    if (base !== undefined) this.#takeBase({ slot: wanted.slot, session, localMembers, base })
-    const writer = this.#proposals.open()
-    if (writer === undefined) {
-      this.#rest(pull)
-      return
-    }
+    if (session !== pull.session || wanted === undefined || isCurrent) return false
+    const copy = { ...wanted, localMembers: routes.route(session).localMembers }
+    // A *base* is the session's state before the oldest message that the home still stores. If it
+    // is not logged, the messages after it leave a gap, and the pull is retried.
+    if (base !== undefined) proposals.propose(channelCommands.pullBase, { ...copy, base })
     pull.state = 'filling'
     // If no member needs the copy, one message is enough: applying it closes the gap.
-    const taken = localMembers === 0 ? messages.slice(0, 1) : messages
-    const fill = { slot: wanted.slot, localMembers, session, messages: taken.map(encodeMessage) }
-    channelCommands.fill.write(writer, fill)
-    this.#proposals.own(() => {
-      if (this.#pulls.get(session) !== pull) return
-      this.#pulls.delete(session)
-      // Compare with this response's `latest`, because a busy session never returns an empty page.
-      const { machine, rows } = this.#term
-      const isComplete = machine.sessions.get(rows, wanted.slot, session).latest >= latest
-      if (isComplete && this.#renewals.get(session) === pull.renewal) this.#renewed(session)
-    })
-  }
-
-  /**
-   * Logs a *base*: the state of the session before the oldest message that the home still stores.
-   * If that fails, the messages after the base leave a gap, and the pull is retried.
-   */
-  #takeBase(command: FieldsOf<typeof channelCommands.pullBase>): void {
-    const writer = this.#proposals.open()
-    if (writer === undefined) return
-    channelCommands.pullBase.write(writer, command)
-    this.#proposals.own(() => {})
+    const taken = copy.localMembers === 0 ? messages.slice(0, 1) : messages
+    const fill = { ...copy, messages: taken.map(encodeMessage) }
+    const result = yield* propose(this.#term, channelCommands.fill, fill)
+    if (isCommandError(result) && result.error === 'OVERLOADED') return false
+    // Compare with this response's `latest`, because a busy session never returns an empty page.
+    const isComplete = machine.sessions.get(rows, copy.slot, session).latest >= latest
+    if (isComplete && this.#renewals.get(session) === pull.renewal) this.#renewed(session)
+    return true
   }
 
   /**
@@ -245,21 +214,13 @@ export class GapPuller {
    */
   #confirm({ session, gapRenewal: renewal }: Pull, slot: number, latest: number): void {
     if (renewal === undefined || !isGroup(session) || (renewal === 0 && latest > 0)) return
-    const writer = this.#proposals.open()
-    if (writer === undefined) return
-    channelCommands.gapRenewed.write(writer, { slot, session, renewal, latest })
-    this.#proposals.own(() => {})
+    this.#term.proposals.propose(channelCommands.gapRenewed, { slot, session, renewal, latest })
   }
 
   #renewed(session: string): void {
     const renewal = this.#renewals.get(session)
     this.#renewals.delete(session)
     for (const caller of renewal?.callers ?? []) caller.renewed()
-  }
-
-  #rest(pull: Pull): void {
-    pull.state = 'resting'
-    pull.retryAtMs = this.#term.env.nowMs() + restMs
   }
 }
 

@@ -14,15 +14,13 @@
  * - Each step is idempotent, so it may be repeated after a failed import or an election.
  */
 
-import type { ByteWriter } from '@ringset/base/bytes.ts'
 import { assert } from '@ringset/base/errors.ts'
 import { encodeMessage } from '@ringset/protocol/content/stored-message.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import type { SessionRange, WriteLogCursor } from '@ringset/protocol/packets/layouts.ts'
 import { messageBytes } from '@ringset/protocol/packets/message-header.ts'
-import type { RowRange } from '@ringset/raft'
-import type { SetCall } from '#kernel/leader/set-calls.ts'
-import type { KernelTerm } from '#kernel/leader/term.ts'
+import { readPage } from '#kernel/leader/steps.ts'
+import type { Job, Steps } from '#kernel/leader/tasks.ts'
+import type { Command, Constant } from '#kernel/state/commands/command.ts'
 import { recoveryCommands } from '#kernel/state/commands/recovery-commands.ts'
 import type { ArrivingSlot, MovedSession } from '#kernel/state/commands/slot-commands.ts'
 import { slotCommands } from '#kernel/state/commands/slot-commands.ts'
@@ -30,34 +28,9 @@ import { slotPrefix } from '#kernel/state/rows/row-keys.ts'
 import { isCopied } from '#kernel/state/rows/row-kind.ts'
 import { slotGroupRows } from '#kernel/state/sessions/group-copies.ts'
 import { knowsMore } from '#kernel/state/sessions/session-state.ts'
-import type { BackgroundWork } from '../background-work.ts'
+import { type Answer, type MoveTerm, readSlot, type SlotRead, until } from '../move-term.ts'
 import { isDone } from '../step-proposal.ts'
 import { sessionStateBytes } from '../write-log-reader.ts'
-
-export type Answer = PayloadOf<'SLOT_READ_OK'>
-export type SlotRead = PayloadOf<'SLOT_READ'>
-
-/** A chain of steps that run one after another. */
-export interface Chain {
-  /** Its request in flight, or `local` while it reads this set's rows. */
-  read: SetCall | 'local' | undefined
-  /** The next step of the chain. It is retried until it succeeds. */
-  step: () => void
-}
-
-/** Encodes the command that changes the rows with these keys. */
-export type Change = (writer: ByteWriter, keys: readonly string[]) => void
-
-export interface ArrivalPorts extends KernelTerm {
-  readonly background: BackgroundWork
-  /**
-   * Reports that a step is complete, so that the next one starts in this turn, not at the next
-   * tick.
-   */
-  turn(): void
-  /** Like `turn`, but also compares all moving slots with the table again. */
-  replan(): void
-}
 
 /** The set from which the slot is copied. */
 export interface ArrivalSource {
@@ -82,35 +55,36 @@ const deleted = Buffer.alloc(0)
 export abstract class Arrival {
   /** The slot is sealed after this many passes, even if the last one was large. */
   abstract readonly passesMax: number
+  /**
+   * Whether a pass is running. One before the seal ends when its data is on disk, and the last one
+   * when all data has been proposed. A failed import starts it again.
+   */
+  isCopying = false
   protected readonly head: ArrivingSlot
   protected readonly source: ArrivalSource
-  protected readonly term: ArrivalPorts
+  protected readonly term: MoveTerm
   /** The newest msgid that is being logged, for each session whose state is not logged yet. */
   protected readonly held = new Map<string, number>()
   /** The number of imports that are proposed but not yet applied. */
   protected imports = 0
-  protected isSealed: boolean
-  readonly #onStage: () => void
+  protected isSealed = false
+  /** The set whose copies of the slot's sessions are being read instead of the old set, if any. */
+  protected copySet: string | undefined
+  readonly #onPassEnd: () => void
   /**
    * Whether a piece of a *base* is being logged. A base is a session's state before its oldest
    * stored message. A large base comes in pieces, and the next request depends on the last result.
    */
   #awaitsPiece = false
-  /** The work in progress. */
-  #chains: Chain[] = []
+  /** The last pass; undefined after `cancel`. */
+  #job: Job | undefined
   #hasHadSlice = false
-  #pausedUntilMs = 0
 
-  /**
-   * Call `restart` to prepare the first pass.
-   * @param onStage called when a pass has ended: see `stage`.
-   */
-  constructor(head: ArrivingSlot, source: ArrivalSource, term: ArrivalPorts, onStage: () => void) {
+  constructor(term: MoveTerm, head: ArrivingSlot, source: ArrivalSource, onPassEnd: () => void) {
+    this.term = term
     this.head = head
     this.source = source
-    this.term = term
-    this.isSealed = source.lost
-    this.#onStage = onStage
+    this.#onPassEnd = onPassEnd
     term.rules.arrivals.forget(head.slot)
   }
 
@@ -122,90 +96,55 @@ export abstract class Arrival {
     return undefined
   }
 
-  /**
-   * The arrival's progress. `copied` means that a pre-seal pass is on disk, and `complete` that all
-   * data has been proposed. A failed import resets the stage to `copying`.
-   */
-  get stage(): 'copying' | 'copied' | 'complete' {
-    if (this.#chains.length > 0) return 'copying'
-    return this.isSealed ? 'complete' : 'copied'
+  /** Begins a pass. */
+  copy(delayMs = 0): void {
+    this.#job?.cancel()
+    this.isCopying = true
+    this.#job = this.term.tasks.start(this.#run(delayMs))
   }
 
-  /** Prepares a pass that relies only on what is stored. The next `tick` begins it. */
-  restart(): void {
-    this.stop()
-    this.held.clear()
-    this.forget()
-    this.#plan()
-  }
-
-  /** Starts another pre-copy pass before the seal. */
-  copyAgain(): void {
-    this.#plan()
-    this.tick()
-  }
-
-  /** Begins the last pass. The old set must have confirmed the seal. */
+  /** Begins the last pass. The old set must have confirmed the seal, or be lost. */
   copyRest(): void {
     this.isSealed = true
-    this.copyAgain()
+    this.copy()
   }
 
-  /** Retries steps that failed, and continues after waiting for imports. */
-  tick(): void {
-    const nowMs = this.term.env.nowMs()
-    for (const chain of [...this.#chains]) {
-      if (chain.read === undefined && nowMs >= this.#pausedUntilMs) chain.step()
-    }
-  }
-
-  /** Cancels the requests in progress. */
-  stop(): void {
-    for (const { read } of this.#chains) if (read !== 'local') this.term.calls.cancel(read)
+  cancel(): void {
+    this.#job?.cancel()
+    this.#job = undefined
     this.endSlice()
   }
+
+  *#run(delayMs: number): Steps {
+    if (delayMs > 0) yield delayMs
+    yield* this.pass()
+    this.isCopying = false
+    this.#onPassEnd()
+  }
+
+  /** After a pause, begins a pass that relies only on what is stored. */
+  #restart(): void {
+    this.cancel()
+    this.held.clear()
+    this.copySet = undefined
+    this.forget()
+    this.copy(pauseMs)
+  }
+
+  protected abstract pass(): Steps
 
   /** Drops the progress that is kept in memory. */
   protected abstract forget(): void
 
-  /** Begins a pass. Returns the first step of each chain, which run concurrently. */
-  protected abstract firstSteps(): ((chain: Chain) => void)[]
-
-  /** Whether the next page of messages may be read now. Otherwise `tick` asks again. */
+  /** Whether the next page of messages may be read now. Otherwise it is asked again later. */
   protected abstract mayCopyMessages(): boolean
 
   /** Called for each response with the size of its data. */
-  protected onPage(_sizeBytes: number, _part: SlotRead['part'], _answer: Answer): void {}
+  protected abstract onPage(sizeBytes: number, part: SlotRead['part'], answer: Answer): void
 
-  /** The set whose copies of the slot's sessions are being read instead of the old set, if any. */
-  protected get copySet(): string | undefined {
-    return undefined
-  }
-
-  #plan(): void {
-    this.#chains = this.firstSteps().map(first => {
-      const chain: Chain = { read: undefined, step: () => first(chain) }
-      return chain
-    })
-  }
-
-  #pause(): void {
-    this.#pausedUntilMs = this.term.env.nowMs() + pauseMs
-  }
-
-  protected run(chain: Chain, step: () => void): void {
-    chain.step = step
-    step()
-  }
-
-  /** Ends a pass before the seal, once its data is on disk. */
-  protected endPass(chain: Chain): void {
-    if (this.imports === 0) this.endChain(chain)
-  }
-
-  protected endChain(chain: Chain): void {
-    this.#chains = this.#chains.filter(other => other !== chain)
-    if (this.#chains.length === 0) this.#onStage()
+  /** Waits until all imports are applied. */
+  protected importsApplied(): Steps {
+    return until(this.term, () => this.imports === 0)
   }
 
   /**
@@ -238,71 +177,65 @@ export abstract class Arrival {
   }
 
   /** Requests the missing messages of these sessions, page by page. */
-  protected copyMessages(chain: Chain, sessions: readonly MovedSession[], done: () => void): void {
-    chain.step = () => this.copyMessages(chain, sessions, done)
-    if (this.#awaitsPiece) return
-    const first = sessions.findIndex(moved => this.#heldOf(moved) < moved.latest)
-    if (first < 0) {
-      this.run(chain, done)
-      return
+  protected *copyMessages(sessions: readonly MovedSession[]): Steps {
+    let first = 0
+    const isComplete = (): boolean => {
+      // Skip the complete sessions for good, because this runs in each tick of a wait.
+      while (first < sessions.length && this.#heldOf(sessions[first]!) >= sessions[first]!.latest)
+        first++
+      return first >= sessions.length
     }
-    if (!this.mayCopyMessages()) {
-      // Skip the complete sessions while waiting, because each tick comes here again.
-      chain.step = () => this.copyMessages(chain, sessions.slice(first), done)
-      return
+    for (;;) {
+      yield* until(this.term, () => !this.#awaitsPiece && (isComplete() || this.mayCopyMessages()))
+      if (first >= sessions.length) return
+      const ranges = this.#missingRanges(sessions.slice(first))
+      const answer = yield* this.ask({ part: 'messages', ranges })
+      yield* this.#importBases(answer.bases ?? [])
+      yield* this.#importMessages(answer)
+      // An empty response means that the other set has deleted its copy in the meantime.
+      const isEmpty = answer.messages.length === 0 && !answer.bases?.length
+      if (isEmpty && this.copySet !== undefined) first++
     }
+  }
+
+  #missingRanges(sessions: readonly MovedSession[]): SessionRange[] {
     const ranges: SessionRange[] = []
-    for (const moved of sessions.slice(first)) {
+    for (const moved of sessions) {
       const from = this.#heldOf(moved) + 1
       if (from > moved.latest) continue
       const staged = this.term.rules.bases.cursorOf(moved)
       ranges.push({ session: moved.session, from, to: moved.latest, staged })
       if (ranges.length === rangesMax) break
     }
-    this.ask(chain, { part: 'messages', ranges }, ({ messages, bases = [] }) => {
-      const moved = messages.map(({ session, message }) => {
-        const slot = this.term.routes.homeSlot(session)
-        return { slot, session, msgid: message.msgid, message: encodeMessage(message) }
-      })
-      const isCopy = this.copySet !== undefined
-      const command = isCopy ? recoveryCommands.importCopies : slotCommands.importMessages
-      const write = (writer: ByteWriter): void =>
-        command.write(writer, { ...this.head, messages: moved })
-      // An empty response means that the other set has deleted its copy in the meantime.
-      const isGone = isCopy && moved.length + bases.length === 0
-      const nextStep = (): void => {
-        for (const { session, msgid } of moved) this.held.set(session, msgid)
-        this.copyMessages(chain, sessions.slice(isGone ? first + 1 : first), done)
-      }
-      this.#importBases(chain, bases, () =>
-        this.import(chain, write, nextStep, () => this.endSlice())
-      )
-    })
+    return ranges
   }
 
-  #importBases(chain: Chain, found: NonNullable<Answer['bases']>, then: () => void): void {
-    if (found.length === 0) {
-      then()
-      return
-    }
-    const bases = found.map(base => ({
-      ...base,
-      slot: this.term.routes.homeSlot(base.session)
-    }))
-    const hasPiece = this.term.rules.bases.isPiece(bases.at(-1)!.base)
-    const write = (writer: ByteWriter): void => {
-      slotCommands.importBases.write(writer, { ...this.head, bases })
-      this.#awaitsPiece = hasPiece
-    }
-    const nextStep = (): void => {
-      for (const { session, base } of hasPiece ? bases.slice(0, -1) : bases) {
-        this.held.set(session, this.term.rules.bases.firstAfter(base) - 1)
-      }
-      then()
-    }
-    this.import(chain, write, nextStep, () => {
-      if (hasPiece) this.#awaitsPiece = false
+  *#importMessages(answer: Answer): Steps {
+    const messages = answer.messages.map(({ session, message }) => {
+      const slot = this.term.routes.homeSlot(session)
+      return { slot, session, msgid: message.msgid, message: encodeMessage(message) }
     })
+    const fields = () => ({ ...this.head, messages })
+    const endSlice = (): void => this.endSlice()
+    if (this.copySet === undefined)
+      yield* this.import(slotCommands.importMessages, fields, endSlice)
+    else yield* this.import(recoveryCommands.importCopies, fields, endSlice)
+    for (const { session, msgid } of messages) this.held.set(session, msgid)
+  }
+
+  *#importBases(found: NonNullable<Answer['bases']>): Steps {
+    if (found.length === 0) return
+    const { routes, rules } = this.term
+    const bases = found.map(base => ({ ...base, slot: routes.homeSlot(base.session) }))
+    const hasPiece = rules.bases.isPiece(bases.at(-1)!.base)
+    const onResult = (): void => {
+      if (hasPiece) this.#awaitsPiece = false
+    }
+    yield* this.import(slotCommands.importBases, () => ({ ...this.head, bases }), onResult)
+    this.#awaitsPiece = hasPiece
+    for (const { session, base } of hasPiece ? bases.slice(0, -1) : bases) {
+      this.held.set(session, rules.bases.firstAfter(base) - 1)
+    }
   }
 
   #heldOf({ slot, session }: MovedSession): number {
@@ -312,18 +245,9 @@ export abstract class Arrival {
   }
 
   /** Makes sessions visible. All their messages must be stored or being logged. */
-  protected importSessions(
-    chain: Chain,
-    sessions: readonly MovedSession[],
-    done: () => void
-  ): void {
-    if (sessions.length === 0) {
-      this.run(chain, done)
-      return
-    }
-    const write = (writer: ByteWriter): void =>
-      slotCommands.importSessions.write(writer, { ...this.head, sessions })
-    this.import(chain, write, done, () => {
+  protected *importSessions(sessions: readonly MovedSession[]): Steps {
+    if (sessions.length === 0) return
+    const onResult = (): void => {
       const { machine, rows } = this.term
       for (const { slot, session, latest, state } of sessions) {
         const row = machine.sessions.get(rows, slot, session)
@@ -331,144 +255,112 @@ export abstract class Arrival {
         if (row.latest <= latest && !knowsMore(row, state)) continue
         this.term.rules.arrivals.noteAhead(this.head.slot, session)
       }
-    })
+    }
+    yield* this.import(slotCommands.importSessions, () => ({ ...this.head, sessions }), onResult)
   }
 
-  protected importRows(chain: Chain, rows: Answer['rows'], done: () => void): void {
-    if (rows.length === 0) this.run(chain, done)
-    else
-      this.import(
-        chain,
-        writer => slotCommands.importRows.write(writer, { ...this.head, rows }),
-        done
-      )
+  protected *importRows(rows: Answer['rows'], onResult?: () => void): Steps {
+    if (rows.length === 0) onResult?.()
+    else yield* this.import(slotCommands.importRows, () => ({ ...this.head, rows }), onResult)
   }
 
   /**
    * Deletes the rows that an unfinished pre-copy has imported, because the old set may have deleted
    * some of them since. The list of groups stays: it is the only way to find their copies.
    */
-  protected clearRows(chain: Chain, done: () => void): void {
+  protected clearRows(): Steps {
     const kinds = this.term.machine.catalog
       .slotKinds()
       .flatMap(({ name, move }) => (isCopied(move) && name !== slotGroupRows.name ? name : []))
-    this.deleteRows(chain, kinds, done)
+    return this.deleteRows(kinds)
   }
 
-  protected deleteRows(chain: Chain, kinds: readonly string[], done: () => void): void {
-    const write: Change = (writer, keys) => {
-      const rows = keys.map(key => ({ key, value: deleted }))
-      slotCommands.importRows.write(writer, { ...this.head, rows })
-    }
-    this.change(chain, kinds, write, done)
+  protected deleteRows(kinds: readonly string[]): Steps {
+    return this.change(kinds, keys => this.importRows(keys.map(key => ({ key, value: deleted }))))
   }
 
   /** Changes the slot's existing rows of these kinds, a page at a time. */
-  protected change(
-    chain: Chain,
-    kinds: readonly string[],
-    write: Change,
-    done: () => void,
-    from = ''
-  ): void {
-    if (kinds.length === 0) {
-      this.run(chain, done)
-      return
+  protected *change(kinds: readonly string[], visit: (keys: readonly string[]) => Steps): Steps {
+    for (const kind of kinds) {
+      let after = ''
+      do {
+        yield* this.importsApplied()
+        const { keys, next } = yield* this.readKeys(kind, after, changeBytes)
+        if (keys.length > 0) yield* visit(keys)
+        after = next
+      } while (after !== '')
     }
-    chain.step = () => this.change(chain, kinds, write, done, from)
-    if (this.imports > 0) return
-    const prefix = `${slotPrefix(this.head.slot)}/${kinds[0]}`
-    const range = { after: from || `${prefix}/`, before: `${prefix}0`, maxBytes: changeBytes }
-    this.read(chain, range, (keys, more) => {
-      const nextStep = (): void =>
-        this.change(chain, more ? kinds : kinds.slice(1), write, done, more ? keys.at(-1) : '')
-      if (keys.length === 0) nextStep()
-      else this.import(chain, writer => write(writer, keys), nextStep)
-    })
   }
 
-  /** Reads a page of keys from this set. */
-  protected read(
-    chain: Chain,
-    range: RowRange,
-    onPage: (keys: string[], more: boolean) => void
-  ): void {
-    chain.read = 'local'
-    this.term.readRows(range, ({ rows, more }) => {
-      chain.read = undefined
-      const keys = rows.map(([key]) => key)
-      if (this.#chains.includes(chain)) onPage(keys, more)
-    })
+  /** Reads a page of the slot's keys in this set. A cursor is empty at the start and at the end. */
+  protected *readKeys(
+    kind: string,
+    after: string,
+    maxBytes: number
+  ): Steps<{ keys: string[]; next: string }> {
+    const prefix = `${slotPrefix(this.head.slot)}/${kind}`
+    const range = { after: after || `${prefix}/`, before: `${prefix}0`, maxBytes }
+    const { rows, more } = yield* readPage(this.term, range)
+    return { keys: rows.map(([key]) => key), next: more ? rows.at(-1)![0] : '' }
   }
 
-  /** Sends SLOT_READ to the current source. After a failure, `tick` retries the chain's step. */
-  protected ask(
-    chain: Chain,
-    fields: Pick<SlotRead, 'part'> & Partial<SlotRead>,
-    onAnswer: (answer: Answer) => void
-  ): void {
-    const { env, calls } = this.term
-    const { slot, move } = this.head
-    const { copySet, cursor } = this
-    if (copySet !== undefined && env.table().set(copySet) === undefined) {
-      // The set was removed. Restart, since its copies may have moved to sets already read.
-      this.restart()
-      return
-    }
+  /** Sends SLOT_READ to the current source, until it answers. */
+  protected *ask(fields: Pick<SlotRead, 'part'> & Partial<SlotRead>): Steps<Answer> {
+    const { env, background } = this.term
+    const { head, copySet, cursor } = this
     const ofCopies = copySet !== undefined || undefined
-    const request = { slot, epoch: move, after: '', ranges: [], ofCopies, cursor, ...fields }
-    const source = copySet ?? this.source.setId
-    chain.read = calls.send(source, 'SLOT_READ', request, { slot }, (result, call) => {
-      chain.read = undefined
-      // Ignore the response if the arrival has restarted since the request was sent.
-      if (!this.#chains.includes(chain)) return
-      if (typeof result === 'string') this.#pause()
-      else if (result.sealed || !this.isSealed) {
-        this.term.background.noteSource(env.nowMs(), result.requestRate ?? 0)
-        this.onPage(bytesOf(result), request.part, result)
-        onAnswer(result)
-      } else {
-        // Avoid this replica. If it led the old set before the seal, it may lack messages that were
-        // accepted up to the seal.
-        calls.avoid(call)
-        this.#pause()
+    const request = {
+      slot: head.slot,
+      epoch: head.move,
+      after: '',
+      ranges: [],
+      ofCopies,
+      cursor,
+      ...fields
+    }
+    for (; ; yield pauseMs) {
+      if (copySet !== undefined && env.table().set(copySet) === undefined) {
+        // The set was removed, and its copies may have moved to sets already read. The restart
+        // cancels this pass.
+        this.#restart()
+        continue
       }
-    })
-    if (chain.read === undefined) this.#pause()
+      const answer = yield* readSlot(
+        this.term,
+        copySet ?? this.source.setId,
+        request,
+        this.isSealed
+      )
+      if (answer === undefined) continue
+      background.noteSource(env.nowMs(), answer.requestRate ?? 0)
+      this.onPage(bytesOf(answer), request.part, answer)
+      return answer
+    }
   }
 
   /**
-   * Proposes an import and runs `nextStep` without waiting for the commit, so that reading and
-   * logging overlap. While `importsMax` imports are in flight, it leaves the step to `tick`.
+   * Proposes an import, but does not wait for its result, so that reading and logging overlap. It
+   * waits only while `importsMax` imports are in flight, or the log has no room.
+   * @param fields called when the command is written, because they may depend on the routing table.
    */
-  protected import(
-    chain: Chain,
-    write: (writer: ByteWriter) => void,
-    nextStep: () => void,
-    onResult: () => void = () => {}
-  ): void {
-    chain.step = () => this.import(chain, write, nextStep, onResult)
-    if (this.imports >= importsMax) return
-    const writer = this.term.proposals.open()
-    if (writer === undefined) {
-      this.#pause()
-      return
+  protected *import<T>(
+    command: Command<T, { readonly done: boolean }>,
+    fields: () => NoInfer<Constant<T>>,
+    onResult?: () => void
+  ): Steps {
+    for (; ; yield pauseMs) {
+      yield* until(this.term, () => this.imports < importsMax)
+      const isProposed = this.term.proposals.propose(command, fields(), result => {
+        assert(this.imports > 0, 'an import has one result')
+        this.imports--
+        onResult?.()
+        // The log may only have been full. If the move has ended instead, the batch cancels this.
+        if (!isDone(result) && this.#job !== undefined) this.#restart()
+        this.term.progress.raise()
+      })
+      if (isProposed) break
     }
-    write(writer)
     this.imports++
-    this.term.proposals.own(result => {
-      assert(this.imports > 0, 'an import has one result')
-      this.imports--
-      onResult()
-      if (!isDone(result)) {
-        // Start over after a pause, since the log may only have been full. If the move or the
-        // leadership has ended instead, this arrival is discarded.
-        this.#pause()
-        this.restart()
-      }
-      this.term.turn()
-    })
-    this.run(chain, nextStep)
   }
 }
 

@@ -14,6 +14,7 @@
 
 import { isGroup } from '@ringset/protocol/session.ts'
 import { slotFamily } from '@ringset/routing-table/slot-of.ts'
+import type { Steps } from '#kernel/leader/tasks.ts'
 import type { KernelTerm } from '#kernel/leader/term.ts'
 import { slotCommands } from '#kernel/state/commands/slot-commands.ts'
 import { decodeEra, encodeEra, eraKey } from '#kernel/state/eras.ts'
@@ -21,7 +22,8 @@ import { arrivalRows, progressOf } from '#kernel/state/moves/arrival-progress.ts
 import { streamingCommands } from '#kernel/state/moves/streaming-commands.ts'
 import { slotRowName } from '#kernel/state/rows/row-keys.ts'
 import { importedCopyRows } from '#kernel/state/sessions/imported-copies.ts'
-import { type Answer, Arrival, type Chain, type Change, type SlotRead } from './arrival.ts'
+import { type Answer, type SlotRead, until } from '../move-term.ts'
+import { Arrival } from './arrival.ts'
 
 /** If a pass copies at most this many messages, the slot is sealed before the next pass. */
 const lagMessages = 32
@@ -34,8 +36,6 @@ export class ScannedArrival extends Arrival {
   #era = 1
   /** The key of the last journal block that is stored or being logged. */
   #journalAfter = ''
-  /** The other sets whose copies remain to be read. Requests go to the first set in the list. */
-  #copySets: string[] = []
   /** Whether the survivor of a lost set has records of attachments in this slot. */
   #hasAttachments = false
 
@@ -43,28 +43,16 @@ export class ScannedArrival extends Arrival {
     return this.#copied / lagMessages
   }
 
-  protected override get copySet(): string | undefined {
-    return this.#copySets[0]
-  }
-
   protected forget(): void {
     this.#era = 1
     this.#journalAfter = ''
-    this.#copySets = []
-  }
-
-  protected firstSteps(): ((chain: Chain) => void)[] {
-    this.#copied = 0
-    if (this.source.lost) return [chain => this.#undoPreCopy(chain)]
-    const sessions = (chain: Chain): void => this.#copySessions(chain, '')
-    return this.isSealed ? [sessions, chain => this.#copyRows(chain, '')] : [sessions]
   }
 
   protected mayCopyMessages(): boolean {
     return this.beginSlice()
   }
 
-  protected override onPage(_bytes: number, _part: SlotRead['part'], answer: Answer): void {
+  protected onPage(_bytes: number, _part: SlotRead['part'], answer: Answer): void {
     const base = answer.bases?.at(-1)?.base
     // A pass that copies base pieces is slow. Count it as large, so that another pass runs before
     // the seal.
@@ -72,134 +60,111 @@ export class ScannedArrival extends Arrival {
       answer.messages.length + (base && this.term.rules.bases.isPiece(base) ? lagMessages : 0)
   }
 
-  /** Copies a page of sessions. Before the seal, the sessions stay invisible. */
-  #copySessions(chain: Chain, after: string): void {
-    this.ask(chain, { part: 'sessions', after }, answer => {
-      const { next } = answer
+  protected *pass(): Steps {
+    this.#copied = 0
+    if (this.source.lost) yield* this.#recover()
+    else if (this.isSealed) yield [this.#copySessions(), this.#copyRows()]
+    else {
+      yield* this.#copySessions()
+      yield* this.#copyJournal()
+      yield* this.importsApplied()
+    }
+  }
+
+  /** The only pass for a slot of a lost set. */
+  *#recover(): Steps {
+    const { env, machine, rules, setId } = this.term
+    yield* this.#undoPreCopy()
+    // Rows that a move never copies, such as connections, may be left over from when this set last
+    // owned the slot. They are out of date, and no import would overwrite them. The progress goes
+    // first: while it exists, the state machine keeps writing sort indexes.
+    yield* this.deleteRows([
+      ...new Set([arrivalRows.name, ...machine.catalog.namesOf('discarded')])
+    ])
+    yield* this.#copyRows()
+    // No set is skipped, even if it is down, because it may have the only copy of a message.
+    for (const { id } of env.table().table!.sets) {
+      if (id === setId || id === this.source.setId) continue
+      this.copySet = id
+      yield* this.#copySessions()
+    }
+    this.copySet = undefined
+    yield* this.#copySessions()
+    yield* this.change(['session'], keys => this.#breakSessions(keys))
+    // Schedule the deletion of attachments whose recall or expiry the survivor has missed.
+    if (!this.#hasAttachments) return
+    yield* this.change(['record'], keys => this.importRows(rules.attachments.orphaned(keys)))
+  }
+
+  /** Before the seal, the sessions stay invisible. Of copies, only the messages are used. */
+  *#copySessions(): Steps {
+    let after = ''
+    do {
+      const answer = yield* this.ask({ part: 'sessions', after })
       const sessions = this.sessionsOf(answer)
-      const nextStep = (): void => {
-        if (next !== '') this.#copySessions(chain, next)
-        else if (!this.isSealed) this.#copyJournal(chain, () => this.endPass(chain))
-        else if (this.source.lost) this.#breakSessions(chain)
-        else this.endChain(chain)
-      }
-      this.copyMessages(chain, sessions, () => {
-        if (this.copySet !== undefined) this.#endCopies(chain, next)
-        else this.importSessions(chain, this.isSealed ? sessions : [], nextStep)
-      })
-    })
-  }
-
-  /**
-   * Starts reading the other sets' copies of a lost slot's sessions. No set in the table is
-   * skipped, even if it is down, because it may have the only copy of a message.
-   */
-  #beginCopies(chain: Chain): void {
-    const { env, setId } = this.term
-    const sets = env.table().table!.sets.map(({ id }) => id)
-    this.#copySets = sets.filter(id => id !== setId && id !== this.source.setId)
-    this.run(chain, () => this.#copySessions(chain, ''))
-  }
-
-  /** Ends a page of copies. Only their messages are used, so their sessions are not imported. */
-  #endCopies(chain: Chain, next: string): void {
-    if (this.imports > 0) return
-    // Forget the expected msgids and rely on the stored ones: an import of a copy may have had no
-    // effect, if its first message did not directly follow the messages in this set.
-    this.held.clear()
-    if (next === '') this.#copySets.shift()
-    this.run(chain, () => this.#copySessions(chain, next))
+      yield* this.copyMessages(sessions)
+      if (this.copySet !== undefined) {
+        // Forget the expected msgids and rely on the stored ones: an import of a copy may have had
+        // no effect, if its first message did not directly follow the messages in this set.
+        yield* this.importsApplied()
+        this.held.clear()
+      } else if (this.isSealed) yield* this.importSessions(sessions)
+      after = answer.next
+    } while (after !== '')
   }
 
   /**
    * If the set was lost during a `StreamedArrival`, removes everything that it has imported, except
    * for the messages. Its rows may be newer than the survivor's, and the two must not be mixed.
    */
-  #undoPreCopy(chain: Chain): void {
+  *#undoPreCopy(): Steps {
     const { step = 'complete' } = progressOf(this.term.rows, this.head.slot) ?? {}
-    const unlist: Change = (writer, keys) => {
+    if (step === 'complete') return
+    yield* this.change([importedCopyRows.name, 'session'], keys => {
       const sessions = keys.map(key => slotRowName(key).id)
-      streamingCommands.unlistSessions.write(writer, { ...this.head, sessions })
-    }
-    const clear = (): void => this.clearRows(chain, () => this.#discardRows(chain))
-    if (step === 'complete') this.#discardRows(chain)
-    else this.change(chain, [importedCopyRows.name, 'session'], unlist, clear)
+      return this.import(streamingCommands.unlistSessions, () => ({ ...this.head, sessions }))
+    })
+    yield* this.clearRows()
   }
 
   /**
-   * Deletes rows left over from when this set last owned the slot, of the kinds that a move never
-   * copies, such as connections. They are out of date, and no import would overwrite them.
+   * Continues sessions with much higher msgids, including those of which this set had only a copy.
+   * It is unknown which further messages the lost replicas had acknowledged.
    */
-  #discardRows(chain: Chain): void {
-    const kinds = this.term.machine.catalog.namesOf('discarded')
-    // The progress goes first: while it exists, the state machine keeps writing sort indexes.
-    this.deleteRows(chain, [...new Set([arrivalRows.name, ...kinds])], () =>
-      this.#copyRows(chain, '')
-    )
-  }
-
-  /**
-   * Continues all sessions of the slot with much higher msgids, including sessions for which this
-   * set had only a copy. It is unknown which further messages the lost replicas had acknowledged.
-   */
-  #breakSessions(chain: Chain): void {
-    const write: Change = (writer, keys) => {
+  #breakSessions(keys: readonly string[]): Steps {
+    return this.import(slotCommands.breakSessions, () => {
       const sessions = keys.map(key => {
         const session = slotRowName(key).id
         return { session, targetSets: targetSetsOf(this.term, session) }
       })
-      slotCommands.breakSessions.write(writer, { ...this.head, era: this.#era, sessions })
-    }
-    this.change(chain, ['session'], write, () => this.#releaseAttachments(chain))
+      return { ...this.head, era: this.#era, sessions }
+    })
   }
 
-  /** Schedules the deletion of attachments whose recall or expiry the survivor has missed. */
-  #releaseAttachments(chain: Chain): void {
-    const write: Change = (writer, keys) => {
-      const rows = this.term.rules.attachments.orphaned(keys)
-      slotCommands.importRows.write(writer, { ...this.head, rows })
-    }
-    this.change(chain, this.#hasAttachments ? ['record'] : [], write, () => this.endChain(chain))
-  }
-
-  #copyRows(chain: Chain, after: string): void {
+  *#copyRows(): Steps {
     const { lost } = this.source
-    this.ask(chain, { part: 'rows', after }, answer => {
-      const { next } = answer
+    let after = ''
+    do {
+      const answer = yield* this.ask({ part: 'rows', after })
       const rows = lost ? this.#advanceEra(answer) : answer.rows
       this.#hasAttachments ||=
         lost && rows.some(({ key }) => this.term.rules.attachments.isList(key))
-      this.importRows(chain, rows, () => {
-        if (next !== '') this.#copyRows(chain, next)
-        else
-          this.#copyJournal(chain, () => (lost ? this.#beginCopies(chain) : this.endChain(chain)))
-      })
-    })
+      yield* this.importRows(rows)
+      after = answer.next
+    } while (after !== '')
+    yield* this.#copyJournal()
   }
 
   /** Copies the blocks appended to the slot's event journal since the last call. */
-  #copyJournal(chain: Chain, done: () => void): void {
-    chain.step = () => this.#copyJournal(chain, done)
-    // Throttle only from the second page on, because most journals are short.
-    if (this.#journalAfter !== '' && !this.beginSlice()) return
-    this.ask(chain, { part: 'journal', after: this.#journalAfter }, ({ rows, next }) => {
-      const nextStep = (): void => {
-        this.#journalAfter = rows.at(-1)?.key ?? this.#journalAfter
-        this.run(chain, next === '' ? done : () => this.#copyJournal(chain, done))
-      }
-      if (rows.length === 0) {
-        this.endSlice()
-        nextStep()
-        return
-      }
-      const command = { ...this.head, rows }
-      this.import(
-        chain,
-        writer => slotCommands.importRows.write(writer, command),
-        nextStep,
-        () => this.endSlice()
-      )
-    })
+  *#copyJournal(): Steps {
+    for (;;) {
+      // Throttle only from the second page on, because most journals are short.
+      yield* until(this.term, () => this.#journalAfter === '' || this.beginSlice())
+      const { rows, next } = yield* this.ask({ part: 'journal', after: this.#journalAfter })
+      yield* this.importRows(rows, () => this.endSlice())
+      this.#journalAfter = rows.at(-1)?.key ?? this.#journalAfter
+      if (next === '') return
+    }
   }
 
   /**

@@ -16,8 +16,9 @@
  * - The progress row is logged before any other row, so it shows that there are rows to clear.
  */
 
+import { assert } from '@ringset/base/errors.ts'
 import type { WriteLogCursor } from '@ringset/protocol/packets/layouts.ts'
-import { slotCommands } from '#kernel/state/commands/slot-commands.ts'
+import type { Steps } from '#kernel/leader/tasks.ts'
 import {
   type ArrivalProgress,
   arrivalSteps,
@@ -25,9 +26,10 @@ import {
   progressRow
 } from '#kernel/state/moves/arrival-progress.ts'
 import { streamingCommands } from '#kernel/state/moves/streaming-commands.ts'
-import { slotPrefix, slotRowName } from '#kernel/state/rows/row-keys.ts'
+import { slotRowKey, slotRowName } from '#kernel/state/rows/row-keys.ts'
 import { userRows } from '#kernel/state/sessions/user-index.ts'
-import { type Answer, Arrival, type Chain, type SlotRead } from './arrival.ts'
+import { type Answer, type SlotRead, until } from '../move-term.ts'
+import { Arrival } from './arrival.ts'
 
 /** A pass of this size or less is followed by the seal. It takes about as long as an empty one. */
 const lagBytes = 128 * 1024
@@ -59,46 +61,45 @@ export class StreamedArrival extends Arrival {
     this.#progress = undefined
   }
 
-  protected firstSteps(): ((chain: Chain) => void)[] {
-    this.#isHurried = this.lag > 1
-    this.#passBytes = 0
-    return [chain => this.#beginPass(chain)]
-  }
-
   protected mayCopyMessages(): boolean {
     return this.#progress!.step === 'changes' || this.#freePages-- > 0 || this.beginSlice()
   }
 
-  protected override onPage(sizeBytes: number, part: SlotRead['part']): void {
+  protected onPage(sizeBytes: number, part: SlotRead['part']): void {
     this.#passBytes += sizeBytes
     if (part !== 'changes' && this.#progress!.step !== 'changes')
       this.#progress!.copiedBytes += sizeBytes
   }
 
-  #beginPass(chain: Chain): void {
-    const { slot, move } = this.head
-    if (this.imports > 0) return
-    this.#progress ??= progressOf(this.term.rows, slot, move)
-    this.run(chain, () => this.#readChanges(chain))
+  protected *pass(): Steps {
+    this.#isHurried = this.lag > 1
+    this.#passBytes = 0
+    yield* this.importsApplied()
+    this.#progress ??= progressOf(this.term.rows, this.head.slot, this.head.move)
+    for (;;) {
+      do yield* this.#copyChanges()
+      while (this.#isHurried)
+      const progress = this.#progress!
+      if (progress.step === 'complete') return
+      if (progress.step === 'changes') return yield* this.importsApplied()
+      yield* this.#scan(progress)
+    }
   }
 
-  /** Imports a page of the write log. At its end, the scan or the pass goes on. */
-  #readChanges(chain: Chain): void {
-    const cursor = this.cursor ?? { log: 0, position: 0 }
-    this.ask(chain, { part: 'changes', cursor, isHurried: this.#isHurried }, answer => {
-      const { cursor, backlog, isReset } = answer.changes!
-      if (isReset) this.#startScan(cursor)
-      const progress = this.#progress!
-      progress.position = cursor.position
-      if (!answer.sealed) progress.servedAtMs = this.term.env.wallMs()
-      this.#isHurried = backlog > 0
-      this.#freePages = 1
-      const isFinal = this.isSealed && backlog === 0 && progress.step === 'changes'
-      this.#importPage(chain, answer, () => {
-        if (isFinal) progress.step = 'complete'
-        this.#save(chain, () => (backlog > 0 ? this.#readChanges(chain) : this.#scan(chain)))
-      })
-    })
+  /** Imports a page of the write log. */
+  *#copyChanges(): Steps {
+    const from = this.cursor ?? { log: 0, position: 0 }
+    const answer = yield* this.ask({ part: 'changes', cursor: from, isHurried: this.#isHurried })
+    const { cursor, backlog, isReset } = answer.changes!
+    if (isReset) this.#startScan(cursor)
+    const progress = this.#progress!
+    progress.position = cursor.position
+    if (!answer.sealed) progress.servedAtMs = this.term.env.wallMs()
+    this.#isHurried = backlog > 0
+    this.#freePages = 1
+    yield* this.#importPage(answer)
+    if (this.isSealed && backlog === 0 && progress.step === 'changes') progress.step = 'complete'
+    yield* this.#save()
   }
 
   /** Begins the copy, or begins it again because the write log has overflowed. */
@@ -111,36 +112,38 @@ export class StreamedArrival extends Arrival {
     this.#progress = { move, source, ...cursor, step, after: '', copiedBytes: 0, servedAtMs: 0 }
   }
 
-  /** Takes the next page of the scan, or ends the pass if there is none. */
-  #scan(chain: Chain): void {
-    const { step, after } = this.#progress!
-    if (step === 'complete') this.endChain(chain)
-    else if (step === 'changes') this.endPass(chain)
-    else if (step === 'clear') this.clearRows(chain, () => this.#advance(chain, ''))
-    else if (step === 'orders') this.#buildOrders(chain)
-    // The first page of each step is not throttled, because it is all that most slots have.
-    else if (after === '' || this.beginSlice()) {
-      this.#freePages = 0
-      this.ask(chain, { part: step, after }, answer =>
-        this.#importPage(chain, answer, () => this.#advance(chain, answer.next))
-      )
+  /** Copies the next page of the scan. After a step that had only one page, it goes on. */
+  *#scan(progress: ArrivalProgress): Steps {
+    for (let hadOnePage = true; hadOnePage && progress.step !== 'changes';) {
+      const next = yield* this.#scanPage(progress)
+      hadOnePage = progress.after === '' && next === ''
+      progress.after = next
+      if (next === '') progress.step = arrivalSteps[arrivalSteps.indexOf(progress.step) + 1]!
     }
+    yield* this.#save()
   }
 
-  /** Moves the scan's cursor to `after`, or to the next step if that is empty. */
-  #advance(chain: Chain, after: string): void {
-    const progress = this.#progress!
-    const hadOnePage = progress.after === '' && after === ''
-    progress.after = after
-    if (after === '') progress.step = arrivalSteps[arrivalSteps.indexOf(progress.step) + 1]!
-    if (hadOnePage && progress.step !== 'changes') this.run(chain, () => this.#scan(chain))
-    else this.#save(chain, () => this.#readChanges(chain))
+  /** @returns the cursor for the step's next page, which is empty after the last one. */
+  *#scanPage({ step, after }: ArrivalProgress): Steps<string> {
+    assert(step !== 'changes' && step !== 'complete', 'the scan has a page left')
+    if (step === 'orders') return yield* this.#buildOrder(after)
+    if (step === 'clear') {
+      yield* this.clearRows()
+      return ''
+    }
+    // The first page of each step is not throttled, because it is all that most slots have.
+    yield* until(this.term, () => after === '' || this.beginSlice())
+    this.#freePages = 0
+    const answer = yield* this.ask({ part: step, after })
+    yield* this.#importPage(answer)
+    return answer.next
   }
 
-  #importPage(chain: Chain, answer: Answer, done: () => void): void {
+  *#importPage(answer: Answer): Steps {
     const sessions = this.sessionsOf(answer)
-    const importSessions = (): void => this.importSessions(chain, sessions, done)
-    this.importRows(chain, answer.rows, () => this.copyMessages(chain, sessions, importSessions))
+    yield* this.importRows(answer.rows)
+    yield* this.copyMessages(sessions)
+    yield* this.importSessions(sessions)
   }
 
   /**
@@ -148,35 +151,19 @@ export class StreamedArrival extends Arrival {
    * would have to be sorted again after the move. From its first step on, the state machine keeps
    * an index up to date with the arriving changes.
    */
-  #buildOrders(chain: Chain): void {
+  *#buildOrder(after: string): Steps<string> {
     const { slot } = this.head
-    const needsOrder = (uid: string): boolean => this.term.rules.needsOrder({ slot, uid })
-    const prefix = `${slotPrefix(slot)}/${userRows}`
-    const after = this.#progress!.after || `${prefix}/`
-    if (this.imports > 0 || (this.#progress!.after !== '' && !this.beginSlice())) return
-    this.read(chain, { after, before: `${prefix}0`, maxBytes: userPageBytes }, (keys, more) => {
-      const at = keys.findIndex(key => needsOrder(slotRowName(key).id))
-      if (at < 0) {
-        this.#advance(chain, more ? keys.at(-1)! : '')
-        return
-      }
-      const command = { ...this.head, uid: slotRowName(keys[at]!).id, count: orderSessions }
-      this.import(
-        chain,
-        writer => streamingCommands.importOrder.write(writer, command),
-        () => this.#advance(chain, keys[at - 1] ?? after)
-      )
-    })
+    yield* until(this.term, () => this.imports === 0 && (after === '' || this.beginSlice()))
+    const { keys, next } = yield* this.readKeys(userRows, after, userPageBytes)
+    const at = keys.findIndex(key => this.term.rules.needsOrder({ slot, uid: slotRowName(key).id }))
+    if (at < 0) return next
+    const fields = { ...this.head, uid: slotRowName(keys[at]!).id, count: orderSessions }
+    yield* this.import(streamingCommands.importOrder, () => fields)
+    return keys[at - 1] ?? (after || slotRowKey(slot, userRows, ''))
   }
 
   /** Logs the progress, which also ends the slice of background work. */
-  #save(chain: Chain, done: () => void): void {
-    const rows = [progressRow(this.head.slot, this.#progress!)]
-    this.import(
-      chain,
-      writer => slotCommands.importRows.write(writer, { ...this.head, rows }),
-      done,
-      () => this.endSlice()
-    )
+  #save(): Steps {
+    return this.importRows([progressRow(this.head.slot, this.#progress!)], () => this.endSlice())
   }
 }

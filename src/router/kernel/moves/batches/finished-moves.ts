@@ -1,11 +1,13 @@
 import type { GapPuller } from '#kernel/leader/channels/gap-puller.ts'
+import { commit, resultOf } from '#kernel/leader/steps.ts'
+import type { Job, Steps } from '#kernel/leader/tasks.ts'
 import { slotCommands } from '#kernel/state/commands/slot-commands.ts'
-import type { ArrivalPorts } from '../arrival/arrival.ts'
+import type { MoveTerm } from '../move-term.ts'
 import type { LoggedSlot } from '../next-step.ts'
 import { OutboxScanner } from '../outbox-scanner.ts'
-import { SlotCleaner } from '../slot-cleaner.ts'
+import { mayDeleteRows, SlotCleaner } from '../slot-cleaner.ts'
 import { SlotSettler } from '../slot-settler.ts'
-import { isDone, logSlotStep, proposeStep } from '../step-proposal.ts'
+import { commitStep, logSlotStep } from '../step-proposal.ts'
 import { type SlotContents, scanSlots } from './slot-scan.ts'
 
 const retryMs = 100
@@ -15,97 +17,70 @@ const slotsMax = 4_096
 /**
  * Settles the slots that have arrived, and deletes those that have left. One scan finds the slots
  * without sessions, and one command ends their moves. Every other slot gets a `SlotSettler` or a
- * `SlotCleaner`. An instance lasts until the end of the term, or until a split.
+ * `SlotCleaner`.
  */
 export class FinishedMoves {
-  readonly #term: ArrivalPorts
+  readonly #term: MoveTerm
   readonly #puller: GapPuller
   readonly #outboxes: OutboxScanner
-  readonly #settlers = new Map<number, SlotSettler>()
-  readonly #cleaners = new Map<number, SlotCleaner>()
-  /** The slots without a settler or a cleaner. */
-  #arrived: readonly LoggedSlot[] = []
-  #gone: readonly LoggedSlot[] = []
-  /** When the next scan may begin; Infinity during a scan and its command. */
-  readonly #scanAtMs = { owned: 0, gone: 0 }
-  #isStopped = false
+  /** The settler or the cleaner of each slot. */
+  readonly #workers = new Map<number, { readonly logged: LoggedSlot; readonly job: Job }>()
+  readonly #scans = new Map<LoggedSlot['state'], Job>()
 
-  constructor(term: ArrivalPorts, puller: GapPuller) {
+  constructor(term: MoveTerm, puller: GapPuller) {
     this.#term = term
     this.#puller = puller
     this.#outboxes = new OutboxScanner(term)
   }
 
-  /**
-   * Tracks the slots whose move has not ended in the log.
-   * @param unsettled the complete list of such slots.
-   */
+  /** @param unsettled all slots whose move has not ended in the log. */
   update(unsettled: readonly LoggedSlot[]): void {
-    const { machine, rows } = this.#term
-    const { ownership } = machine
-    for (const [slot, settler] of this.#settlers) {
-      if (ownership.state(rows, slot) === 'owned' && ownership.move(rows, slot) !== 0) continue
-      this.#settlers.delete(slot)
-      settler.stop()
+    for (const [slot, { logged, job }] of this.#workers) {
+      if (this.#isUnchanged(logged)) continue
+      this.#workers.delete(slot)
+      job.cancel()
     }
-    for (const slot of this.#cleaners.keys()) {
-      if (ownership.state(rows, slot) !== 'gone') this.#cleaners.delete(slot)
-    }
-    const left = unsettled.filter(
-      ({ slot }) => !this.#settlers.has(slot) && !this.#cleaners.has(slot)
-    )
-    this.#arrived = left.filter(({ state }) => state === 'owned')
-    this.#gone = left.filter(({ state }) => state === 'gone')
-  }
-
-  tick(): void {
-    const { machine, rows } = this.#term
-    const count = (state: 'gone' | 'importing' | 'imported') => machine.ownership.count(rows, state)
-    for (const settler of this.#settlers.values()) settler.tick()
-    this.#scan('owned', this.#arrived, (plain, epoch) => this.#settle(plain, epoch))
-    if (count('gone') === 0) this.#outboxes.forget()
-    // Delete rows only while no slots are being imported.
-    else if (count('importing') + count('imported') === 0) {
-      this.#outboxes.read()
-      for (const cleaner of this.#cleaners.values()) cleaner.tick()
-      this.#scan('gone', this.#gone, (plain, epoch) => this.#forget(plain, epoch))
+    for (const state of ['owned', 'gone'] as const) {
+      if (this.#scans.get(state)?.isDone === false) continue
+      const waiting = unsettled.filter(it => it.state === state && !this.#workers.has(it.slot))
+      if (waiting.length === 0 || (state === 'gone' && !mayDeleteRows(this.#term))) continue
+      this.#scans.set(state, this.#term.tasks.start(this.#scan(waiting)))
     }
   }
 
-  stop(): void {
-    this.#isStopped = true
-    for (const settler of this.#settlers.values()) settler.stop()
+  /** Lets the cleaners' `OutboxScanner` advance. Call it in each tick. */
+  readOutboxes(): void {
+    if (this.#term.machine.ownership.count(this.#term.rows, 'gone') === 0) this.#outboxes.forget()
+    else if (mayDeleteRows(this.#term)) this.#outboxes.read()
   }
 
-  #addWorker({ slot, state, slotEpoch }: LoggedSlot): void {
+  cancel(): void {
+    for (const job of this.#scans.values()) job.cancel()
+    for (const { job } of this.#workers.values()) job.cancel()
+  }
+
+  /** Scans waiting slots that have the same state and epoch. */
+  *#scan(waiting: readonly LoggedSlot[]): Steps {
     const term = this.#term
-    if (state === 'gone') {
-      this.#cleaners.set(slot, new SlotCleaner(slot, slotEpoch, term, this.#outboxes))
-    } else this.#settlers.set(slot, new SlotSettler(slot, slotEpoch, term, this.#puller))
-  }
-
-  /**
-   * Scans waiting slots with the same epoch.
-   * @param propose proposes the command for the plain slots, and returns true if it did so.
-   */
-  #scan(
-    state: 'owned' | 'gone',
-    waiting: readonly LoggedSlot[],
-    propose: (plain: readonly SlotContents[], epoch: number) => boolean
-  ): void {
-    if (waiting.length === 0 || this.#term.env.nowMs() < this.#scanAtMs[state]) return
-    this.#scanAtMs[state] = Number.POSITIVE_INFINITY
-    const epoch = waiting[0]!.slotEpoch
+    const { state, slotEpoch: epoch } = waiting[0]!
     const same = waiting.filter(({ slotEpoch }) => slotEpoch === epoch).slice(0, slotsMax)
     const before = new Map(same.map(logged => [logged.slot, logged]))
-    scanSlots(this.#term, [...before.keys()], found => {
-      if (this.#isStopped) return
-      const current = found.filter(({ slot }) => this.#isUnchanged(before.get(slot)!))
-      const plain = current.filter(({ isPlain }) => isPlain)
-      for (const { slot, isPlain } of current) if (!isPlain) this.#addWorker(before.get(slot)!)
-      if (plain.length === 0 || !propose(plain, epoch)) this.#endScan(state, plain.length === 0)
-      this.#term.replan()
-    })
+    const found = yield* resultOf<SlotContents[]>(done => scanSlots(term, [...before.keys()], done))
+    const current = found.filter(({ slot }) => this.#isUnchanged(before.get(slot)!))
+    for (const { slot, isPlain } of current) if (!isPlain) this.#addWorker(before.get(slot)!)
+    const plain = current.filter(({ isPlain }) => isPlain)
+    const end = state === 'gone' ? this.#forget(plain, epoch) : this.#settle(plain, epoch)
+    if (plain.length > 0 && !(yield* end)) yield retryMs
+    term.replan()
+  }
+
+  #addWorker(logged: LoggedSlot): void {
+    const { slot, state, slotEpoch } = logged
+    const worker =
+      state === 'gone'
+        ? new SlotCleaner(this.#term, slot, slotEpoch, this.#outboxes)
+        : new SlotSettler(this.#term, slot, slotEpoch, this.#puller)
+    this.#workers.set(slot, { logged, job: this.#term.tasks.start(worker.run()) })
   }
 
   #isUnchanged({ slot, state, slotEpoch, move }: LoggedSlot): boolean {
@@ -115,29 +90,19 @@ export class FinishedMoves {
     return ownership.slotEpoch(rows, slot) === slotEpoch
   }
 
-  #endScan(state: 'owned' | 'gone', hasSucceeded: boolean): void {
-    this.#scanAtMs[state] = hasSucceeded ? 0 : this.#term.env.nowMs() + retryMs
-    this.#term.replan()
+  #settle(plain: readonly SlotContents[], epoch: number): Steps<boolean> {
+    const slots = plain.map(({ slot }) => slot)
+    return commitStep(this.#term, { step: 'settle', slots, move: 0, epoch })
   }
 
-  #settle(plain: readonly SlotContents[], epoch: number): boolean {
-    const step = { step: 'settle', slots: plain.map(({ slot }) => slot), move: 0, epoch } as const
-    return proposeStep(this.#term, step, result => this.#endScan('owned', isDone(result)))
-  }
-
-  #forget(plain: readonly SlotContents[], epoch: number): boolean {
-    const { proposals } = this.#term
+  *#forget(plain: readonly SlotContents[], epoch: number): Steps<boolean> {
     this.#outboxes.read()
     const drained = plain.filter(({ slot }) => this.#outboxes.drained([slot]))
-    const writer = drained.length > 0 ? proposals.open() : undefined
-    if (writer === undefined) return false
+    if (drained.length === 0) return false
     const slots = drained.map(({ slot }) => slot)
     const keys = drained.flatMap(({ rows }) => rows!.map(([key]) => key))
-    slotCommands.forgetSlots.write(writer, { slots, epoch, keys })
-    proposals.own(result => {
-      logSlotStep(this.#term.env, { step: 'forget', slots, move: 0, epoch }, result)
-      this.#endScan('gone', isDone(result))
-    })
-    return true
+    const isDone = yield* commit(this.#term, slotCommands.forgetSlots, { slots, epoch, keys })
+    if (isDone) logSlotStep(this.#term.env, { step: 'forget', slots, move: 0, epoch })
+    return isDone
   }
 }

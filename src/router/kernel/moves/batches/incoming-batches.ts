@@ -1,14 +1,15 @@
 import { getOrInsert } from '@ringset/base/collections/lookup.ts'
 import type { TableView } from '@ringset/routing-table/table-view.ts'
-import type { SetCall } from '#kernel/leader/set-calls.ts'
-import type { ArrivalPorts } from '../arrival/arrival.ts'
+import { call } from '#kernel/leader/steps.ts'
+import type { Steps } from '#kernel/leader/tasks.ts'
+import type { MoveTerm } from '../move-term.ts'
 import { firstStep } from '../next-step.ts'
-import { proposeStep } from '../step-proposal.ts'
+import { commitStep } from '../step-proposal.ts'
 import { nextBatch } from './next-batch.ts'
 import {
   type BatchedSlot,
   type BatchOrigin,
-  type BatchPorts,
+  type BatchTerm,
   batchRead,
   type MeasuredSlot,
   SlotBatch
@@ -32,7 +33,8 @@ interface Waiting extends Omit<BatchOrigin, 'isResumed'> {
 }
 
 /** Slot → how long its users waited in its last move into this set under this replica's lead. */
-export type SlotPauses = Map<number, { readonly slotEpoch: number; readonly sealedMs: number }>
+export const slotPauses = () =>
+  new Map<number, { readonly slotEpoch: number; readonly sealedMs: number }>()
 
 /** A batch and its initial slots. The batch ends when none of these slots is still arriving. */
 interface Running {
@@ -47,7 +49,7 @@ interface Running {
  * while an arbiter is reachable to complete the move.
  */
 export class IncomingBatches {
-  readonly #term: BatchPorts
+  readonly #term: BatchTerm
   readonly #running = new Set<Running>()
   /** The batches that are sealed, or will be. */
   readonly #sealing = new Set<SlotBatch>()
@@ -58,14 +60,11 @@ export class IncomingBatches {
     number,
     MeasuredSlot & { readonly move: number; readonly atMs: number }
   >()
-  /** For each old set, the in-flight size request, or the time when the next request is due. */
-  readonly #surveys = new Map<string, SetCall | number>()
-  readonly #pauses: SlotPauses
-  #isStopped = false
+  /** The old sets that are being asked for sizes. */
+  readonly #surveyed = new Set<string>()
 
   /** Starts with no batches. @param arbiterReachable whether an arbiter could complete a move. */
-  constructor(term: ArrivalPorts, arbiterReachable: () => boolean, pauses: SlotPauses) {
-    this.#pauses = pauses
+  constructor(term: MoveTerm, arbiterReachable: () => boolean) {
     const reserveSeal = (batch: SlotBatch): boolean => {
       if (this.#sealing.size < sealsMax && arbiterReachable()) this.#sealing.add(batch)
       return this.#sealing.has(batch)
@@ -85,21 +84,11 @@ export class IncomingBatches {
     if (this.#hasRoom()) for (const waiting of this.#waiting(view)) this.#beginBatches(waiting)
   }
 
-  tick(): void {
-    for (const { batch } of this.#running) batch.tick()
-  }
-
   /** The slots that are still being copied although they are sealed. */
   sealedSlots(): number[] {
     return [...this.#running].flatMap(({ batch }) =>
       batch.sealedAtMs === undefined ? [] : [...batch.slots]
     )
-  }
-
-  /** Cancels all batches, because the term has ended. */
-  stop(): void {
-    this.#isStopped = true
-    for (const { batch } of this.#running) for (const slot of batch.slots) batch.remove(slot)
   }
 
   #hasRoom(): boolean {
@@ -113,10 +102,9 @@ export class IncomingBatches {
     const stateOf = (slot: number) =>
       machine.ownership.move(rows, slot) === move ? machine.ownership.state(rows, slot) : undefined
     const isCurrent = (view.set(setId)?.state === 'lost') === lost
-    for (const slot of batch.slots) {
-      const isListed = view.move(slot)?.epoch === move
-      if (!isCurrent || !isListed || stateOf(slot) !== 'importing') batch.remove(slot)
-    }
+    batch.update(
+      slot => isCurrent && view.move(slot)?.epoch === move && stateOf(slot) === 'importing'
+    )
     if (batch.slots.size > 0 || slots.some(slot => stateOf(slot) === 'imported')) return
     this.#running.delete(running)
     this.#sealing.delete(batch)
@@ -126,8 +114,9 @@ export class IncomingBatches {
     const sealedMs = Math.round((env.nowMs() - batch.sealedAtMs) * 10) / 10
     env.log.info('slot_taken', { slot: taken[0]!, count: taken.length, sealedMs })
     env.metrics.observe('router_slot_sealed_ms', sealedMs)
+    const pauses = this.#term.lasting(slotPauses)
     for (const slot of taken) {
-      this.#pauses.set(slot, { slotEpoch: machine.ownership.slotEpoch(rows, slot), sealedMs })
+      pauses.set(slot, { slotEpoch: machine.ownership.slotEpoch(rows, slot), sealedMs })
     }
   }
 
@@ -170,50 +159,38 @@ export class IncomingBatches {
       if (slots.length === 0) return
       const chosen = new Set(slots.map(({ slot }) => slot))
       waiting.slots = waiting.slots.filter(slot => !chosen.has(slot))
-      this.#begin(waiting, slots)
+      this.#term.tasks.start(this.#begin(waiting, slots))
     }
   }
 
   #choose(waiting: Waiting): MeasuredSlot[] {
     const measured = waiting.slots.flatMap(slot => this.#measured.get(slot) ?? [])
     const slots = nextBatch(measured, measured.length === waiting.slots.length)
-    if (slots.length === 0) this.#survey(waiting)
+    if (slots.length === 0) this.#term.tasks.start(this.#survey(waiting))
     return slots
   }
 
-  #survey({ setId, move, slots }: Waiting): void {
-    const { env, calls } = this.#term
-    const last = this.#surveys.get(setId) ?? 0
-    if (typeof last !== 'number' || env.nowMs() < last) return
+  *#survey({ setId, move, slots }: Waiting): Steps {
+    if (this.#surveyed.has(setId)) return
+    this.#surveyed.add(setId)
     const unmeasured = slots.filter(slot => !this.#measured.has(slot))
     const request = batchRead('sizes', unmeasured, move)
-    const call = calls.send(setId, 'SLOT_READ', request, { slot: request.slot }, result => {
-      const found = typeof result === 'string' ? [] : (result.slots ?? [])
-      for (const slot of found) this.#measured.set(slot.slot, { ...slot, move, atMs: env.nowMs() })
-      this.#surveys.set(setId, found.length > 0 || result === 'redirected' ? 0 : retryAtMs())
-      this.#term.replan()
-    })
-    const retryAtMs = (): number => env.nowMs() + retryMs
-    this.#surveys.set(setId, call ?? retryAtMs())
+    const answer = yield* call(this.#term, setId, 'SLOT_READ', request, { slot: request.slot })
+    const atMs = this.#term.env.nowMs()
+    for (const slot of answer?.slots ?? []) this.#measured.set(slot.slot, { ...slot, move, atMs })
+    if (!answer?.slots?.length) yield retryMs
+    this.#surveyed.delete(setId)
+    this.#term.replan()
   }
 
-  #begin({ move, setId, lost, step }: Waiting, batched: readonly BatchedSlot[]): void {
+  *#begin({ move, setId, lost, step }: Waiting, batched: readonly BatchedSlot[]): Steps {
     const slots = batched.map(({ slot }) => slot)
+    this.#beginning.add(batched)
     // If the step has failed for a slot, the next `update` removes it from the batch.
-    const run = (): void => {
-      this.#beginning.delete(batched)
-      if (this.#isStopped) return
-      const batch = new SlotBatch(
-        { move, setId, lost, isResumed: step === undefined },
-        batched,
-        this.#term
-      )
-      this.#running.add({ batch, slots })
-      this.#term.replan()
-    }
-    if (step === undefined) run()
-    else if (proposeStep(this.#term, { step, slots, move, epoch: 0 }, run)) {
-      this.#beginning.add(batched)
-    }
+    if (step && !(yield* commitStep(this.#term, { step, slots, move, epoch: 0 }))) yield 0
+    this.#beginning.delete(batched)
+    const origin = { move, setId, lost, isResumed: step === undefined }
+    this.#running.add({ batch: new SlotBatch(this.#term, origin, batched), slots })
+    this.#term.replan()
   }
 }

@@ -3,13 +3,13 @@
  * log entries in both sets and a new epoch of the routing table, which is too much to pay for each
  * of thousands of small slots. A batch shares one seal and one `imported` step. Its phases are:
  *
- * 1. `copying`: each slot with sessions is pre-copied by its own `Arrival`, in passes, until a
+ * 1. Each slot with sessions is pre-copied by its own `Arrival`, in passes, until a
  *    pass finds little to copy or `passesMax` is reached.
- * 2. `sealing`: the old set is asked to freeze the slots. From now on their users wait. It refuses
- *    if much has changed since the last pass, and the batch then returns to `copying`.
- * 3. `finishing`: the arrivals copy the rest. *Plain* slots, which have no sessions, are read now,
+ * 2. The old set is asked to freeze the slots. From now on their users wait. It refuses
+ *    if much has changed since the last pass, and the batch then returns to phase 1.
+ * 3. The arrivals copy the rest. *Plain* slots, which have no sessions, are read now,
  *    many in one request.
- * 4. `imported`: that step is proposed. `SlotMover` reports it to the arbiters.
+ * 4. `imported` is proposed. `SlotMover` reports it to the arbiters.
  *
  * Invariants:
  * - In the log, `imported` comes after all the data of the batch's slots.
@@ -17,18 +17,15 @@
  *   its batch at any time, and the next leader may form other batches.
  */
 
-import { assert } from '@ringset/base/errors.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import { batchShare } from '@ringset/protocol/work/batch-sizes.ts'
-import type { SetCall } from '#kernel/leader/set-calls.ts'
+import type { Job, Steps, Wait } from '#kernel/leader/tasks.ts'
 import { slotCommands } from '#kernel/state/commands/slot-commands.ts'
 import { progressOf } from '#kernel/state/moves/arrival-progress.ts'
-import { type Arrival, type ArrivalPorts, pauseMs } from '../arrival/arrival.ts'
+import { type Arrival, pauseMs } from '../arrival/arrival.ts'
 import { ScannedArrival } from '../arrival/scanned-arrival.ts'
 import { StreamedArrival } from '../arrival/streamed-arrival.ts'
-import { isDone, proposeStep } from '../step-proposal.ts'
-
-type Answer = PayloadOf<'SLOT_READ_OK'>
+import { type Answer, type MoveTerm, readSlot, type SlotRead, until } from '../move-term.ts'
+import { commitStep, isDone } from '../step-proposal.ts'
 
 /** A slot as its old set has measured it: see `SlotContents`. */
 export type MeasuredSlot = NonNullable<Answer['slots']>[number]
@@ -43,7 +40,7 @@ export interface BatchOrigin {
   readonly isResumed: boolean
 }
 
-export interface BatchPorts extends ArrivalPorts {
+export interface BatchTerm extends MoveTerm {
   /**
    * Reserves a seal permit. Permits are limited, because a sealed batch blocks its users.
    * @returns false if the batch must not be sealed yet.
@@ -60,7 +57,7 @@ export function batchRead(
   part: 'seal' | 'sizes' | 'plain',
   slots: readonly number[],
   move: number
-): PayloadOf<'SLOT_READ'> {
+): SlotRead {
   const request = { slot: slots[0]!, epoch: move, part, after: '', ranges: [] }
   return slots.length === 1 ? request : { ...request, slots: [...slots] }
 }
@@ -72,29 +69,26 @@ export class SlotBatch {
   readonly slots: Set<number>
   /** When the seal was requested, or undefined if the old set has not confirmed it yet. */
   sealedAtMs: number | undefined
-  readonly #term: BatchPorts
+  readonly #term: BatchTerm
   readonly #arrivals = new Map<number, Arrival>()
   /** The plain slots whose rows have not been proposed yet. */
   readonly #unread = new Set<number>()
-  #phase: 'copying' | 'sealing' | 'finishing' | 'imported'
-  #call: SetCall | undefined
+  /** Whether an earlier leader already had slots sealed. */
+  readonly #wasSealed: boolean
+  #job: Job | undefined
   #passes = 0
-  /** Whether the seal has been postponed since the last pass, because other batches were sealed. */
-  #waited = false
-  #pausedUntilMs = 0
+  /** Set while the job waits for the arrivals. */
+  #resume: (() => void) | undefined
 
   /**
-   * Begins a batch.
+   * Prepares a batch. The first `update` begins it.
    * @param slots the slots to move. A slot of unknown size gets its own `Arrival`.
    */
-  constructor(origin: BatchOrigin, slots: readonly BatchedSlot[], term: BatchPorts) {
+  constructor(term: BatchTerm, origin: BatchOrigin, slots: readonly BatchedSlot[]) {
     this.origin = origin
     this.slots = new Set(slots.map(({ slot }) => slot))
     this.#term = term
-    // Skip the pre-copy if an earlier leader already had slots sealed: their users are waiting.
-    const isSealed = slots.some(({ isSealed }) => isSealed)
-    if (origin.lost) this.#phase = 'finishing'
-    else this.#phase = isSealed ? 'sealing' : 'copying'
+    this.#wasSealed = slots.some(({ isSealed }) => isSealed)
     const { env, rows } = term
     const mayStream = term.limits.movedChanges > 0
     for (const { slot, isPlain, isSealed, sizeBytes } of slots) {
@@ -109,158 +103,133 @@ export class SlotBatch {
     }
   }
 
-  /** Retries steps that failed, and continues after waiting. */
-  tick(): void {
-    if (this.#phase !== 'sealing') for (const arrival of this.#arrivals.values()) arrival.tick()
-    this.#advance()
-  }
-
-  /** Ends the work on a slot, because it is complete or its move is over. */
-  remove(slot: number): void {
-    this.slots.delete(slot)
-    this.#unread.delete(slot)
-    this.#arrivals.get(slot)?.stop()
-    this.#arrivals.delete(slot)
-    if (this.slots.size === 0) this.#term.calls.cancel(this.#call)
+  /** Continues without the slots that are complete, or whose move is over. */
+  update(isArriving: (slot: number) => boolean): void {
+    for (const slot of this.slots) {
+      if (isArriving(slot)) continue
+      this.slots.delete(slot)
+      this.#unread.delete(slot)
+      this.#arrivals.get(slot)?.cancel()
+      this.#arrivals.delete(slot)
+    }
+    if (this.slots.size === 0) this.#job?.cancel()
+    else this.#job ??= this.#term.tasks.start(this.#run())
+    this.#wake()
   }
 
   #addArrival(slot: number, isStreamed: boolean, sizeBytes?: number): Arrival {
     const { move, setId, lost } = this.origin
     const source = { setId, lost, share: batchShare(sizeBytes) }
     const Kind = isStreamed ? StreamedArrival : ScannedArrival
-    const arrival = new Kind({ slot, move }, source, this.#term, this.#advance)
-    arrival.restart()
+    const arrival = new Kind(this.#term, { slot, move }, source, this.#wake)
     this.#arrivals.set(slot, arrival)
     return arrival
   }
 
-  readonly #advance = (): void => {
-    const isPaused = this.#term.env.nowMs() < this.#pausedUntilMs
-    if (this.#call !== undefined || isPaused || this.slots.size === 0) return
-    if (this.#phase === 'copying') this.#endPass()
-    else if (this.#phase === 'sealing') this.#seal()
-    else if (this.#phase !== 'finishing') return
-    else if (this.#unread.size > 0) this.#readPlain()
-    else if (this.#allAre('complete')) this.#finish()
-  }
-
-  #allAre(stage: Arrival['stage']): boolean {
-    return [...this.#arrivals.values()].every(arrival => arrival.stage === stage)
-  }
-
   /**
-   * Once the current pass of every arriving slot is on disk, either requests the seal or starts
-   * another pass.
+   * Waits until a pass ends or a slot is removed. A `Signal` would continue too late for `imported`
+   * to share a log entry with the last import, which would prolong the seal.
    */
-  #endPass(): void {
-    if (!this.#allAre('copied')) return
-    const arrivals = [...this.#arrivals.values()]
-    const lag = arrivals.reduce((sum, arrival) => sum + arrival.lag, 0)
-    const isCaughtUp = lag <= 1 || arrivals.some(({ passesMax }) => this.#passes + 1 >= passesMax)
-    if (isCaughtUp && !this.#term.reserveSeal(this)) {
-      this.#waited = arrivals.length > 0
-      return
-    }
-    const seals = isCaughtUp && !this.#waited
-    this.#passes++
-    this.#waited = false
-    if (seals) {
-      this.#phase = 'sealing'
-      this.#seal()
-    } else for (const arrival of arrivals) arrival.copyAgain()
+  readonly #nextChange: Wait = resume => {
+    this.#resume = resume
   }
 
-  #seal(): void {
-    const askedAtMs = this.#term.env.nowMs()
-    const cursors = [...this.#arrivals].flatMap(([slot, { cursor }]) =>
-      cursor ? { slot, cursor } : []
-    )
-    const request = batchRead('seal', [...this.slots], this.origin.move)
-    this.#ask(cursors.length > 0 ? { ...request, cursors } : request, ({ sealed }) => {
-      if (sealed) {
-        this.#phase = 'finishing'
-        this.sealedAtMs ??= askedAtMs
-        for (const arrival of [...this.#arrivals.values()]) arrival.copyRest()
-        this.#advance()
-      } else if (cursors.length > 0) {
-        this.#phase = 'copying'
+  readonly #wake = (): void => {
+    const resume = this.#resume
+    this.#resume = undefined
+    resume?.()
+  }
+
+  #isCopying(): boolean {
+    return this.#arrivals.values().some(({ isCopying }) => isCopying)
+  }
+
+  *#run(): Steps {
+    if (!this.origin.lost) {
+      // Skip the pre-copy of slots that are already sealed: their users are waiting.
+      if (!this.#wasSealed) yield* this.#preCopy()
+      while (!(yield* this.#seal())) {
         this.#term.releaseSeal(this)
-        for (const arrival of [...this.#arrivals.values()]) arrival.copyAgain()
-      } else this.#pause()
-    })
+        yield* this.#preCopy()
+      }
+    }
+    for (const arrival of this.#arrivals.values()) arrival.copyRest()
+    while (!(yield* this.#finish())) yield pauseMs
   }
 
-  /** Reads and imports plain slots. A slot that has gained a session gets an `Arrival`. */
-  #readPlain(): void {
-    const request = batchRead('plain', [...this.#unread].slice(0, plainSlotsMax), this.origin.move)
-    this.#ask(request, ({ sealed, slots = [], rows }, call) => {
-      if (!sealed) {
-        this.#term.calls.avoid(call)
-        this.#pause()
-        return
-      }
-      const read = slots.filter(({ slot }) => this.#unread.has(slot))
-      const plain = read.flatMap(({ slot, isPlain }) => (isPlain ? slot : []))
-      if (!this.#importPlain(plain, rows)) return
-      const added = read.flatMap(({ slot, isPlain }) =>
-        isPlain ? [] : this.#addArrival(slot, false)
+  /** Runs passes until the slots may be sealed. */
+  *#preCopy(): Steps {
+    for (;;) {
+      for (const arrival of this.#arrivals.values()) arrival.copy()
+      while (this.#isCopying()) yield this.#nextChange
+      this.#passes++
+      const arrivals = [...this.#arrivals.values()]
+      const lag = arrivals.reduce((sum, arrival) => sum + arrival.lag, 0)
+      if (lag > 1 && arrivals.every(({ passesMax }) => this.#passes < passesMax)) continue
+      if (this.#term.reserveSeal(this)) return
+      // What changes during this wait needs another pass.
+      yield* until(this.#term, () => this.#term.reserveSeal(this))
+    }
+  }
+
+  /** @returns false if the old set has refused, because much has changed since the last pass. */
+  *#seal(): Steps<boolean> {
+    for (; ; yield pauseMs) {
+      const askedAtMs = this.#term.env.nowMs()
+      const cursors = [...this.#arrivals].flatMap(([slot, { cursor }]) =>
+        cursor ? { slot, cursor } : []
       )
-      for (const { slot } of read) this.#unread.delete(slot)
-      for (const arrival of added) arrival.copyRest()
-      this.#advance()
-    })
+      const request = batchRead('seal', [...this.slots], this.origin.move)
+      if (cursors.length > 0) request.cursors = cursors
+      const answer = yield* readSlot(this.#term, this.origin.setId, request)
+      if (answer?.sealed) this.sealedAtMs ??= askedAtMs
+      if (answer !== undefined && (answer.sealed || cursors.length > 0)) return answer.sealed
+    }
   }
 
   /**
-   * Proposes a command that imports the plain slots' rows.
-   * @returns false if the log has no room.
+   * Proposes `imported` after the remaining data, without waiting for the imports to commit. This
+   * is safe because a command is logged only together with all earlier commands that have not
+   * failed yet, and a failed import makes its slot incomplete again.
+   * @returns false after a failure.
    */
-  #importPlain(slots: readonly number[], rows: Answer['rows']): boolean {
-    if (rows.length === 0) return true
-    const writer = this.#term.proposals.open()
-    if (writer === undefined) return false
-    slotCommands.importSlots.write(writer, { move: this.origin.move, rows })
-    this.#term.proposals.own(result => {
-      if (isDone(result)) return
-      for (const slot of slots) if (this.slots.has(slot)) this.#unread.add(slot)
-      this.#pause()
-    })
-    return true
-  }
-
-  /**
-   * Proposes `imported` without waiting for the imports to commit. This is safe because a command
-   * is logged only together with all earlier commands that have not failed yet, and a failed import
-   * makes its slot incomplete again.
-   */
-  #finish(): void {
-    assert(this.origin.lost || this.sealedAtMs !== undefined, 'a batch is imported after its seal')
+  *#finish(): Steps<boolean> {
+    while (this.#unread.size > 0 || this.#isCopying()) {
+      if (this.#unread.size === 0) yield this.#nextChange
+      else if (!(yield* this.#copyPlain())) return false
+    }
     const step = { step: 'imported', slots: [...this.slots], move: this.origin.move } as const
-    const isProposed = proposeStep(this.#term, { ...step, epoch: 0 }, result => {
-      if (!isDone(result)) {
-        this.#phase = 'finishing'
-        this.#pause()
-      }
-      this.#term.replan()
-    })
-    if (isProposed) this.#phase = 'imported'
-    else this.#pause()
+    const isImported = yield* commitStep(this.#term, { ...step, epoch: 0 })
+    this.#term.replan()
+    return isImported
   }
 
-  /** Sends SLOT_READ to the old set. After a failure, `tick` retries. */
-  #ask(request: PayloadOf<'SLOT_READ'>, onAnswer: (answer: Answer, call: SetCall) => void): void {
-    const { calls } = this.#term
-    const { setId } = this.origin
-    this.#call = calls.send(setId, 'SLOT_READ', request, { slot: request.slot }, (result, call) => {
-      this.#call = undefined
-      if (typeof result === 'string') this.#pause()
-      else onAnswer(result, call)
-    })
-    if (this.#call === undefined) this.#pause()
-  }
-
-  #pause(): void {
-    this.#pausedUntilMs = this.#term.env.nowMs() + pauseMs
+  /**
+   * Reads some plain slots, and proposes their rows. A slot that has gained a session gets an
+   * `Arrival`.
+   * @returns false after a failure.
+   */
+  *#copyPlain(): Steps<boolean> {
+    const { move, setId } = this.origin
+    const request = batchRead('plain', [...this.#unread].slice(0, plainSlotsMax), move)
+    const answer = yield* readSlot(this.#term, setId, request, true)
+    if (answer === undefined) return false
+    const { slots = [], rows } = answer
+    const read = slots.filter(({ slot }) => this.#unread.has(slot))
+    const isProposed =
+      rows.length === 0 ||
+      this.#term.proposals.propose(slotCommands.importSlots, { move, rows }, result => {
+        if (isDone(result)) return
+        for (const { slot, isPlain } of read) {
+          if (isPlain && this.slots.has(slot)) this.#unread.add(slot)
+        }
+      })
+    if (!isProposed) return false
+    for (const { slot, isPlain } of read) {
+      this.#unread.delete(slot)
+      if (!isPlain) this.#addArrival(slot, false).copyRest()
+    }
+    return true
   }
 }
 

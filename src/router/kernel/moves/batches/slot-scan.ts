@@ -3,12 +3,14 @@ import { batchLimits } from '@ringset/protocol/work/batch-sizes.ts'
 import type { RowPage } from '@ringset/raft'
 import { slotOfKey } from '@ringset/routing-table/slot-of.ts'
 import type { KernelHost } from '#kernel/leader/host.ts'
+import { resultOf } from '#kernel/leader/steps.ts'
+import type { Steps } from '#kernel/leader/tasks.ts'
 import { slotPrefix, slotRowName } from '#kernel/state/rows/row-keys.ts'
 import { listingRows, slotGroupRows } from '#kernel/state/sessions/group-copies.ts'
 import { importedCopyRows } from '#kernel/state/sessions/imported-copies.ts'
 
 type Row = RowPage['rows'][number]
-type ScanParts = Pick<KernelHost, 'machine' | 'rows' | 'readRows'>
+type ScanHost = Pick<KernelHost, 'machine' | 'rows' | 'readRows'>
 
 /** What a scan has found in one slot. */
 export interface SlotContents {
@@ -37,12 +39,12 @@ const referringKinds = [slotGroupRows.name, listingRows, 'user-page', importedCo
  * @param done receives the contents of at least one slot. Call again for the remaining slots.
  */
 export function scanSlots(
-  parts: ScanParts,
+  host: ScanHost,
   slots: readonly number[],
   done: (found: SlotContents[]) => void,
   pageBytes: number = batchLimits.largeBytes
 ): void {
-  const space = parts.machine.ownership.newestSpace(parts.rows)
+  const space = host.machine.ownership.newestSpace(host.rows)
   const originalOf = (slot: number): number => slot % space.slotCount
   const finish = (covered: readonly number[], stored: StoredRows): void => {
     const found: SlotContents[] = []
@@ -50,17 +52,17 @@ export function scanSlots(
     for (const slot of covered) {
       const pages = [...new Set([originalOf(slot), slot])].map(prefix => stored.get(prefix))
       const rows = pages.includes(undefined) ? undefined : pages.flatMap(page => page!)
-      if (space.splits === undefined) found.push(contentsOf(parts, slot, rows))
+      if (space.splits === undefined) found.push(contentsOf(host, slot, rows))
       else if (rows === undefined) mixed.push(slot)
-      else found.push(contentsOf(parts, slot, rowsOfSlot(parts, slot, rows)))
+      else found.push(contentsOf(host, slot, rowsOfSlot(host, slot, rows)))
     }
-    readEach(parts, mixed, pageBytes, found, done)
+    readEach(host, mixed, pageBytes, found, done)
   }
   // The rows of a name are stored under its original slot: see `StoredKeys`.
-  readPrefixes(parts, slots.map(originalOf), { pageBytes, pagesMax }, originals => {
+  readPrefixes(host, slots.map(originalOf), { pageBytes, pagesMax }, originals => {
     const covered = slots.filter(slot => originals.has(originalOf(slot)))
     const split = covered.filter(slot => slot >= space.slotCount)
-    readPrefixes(parts, split, { pageBytes, pagesMax }, own => {
+    readPrefixes(host, split, { pageBytes, pagesMax }, own => {
       const read = covered.filter(slot => slot < space.slotCount || own.has(slot))
       finish(read, new Map([...originals, ...own]))
     })
@@ -72,12 +74,29 @@ export function mayHaveRows({ rows }: SlotContents, kinds: readonly string[]): b
   return rows?.some(([key]) => kinds.includes(slotRowName(key).kind)) ?? true
 }
 
+/** Filters the slots to those that may have rows of one kind. One read covers many small slots. */
+export function* slotsWithRows(
+  host: ScanHost,
+  slots: readonly number[],
+  kind: string
+): Steps<Set<number>> {
+  const found = new Set<number>()
+  for (const unread = new Set(slots); unread.size > 0;) {
+    const scanned = yield* resultOf<SlotContents[]>(done => scanSlots(host, [...unread], done))
+    for (const contents of scanned) {
+      unread.delete(contents.slot)
+      if (mayHaveRows(contents, [kind])) found.add(contents.slot)
+    }
+  }
+  return found
+}
+
 /** Rows grouped by their key's numeric prefix. The value is undefined if they exceed a page. */
 type StoredRows = Map<number, Row[] | undefined>
 
 /** Reads the lowest prefixes. Each page begins at a prefix that is not read yet. */
 function readPrefixes(
-  { readRows }: ScanParts,
+  { readRows }: ScanHost,
   wanted: readonly number[],
   limits: { readonly pageBytes: number; readonly pagesMax: number },
   done: (stored: StoredRows) => void
@@ -112,7 +131,7 @@ const prefixOf = ([key]: Row): number => Number.parseInt(key.slice(0, 4), 16)
  * *family*), whose rows share a key prefix, do not fit into one page together.
  */
 function readEach(
-  parts: ScanParts,
+  host: ScanHost,
   [slot, ...rest]: readonly number[],
   maxBytes: number,
   found: SlotContents[],
@@ -123,14 +142,14 @@ function readEach(
     return
   }
   const prefix = slotPrefix(slot)
-  parts.readRows({ after: `${prefix}/`, before: `${prefix}0`, maxBytes }, ({ rows, more }) => {
-    found.push(contentsOf(parts, slot, more ? undefined : rows))
-    readEach(parts, rest, maxBytes, found, done)
+  host.readRows({ after: `${prefix}/`, before: `${prefix}0`, maxBytes }, ({ rows, more }) => {
+    found.push(contentsOf(host, slot, more ? undefined : rows))
+    readEach(host, rest, maxBytes, found, done)
   })
 }
 
 /** Selects one slot's rows from its family's stored rows, and rewrites their keys for that slot. */
-function rowsOfSlot({ machine, rows }: ScanParts, slot: number, stored: readonly Row[]): Row[] {
+function rowsOfSlot({ machine, rows }: ScanHost, slot: number, stored: readonly Row[]): Row[] {
   const space = machine.ownership.newestSpace(rows)
   return stored.flatMap(([key, value]): Row[] => {
     const name = slotRowName(key)
@@ -141,7 +160,7 @@ function rowsOfSlot({ machine, rows }: ScanParts, slot: number, stored: readonly
 }
 
 function contentsOf(
-  { machine }: ScanParts,
+  { machine }: ScanHost,
   slot: number,
   rows: readonly Row[] | undefined
 ): SlotContents {
@@ -166,19 +185,19 @@ function contentsOf(
  * @param kinds the row kinds to look for. A slot with none of them counts as empty.
  */
 export function scanAhead(
-  parts: ScanParts,
+  host: ScanHost,
   after: number,
   kinds: readonly string[],
   done: (scanned: { slot: number; isEmpty: boolean }[]) => void
 ): void {
-  const { ownership } = parts.machine
+  const { ownership } = host.machine
   const { changes } = ownership
-  const { slotCount } = ownership.space(parts.rows)
+  const { slotCount } = ownership.space(host.rows)
   const end = after - (after % slotCount) + slotCount
-  const owned = ownership.slotsIn(parts.rows, 'owned')
+  const owned = ownership.slotsIn(host.rows, 'owned')
   // The slot itself is scanned too, so that `done` runs in a later turn.
   const slots = [after, ...owned.filter(slot => slot > after && slot < end)]
-  scanSlots(parts, slots, found => {
+  scanSlots(host, slots, found => {
     const valid = ownership.changes === changes ? found.filter(({ slot }) => slot > after) : []
     done(valid.map(contents => ({ slot: contents.slot, isEmpty: !mayHaveRows(contents, kinds) })))
   })

@@ -18,10 +18,12 @@
 
 import { encodeMessage } from '@ringset/protocol/content/stored-message.ts'
 import { differ, eraMessages, isBreak, lastBefore } from '@ringset/protocol/eras.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
 import { inRepairOrder, resumptionOf } from '@ringset/routing-table/lineage.ts'
 import { ownersOf } from '@ringset/routing-table/runs.ts'
 import type { TableView } from '@ringset/routing-table/table-view.ts'
+import type { Fence } from '#kernel/leader/fence/fence.ts'
+import { commit, eachPage } from '#kernel/leader/steps.ts'
+import type { Signal, Steps } from '#kernel/leader/tasks.ts'
 import type { KernelTerm } from '#kernel/leader/term.ts'
 import type { Command, Constant } from '#kernel/state/commands/command.ts'
 import { recoveryCommands } from '#kernel/state/commands/recovery-commands.ts'
@@ -31,10 +33,14 @@ import { resumeCommands } from '#kernel/state/fence/resume-commands.ts'
 import { slotRowKey, slotRowName } from '#kernel/state/rows/row-keys.ts'
 import { messagesOf, readMessage, type SessionRef } from '#kernel/state/sessions/timelines.ts'
 import { targetSetsOf } from '../arrival/scanned-arrival.ts'
-import { type PrefixPage, propose, readPage, type Steps, slotsWithRows } from '../steps.ts'
+import { slotsWithRows } from '../batches/slot-scan.ts'
+import { type Answer, readSlot, type SlotRead } from '../move-term.ts'
 
-type Question = Partial<Pick<PayloadOf<'SLOT_READ'>, 'part' | 'after' | 'ranges'>>
-type Answer = PayloadOf<'SLOT_READ_OK'>
+export interface RepairTerm extends KernelTerm {
+  readonly fence: Pick<Fence, 'state' | 'maySendTo'>
+  /** Wakes `dropCopies`. */
+  readonly dropBegun: Signal
+}
 
 /** Identifies a slot's sessions in another set. `setId` defaults to the slot's current owner. */
 interface Source {
@@ -49,6 +55,8 @@ interface Place {
 }
 
 const rangesMax = 200
+const pageBytes = 16 * 1024
+const retryMs = 50
 
 /**
  * Returns the source and target sets of ongoing slot moves, which also move users' copies. Moves
@@ -61,17 +69,14 @@ export function setsMovingCopies(view: TableView, epoch: number): string[] {
   })
 }
 
-/** One attempt at the repair, written as a generator: see `Steps`. A new leader starts over. */
+/** One attempt at the repair. A new leader starts over. */
 export class SessionRepair {
-  readonly #term: KernelTerm
-  readonly #pause: (resume: () => void) => void
+  readonly #term: RepairTerm
   /** The epoch of the resumption. The slots arrive as if in a move of this epoch. */
   readonly #move: number
 
-  /** Prepares a repair. @param pause a step that waits before a retry. */
-  constructor(term: KernelTerm, pause: (resume: () => void) => void) {
+  constructor(term: RepairTerm) {
     this.#term = term
-    this.#pause = pause
     this.#move = term.machine.resumption.ofGroup(term.rows).epoch
   }
 
@@ -86,7 +91,7 @@ export class SessionRepair {
     for (const kind of machine.catalog.namesOf('discarded')) {
       yield* this.#eachPage(slots, kind, (slot, ids) => {
         const deleted = ids.map(id => ({ key: slotRowKey(slot, kind, id), value: Buffer.alloc(0) }))
-        return this.#commit(slotCommands.importRows, { slot, move, rows: deleted })
+        return this.#importRows(slot, deleted)
       })
     }
     yield* this.#repairHomes(slots)
@@ -109,7 +114,7 @@ export class SessionRepair {
       for (const slot of slots) {
         for (const setId of sets) if (setId !== own) yield* this.#compareCopies({ setId, slot })
       }
-      while (setsMovingCopies(env.table(), this.#move).length > 0) yield this.#pause
+      while (setsMovingCopies(env.table(), this.#move).length > 0) yield* this.#pause()
       if (env.table().table!.runs.every(({ slotEpoch }) => slotEpoch <= table.epoch)) return
     }
   }
@@ -222,17 +227,17 @@ export class SessionRepair {
     const sessions = ids.map(id => ({ session: id, targetSets: targetSetsOf(this.#term, id) }))
     const era = this.#term.machine.eras.get(this.#term.rows, slot)
     yield* this.#commit(slotCommands.breakSessions, { ...head, era, sessions })
-    for (const prefix of ids.flatMap(
-      session => this.#term.rules.attachments.prefixOf({ slot, session }) ?? []
-    )) {
-      for (let after: string | undefined = prefix; after !== undefined;) {
-        const page: PrefixPage = yield* readPage(this.#term, prefix, after)
-        const keys = page.rows.map(([key]) => key)
-        const rows = this.#term.rules.attachments.orphaned(keys)
-        if (rows.length > 0) yield* this.#commit(slotCommands.importRows, { ...head, rows })
-        after = page.next
-      }
+    const { attachments } = this.#term.rules
+    for (const prefix of ids.flatMap(session => attachments.prefixOf({ slot, session }) ?? [])) {
+      yield* eachPage(this.#term, prefix, pageBytes, page =>
+        this.#importRows(slot, attachments.orphaned(page.map(([key]) => key)))
+      )
     }
+  }
+
+  *#importRows(slot: number, rows: Answer['rows']): Steps {
+    if (rows.length === 0) return
+    yield* this.#commit(slotCommands.importRows, { slot, move: this.#move, rows })
   }
 
   /** Drops copies that conflict with their home set. They are pulled again once the set serves. */
@@ -241,13 +246,14 @@ export class SessionRepair {
     for (const place of yield* this.#diverged({ slot }, newest)) {
       const forkMsgid = yield* this.#forkMsgid({ slot }, place)
       yield* this.#commit(dropCommands.dropCopy, { slot, session: place.session, forkMsgid })
+      this.#term.dropBegun.raise()
     }
   }
 
-  /** Waits for `CopyDropper`. */
+  /** Waits for `dropCopies`. */
   *#completeDrop(): Steps {
     const { machine, rows } = this.#term
-    while (machine.resumption.ofGroup(rows).dropping) yield this.#pause
+    while (machine.resumption.ofGroup(rows).dropping) yield* this.#pause()
   }
 
   #latest({ slot, session }: SessionRef): number {
@@ -261,22 +267,22 @@ export class SessionRepair {
     kind: string,
     visit: (slot: number, ids: string[]) => Steps
   ): Steps {
-    for (const slot of yield* slotsWithRows(this.#term, slots, [kind])) {
-      const prefix = slotRowKey(slot, kind, '')
-      for (let after: string | undefined = prefix; after !== undefined;) {
-        const page: PrefixPage = yield* readPage(this.#term, prefix, after)
-        if (page.rows.length > 0)
-          yield* visit(
-            slot,
-            page.rows.map(([key]) => slotRowName(key).id)
-          )
-        after = page.next
-      }
+    for (const slot of yield* slotsWithRows(this.#term, slots, kind)) {
+      yield* eachPage(this.#term, slotRowKey(slot, kind, ''), pageBytes, function* (rows) {
+        const ids = rows.map(([key]) => slotRowName(key).id)
+        if (ids.length > 0) yield* visit(slot, ids)
+      })
     }
   }
 
+  /** Waits before a retry, and for as long as the set is fenced. */
+  *#pause(): Steps {
+    do yield retryMs
+    while (this.#term.fence.state !== 'resuming')
+  }
+
   *#commit<T>(command: Command<T>, fields: NoInfer<Constant<T>>): Steps {
-    while (!(yield* propose(this.#term, command, fields))) yield this.#pause
+    while (!(yield* commit(this.#term, command, fields))) yield* this.#pause()
   }
 
   /**
@@ -285,23 +291,16 @@ export class SessionRepair {
    */
   *#ask(
     { slot, setId }: Source,
-    { part = 'messages', after = '', ranges = [] }: Question
+    { part = 'messages', after = '', ranges = [] }: Partial<SlotRead>
   ): Steps<Answer | undefined> {
-    const { env, calls } = this.#term
+    const { env } = this.#term
     const request = { slot, epoch: this.#move, part, after, ranges, ofCopies: true } as const
     for (;;) {
       const set = env.table().set(setId ?? env.table().owner(slot)!.setId)
       if (set === undefined || (setId === undefined && set.state === 'lost')) return undefined
-      let answer: Answer | undefined
-      yield resume => {
-        const call = calls.send(set.id, 'SLOT_READ', request, { slot }, result => {
-          if (typeof result !== 'string') answer = result
-          resume()
-        })
-        if (call === undefined) resume()
-      }
+      const answer = yield* readSlot(this.#term, set.id, request)
       if (answer !== undefined) return answer
-      yield this.#pause
+      yield* this.#pause()
     }
   }
 }

@@ -2,7 +2,7 @@
  * The log commands with which a set drops its copy of a session that conflicts with the chosen
  * history of the session's home. The whole copy is dropped, because the conflicting messages may
  * have edited earlier ones, or changed the roster. The set pulls the copy again once the home is
- * serving. `CopyDropper` proposes the commands in the order in which they are declared here.
+ * serving. `dropCopies` proposes the commands in the order in which they are declared here.
  *
  * Invariants:
  * - One copy is dropped at a time, and no slot begins to arrive or is sealed meanwhile.

@@ -4,7 +4,7 @@ import { command } from '../kernel-state.ts'
 
 /**
  * The log commands that resume a rolled-back set from the history that an operator has chosen.
- * `SetResumption` and `SessionRepair` explain the procedure.
+ * `resumeSet` and `SessionRepair` explain the procedure.
  */
 export const resumeCommands = {
   /**
