@@ -5,6 +5,7 @@ import { messageKinds } from '@ringset/protocol/packets'
 import { afterEach, expect, test, vi } from 'vitest'
 import { queryKeys } from '../../src/protocol/search/index-keys.ts'
 import { Postings } from '../../src/router/modules/search/leader/index/postings.ts'
+import { SegmentStore } from '../../src/router/modules/search/leader/index/segment-store.ts'
 import { far, near } from '../support/group-world.ts'
 import { SearchHistory, SearchWorld } from '../support/search-world.ts'
 
@@ -57,6 +58,18 @@ function indexed(world: SearchWorld, uid: string, word: string): number {
   const keys = queryKeys(new SearchQuery(word))
   return [...segments].reduce((sum, postings) => sum + postings.withAll(keys).length, 0)
 }
+
+test('indexes the new messages of a user who has searched, before the next search', () => {
+  const world = new SearchWorld({})
+  const session = p2pSession(ann, cid)
+  world.write(session, ann, 'first')
+  world.found(ann, { words: 'first' })
+  world.pass(2_000)
+  const added = vi.spyOn(SegmentStore.prototype, 'add')
+  for (let i = 0; i < 40; i++) world.write(session, cid, `text ${i}`)
+  world.pass(2_000)
+  expect(added).toHaveBeenCalled()
+})
 
 test.each([8, 16_384])('drops the keys of removed texts, with segments of %i', segment => {
   const world = new SearchWorld({ searchSegmentMessages: segment })

@@ -2,7 +2,7 @@ import { ByteWriter } from '@ringset/base/bytes.ts'
 import { isContent } from '@ringset/protocol/packets/message-header.ts'
 import { parseSession } from '@ringset/protocol/session.ts'
 import { brief, UserWorld } from '@ringset/test/support/user-world.ts'
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import { defaultRouterLimits } from '#kernel/limits.ts'
 import { beginEntry, finishEntry } from '#kernel/state/entries.ts'
 import { writeCommand } from '#router-machine.ts'
@@ -54,6 +54,21 @@ describe('a stricter limit', () => {
     expect([texts(), hasEvents()]).toEqual([['text'], true])
     world.pass(7_000)
     expect([texts(), hasEvents(), pending()]).toEqual([[], false, []])
+  })
+
+  it('is no longer counted as pending by a replica that has ceased to lead', () => {
+    const { world, retention, events, leader } = worldWithData()
+    const gauge = vi.spyOn(leader().env.metrics, 'gauge')
+    const pending = () =>
+      ['router_pending_policies', 'router_pending_journal_limits'].map(
+        name => gauge.mock.calls.findLast(([called]) => called === name)?.[1]
+      )
+    retention.maxAgeMs = events.keepMs = 90
+    world.pass(1_000)
+    expect(pending()).toEqual([1, 1])
+    world.lead('s1', 2)
+    world.pass(100)
+    expect(pending()).toEqual([0, 0])
   })
 
   it.each([

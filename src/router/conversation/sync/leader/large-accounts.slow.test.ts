@@ -112,6 +112,14 @@ describe('a new device of a busy account', () => {
     expect(many).toBe(few)
   })
 
+  it('does not wait for another set if little has changed lately', () => {
+    const shop = new BusyShop(30)
+    const { world } = shop
+    world.pass(130_000)
+    for (const id of [1, 2, 3]) world.cut.add(world.node(shop.to, id).endpoint)
+    expect(shop.start()).toMatchObject({ startMs: expect.any(Number), more: false })
+  })
+
   const afterwards: [string, (shop: BusyShop) => void][] = [
     ['nothing', () => {}],
     ['an election', ({ world, from }) => world.lead(from, 2)],

@@ -14,6 +14,7 @@ import { routerTable, uidsOf } from '@ringset/test/support/router-table.ts'
 import { appendPayload, RouterWorld } from '@ringset/test/support/router-world.ts'
 import { describe, expect, it } from 'vitest'
 import { timelineKey } from '#kernel/state/sessions/timelines.ts'
+import { RouterMachine } from '#router-machine.ts'
 
 const runs = [
   { first: 0, count: 20, setId: 's1', slotEpoch: 1 },
@@ -456,6 +457,23 @@ describe('the recovery of a set that has gone back in time', () => {
     restore()
     recovery.lose('s1', () => 's3')
     expect(listed(recovery, ann)).toEqual(all)
+  })
+
+  it('gets the blocks again that began after the snapshot', () => {
+    const recovery = new Recovery()
+    const { world } = recovery
+    const session = p2pSession(one, other)
+    recovery.send(one, other)
+    world.pass(1_000)
+    const restore = world.snapshot('s1')
+    const block = { uid: other, session, version: 0, patch: { blocked: true } }
+    world.ask(world.leader('s2').endpoint, 'SETTINGS', block, world.routedBy(other))
+    world.pass(1_000)
+    restore()
+    recovery.lose('s1', () => 's3')
+    const rows = { get: (key: string) => world.leader('s3').replica.getRow(key) }
+    const { settings } = new RouterMachine()
+    expect(settings.restriction(rows, before.slotOf(one), session, other).blocked).toBe(true)
   })
 
   it('knows the slots that have arrived or returned since, also in a replica that is behind', () => {

@@ -6,6 +6,7 @@ import { route } from '@ringset/test/support/router-entries.ts'
 import { twoSetTable } from '@ringset/test/support/router-table.ts'
 import { RouterWorld } from '@ringset/test/support/router-world.ts'
 import { describe, expect, it } from 'vitest'
+import type { Archive, Inventory } from '#conversation/retention/leader/archive.ts'
 import { RouterMachine } from '#router-machine.ts'
 
 const view = twoSetTable()
@@ -132,6 +133,21 @@ describe('the journal', () => {
     env.wallMs = () => earlierMs
     send(1)
     expect(archivedBeforeMs()).toBe(earlierMs)
+  })
+
+  it('checks the archive regularly, and reports what the last check found', () => {
+    let found: Inventory | string = 'unreachable'
+    const inspect: Archive['inspect'] = (_, done) => done(found)
+    const events = { keepMs: 0, backlogMs: 10_000, sinks: [archive] }
+    const world = new RouterWorld(view, ['s1', 's2'], { events, archive: { inspect } as Archive })
+    const health = () => world.leader(setId).router.archive()
+    world.pass(500)
+    expect(health()).toMatchObject({ error: 'unreachable' })
+    found = { positions: new Map(), missing: 3 }
+    world.pass(1_000)
+    expect(health()).toMatchObject({ error: 'unreachable' })
+    world.pass(1_500)
+    expect(health()).toMatchObject({ error: '', missing: 3 })
   })
 
   it('ends with the true presence after a quick reconnect and the death of a gateway', () => {
