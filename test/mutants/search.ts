@@ -10,11 +10,19 @@ export const searchMutants: readonly Mutant[] = [
     tamper: () => ({
       machine: machine => {
         if (!(machine instanceof RouterMachine)) return machine
-        const { listener } = machine
-        const published = listener.published!
-        listener.published = (row, message) => {
-          if (message.msgid % 2 === 0) published(row, message)
-        }
+        let { listener } = machine
+        // Each term installs its own listener.
+        Object.defineProperty(machine, 'listener', {
+          get: () => listener,
+          set(next: typeof listener) {
+            listener = {
+              ...next,
+              published(row, message) {
+                if (message.msgid % 2 === 0) next.published!(row, message)
+              }
+            }
+          }
+        })
         return machine
       }
     })
