@@ -5,11 +5,13 @@ export { type CarryMode, TableCarrier } from './carrier.ts'
 export type { ClientEvents, ClientLinks, TransferRole } from './client-links.ts'
 export { type DeviceClass, deviceClasses } from './device-class.ts'
 export {
+  actorOf,
   arbiterEndpoint,
   balancerEndpoint,
   directoryEndpoint,
   type EndpointId,
   endpointOf,
+  isBackEnd,
   isFrom,
   isHttpEndpoint,
   isRouterOf,
@@ -21,6 +23,7 @@ export {
 } from './endpoint.ts'
 export {
   breakAt,
+  breakMessage,
   differ,
   eraMessages,
   isBreak,
@@ -31,6 +34,7 @@ export {
   messagesIn,
   missedRange,
   nextEra,
+  nextOrBreak,
   ordinalOf
 } from './eras.ts'
 export { checkedFilesMax, fileIdPattern, fileLimits, isFileId } from './files.ts'
@@ -40,12 +44,19 @@ export {
   type GroupData,
   type GroupSettings,
   groupChoiceFacts,
+  isKnownSetting,
   mapChoices,
   readersOf,
   slowModeSeconds
 } from './group-settings.ts'
 export { firstKeyId } from './message-key.ts'
-export { defaultWindow, type MessageOrder, windowMax } from './message-order.ts'
+export {
+  type AppendOrder,
+  appendOrder,
+  defaultWindow,
+  type MessageOrder,
+  windowMax
+} from './message-order.ts'
 export { Observer } from './observer.ts'
 export {
   allowsDetours,
@@ -80,6 +91,7 @@ export {
   peerOf,
   readSession,
   routingKeyOf,
+  unescapeUid,
   userNameOf
 } from './session.ts'
 export {
@@ -88,10 +100,18 @@ export {
   marksIn,
   type SetMark,
   setMark,
+  type WitnessedMarks,
   withMark,
   witnessedMarks
 } from './set-marks.ts'
 export { isInShare, shareAfter, wholeShare } from './share.ts'
-export { type Policies, policyFor, stricterJournal, stricterPolicy } from './stricter-limits.ts'
+export {
+  type JournalTimes,
+  milderPolicy,
+  type Policies,
+  policyFor,
+  stricterJournal,
+  stricterPolicy
+} from './stricter-limits.ts'
 export { stallMs, TickPlan } from './tick-plan.ts'
 export { claimedUid, readUid, tokenLayout } from './token-claim.ts'

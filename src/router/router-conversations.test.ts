@@ -1,6 +1,5 @@
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
-import { p2pSession } from '@ringset/protocol/session.ts'
+import { p2pSession } from '@ringset/protocol'
+import type { Packet, PayloadOf } from '@ringset/protocol/packets'
 import { codeOf } from '@ringset/test/support/codes.ts'
 import { oneSetTable } from '@ringset/test/support/router-table.ts'
 import { RouterWorld } from '@ringset/test/support/router-world.ts'

@@ -1,5 +1,5 @@
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
-import { p2pSession } from '@ringset/protocol/session.ts'
+import { p2pSession } from '@ringset/protocol'
+import type { Packet } from '@ringset/protocol/packets'
 import { codeOf } from '@ringset/test/support/codes.ts'
 import { route } from '@ringset/test/support/router-entries.ts'
 import { oneSetTable, twoSetTable, uidsOf } from '@ringset/test/support/router-table.ts'

@@ -1,6 +1,5 @@
-import { compileTable } from '@ringset/routing-table/compile-table.ts'
-import type { SetEntry, SlotMove } from '@ringset/routing-table/table.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
+import type { SetEntry, SlotMove, TableView } from '@ringset/routing-table'
+import { compileTable } from '@ringset/routing-table/codec'
 import { routerTable, twoSetTable, uidsOf } from '@ringset/test/support/router-table.ts'
 import { ownershipRows, RouterWorld } from '@ringset/test/support/router-world.ts'
 import { describe, expect, it } from 'vitest'

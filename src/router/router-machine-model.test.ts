@@ -1,8 +1,5 @@
-import { decodeMessage } from '@ringset/protocol/content/stored-message.ts'
-import type { DeviceClass } from '@ringset/protocol/device-class.ts'
-import { firstKeyId } from '@ringset/protocol/message-key.ts'
-import { defaultWindow } from '@ringset/protocol/message-order.ts'
-import { p2pSession } from '@ringset/protocol/session.ts'
+import { type DeviceClass, defaultWindow, firstKeyId, p2pSession } from '@ringset/protocol'
+import { decodeMessage } from '@ringset/protocol/content'
 import { MapRows } from '@ringset/test/support/map-rows.ts'
 import {
   append,

@@ -1,10 +1,6 @@
-import { decodeMessage, encodeMessage } from '@ringset/protocol/content/stored-message.ts'
-import { nextOrBreak } from '@ringset/protocol/eras.ts'
-import { firstKeyId } from '@ringset/protocol/message-key.ts'
-import { defaultWindow } from '@ringset/protocol/message-order.ts'
-import { p2pSession } from '@ringset/protocol/session.ts'
-import { slotOfKey } from '@ringset/routing-table/slot-of.ts'
-import type { SlotRange } from '@ringset/routing-table/table.ts'
+import { defaultWindow, firstKeyId, nextOrBreak, p2pSession } from '@ringset/protocol'
+import { decodeMessage, encodeMessage } from '@ringset/protocol/content'
+import { type SlotRange, slotOfKey } from '@ringset/routing-table'
 import { MapRows } from '@ringset/test/support/map-rows.ts'
 import {
   append,

@@ -1,4 +1,4 @@
-import type { ByteWriter } from '@ringset/base/bytes.ts'
+import type { ByteWriter } from '@ringset/base/encoding'
 import type { Attempt, Rows, StateMachine } from '@ringset/raft'
 import { conversationRules } from './conversation/conversation.ts'
 import type { Hooks } from './conversation/hooks.ts'

@@ -1,5 +1,4 @@
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
+import type { Packet, PayloadOf } from '@ringset/protocol/packets'
 import { codeOf } from '@ringset/test/support/codes.ts'
 import { route } from '@ringset/test/support/router-entries.ts'
 import { oneSetTable, twoSetTable, uidsOf } from '@ringset/test/support/router-table.ts'

@@ -1,4 +1,4 @@
-import { p2pSession } from '@ringset/protocol/session.ts'
+import { p2pSession } from '@ringset/protocol'
 import { route } from '@ringset/test/support/router-entries.ts'
 import { oneSetTable } from '@ringset/test/support/router-table.ts'
 import { RouterWorld } from '@ringset/test/support/router-world.ts'

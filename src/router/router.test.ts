@@ -1,4 +1,4 @@
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
+import type { Packet } from '@ringset/protocol/packets'
 import { codeOf } from '@ringset/test/support/codes.ts'
 import { oneSetTable, routerTable, uidsOf } from '@ringset/test/support/router-table.ts'
 import { appendPayload, RouterWorld } from '@ringset/test/support/router-world.ts'

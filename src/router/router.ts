@@ -1,5 +1,5 @@
-import type { RoleEnv } from '@ringset/protocol/role.ts'
-import type { SetStats } from '@ringset/protocol/statistics/set-stats.ts'
+import type { RoleEnv } from '@ringset/protocol'
+import type { SetStats } from '@ringset/protocol/features'
 import { measureDeletion } from '#conversation/retention/leader/deletion-extent.ts'
 import { leaderRules } from './conversation/conversation.ts'
 import type { Host } from './conversation/host.ts'

@@ -14,6 +14,7 @@ export {
 } from './feature-level.ts'
 export {
   ancestorsOf,
+  channelEpoch,
   chosenHistory,
   familyOf,
   incarnationOf,
@@ -46,6 +47,7 @@ export {
   type CanaryRule,
   type ClusterMode,
   type Cutoff,
+  type LastRecovery,
   lacksMajority,
   nodesInUse,
   noSettings,
@@ -61,6 +63,7 @@ export {
   type SlotMove,
   type SlotRange,
   type SlotRun,
+  type Split,
   type StableVersion,
   type Tenant,
   type TenantSplit,

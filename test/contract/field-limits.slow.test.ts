@@ -14,6 +14,7 @@ import {
   encodeFrame,
   type KindName,
   kinds,
+  name,
   type PayloadOf,
   packet
 } from '@ringset/protocol/packets'
@@ -25,7 +26,6 @@ import {
   encodeCommands,
   fitsEntry
 } from '../../src/arbiter/arbiter-commands.ts'
-import { name } from '../../src/protocol/packets/layouts.ts'
 import { writeAppend } from '../../src/router/kernel/state/commands/append.ts'
 import { decoded, readAppend } from '../../src/router/kernel/state/commands/append-layout.ts'
 import {

@@ -1,4 +1,4 @@
-import type { RoutingTable } from '@ringset/routing-table/table.ts'
+import type { RoutingTable } from '@ringset/routing-table'
 import { expect, it } from 'vitest'
 import { storedKinds } from '../releases/stored-kinds.ts'
 import { grantKinds } from '../support/revocations/grants.ts'

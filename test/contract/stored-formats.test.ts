@@ -1,14 +1,16 @@
 import { readdirSync, readFileSync } from 'node:fs'
-import { ByteWriter } from '@ringset/base/bytes.ts'
-import { decodeMessage, encodeMessage } from '@ringset/protocol/content/stored-message.ts'
-import { blankChange, type GroupChange } from '@ringset/protocol/packets/group-layouts.ts'
+import { added, ByteWriter, list, struct, uint, variant } from '@ringset/base/encoding'
+import { decodeMessage, encodeMessage } from '@ringset/protocol/content'
 import {
+  blankChange,
+  type GroupChange,
   type MessageHeader,
   messageKinds,
   plainHeader
-} from '@ringset/protocol/packets/message-header.ts'
+} from '@ringset/protocol/packets'
 import type { StateMachine } from '@ringset/raft'
-import { encodeTable } from '@ringset/routing-table/table-codec.ts'
+import { tableLevels } from '@ringset/routing-table'
+import { encodeTable } from '@ringset/routing-table/codec'
 import { describe, expect, it } from 'vitest'
 import {
   type ArbiterCommand,
@@ -16,7 +18,6 @@ import {
   encodeCommands
 } from '../../src/arbiter/arbiter-commands.ts'
 import { ArbiterMachine } from '../../src/arbiter/arbiter-machine.ts'
-import { added, list, struct, uint, variant } from '../../src/base/fields.ts'
 import { writeAppend } from '../../src/router/kernel/state/commands/append.ts'
 import { writeImport } from '../../src/router/kernel/state/commands/channel-commands.ts'
 import { beginEntry, finishEntry } from '../../src/router/kernel/state/entries.ts'
@@ -29,7 +30,6 @@ import { emptyState } from '../../src/router/kernel/state/sessions/session-state
 import { blockItems } from '../../src/router/modules/journal/state/journal-rows.ts'
 import { commands } from '../../src/router/modules.ts'
 import { RouterMachine, writeCommand } from '../../src/router/router-machine.ts'
-import { tableLevels } from '../../src/routing-table/feature-level.ts'
 import { MapRows } from '../support/map-rows.ts'
 import {
   type CommandWriter,

@@ -1,7 +1,11 @@
 import { RingsetError } from '@ringset/base'
-import { erasureTask, type PayloadOf, type StoredRecord } from '@ringset/protocol/packets'
+import {
+  erasureTask,
+  type PayloadOf,
+  recordKey,
+  type StoredRecord
+} from '@ringset/protocol/packets'
 import { Records, type Sets } from '@ringset/services/records'
-import { recordKey } from '../../src/protocol/packets/record-kinds.ts'
 import type { RecordPort } from '../../src/services/foundation/records/collection.ts'
 
 /**

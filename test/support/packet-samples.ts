@@ -1,4 +1,4 @@
-import { defaultGroupSettings, wholeShare } from '@ringset/protocol'
+import { breakMessage, defaultGroupSettings, wholeShare } from '@ringset/protocol'
 import { encodeMessage } from '@ringset/protocol/content'
 import {
   blankChange,
@@ -11,7 +11,6 @@ import {
   plainHeader,
   type Route
 } from '@ringset/protocol/packets'
-import { breakMessage } from '../../src/protocol/eras.ts'
 
 const setMark = { branch: 0xa1b2c3d4e5f6, index: 812, messages: 700, uncopied: 350 }
 const session = 'p2p/ann/bob'

@@ -5,6 +5,7 @@ import {
   parseSession,
   routerEndpoint,
   type SetMark,
+  type WitnessedMarks,
   withMark
 } from '@ringset/protocol'
 import {
@@ -19,7 +20,6 @@ import { type EventOptions, Router, type SearchFiles } from '@ringset/router'
 import { encodeEra, eraKey } from '@ringset/router/rows'
 import { assignRuns, type TableView } from '@ringset/routing-table'
 import { compileTable } from '@ringset/routing-table/codec'
-import type { WitnessedMarks } from '../../src/protocol/set-marks.ts'
 import type { Archive } from '../../src/router/conversation/retention/leader/archive.ts'
 import type { RouterLimits } from '../../src/router/kernel/limits.ts'
 import type { SlotState } from '../../src/router/kernel/state/ownership.ts'

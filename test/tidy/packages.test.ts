@@ -53,6 +53,13 @@ describe('the workspace packages', () => {
     expect([...new Set(missing)]).toEqual([])
   })
 
+  it.each(shipped)('%s must export no wildcard', folder => {
+    const { exports } = manifestOf(folder)
+    // Without `exports`, every file could be imported.
+    expect(exports).toBeDefined()
+    expect(JSON.stringify(exports)).not.toContain('*')
+  })
+
   it('have only entry points that another package imports', () => {
     const used = new Set(imports.map(({ specifier }) => specifier))
     const exported = shipped
@@ -60,11 +67,7 @@ describe('the workspace packages', () => {
       .flatMap(({ name, exports = {} }) =>
         Object.keys(exports).map(entry => `${name}${entry.slice(1)}`)
       )
-    const isUsed = (entry: string): boolean =>
-      entry.endsWith('*')
-        ? [...used].some(one => one.startsWith(entry.slice(0, -1)))
-        : used.has(entry)
-    expect(exported.filter(entry => !isUsed(entry))).toEqual([])
+    expect(exported.filter(entry => !used.has(entry))).toEqual([])
   })
 
   it.each(shipped)('%s does not import its own entry points', folder => {

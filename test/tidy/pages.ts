@@ -1,6 +1,21 @@
 import { createRequire } from 'node:module'
 import { errorCodes, toolErrors } from '@ringset/base'
-import { conversation, type KindName, kinds, message } from '@ringset/protocol/packets'
+import {
+  conversation,
+  device,
+  groupChange,
+  groupSettings,
+  type KindName,
+  kinds,
+  message,
+  messageHeader,
+  roomMessage,
+  roomSettings,
+  route,
+  sessionState,
+  userLevel,
+  visibility
+} from '@ringset/protocol/packets'
 import { summary } from '../../src/protocol/content/summary.ts'
 import {
   conversationPatch,
@@ -10,15 +25,12 @@ import {
   privacy,
   replySummary,
   threadLink,
-  unreadTotals,
-  userLevel
+  unreadTotals
 } from '../../src/protocol/packets/conversation-layouts.ts'
 import {
-  groupChange,
   groupEvent,
   groupInfo,
   groupMember,
-  groupSettings,
   groupSummary,
   memberFilter,
   msgidRange,
@@ -26,20 +38,14 @@ import {
 } from '../../src/protocol/packets/group-layouts.ts'
 import {
   cursor,
-  device,
   groupReceipt,
   historyPage,
   leaderHint,
-  messageHeader,
   notice,
   page,
   position,
-  readState,
-  route,
-  sessionState,
-  visibility
+  readState
 } from '../../src/protocol/packets/layouts.ts'
-import { roomMessage, roomSettings } from '../../src/protocol/packets/room-kinds.ts'
 
 /** The named layouts that packets refer to. */
 export const layouts = {

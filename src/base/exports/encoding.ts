@@ -1,6 +1,6 @@
 /** Byte encoding, field types and checksums. */
 
-export { ByteReader, ByteWriter, getU16, getU32, getU48, putU32, putU48 } from '../bytes.ts'
+export { ByteReader, ByteWriter, getU16, getU32, getU48, putU16, putU32, putU48 } from '../bytes.ts'
 export { crc32, crc32OfString } from '../crc32.ts'
 export {
   added,
@@ -25,5 +25,5 @@ export {
   type ValueOf,
   variant
 } from '../fields.ts'
-export { platformBytes } from '../platform-bytes.ts'
+export { loopedBytes, platformBytes } from '../platform-bytes.ts'
 export { emptyHash, extendHash, hashValue } from '../text-hash.ts'

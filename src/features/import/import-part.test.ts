@@ -1,6 +1,5 @@
-import { breakAt, eraMessages } from '@ringset/protocol'
+import { breakAt, breakMessage, eraMessages } from '@ringset/protocol'
 import { type Message, messageKinds, plainHeader } from '@ringset/protocol/packets'
-import { breakMessage } from '@ringset/protocol/testing'
 import type { ServiceContext } from '@ringset/services/foundation'
 import { expect, it } from 'vitest'
 import { ImportPart } from './import-part.ts'

@@ -1,4 +1,4 @@
-import { breakMessage } from '@ringset/protocol/testing'
+import { breakMessage } from '@ringset/protocol'
 import { ReceivedMessage } from '@ringset/sdk/internal/client'
 import { describe, expect, it } from 'vitest'
 import { bodyText, messageJson, messageLine } from './message-text.ts'

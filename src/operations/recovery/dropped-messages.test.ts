@@ -1,3 +1,4 @@
+import { breakMessage } from '@ringset/protocol'
 import { encodeMessage } from '@ringset/protocol/content'
 import {
   type Message,
@@ -5,7 +6,6 @@ import {
   messageKinds,
   plainHeader
 } from '@ringset/protocol/packets'
-import { breakMessage } from '@ringset/protocol/testing'
 import { timelineKey, timelineRow } from '@ringset/router/rows'
 import { expect, it } from 'vitest'
 import { compare, hasText, type Source } from './dropped-messages.ts'

@@ -17,6 +17,7 @@ export {
   encodeBody,
   packLimits,
   readableText,
+  withoutReferencesFrom,
   workOfDecoding
 } from '../content/content.ts'
 export {
@@ -38,5 +39,11 @@ export {
   type ScheduleTime,
   scheduleNotices
 } from '../content/schedule-types.ts'
-export { decodeMessage, encodeMessage, isRecalled } from '../content/stored-message.ts'
-export { omitsContent, type Summary, summaryIn, usersConcerned } from '../content/summary.ts'
+export { decodeMessage, encodeMessage, isRecalled, storedAtMs } from '../content/stored-message.ts'
+export {
+  omitsContent,
+  type Summary,
+  summaryIn,
+  summaryMessage,
+  usersConcerned
+} from '../content/summary.ts'

@@ -27,6 +27,7 @@ export type { RecordRequest } from '../handlers/request-record.ts'
 export {
   type Notification,
   type NotificationRef,
+  notificationFields,
   notificationLimits
 } from '../push/notification-kinds.ts'
 export {
@@ -40,10 +41,20 @@ export {
 export type { PushPayload } from '../push/payload.ts'
 export { isQuiet, type QuietHours, type Weekday, weekdays } from '../push/quiet-hours.ts'
 export type { Feature, OpenGroup, OwnProfile, Profile, ProfileChange } from '../records/profile.ts'
+export { addMessageKeys, keyBits, queryKeys, replacedKey } from '../search/index-keys.ts'
 export { normalized } from '../search/normal-form.ts'
-export { compare, parsePlace, placeBefore, placeMsMax, placeText } from '../search/position.ts'
+export {
+  compare,
+  parsePlace,
+  placeBefore,
+  placeMsMax,
+  placeText,
+  type SearchPosition
+} from '../search/position.ts'
 export { messageKeys, nameWords, SearchQuery } from '../search/words.ts'
 export {
+  countedDays,
+  type DayCounts,
   dayOf,
   type GatewayReport,
   type PartitionConnections,

@@ -16,8 +16,10 @@ export {
   voidLink
 } from '../records/account-records.ts'
 export {
+  type AtQuota,
   type CollectionFormat,
   collection,
+  type DataClass,
   type Declaration,
   decodeValue,
   type ExportedRecords,
@@ -38,6 +40,7 @@ export {
   directoryRecords,
   type Names,
   probePrefix,
+  profileKey,
   type StoredProfile,
   splitPersonKey,
   termSeparator
@@ -58,7 +61,12 @@ export {
   webhookOwner
 } from '../records/operator-records.ts'
 export { personalRecords, quietHours, savedMessagesMax } from '../records/personal-records.ts'
-export { guestKey, type StoredTeamLink, teamRecords } from '../records/team-records.ts'
+export {
+  groupNameOwner,
+  guestKey,
+  type StoredTeamLink,
+  teamRecords
+} from '../records/team-records.ts'
 export { isPermanentBan, uidsOfName } from '../revocations/retirement.ts'
 export {
   type AccessChange,
@@ -84,7 +92,8 @@ export {
   revoked,
   type slotKinds,
   standings,
-  subjectOfItem
+  subjectOfItem,
+  summaryKeyOf
 } from '../revocations/revocations.ts'
 export {
   asOf,
@@ -95,3 +104,8 @@ export {
   isWildcard,
   merge
 } from '../revocations/summaries.ts'
+
+/** What new features need, as docs/internals/extending.md shows. */
+
+/** @public */
+export { exporters } from '../records/declaration.ts'

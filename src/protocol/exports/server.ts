@@ -34,7 +34,13 @@ export {
   type Rewrite
 } from '../hook.ts'
 export { authorize } from '../permissions.ts'
-export { collections, mayUseRecord } from '../records/collections.ts'
+export {
+  atQuotaOf,
+  collections,
+  mayUseRecord,
+  quotaOf,
+  withoutSecrets
+} from '../records/collections.ts'
 export {
   joinParts,
   partsPrefix,
@@ -49,6 +55,9 @@ export {
   permissionsIn,
   type RecordFields,
   type RecordPlace,
+  recordChanges,
+  type SecretField,
+  secretFields,
   solePasswordPath,
   subjectOfSecret
 } from '../revocations/record-permissions.ts'

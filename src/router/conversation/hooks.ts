@@ -3,8 +3,7 @@
  * hooks, and reads two of their tables through narrow views.
  */
 
-import type { DisconnectReason, EventFact } from '@ringset/protocol/packets/event-kinds.ts'
-import type { Route } from '@ringset/protocol/packets/layouts.ts'
+import type { DisconnectReason, EventFact, Route } from '@ringset/protocol/packets'
 import type { AppliedEntry, Planning } from '#kernel/state/commands/command.ts'
 import type { RowReader } from '#kernel/state/rows/row-table.ts'
 import type { SessionRow, UserRef } from '#kernel/state/sessions/sessions.ts'

@@ -1,4 +1,4 @@
-import { isGroup, parseSession } from '@ringset/protocol/session.ts'
+import { isGroup, parseSession } from '@ringset/protocol'
 import type { MoveRules } from '#kernel/state/rules.ts'
 import { readMessage } from '#kernel/state/sessions/timelines.ts'
 import { storeDiverged } from './messages/state/legacy-merge.ts'

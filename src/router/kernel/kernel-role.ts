@@ -3,17 +3,25 @@
  * leadership changes, and passes packets, ticks and turns on to that term.
  */
 
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { withDefaults } from '@ringset/base/live-options.ts'
-import { Announcer, arbitersOf } from '@ringset/protocol/announcer.ts'
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
-import { actorOf, isFrom, routerEndpoint } from '@ringset/protocol/endpoint.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { isRequest } from '@ringset/protocol/packets/kinds.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
-import { packet, priorities } from '@ringset/protocol/packets/packet.ts'
-import type { Role, RoleEnv } from '@ringset/protocol/role.ts'
+import { RingsetError, withDefaults } from '@ringset/base'
+import { getOrInsert } from '@ringset/base/collections'
+import {
+  Announcer,
+  actorOf,
+  arbitersOf,
+  type EndpointId,
+  isFrom,
+  type Role,
+  type RoleEnv,
+  routerEndpoint
+} from '@ringset/protocol'
+import {
+  isRequest,
+  type Packet,
+  type PayloadOf,
+  packet,
+  priorities
+} from '@ringset/protocol/packets'
 import type { RaftMessage, ReplicaApi, StateMachine } from '@ringset/raft'
 import { decodeRaftMessage, encodeRaftMessage, mayOvertake } from '@ringset/raft'
 import type { KernelPorts, KernelShares } from './kernel.ts'

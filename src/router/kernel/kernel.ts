@@ -1,4 +1,4 @@
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
+import type { EndpointId } from '@ringset/protocol'
 import { ChannelReceiver } from './leader/channels/channel-receiver.ts'
 import { ChannelSender } from './leader/channels/channel-sender.ts'
 import { CopyBarrier } from './leader/channels/copy-barrier.ts'

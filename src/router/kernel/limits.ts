@@ -1,6 +1,5 @@
-import type { DeviceClass } from '@ringset/protocol/device-class.ts'
-import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
-import type { Policies } from '@ringset/protocol/stricter-limits.ts'
+import type { DeviceClass, Policies } from '@ringset/protocol'
+import { groupLimits } from '@ringset/protocol/packets'
 
 /** The `retention` section of the configuration. */
 export interface RetentionSettings extends Policies {

@@ -4,10 +4,9 @@
  * of a turn are all derived from them. docs/internals/extending.md has an example.
  */
 
-import type { WorkKind } from '@ringset/base/collections/turn-budget.ts'
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
-import type { KindName } from '@ringset/protocol/packets/kinds.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
+import type { WorkKind } from '@ringset/base/collections'
+import type { EndpointId } from '@ringset/protocol'
+import type { KindName, Packet } from '@ringset/protocol/packets'
 import type { HandlerTable } from './leader/requests/handler.ts'
 import type { Task } from './leader/tasks.ts'
 import type { Handler } from './state/commands/command.ts'

@@ -1,4 +1,4 @@
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
+import type { EndpointId } from '@ringset/protocol'
 import type { RaftMessage, ReplicaApi, StateMachine } from '@ringset/raft'
 import type { BalanceOptions } from './leader/leader-balancer.ts'
 import type { RouterLimits } from './limits.ts'

@@ -14,6 +14,7 @@ export {
   guestOrigin,
   hasOperatorBan,
   isGuestOrigin,
+  isSignedOut,
   issuedGuestOrigin,
   keyRefusal,
   noAccountId,

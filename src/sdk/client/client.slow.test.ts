@@ -1,7 +1,6 @@
 import { silentLog } from '@ringset/base'
 import { createToken } from '@ringset/net'
-import { p2pSession } from '@ringset/protocol'
-import { breakMessage } from '@ringset/protocol/testing'
+import { breakMessage, p2pSession } from '@ringset/protocol'
 import {
   type GatewayClientOptions,
   GatewayHarness,

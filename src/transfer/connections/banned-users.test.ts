@@ -1,6 +1,5 @@
 import { errorCodes } from '@ringset/base'
-import { packet } from '@ringset/protocol/packets'
-import type { EvictionReason } from '@ringset/protocol/testing'
+import { type EvictionReason, packet } from '@ringset/protocol/packets'
 import { position } from '@ringset/test/support/heartbeats.ts'
 import { TransferHarness } from '@ringset/test/support/transfer-harness.ts'
 import { describe, expect, it } from 'vitest'

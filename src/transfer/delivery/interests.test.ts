@@ -1,5 +1,5 @@
+import { summaryMessage } from '@ringset/protocol/content'
 import { type Interest, type Page, packet, plainHeader } from '@ringset/protocol/packets'
-import { summaryMessage } from '@ringset/protocol/testing'
 import { position } from '@ringset/test/support/heartbeats.ts'
 import { page, TransferHarness } from '@ringset/test/support/transfer-harness.ts'
 import { expect, it } from 'vitest'

@@ -1,6 +1,10 @@
 import { type ErrorCode, errorCodeOf } from '@ringset/base'
-import { type PayloadOf, packet, type RoomMessage } from '@ringset/protocol/packets'
-import type { RoomSettings } from '@ringset/protocol/testing'
+import {
+  type PayloadOf,
+  packet,
+  type RoomMessage,
+  type RoomSettings
+} from '@ringset/protocol/packets'
 import { uidIn } from '@ringset/test/support/fake-im-table.ts'
 import { TransferHarness } from '@ringset/test/support/transfer-harness.ts'
 import { describe, expect, it } from 'vitest'

@@ -13,11 +13,9 @@
  * again when it applies it. docs/internals/routing-table.md has the full matrix.
  */
 
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
-import { actorOf } from '@ringset/protocol/endpoint.ts'
-import type { LeaderHint } from '@ringset/protocol/packets/layouts.ts'
-import type { Packet, PacketHeader } from '@ringset/protocol/packets/packet.ts'
+import type { ErrorCode } from '@ringset/base'
+import { actorOf, type EndpointId } from '@ringset/protocol'
+import type { LeaderHint, Packet, PacketHeader } from '@ringset/protocol/packets'
 import type { KernelHost } from './host.ts'
 import { isBehind } from './host.ts'
 import { MoveThrottle } from './move-throttle.ts'

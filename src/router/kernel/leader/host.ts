@@ -1,4 +1,4 @@
-import type { RoleEnv } from '@ringset/protocol/role.ts'
+import type { RoleEnv } from '@ringset/protocol'
 import type { ReplicaApi, RowPage, RowRange } from '@ringset/raft'
 import type { RouterLimits } from '../limits.ts'
 import type { KernelState } from '../state/kernel-state.ts'

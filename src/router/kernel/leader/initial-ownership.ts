@@ -1,4 +1,4 @@
-import type { SlotRun } from '@ringset/routing-table/table.ts'
+import type { SlotRun } from '@ringset/routing-table'
 import { propose } from '#kernel/leader/steps.ts'
 import type { Steps } from '#kernel/leader/tasks.ts'
 import { isCommandError } from '../state/commands/command.ts'

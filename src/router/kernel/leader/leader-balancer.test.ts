@@ -1,4 +1,4 @@
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
+import { getOrInsert } from '@ringset/base/collections'
 import { FakeRoleEnv } from '@ringset/test/support/fake-role-env.ts'
 import { twoSetTable } from '@ringset/test/support/router-table.ts'
 import { expect, it } from 'vitest'

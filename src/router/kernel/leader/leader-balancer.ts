@@ -1,6 +1,5 @@
 import { canTakeOver } from '@ringset/raft'
-import type { RouterEntry, RoutingTable } from '@ringset/routing-table/table.ts'
-import { isDrained } from '@ringset/routing-table/zones.ts'
+import { isDrained, type RouterEntry, type RoutingTable } from '@ringset/routing-table'
 import { planLeaders } from './leader-plan.ts'
 import type { Steps, Task } from './tasks.ts'
 import type { KernelTerm } from './term.ts'

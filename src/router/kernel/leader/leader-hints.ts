@@ -1,6 +1,6 @@
-import { type EndpointId, routerEndpoint } from '@ringset/protocol/endpoint.ts'
-import type { LeaderHint } from '@ringset/protocol/packets/layouts.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
+import { type EndpointId, routerEndpoint } from '@ringset/protocol'
+import type { LeaderHint } from '@ringset/protocol/packets'
+import type { TableView } from '@ringset/routing-table'
 
 /** Caches the leaders of other sets, as learned from their responses. */
 export class LeaderHints {

@@ -1,4 +1,4 @@
-import type { RouterEntry } from '@ringset/routing-table/table.ts'
+import type { RouterEntry } from '@ringset/routing-table'
 
 type Router = Pick<RouterEntry, 'replicaId' | 'nodeId' | 'address' | 'role' | 'state'>
 

@@ -16,16 +16,19 @@
  * - Pending commands are bounded in number and bytes: at the limit, `open` returns undefined.
  */
 
-import { ByteWriter } from '@ringset/base/bytes.ts'
-import { Queue } from '@ringset/base/collections/queue.ts'
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { assert } from '@ringset/base/errors.ts'
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
-import type { RoleEnv } from '@ringset/protocol/role.ts'
+import { assert, type ErrorCode } from '@ringset/base'
+import { Queue } from '@ringset/base/collections'
+import { ByteWriter } from '@ringset/base/encoding'
+import type { EndpointId, RoleEnv } from '@ringset/protocol'
+import type { Packet } from '@ringset/protocol/packets'
 import type { ProposeOutcome, Refusal, ReplicaApi } from '@ringset/raft'
-import { hasLevel, oldestLevel } from '@ringset/routing-table/feature-level.ts'
-import { declaredTenants, type SlotSpace, slotTotal } from '@ringset/routing-table/slot-of.ts'
+import {
+  declaredTenants,
+  hasLevel,
+  oldestLevel,
+  type SlotSpace,
+  slotTotal
+} from '@ringset/routing-table'
 import type { RouterLimits } from '../limits.ts'
 import type { Command, CommandError, Constant } from '../state/commands/command.ts'
 import { commandError, unfitNumber } from '../state/commands/command.ts'

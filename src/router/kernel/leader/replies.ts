@@ -1,9 +1,13 @@
-import { type ErrorCode, errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
-import type { KindName, PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import type { LeaderHint } from '@ringset/protocol/packets/layouts.ts'
-import { answer, type Packet, type PacketHeader } from '@ringset/protocol/packets/packet.ts'
-import type { RoleEnv } from '@ringset/protocol/role.ts'
+import { type ErrorCode, errorCodes } from '@ringset/base'
+import type { EndpointId, RoleEnv } from '@ringset/protocol'
+import {
+  answer,
+  type KindName,
+  type LeaderHint,
+  type Packet,
+  type PacketHeader,
+  type PayloadOf
+} from '@ringset/protocol/packets'
 import type { RowWork } from '../state/rows/row-work.ts'
 
 /** The retry delay that each error suggests, in ms. Errors that are not listed suggest no delay. */

@@ -1,4 +1,4 @@
-import { TickList } from '@ringset/base/collections/tick-list.ts'
+import { TickList } from '@ringset/base/collections'
 import type { Leader, LeaderPart, PacketHandlers } from '../module.ts'
 import { mergeListeners } from '../module.ts'
 import type { KernelTerm } from './term.ts'

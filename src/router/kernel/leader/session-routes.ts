@@ -1,11 +1,5 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import {
-  checkUid,
-  isGroup,
-  memberIndexOf,
-  parseSession,
-  readSession
-} from '@ringset/protocol/session.ts'
+import { RingsetError } from '@ringset/base'
+import { checkUid, isGroup, memberIndexOf, parseSession, readSession } from '@ringset/protocol'
 import type { AppendRouting } from '../state/commands/append.ts'
 import { introductionOf } from '../state/sessions/group-copies.ts'
 import type { SessionRow } from '../state/sessions/sessions.ts'

@@ -1,15 +1,14 @@
-import { restMs } from '@ringset/base/collections/tick-list.ts'
-import { type ErrorCode, errorCodeOf } from '@ringset/base/error-codes/error-codes.ts'
-import { type EndpointId, routerEndpoint } from '@ringset/protocol/endpoint.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import { type ErrorCode, errorCodeOf } from '@ringset/base'
+import { restMs } from '@ringset/base/collections'
+import { type EndpointId, type RoleEnv, routerEndpoint } from '@ringset/protocol'
 import {
   noSlot,
   type Packet,
   type PacketHeader,
+  type PayloadOf,
   packet,
   priorities
-} from '@ringset/protocol/packets/packet.ts'
-import type { RoleEnv } from '@ringset/protocol/role.ts'
+} from '@ringset/protocol/packets'
 import type { LeaderHints } from './leader-hints.ts'
 
 export type CallKind =

@@ -1,8 +1,7 @@
 /* The steps that tasks are made of: see tasks.ts. */
 
-import { backoffMs } from '@ringset/base/retry/backoff.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import type { PacketHeader } from '@ringset/protocol/packets/packet.ts'
+import { backoffMs } from '@ringset/base'
+import type { PacketHeader, PayloadOf } from '@ringset/protocol/packets'
 import type { RowPage, RowRange } from '@ringset/raft'
 import {
   type Command,
@@ -103,18 +102,6 @@ export function* callSlotOnce<K extends CallKind>(
   const { setId, slotEpoch } = term.env.table().owner(slot)!
   const result = yield* send(term, setId, kind, payload, { slot, slotEpoch })
   return typeof result === 'string' ? undefined : result
-}
-
-/** Like `call`, to the set that owns the slot of a uid or another name. */
-export function callOwner<K extends CallKind>(
-  term: KernelTerm,
-  name: string,
-  kind: K,
-  payload: PayloadOf<K>
-): Generator<Wait, PayloadOf<`${K}_OK`> | undefined> {
-  const slot = term.env.table().slotOf(name)
-  const { setId, slotEpoch } = term.env.table().owner(slot)!
-  return call(term, setId, kind, payload, { slot, slotEpoch })
 }
 
 /** Reads one page of rows. */

@@ -1,4 +1,4 @@
-import { atOnce } from '@ringset/base/collections/turn-budget.ts'
+import { atOnce } from '@ringset/base/collections'
 import { describe, expect, it } from 'vitest'
 import { concurrently, eachPage, eachSlot, resultOf, retry } from './steps.ts'
 import { idle, Signal, type Steps, Tasks, untilNewTable } from './tasks.ts'

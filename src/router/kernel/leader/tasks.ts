@@ -12,9 +12,8 @@
  * - A task with a `workKind` is charged to the turn's budget, and yields to messages.
  */
 
-import { restMs } from '@ringset/base/collections/tick-list.ts'
-import { atOnce, type Background, type WorkKind } from '@ringset/base/collections/turn-budget.ts'
-import type { RoleEnv } from '@ringset/protocol/role.ts'
+import { atOnce, type Background, restMs, type WorkKind } from '@ringset/base/collections'
+import type { RoleEnv } from '@ringset/protocol'
 
 /** Waits for an event. It must call `resume` once. */
 export type Wait = (resume: () => void) => void

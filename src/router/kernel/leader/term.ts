@@ -8,9 +8,8 @@
  * and `calls` refuse everything, and its tasks are cancelled.
  */
 
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
-import type { BaseCursor } from '@ringset/protocol/packets/layouts.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
+import type { EndpointId } from '@ringset/protocol'
+import type { BaseCursor, Packet } from '@ringset/protocol/packets'
 import type { ReadPlan } from '@ringset/raft'
 import type { PlannedMessage } from '../state/commands/command.ts'
 import type { SessionRow, UserRef } from '../state/sessions/sessions.ts'

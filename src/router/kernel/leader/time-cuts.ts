@@ -9,9 +9,9 @@
  * table, while the skew is within `clockMarginMs`.
  */
 
-import { RingsetError } from '@ringset/base/errors.ts'
-import { type EndpointId, isFrom } from '@ringset/protocol/endpoint.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
+import { RingsetError } from '@ringset/base'
+import { type EndpointId, isFrom } from '@ringset/protocol'
+import type { Packet } from '@ringset/protocol/packets'
 import { isCommandError } from '../state/commands/command.ts'
 import { sequenceCommands } from '../state/commands/sequence-commands.ts'
 import type { KernelHost } from './host.ts'

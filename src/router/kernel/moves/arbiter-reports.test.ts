@@ -1,6 +1,5 @@
-import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
-import { answer } from '@ringset/protocol/packets/packet.ts'
+import { errorCodes } from '@ringset/base'
+import { answer, type Packet } from '@ringset/protocol/packets'
 import { FakeRoleEnv } from '@ringset/test/support/fake-role-env.ts'
 import { describe, expect, it } from 'vitest'
 import { ArbiterReports } from './arbiter-reports.ts'

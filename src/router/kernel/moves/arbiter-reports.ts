@@ -1,8 +1,6 @@
-import { errorCodeOf } from '@ringset/base/error-codes/error-codes.ts'
-import { arbiterEndpoint, type EndpointId } from '@ringset/protocol/endpoint.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
-import type { RoleEnv } from '@ringset/protocol/role.ts'
+import { errorCodeOf } from '@ringset/base'
+import { arbiterEndpoint, type EndpointId, type RoleEnv } from '@ringset/protocol'
+import { type Packet, type PayloadOf, packet } from '@ringset/protocol/packets'
 
 /** Interval at which a report is resent, until the table shows that it arrived. */
 const reportMs = 200

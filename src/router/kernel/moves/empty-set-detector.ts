@@ -1,4 +1,4 @@
-import type { TableView } from '@ringset/routing-table/table-view.ts'
+import type { TableView } from '@ringset/routing-table'
 import { isBehind, type KernelHost } from '../leader/host.ts'
 import { resultOf } from '../leader/steps.ts'
 import { idle, type Steps, untilNewTable } from '../leader/tasks.ts'

@@ -1,6 +1,6 @@
 /* What the jobs of slot moves share. */
 
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import type { PayloadOf } from '@ringset/protocol/packets'
 import { isBehind } from '../leader/host.ts'
 import type { CallResult, SetCall } from '../leader/set-calls.ts'
 import { resultOf } from '../leader/steps.ts'

@@ -1,5 +1,5 @@
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
+import { getOrInsert } from '@ringset/base/collections'
+import type { TableView } from '@ringset/routing-table'
 import type { SlotState, SlotStep } from '../state/ownership.ts'
 
 /*

@@ -1,5 +1,5 @@
-import { routingKeyOf } from '@ringset/protocol/session.ts'
-import { slotOfKey } from '@ringset/routing-table/slot-of.ts'
+import { routingKeyOf } from '@ringset/protocol'
+import { slotOfKey } from '@ringset/routing-table'
 import type { KernelHost } from '../leader/host.ts'
 
 /**

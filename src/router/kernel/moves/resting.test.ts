@@ -1,5 +1,4 @@
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
+import { type Packet, type PayloadOf, packet } from '@ringset/protocol/packets'
 import { describe, expect, it } from 'vitest'
 import { SetCalls, SetLinks } from '../leader/set-calls.ts'
 import { Signal, Tasks } from '../leader/tasks.ts'

@@ -1,4 +1,4 @@
-import { compileTable } from '@ringset/routing-table/compile-table.ts'
+import { compileTable } from '@ringset/routing-table/codec'
 import { MapRows } from '@ringset/test/support/map-rows.ts'
 import {
   append,

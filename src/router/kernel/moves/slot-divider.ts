@@ -14,8 +14,8 @@
  * - Additions are logged before removals, so some slot always refers to a needed copy.
  */
 
-import { parseSession } from '@ringset/protocol/session.ts'
-import { slotOfKey, slotTotal } from '@ringset/routing-table/slot-of.ts'
+import { parseSession } from '@ringset/protocol'
+import { slotOfKey, slotTotal } from '@ringset/routing-table'
 import { commit, concurrently, readPage } from '../leader/steps.ts'
 import type { Steps } from '../leader/tasks.ts'
 import type { KernelTerm } from '../leader/term.ts'

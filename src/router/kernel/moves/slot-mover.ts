@@ -26,12 +26,11 @@
  * docs/internals/slot-moves.md has the states and the special cases.
  */
 
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import { restMs } from '@ringset/base/collections/tick-list.ts'
-import { stretchedMs } from '@ringset/base/retry/recurring-lag.ts'
-import { type EndpointId, routerEndpoint } from '@ringset/protocol/endpoint.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
+import { stretchedMs } from '@ringset/base'
+import { getOrInsert, restMs } from '@ringset/base/collections'
+import { type EndpointId, routerEndpoint } from '@ringset/protocol'
+import type { Packet } from '@ringset/protocol/packets'
+import type { TableView } from '@ringset/routing-table'
 import type { GapPuller } from '../leader/channels/gap-puller.ts'
 import { isBehind } from '../leader/host.ts'
 import { propose } from '../leader/steps.ts'

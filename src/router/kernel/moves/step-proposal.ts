@@ -1,4 +1,4 @@
-import type { RoleEnv } from '@ringset/protocol/role.ts'
+import type { RoleEnv } from '@ringset/protocol'
 import { resultOf } from '../leader/steps.ts'
 import type { Steps } from '../leader/tasks.ts'
 import type { KernelTerm } from '../leader/term.ts'

@@ -1,7 +1,7 @@
 /* Turns the keys in a slot's write log into responses for its new set. See `SlotSource`. */
 
-import type { WriteLogCursor } from '@ringset/protocol/packets/layouts.ts'
-import { isGroup } from '@ringset/protocol/session.ts'
+import { isGroup } from '@ringset/protocol'
+import type { WriteLogCursor } from '@ringset/protocol/packets'
 import type { KernelHost } from '../leader/host.ts'
 import type { WriteLogHead } from '../state/moves/write-log.ts'
 import { slotRowName } from '../state/rows/row-keys.ts'

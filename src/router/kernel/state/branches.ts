@@ -1,5 +1,5 @@
-import { id48, list, struct, uint, type ValueOf } from '@ringset/base/fields.ts'
-import type { LogMark, LogPosition } from '@ringset/protocol/packets/layouts.ts'
+import { id48, list, struct, uint, type ValueOf } from '@ringset/base/encoding'
+import type { LogMark, LogPosition } from '@ringset/protocol/packets'
 import { branchesKept } from '@ringset/raft'
 import { type Row, type RowCatalog, storedAs } from './rows/row-kind.ts'
 import { type RowReader, SetWideTable, SlotTable } from './rows/row-table.ts'

@@ -1,7 +1,6 @@
-import type { ByteReader, ByteWriter } from '@ringset/base/bytes.ts'
-import { putU16, putU48 } from '@ringset/base/bytes.ts'
-import { assert } from '@ringset/base/errors.ts'
-import type { SlotRange, Split } from '@ringset/routing-table/table.ts'
+import { assert } from '@ringset/base'
+import { type ByteReader, type ByteWriter, putU16, putU48 } from '@ringset/base/encoding'
+import type { SlotRange, Split } from '@ringset/routing-table'
 import { splitList, tenantSlots } from './ownership.ts'
 
 /**

@@ -1,4 +1,4 @@
-import { struct, uint } from '@ringset/base/fields.ts'
+import { struct, uint } from '@ringset/base/encoding'
 import { decodeRow, encodeRow } from '@ringset/raft'
 import { slotRowKey } from './rows/row-keys.ts'
 import { type Row, type RowCatalog, storedAs } from './rows/row-kind.ts'

@@ -1,4 +1,4 @@
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
+import type { Message } from '@ringset/protocol/packets'
 import type { Rows } from '@ringset/raft'
 import { Branches, FormerLogs } from './branches.ts'
 import { ChangeLog } from './change-log.ts'

@@ -9,7 +9,7 @@
  * - A refused command returns a `CommandError`, and the rest of the entry still runs.
  */
 
-import { ByteReader } from '@ringset/base/bytes.ts'
+import { ByteReader } from '@ringset/base/encoding'
 import type { Attempt, Rows, StateMachine } from '@ringset/raft'
 import type { CommandTable } from './commands/command-table.ts'
 import { readEntryHeader } from './entries.ts'

@@ -1,12 +1,17 @@
-import { ByteReader, ByteWriter } from '@ringset/base/bytes.ts'
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { assert } from '@ringset/base/errors.ts'
-import { list, struct, uint } from '@ringset/base/fields.ts'
-import { uid } from '@ringset/protocol/packets/layouts.ts'
+import { assert, type ErrorCode } from '@ringset/base'
+import { ByteReader, ByteWriter, list, struct, uint } from '@ringset/base/encoding'
+import { uid } from '@ringset/protocol/packets'
 import type { Rows } from '@ringset/raft'
 import { rowContent, storedRow } from '@ringset/raft'
-import { parentSlot, type SlotSpace, slotOfKey, slotTotal } from '@ringset/routing-table/slot-of.ts'
-import type { SlotRange, SlotRun, Split } from '@ringset/routing-table/table.ts'
+import {
+  parentSlot,
+  type SlotRange,
+  type SlotRun,
+  type SlotSpace,
+  type Split,
+  slotOfKey,
+  slotTotal
+} from '@ringset/routing-table'
 import { groupPrefix } from './rows/row-keys.ts'
 import type { RowCache, RowCatalog, RowKind } from './rows/row-kind.ts'
 import type { RowReader } from './rows/row-table.ts'

@@ -6,8 +6,8 @@
  * Every method runs on each replica while an entry is applied, so it must be deterministic.
  */
 
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
+import type { ErrorCode } from '@ringset/base'
+import type { Message } from '@ringset/protocol/packets'
 import type { Rows } from '@ringset/raft'
 import type { Append, ArchivedTarget } from './commands/append-layout.ts'
 import type { AppliedEntry, PlannedMessage, Planning } from './commands/command.ts'

@@ -1,4 +1,4 @@
-import { struct, uint } from '@ringset/base/fields.ts'
+import { struct, uint } from '@ringset/base/encoding'
 import { type Row, type RowCatalog, storedAs } from './rows/row-kind.ts'
 import { rowOwners } from './rows/row-owners.ts'
 import { type RowReader, SlotTable } from './rows/row-table.ts'

@@ -1,4 +1,4 @@
-import { struct, uint } from '@ringset/base/fields.ts'
+import { struct, uint } from '@ringset/base/encoding'
 import { type Row, type RowCatalog, storedAs } from './rows/row-kind.ts'
 import { type RowReader, SetWideTable } from './rows/row-table.ts'
 

@@ -1,4 +1,4 @@
-import type { NotificationRef } from '@ringset/protocol/push/notification-kinds.ts'
+import type { NotificationRef } from '@ringset/protocol/features'
 import type { ModuleTerm } from '#conversation/conversation.ts'
 import type { MachineListener, RouterState } from '#conversation/router-state.ts'
 import type { Leader, RouterModule } from '#kernel/module.ts'

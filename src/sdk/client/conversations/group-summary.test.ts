@@ -1,11 +1,11 @@
 import {
   blankChange,
+  encodeGroupEvent,
   type Message,
   messageKinds,
   type PayloadOf,
   plainHeader
 } from '@ringset/protocol/packets'
-import { encodeGroupEvent } from '@ringset/protocol/testing'
 import { expect, it } from 'vitest'
 import type { ClientEvents, Conversation } from '../api.ts'
 import type { Call } from '../calls.ts'

@@ -1,6 +1,5 @@
 import { ByteWriter } from '@ringset/base/encoding'
-import { messageKinds, plainHeader } from '@ringset/protocol/packets'
-import { expiry } from '@ringset/protocol/testing'
+import { expiry, messageKinds, plainHeader } from '@ringset/protocol/packets'
 import { expect, it } from 'vitest'
 import { KnownConversation } from './known-conversation.ts'
 

@@ -1,7 +1,12 @@
 import { ByteWriter } from '@ringset/base/encoding'
-import { eraMessages } from '@ringset/protocol'
-import { isContent, type Message, messageKinds, plainHeader } from '@ringset/protocol/packets'
-import { breakMessage, disappearance } from '@ringset/protocol/testing'
+import { breakMessage, eraMessages } from '@ringset/protocol'
+import {
+  disappearance,
+  isContent,
+  type Message,
+  messageKinds,
+  plainHeader
+} from '@ringset/protocol/packets'
 import { describe, expect, it, vi } from 'vitest'
 import { msgidAt, pageBefore, pageFrom, type Range, type ReadPage } from './page-before.ts'
 

@@ -1,6 +1,11 @@
 import { breakAt, eraMessages } from '@ringset/protocol'
-import { blankChange, type Message, messageKinds, plainHeader } from '@ringset/protocol/packets'
-import { encodeGroupEvent } from '@ringset/protocol/testing'
+import {
+  blankChange,
+  encodeGroupEvent,
+  type Message,
+  messageKinds,
+  plainHeader
+} from '@ringset/protocol/packets'
 import { afterEach, expect, it, vi } from 'vitest'
 import { amended, encodeAmendment } from '../conversations/amendments.ts'
 import type { Group } from '../groups/group-api.ts'

@@ -1,5 +1,5 @@
 import { encodeBody } from '@ringset/protocol/content'
-import type { EventFact } from '@ringset/protocol/testing'
+import type { EventFact } from '@ringset/protocol/packets'
 import { expect, it } from 'vitest'
 import { encodeEvent, messageEvent, parseEventId, passes, publicEvent } from './event-format.ts'
 

@@ -14,15 +14,18 @@
  *   now has the same connection id.
  */
 
-import { SmallMap } from '@ringset/base/collections/small-map.ts'
-import { type EndpointId, transferEndpoint } from '@ringset/protocol/endpoint.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import type { Message, Page } from '@ringset/protocol/packets/layouts.ts'
-import { hardLimits, type Route } from '@ringset/protocol/packets/layouts.ts'
-import { messageBytes } from '@ringset/protocol/packets/message-header.ts'
-import { packet } from '@ringset/protocol/packets/packet.ts'
-import { hasDisappeared } from '@ringset/protocol/packets/retention-kinds.ts'
-import { isGroup } from '@ringset/protocol/session.ts'
+import { SmallMap } from '@ringset/base/collections'
+import { type EndpointId, isGroup, transferEndpoint } from '@ringset/protocol'
+import {
+  hardLimits,
+  hasDisappeared,
+  type Message,
+  messageBytes,
+  type Page,
+  type PayloadOf,
+  packet,
+  type Route
+} from '@ringset/protocol/packets'
 import { GroupDelivery } from '#conversation/groups/leader/group-delivery.ts'
 import type { OnlineUsers } from '#conversation/groups/leader/online-users.ts'
 import type { Host } from '#conversation/host.ts'

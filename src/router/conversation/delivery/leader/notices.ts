@@ -10,14 +10,26 @@
  * states; any replica forwards signals and receipts.
  */
 
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { type EndpointId, isFrom, transferEndpoint } from '@ringset/protocol/endpoint.ts'
-import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import type { GroupReceipt, ReadState, Signal } from '@ringset/protocol/packets/layouts.ts'
-import { packet, priorities } from '@ringset/protocol/packets/packet.ts'
-import { isGroup, memberIndexOf, parseSession, peerOf } from '@ringset/protocol/session.ts'
+import { RingsetError } from '@ringset/base'
+import { getOrInsert } from '@ringset/base/collections'
+import {
+  type EndpointId,
+  isFrom,
+  isGroup,
+  memberIndexOf,
+  parseSession,
+  peerOf,
+  transferEndpoint
+} from '@ringset/protocol'
+import {
+  type GroupReceipt,
+  groupLimits,
+  type PayloadOf,
+  packet,
+  priorities,
+  type ReadState,
+  type Signal
+} from '@ringset/protocol/packets'
 import { smallGroupMembers } from '#conversation/groups/leader/small-groups.ts'
 import { memberRefusal } from '#conversation/groups/state/group-rules.ts'
 import { isPresent } from '#conversation/groups/state/member.ts'

@@ -1,4 +1,4 @@
-import { TokenBucket } from '@ringset/base/token-bucket.ts'
+import { TokenBucket } from '@ringset/base'
 
 /** The rate at which a receipt backlog is drained while the set is serving requests. */
 const backlogPerSecond = 150

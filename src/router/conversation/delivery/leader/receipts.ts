@@ -13,11 +13,10 @@
  *   stored.
  */
 
-import { restMs } from '@ringset/base/collections/tick-list.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { type EndpointId, isFrom, routerEndpoint } from '@ringset/protocol/endpoint.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { type Packet, packet, priorities } from '@ringset/protocol/packets/packet.ts'
+import { RingsetError } from '@ringset/base'
+import { restMs } from '@ringset/base/collections'
+import { type EndpointId, isFrom, routerEndpoint } from '@ringset/protocol'
+import { type Packet, type PayloadOf, packet, priorities } from '@ringset/protocol/packets'
 import { blocks } from '#conversation/messages/leader/user-views.ts'
 import { cursorCommands } from '#conversation/messages/state/cursor-commands.ts'
 import type { Term } from '#conversation/term.ts'

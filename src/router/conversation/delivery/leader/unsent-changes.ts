@@ -1,5 +1,5 @@
-import type { Route } from '@ringset/protocol/packets/layouts.ts'
-import type { RoleEnv } from '@ringset/protocol/role.ts'
+import type { RoleEnv } from '@ringset/protocol'
+import type { Route } from '@ringset/protocol/packets'
 import type { Host } from '#conversation/host.ts'
 import type { Term } from '#conversation/term.ts'
 

@@ -1,5 +1,5 @@
-import { blankChange } from '@ringset/protocol/packets/group-layouts.ts'
-import { groupSession, routingKeyOf } from '@ringset/protocol/session.ts'
+import { groupSession, routingKeyOf } from '@ringset/protocol'
+import { blankChange } from '@ringset/protocol/packets'
 import { far, GroupWorld, near } from '@ringset/test/support/group-world.ts'
 import { describe, expect, it } from 'vitest'
 

@@ -1,5 +1,4 @@
-import type { Interest } from '@ringset/protocol/packets/group-layouts.ts'
-import type { Page, Route } from '@ringset/protocol/packets/layouts.ts'
+import type { Interest, Page, Route } from '@ringset/protocol/packets'
 import type { GroupRef } from '../state/groups.ts'
 import type { Listener } from './page-views.ts'
 import type { PassiveListeners } from './passive-listeners.ts'

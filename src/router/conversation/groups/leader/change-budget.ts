@@ -1,8 +1,11 @@
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
+import type { ErrorCode } from '@ringset/base'
 import { Limiter } from '@ringset/limits'
-import { encodeGroupEvent, groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { workOfValue } from '@ringset/protocol/work/work.ts'
+import {
+  encodeGroupEvent,
+  groupLimits,
+  type PayloadOf,
+  workOfValue
+} from '@ringset/protocol/packets'
 import type { Host } from '#conversation/host.ts'
 import { sessionRowOf } from '#conversation/messages/leader/user-views.ts'
 import type { StorageQuota } from '#conversation/retention/leader/storage-quota.ts'

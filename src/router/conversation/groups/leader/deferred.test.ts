@@ -1,7 +1,7 @@
-import { type MessageHeader, plainHeader } from '@ringset/protocol/packets/message-header.ts'
-import { encodeValue, keyIn } from '@ringset/protocol/records/declaration.ts'
-import { scheduleRecords } from '@ringset/protocol/records/schedule-records.ts'
-import { p2pSession } from '@ringset/protocol/session.ts'
+import { p2pSession } from '@ringset/protocol'
+import { type MessageHeader, plainHeader } from '@ringset/protocol/packets'
+import { encodeValue, keyIn } from '@ringset/protocol/records'
+import { scheduleRecords } from '@ringset/protocol/server'
 import { far, GroupWorld, near } from '@ringset/test/support/group-world.ts'
 import { describe, expect, it } from 'vitest'
 

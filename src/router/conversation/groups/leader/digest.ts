@@ -1,14 +1,15 @@
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import { usersConcerned } from '@ringset/protocol/content/summary.ts'
-import { isBreak } from '@ringset/protocol/eras.ts'
-import { decodeGroupEvent, type GroupEvent } from '@ringset/protocol/packets/group-layouts.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
+import { getOrInsert } from '@ringset/base/collections'
+import { isBreak } from '@ringset/protocol'
+import { usersConcerned } from '@ringset/protocol/content'
 import {
+  decodeGroupEvent,
+  type GroupEvent,
   isAmendment,
   isContent,
   isUncounted,
+  type Message,
   messageKinds
-} from '@ringset/protocol/packets/message-header.ts'
+} from '@ringset/protocol/packets'
 
 /** The entry count at which a digest is full. One more page would still fit in a summary. */
 const entriesMax = 4_096

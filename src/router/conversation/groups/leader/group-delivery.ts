@@ -1,9 +1,14 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { type EndpointId, isFrom } from '@ringset/protocol/endpoint.ts'
-import { decodeGroupEvent, type Interest } from '@ringset/protocol/packets/group-layouts.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import type { Message, Page, Route } from '@ringset/protocol/packets/layouts.ts'
-import { messageKinds } from '@ringset/protocol/packets/message-header.ts'
+import { RingsetError } from '@ringset/base'
+import { type EndpointId, isFrom } from '@ringset/protocol'
+import {
+  decodeGroupEvent,
+  type Interest,
+  type Message,
+  messageKinds,
+  type Page,
+  type PayloadOf,
+  type Route
+} from '@ringset/protocol/packets'
 import type { Host } from '#conversation/host.ts'
 import { MessagePages } from '#conversation/sync/leader/message-pages.ts'
 import type { GroupRef } from '../state/groups.ts'

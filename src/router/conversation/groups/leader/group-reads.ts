@@ -1,12 +1,12 @@
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { matcherOf } from '@ringset/protocol/packets/group-kinds.ts'
+import type { ErrorCode } from '@ringset/base'
 import {
   anyMember,
   type GroupMember,
-  groupLimits
-} from '@ringset/protocol/packets/group-layouts.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { prices } from '@ringset/protocol/work/work.ts'
+  groupLimits,
+  matcherOf,
+  type PayloadOf,
+  prices
+} from '@ringset/protocol/packets'
 import { blocks, sessionRowOf, userOf } from '#conversation/messages/leader/user-views.ts'
 import type { Term } from '#conversation/term.ts'
 import type { GroupRows } from '../state/group-events.ts'

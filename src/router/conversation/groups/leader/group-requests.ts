@@ -1,11 +1,13 @@
-import { RingsetError } from '@ringset/base/errors.ts'
-import { isKnownSetting } from '@ringset/protocol/group-settings.ts'
-import type { GroupChange, SettingsPatch } from '@ringset/protocol/packets/group-layouts.ts'
-import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
-import { checkUid, isGroup, parseSession } from '@ringset/protocol/session.ts'
-import { isClosedTo } from '@ringset/routing-table/access/access-rules.ts'
+import { RingsetError } from '@ringset/base'
+import { checkUid, isGroup, isKnownSetting, parseSession } from '@ringset/protocol'
+import {
+  type GroupChange,
+  groupLimits,
+  type Packet,
+  type PayloadOf,
+  type SettingsPatch
+} from '@ringset/protocol/packets'
+import { isClosedTo } from '@ringset/routing-table/access'
 import { hasDeactivated } from '#conversation/messages/leader/append-check.ts'
 import type { Term } from '#conversation/term.ts'
 import { propose } from '#kernel/leader/steps.ts'

@@ -1,13 +1,16 @@
-import { groupChoices } from '@ringset/protocol/group-settings.ts'
 import {
   anyMember,
   blankChange,
   decodeGroupEvent,
   groupLimits,
-  type MemberFilter
-} from '@ringset/protocol/packets/group-layouts.ts'
-import type { LogPosition, Page, ReadState } from '@ringset/protocol/packets/layouts.ts'
-import { messageKinds, plainHeader } from '@ringset/protocol/packets/message-header.ts'
+  type LogPosition,
+  type MemberFilter,
+  messageKinds,
+  type Page,
+  plainHeader,
+  type ReadState
+} from '@ringset/protocol/packets'
+import { groupChoices } from '@ringset/protocol/testing'
 import { far, GroupWorld, msgidsOf, near } from '@ringset/test/support/group-world.ts'
 import { describe, expect, it } from 'vitest'
 import type { RouterLimits } from '#kernel/limits.ts'

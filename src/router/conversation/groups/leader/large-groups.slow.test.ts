@@ -1,5 +1,4 @@
-import { anyMember, blankChange, groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
-import type { Page } from '@ringset/protocol/packets/layouts.ts'
+import { anyMember, blankChange, groupLimits, type Page } from '@ringset/protocol/packets'
 import { far, GroupWorld, msgidsOf, near } from '@ringset/test/support/group-world.ts'
 import { beforeAll, describe, expect, it } from 'vitest'
 import { defaultRouterLimits } from '#kernel/limits.ts'

@@ -1,5 +1,4 @@
-import { plainHeader } from '@ringset/protocol/packets/message-header.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
+import { type Packet, plainHeader } from '@ringset/protocol/packets'
 import { codeOf } from '@ringset/test/support/codes.ts'
 import { far, GroupWorld, msgidsOf, near } from '@ringset/test/support/group-world.ts'
 import { describe, expect, it } from 'vitest'

@@ -1,5 +1,4 @@
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import { restMs } from '@ringset/base/collections/tick-list.ts'
+import { getOrInsert, restMs } from '@ringset/base/collections'
 import type { Term } from '#conversation/term.ts'
 import { groupCommands } from '../state/group-commands.ts'
 import type { GroupRef } from '../state/groups.ts'

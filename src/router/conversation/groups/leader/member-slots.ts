@@ -1,4 +1,4 @@
-import { type SlotSpace, slotFamily, slotOfKey } from '@ringset/routing-table/slot-of.ts'
+import { type SlotSpace, slotFamily, slotOfKey } from '@ringset/routing-table'
 import type { Host } from '#conversation/host.ts'
 import { formerMembersPerBucket, formerMembersPerShard } from '../state/group-events.ts'
 import type { GroupRef } from '../state/groups.ts'

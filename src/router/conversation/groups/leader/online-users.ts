@@ -1,4 +1,4 @@
-import { slotTotal } from '@ringset/routing-table/slot-of.ts'
+import { slotTotal } from '@ringset/routing-table'
 import type { Host } from '#conversation/host.ts'
 import { presenceRows } from '#conversation/users/state/presence.ts'
 import { slotRowKey, slotRowName } from '#kernel/state/rows/row-keys.ts'

@@ -1,6 +1,11 @@
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import type { Message, Page, Route } from '@ringset/protocol/packets/layouts.ts'
-import { messageBytes, messageKinds } from '@ringset/protocol/packets/message-header.ts'
+import { getOrInsert } from '@ringset/base/collections'
+import {
+  type Message,
+  messageBytes,
+  messageKinds,
+  type Page,
+  type Route
+} from '@ringset/protocol/packets'
 import { messageOverheadBytes } from '#conversation/sync/leader/message-pages.ts'
 import { endless, lastInterval, latestFor, type Member, shownTo } from '../state/member.ts'
 

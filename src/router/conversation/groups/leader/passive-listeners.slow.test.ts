@@ -1,7 +1,11 @@
-import { summaryIn } from '@ringset/protocol/content/summary.ts'
-import { groupLimits, type Interest } from '@ringset/protocol/packets/group-layouts.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { messageKinds, plainHeader } from '@ringset/protocol/packets/message-header.ts'
+import { summaryIn } from '@ringset/protocol/content'
+import {
+  groupLimits,
+  type Interest,
+  type Message,
+  messageKinds,
+  plainHeader
+} from '@ringset/protocol/packets'
 import { far, GroupWorld, near } from '@ringset/test/support/group-world.ts'
 import { describe, expect, it } from 'vitest'
 import { bucketOf, shardOf } from '../state/groups.ts'

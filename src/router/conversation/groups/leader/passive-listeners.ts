@@ -1,5 +1,5 @@
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import type { Message, Page } from '@ringset/protocol/packets/layouts.ts'
+import { getOrInsert } from '@ringset/base/collections'
+import type { Message, Page } from '@ringset/protocol/packets'
 import type { Host } from '#conversation/host.ts'
 import type { GroupRef } from '../state/groups.ts'
 import { endless, lastInterval } from '../state/member.ts'

@@ -1,4 +1,4 @@
-import { groupSession, p2pSession } from '@ringset/protocol/session.ts'
+import { groupSession, p2pSession } from '@ringset/protocol'
 import { far, near } from '@ringset/test/support/group-world.ts'
 import { UserWorld } from '@ringset/test/support/user-world.ts'
 import { expect, it } from 'vitest'

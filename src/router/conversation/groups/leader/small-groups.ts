@@ -1,4 +1,4 @@
-import { readSession } from '@ringset/protocol/session.ts'
+import { readSession } from '@ringset/protocol'
 import type { Host } from '#conversation/host.ts'
 import { isPresent, type Member } from '../state/member.ts'
 

@@ -1,14 +1,16 @@
-import { type Summary, summaryMessage } from '@ringset/protocol/content/summary.ts'
-import { isBreak, lastBefore } from '@ringset/protocol/eras.ts'
+import { isBreak, lastBefore } from '@ringset/protocol'
+import { type Summary, summaryMessage } from '@ringset/protocol/content'
 import {
   decodeGroupEvent,
   type GroupRole,
   groupLimits,
+  type Message,
   type MsgidRange,
-  memberCountChange
-} from '@ringset/protocol/packets/group-layouts.ts'
-import type { Message, Page } from '@ringset/protocol/packets/layouts.ts'
-import { messageBytes, messageKinds } from '@ringset/protocol/packets/message-header.ts'
+  memberCountChange,
+  messageBytes,
+  messageKinds,
+  type Page
+} from '@ringset/protocol/packets'
 import type { Host } from '#conversation/host.ts'
 import { messageViewOf } from '#conversation/messages/leader/user-views.ts'
 import { blankStatus } from '#conversation/messages/state/amendments.ts'

@@ -1,5 +1,5 @@
-import { plainHeader } from '@ringset/protocol/packets/message-header.ts'
-import { botSuffix } from '@ringset/protocol/session.ts'
+import { botSuffix } from '@ringset/protocol'
+import { plainHeader } from '@ringset/protocol/packets'
 import { far, GroupWorld, msgidsOf, near } from '@ringset/test/support/group-world.ts'
 import { expect, test } from 'vitest'
 

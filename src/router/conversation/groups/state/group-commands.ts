@@ -8,21 +8,21 @@ import {
   u16,
   uint,
   type ValueOf
-} from '@ringset/base/fields.ts'
-import { messageTypes } from '@ringset/protocol/content/message-check.ts'
-import { decodeMessage } from '@ringset/protocol/content/stored-message.ts'
-import { firstKeyId } from '@ringset/protocol/message-key.ts'
+} from '@ringset/base/encoding'
+import { firstKeyId, isGroup } from '@ringset/protocol'
+import { decodeMessage, messageTypes } from '@ringset/protocol/content'
 import {
   encodeGroupEvent,
   type GroupChange,
   type GroupEvent,
-  groupChange
-} from '@ringset/protocol/packets/group-layouts.ts'
-import { name, type ReadState, session, uid } from '@ringset/protocol/packets/layouts.ts'
-import { messageKinds } from '@ringset/protocol/packets/message-header.ts'
-import { isGroup } from '@ringset/protocol/session.ts'
-import { featureLevels } from '@ringset/routing-table/feature-level.ts'
-import { slotOfKey } from '@ringset/routing-table/slot-of.ts'
+  groupChange,
+  messageKinds,
+  name,
+  type ReadState,
+  session,
+  uid
+} from '@ringset/protocol/packets'
+import { featureLevels, slotOfKey } from '@ringset/routing-table'
 import { appendRosterPart } from '#conversation/messages/state/append-rules.ts'
 import { readStateOf } from '#conversation/messages/state/participant.ts'
 import { watchGroupChange } from '#conversation/revocations/state/session-revocations.ts'

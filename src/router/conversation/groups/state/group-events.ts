@@ -1,16 +1,27 @@
-import { ByteReader, ByteWriter } from '@ringset/base/bytes.ts'
-import { blob, list, optional, struct, u8, u16, type ValueOf } from '@ringset/base/fields.ts'
+import {
+  ByteReader,
+  ByteWriter,
+  blob,
+  list,
+  optional,
+  struct,
+  u8,
+  u16,
+  type ValueOf
+} from '@ringset/base/encoding'
+import { isGroup } from '@ringset/protocol'
 import {
   decodeGroupEvent,
   type GroupEvent,
   groupLimits,
+  hardLimits,
   isEventOfLargeGroup,
+  isThreadOnly,
+  type Message,
+  messageKinds,
   type SettingsPatch
-} from '@ringset/protocol/packets/group-layouts.ts'
-import { hardLimits, type Message } from '@ringset/protocol/packets/layouts.ts'
-import { isThreadOnly, messageKinds } from '@ringset/protocol/packets/message-header.ts'
-import { isGroup } from '@ringset/protocol/session.ts'
-import { type SlotSpace, slotOfKey } from '@ringset/routing-table/slot-of.ts'
+} from '@ringset/protocol/packets'
+import { type SlotSpace, slotOfKey } from '@ringset/routing-table'
 import type { RowReader } from '#kernel/state/rows/row-table.ts'
 import {
   bucketCount,

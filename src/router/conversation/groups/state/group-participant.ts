@@ -1,7 +1,10 @@
-import type { GroupSummary, MsgidRange } from '@ringset/protocol/packets/group-layouts.ts'
-import { decodeGroupEvent } from '@ringset/protocol/packets/group-layouts.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { messageKinds } from '@ringset/protocol/packets/message-header.ts'
+import {
+  decodeGroupEvent,
+  type GroupSummary,
+  type Message,
+  type MsgidRange,
+  messageKinds
+} from '@ringset/protocol/packets'
 import type { Participant, Preview } from '#conversation/messages/state/participant.ts'
 import { allMembers } from '#conversation/threads/state/threads.ts'
 import type { RowReader } from '#kernel/state/rows/row-table.ts'

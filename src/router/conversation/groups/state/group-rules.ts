@@ -3,10 +3,13 @@
  * on the previous release. So a changed rule needs a feature level: see
  * docs/internals/extending.md.
  */
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import type { GroupSettings } from '@ringset/protocol/group-settings.ts'
-import { defaultGroupSettings, slowModeSeconds } from '@ringset/protocol/group-settings.ts'
-import type { SettingsPatch } from '@ringset/protocol/packets/group-layouts.ts'
+import type { ErrorCode } from '@ringset/base'
+import {
+  defaultGroupSettings,
+  type GroupSettings,
+  isBotUid,
+  slowModeSeconds
+} from '@ringset/protocol'
 import {
   blankChange,
   type GroupChange,
@@ -15,10 +18,10 @@ import {
   groupLimits,
   groupRoles,
   isPositional,
-  noOwner
-} from '@ringset/protocol/packets/group-layouts.ts'
-import { messageKinds } from '@ringset/protocol/packets/message-header.ts'
-import { isBotUid } from '@ringset/protocol/session.ts'
+  messageKinds,
+  noOwner,
+  type SettingsPatch
+} from '@ringset/protocol/packets'
 import { type GroupRows, patched } from './group-events.ts'
 import { bucketOf, type InfoRow, type OutsiderRow, shardOf } from './groups.ts'
 import { endless, isPresent, lastInterval, type Member, stateOf } from './member.ts'

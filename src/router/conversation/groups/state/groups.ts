@@ -1,15 +1,22 @@
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import { crc32OfString } from '@ringset/base/crc32.ts'
-import { bool, list, struct, u8, u16, uint, type ValueOf } from '@ringset/base/fields.ts'
-import { defaultGroupSettings } from '@ringset/protocol/group-settings.ts'
+import { getOrInsert } from '@ringset/base/collections'
+import {
+  bool,
+  crc32OfString,
+  list,
+  struct,
+  u8,
+  u16,
+  uint,
+  type ValueOf
+} from '@ringset/base/encoding'
+import { defaultGroupSettings, isGroup } from '@ringset/protocol'
 import {
   groupLimits,
   groupSettings,
   inviteCode,
-  type MemberFilter
-} from '@ringset/protocol/packets/group-layouts.ts'
-import { uid } from '@ringset/protocol/packets/layouts.ts'
-import { isGroup } from '@ringset/protocol/session.ts'
+  type MemberFilter,
+  uid
+} from '@ringset/protocol/packets'
 import { allMembers, Threads } from '#conversation/threads/state/threads.ts'
 import { type Row, type RowCatalog, storedAs } from '#kernel/state/rows/row-kind.ts'
 import { rowOwners } from '#kernel/state/rows/row-owners.ts'

@@ -1,13 +1,15 @@
-import { bool, list, struct, uint } from '@ringset/base/fields.ts'
+import { bool, list, struct, uint } from '@ringset/base/encoding'
 import {
   type GroupRole,
   groupRole,
+  hasDisappeared,
   type MemberState,
-  type MsgidRange
-} from '@ringset/protocol/packets/group-layouts.ts'
-import { type Message, uid } from '@ringset/protocol/packets/layouts.ts'
-import { messageKinds, plainHeader } from '@ringset/protocol/packets/message-header.ts'
-import { hasDisappeared } from '@ringset/protocol/packets/retention-kinds.ts'
+  type Message,
+  type MsgidRange,
+  messageKinds,
+  plainHeader,
+  uid
+} from '@ringset/protocol/packets'
 
 /** The end of a current member's open-ended membership interval. */
 export const endless = Number.MAX_SAFE_INTEGER

@@ -1,5 +1,4 @@
-import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
-import { hardLimits } from '@ringset/protocol/packets/layouts.ts'
+import { groupLimits, hardLimits } from '@ringset/protocol/packets'
 import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { endless, type Member } from './member.ts'

@@ -1,7 +1,7 @@
-import { ByteReader, ByteWriter } from '@ringset/base/bytes.ts'
-import { assert } from '@ringset/base/errors.ts'
-import type { MemberFilter } from '@ringset/protocol/packets/group-layouts.ts'
-import { botSuffix } from '@ringset/protocol/session.ts'
+import { assert } from '@ringset/base'
+import { ByteReader, ByteWriter } from '@ringset/base/encoding'
+import { botSuffix } from '@ringset/protocol'
+import type { MemberFilter } from '@ringset/protocol/packets'
 import { type Member, memberFields } from './member.ts'
 
 /*

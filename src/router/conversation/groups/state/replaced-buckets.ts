@@ -1,5 +1,5 @@
-import { blob, optional, struct, text, u16, uint, type ValueOf } from '@ringset/base/fields.ts'
-import { hardLimits } from '@ringset/protocol/packets/layouts.ts'
+import { blob, optional, struct, text, u16, uint, type ValueOf } from '@ringset/base/encoding'
+import { hardLimits } from '@ringset/protocol/packets'
 import { type Row, type RowCatalog, storedAs } from '#kernel/state/rows/row-kind.ts'
 import { type RowReader, SetWideTable } from '#kernel/state/rows/row-table.ts'
 

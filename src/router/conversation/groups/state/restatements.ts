@@ -1,5 +1,5 @@
-import { list, struct, u16, type ValueOf } from '@ringset/base/fields.ts'
-import { session } from '@ringset/protocol/packets/layouts.ts'
+import { list, struct, u16, type ValueOf } from '@ringset/base/encoding'
+import { session } from '@ringset/protocol/packets'
 import type { Row, RowCatalog } from '#kernel/state/rows/row-kind.ts'
 import { type RowReader, SetWideTable } from '#kernel/state/rows/row-table.ts'
 import type { SessionRef } from '#kernel/state/sessions/timelines.ts'

@@ -1,12 +1,12 @@
-import { assert, RingsetError } from '@ringset/base/errors.ts'
-import { decodeMessage } from '@ringset/protocol/content/stored-message.ts'
+import { assert, RingsetError } from '@ringset/base'
+import { decodeMessage } from '@ringset/protocol/content'
 import {
   conversationLimits,
-  type InboxFilter
-} from '@ringset/protocol/packets/conversation-layouts.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { messageBytes } from '@ringset/protocol/packets/message-header.ts'
+  type InboxFilter,
+  type Message,
+  messageBytes,
+  type PayloadOf
+} from '@ringset/protocol/packets'
 import { placeholderFor } from '#conversation/groups/state/member.ts'
 import type { Host } from '#conversation/host.ts'
 import {

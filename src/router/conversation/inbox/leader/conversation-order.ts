@@ -1,4 +1,4 @@
-import { firstWhere } from '@ringset/base/collections/lookup.ts'
+import { firstWhere } from '@ringset/base/collections'
 import type { ListPosition } from '../state/stored-orders.ts'
 
 /** The maximum chunk length. Longer chunks are split, so that an update moves few items. */

@@ -1,10 +1,13 @@
-import { Prng } from '@ringset/base/prng.ts'
-import { chosenLevel, type InboxFilter } from '@ringset/protocol/packets/conversation-layouts.ts'
-import { blankChange } from '@ringset/protocol/packets/group-layouts.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { workOf } from '@ringset/protocol/packets/packet.ts'
-import { levelInForce, notifiedCount } from '@ringset/protocol/push/notify-level.ts'
-import { groupSession, isGroup, p2pSession, parseSession } from '@ringset/protocol/session.ts'
+import { Prng } from '@ringset/base'
+import { groupSession, isGroup, p2pSession, parseSession } from '@ringset/protocol'
+import { levelInForce, notifiedCount } from '@ringset/protocol/features'
+import {
+  blankChange,
+  chosenLevel,
+  type InboxFilter,
+  type PayloadOf,
+  workOf
+} from '@ringset/protocol/packets'
 import { uidsOf } from '@ringset/test/support/router-table.ts'
 import { UserWorld } from '@ringset/test/support/user-world.ts'
 import { expect, it, vi } from 'vitest'

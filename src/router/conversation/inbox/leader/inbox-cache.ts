@@ -8,10 +8,9 @@
  * of its page. The first request after a failover, a move or an eviction examines them all.
  */
 
-import type { InboxFilter, UnreadTotals } from '@ringset/protocol/packets/conversation-layouts.ts'
-import { chosenLevel } from '@ringset/protocol/packets/conversation-layouts.ts'
-import { levelInForce, notifiedCount } from '@ringset/protocol/push/notify-level.ts'
-import { isGroup, readSession } from '@ringset/protocol/session.ts'
+import { isGroup, readSession } from '@ringset/protocol'
+import { levelInForce, notifiedCount } from '@ringset/protocol/features'
+import { chosenLevel, type InboxFilter, type UnreadTotals } from '@ringset/protocol/packets'
 import { LRUCache } from 'lru-cache'
 import type { Host } from '#conversation/host.ts'
 import { shownState } from '#conversation/messages/leader/user-views.ts'

@@ -1,4 +1,4 @@
-import { isGroup } from '@ringset/protocol/session.ts'
+import { isGroup } from '@ringset/protocol'
 import { LRUCache } from 'lru-cache'
 import type { LeftGroups } from '#conversation/groups/leader/left-groups.ts'
 import type { Host } from '#conversation/host.ts'

@@ -6,9 +6,9 @@
  * again to the recovered slots that enforce them.
  */
 
-import { isGroup } from '@ringset/protocol/session.ts'
+import { isGroup } from '@ringset/protocol'
 import type { RowPage } from '@ringset/raft'
-import type { LastRecovery } from '@ringset/routing-table/table.ts'
+import type { LastRecovery } from '@ringset/routing-table'
 import { isPresent } from '#conversation/groups/state/member.ts'
 import type { Term } from '#conversation/term.ts'
 import { callSlotOnce, commit, eachPage } from '#kernel/leader/steps.ts'

@@ -1,6 +1,5 @@
-import { defaultConversationSettings } from '@ringset/protocol/packets/conversation-layouts.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { parseSession, peerOf } from '@ringset/protocol/session.ts'
+import { parseSession, peerOf } from '@ringset/protocol'
+import { defaultConversationSettings, type PayloadOf } from '@ringset/protocol/packets'
 import { decodeRow } from '@ringset/raft'
 import { readStateFor } from '#conversation/messages/leader/user-views.ts'
 import type { Term } from '#conversation/term.ts'

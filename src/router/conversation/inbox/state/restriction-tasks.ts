@@ -1,5 +1,5 @@
-import { struct, uint } from '@ringset/base/fields.ts'
-import { session, uid } from '@ringset/protocol/packets/layouts.ts'
+import { struct, uint } from '@ringset/base/encoding'
+import { session, uid } from '@ringset/protocol/packets'
 import type { Rows } from '@ringset/raft'
 import { encodeRow } from '@ringset/raft'
 import { slotRowKey } from '#kernel/state/rows/row-keys.ts'

@@ -1,14 +1,15 @@
-import { bool, optional, record, struct, u16, uint, type ValueOf } from '@ringset/base/fields.ts'
+import { bool, optional, record, struct, u16, uint, type ValueOf } from '@ringset/base/encoding'
+import { p2pSession } from '@ringset/protocol'
 import {
   type ConversationPatch,
   firstMessage,
   groupAdds,
   notifyLevel,
-  storedPatchFields
-} from '@ringset/protocol/packets/conversation-layouts.ts'
-import { session, uid } from '@ringset/protocol/packets/layouts.ts'
-import { granted, revoked } from '@ringset/protocol/revocations/revocations.ts'
-import { p2pSession } from '@ringset/protocol/session.ts'
+  session,
+  storedPatchFields,
+  uid
+} from '@ringset/protocol/packets'
+import { granted, revoked } from '@ringset/protocol/records'
 import type { RouterState } from '#conversation/router-state.ts'
 import { ownerCommand } from '#conversation/router-state.ts'
 import { type AppliedEntry, commandError, namesIn, owned } from '#kernel/state/commands/command.ts'

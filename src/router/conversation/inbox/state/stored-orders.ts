@@ -1,9 +1,17 @@
-import { Queue } from '@ringset/base/collections/queue.ts'
-import { bool, list, struct, u16, uint } from '@ringset/base/fields.ts'
-import { emptyHash, extendHash, hashValue } from '@ringset/base/text-hash.ts'
-import { escapeUid, isGroup, parseSession } from '@ringset/protocol/session.ts'
+import { Queue } from '@ringset/base/collections'
+import {
+  bool,
+  emptyHash,
+  extendHash,
+  hashValue,
+  list,
+  struct,
+  u16,
+  uint
+} from '@ringset/base/encoding'
+import { escapeUid, isGroup, parseSession } from '@ringset/protocol'
 import type { Attempt, Rows } from '@ringset/raft'
-import { type SlotSpace, slotOfKey } from '@ringset/routing-table/slot-of.ts'
+import { type SlotSpace, slotOfKey } from '@ringset/routing-table'
 import type { GroupTables } from '#conversation/groups/state/group-participant.ts'
 import type { Participant } from '#conversation/messages/state/participant.ts'
 import { rulesOf } from '#conversation/messages/state/session-rules.ts'

@@ -1,5 +1,6 @@
-import { bool, list, record, struct, uint } from '@ringset/base/fields.ts'
-import { eraMessages } from '@ringset/protocol/eras.ts'
+import { bool, list, record, struct, uint } from '@ringset/base/encoding'
+import { eraMessages, parseSession, peerOf } from '@ringset/protocol'
+import type { NotifyLevel } from '@ringset/protocol/features'
 import {
   type ConversationPatch,
   type ConversationSettings,
@@ -8,14 +9,12 @@ import {
   firstMessage,
   groupAdds,
   notifyLevel,
+  type PayloadOf,
   type Privacy,
   storedSettingsFields,
+  uid,
   userLevel
-} from '@ringset/protocol/packets/conversation-layouts.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { uid } from '@ringset/protocol/packets/layouts.ts'
-import type { NotifyLevel } from '@ringset/protocol/push/notify-level.ts'
-import { parseSession, peerOf } from '@ringset/protocol/session.ts'
+} from '@ringset/protocol/packets'
 import { type Row, type RowCatalog, storedAs } from '#kernel/state/rows/row-kind.ts'
 import { rowOwners } from '#kernel/state/rows/row-owners.ts'
 import { type RowReader, SlotTable } from '#kernel/state/rows/row-table.ts'

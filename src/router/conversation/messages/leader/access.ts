@@ -3,10 +3,9 @@
  * reads through a router, so these decisions hold for all of them.
  */
 
-import { readersOf } from '@ringset/protocol/group-settings.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
-import { isBotUid, isGroup, namesOfSession, readSession } from '@ringset/protocol/session.ts'
-import { sameTenant } from '@ringset/routing-table/tenants.ts'
+import { isBotUid, isGroup, namesOfSession, readersOf, readSession } from '@ringset/protocol'
+import type { Packet } from '@ringset/protocol/packets'
+import { sameTenant } from '@ringset/routing-table'
 import { exclusionOf } from '#conversation/groups/state/group-rules.ts'
 import type { Host } from '#conversation/host.ts'
 import type { SessionRow } from '#kernel/state/sessions/sessions.ts'

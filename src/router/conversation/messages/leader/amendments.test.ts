@@ -1,5 +1,5 @@
-import { conversationLimits } from '@ringset/protocol/packets/conversation-layouts.ts'
-import { parseSession } from '@ringset/protocol/session.ts'
+import { parseSession } from '@ringset/protocol'
+import { conversationLimits } from '@ringset/protocol/packets'
 import { uidsOf } from '@ringset/test/support/router-table.ts'
 import { brief, UserWorld } from '@ringset/test/support/user-world.ts'
 import { describe, expect, it } from 'vitest'

@@ -8,22 +8,19 @@
  * moved.
  */
 
-import { FairQueue } from '@ringset/base/collections/fair-queue.ts'
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { checkMessage } from '@ringset/protocol/content/message-check.ts'
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
-import { isBackEnd } from '@ringset/protocol/endpoint.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { hardLimits } from '@ringset/protocol/packets/layouts.ts'
+import { type ErrorCode, RingsetError } from '@ringset/base'
+import { FairQueue } from '@ringset/base/collections'
+import { type EndpointId, isBackEnd, isGroup, p2pSession } from '@ringset/protocol'
+import { checkMessage } from '@ringset/protocol/content'
 import {
+  hardLimits,
   isContent,
   messageBytes,
   messageKinds,
+  type Packet,
+  type PayloadOf,
   plainHeader
-} from '@ringset/protocol/packets/message-header.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
-import { isGroup, p2pSession } from '@ringset/protocol/session.ts'
+} from '@ringset/protocol/packets'
 import type { Readiness } from '@ringset/raft'
 import type { GroupRequests } from '#conversation/groups/leader/group-requests.ts'
 import { ArchivedTargets } from '#conversation/retention/leader/archived-targets.ts'

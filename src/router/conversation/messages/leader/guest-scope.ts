@@ -4,17 +4,10 @@
  * name, so neither the response nor its latency shows whether that name exists.
  */
 
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import type { GuestScope } from '@ringset/protocol/guests/guest-rules.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import {
-  isGroup,
-  isUid,
-  memberIndexOf,
-  p2pSession,
-  peerOf,
-  readSession
-} from '@ringset/protocol/session.ts'
+import type { ErrorCode } from '@ringset/base'
+import { isGroup, isUid, memberIndexOf, p2pSession, peerOf, readSession } from '@ringset/protocol'
+import type { PayloadOf } from '@ringset/protocol/packets'
+import type { GuestScope } from '@ringset/protocol/server'
 import { isPresent } from '#conversation/groups/state/member.ts'
 import type { Host } from '#conversation/host.ts'
 import { listedParticipant, userOf } from './user-views.ts'

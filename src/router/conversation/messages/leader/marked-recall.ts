@@ -1,6 +1,5 @@
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { isContent, messageKinds } from '@ringset/protocol/packets/message-header.ts'
-import { isGroup } from '@ringset/protocol/session.ts'
+import { isGroup } from '@ringset/protocol'
+import { isContent, messageKinds, type PayloadOf } from '@ringset/protocol/packets'
 import type { Host } from '#conversation/host.ts'
 import { readMessage } from '#kernel/state/sessions/timelines.ts'
 

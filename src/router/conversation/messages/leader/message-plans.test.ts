@@ -1,10 +1,5 @@
-import { firstKeyId } from '@ringset/protocol/message-key.ts'
-import {
-  type MessageHeader,
-  messageKinds,
-  plainHeader
-} from '@ringset/protocol/packets/message-header.ts'
-import { p2pSession } from '@ringset/protocol/session.ts'
+import { firstKeyId, p2pSession } from '@ringset/protocol'
+import { type MessageHeader, messageKinds, plainHeader } from '@ringset/protocol/packets'
 import { codeOf } from '@ringset/test/support/codes.ts'
 import { far, GroupWorld, near } from '@ringset/test/support/group-world.ts'
 import { route } from '@ringset/test/support/router-entries.ts'

@@ -1,7 +1,6 @@
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
+import type { ErrorCode } from '@ringset/base'
 import { limitTable } from '@ringset/limits'
-import type { RoleEnv } from '@ringset/protocol/role.ts'
-import { isGroup } from '@ringset/protocol/session.ts'
+import { isGroup, type RoleEnv } from '@ringset/protocol'
 import type { RouterLimits } from '#kernel/limits.ts'
 
 const hourMs = 3_600_000

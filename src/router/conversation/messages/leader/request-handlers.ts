@@ -1,6 +1,5 @@
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
-import { checkUid, isGroup, p2pSession } from '@ringset/protocol/session.ts'
+import { checkUid, isGroup, p2pSession } from '@ringset/protocol'
+import type { Packet, PayloadOf } from '@ringset/protocol/packets'
 import {
   announceBlock,
   checkedKey,

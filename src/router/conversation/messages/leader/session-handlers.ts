@@ -1,11 +1,19 @@
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { actorOf, type EndpointId, isFrom } from '@ringset/protocol/endpoint.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import type { ReadState } from '@ringset/protocol/packets/layouts.ts'
-import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
-import { checkUid, isGroup, memberIndexOf } from '@ringset/protocol/session.ts'
-import { workOfValue } from '@ringset/protocol/work/work.ts'
+import { type ErrorCode, RingsetError } from '@ringset/base'
+import {
+  actorOf,
+  checkUid,
+  type EndpointId,
+  isFrom,
+  isGroup,
+  memberIndexOf
+} from '@ringset/protocol'
+import {
+  type Packet,
+  type PayloadOf,
+  packet,
+  type ReadState,
+  workOfValue
+} from '@ringset/protocol/packets'
 import type { Notices } from '#conversation/delivery/leader/notices.ts'
 import type { GroupRequests } from '#conversation/groups/leader/group-requests.ts'
 import { groupCommands } from '#conversation/groups/state/group-commands.ts'

@@ -1,13 +1,6 @@
-import { decodeMessage, isRecalled } from '@ringset/protocol/content/stored-message.ts'
-import type { Privacy } from '@ringset/protocol/packets/conversation-layouts.ts'
-import type { ReadState } from '@ringset/protocol/packets/layouts.ts'
-import {
-  isGroup,
-  memberIndexOf,
-  parseSession,
-  peerOf,
-  routingKeyOf
-} from '@ringset/protocol/session.ts'
+import { isGroup, memberIndexOf, parseSession, peerOf, routingKeyOf } from '@ringset/protocol'
+import { decodeMessage, isRecalled } from '@ringset/protocol/content'
+import type { Privacy, ReadState } from '@ringset/protocol/packets'
 import { type Member, newcomer } from '#conversation/groups/state/member.ts'
 import type { Host } from '#conversation/host.ts'
 import { FollowedThreads } from '#conversation/threads/state/followed-threads.ts'

@@ -1,14 +1,15 @@
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { platformBytes } from '@ringset/base/platform-bytes.ts'
-import { isRecalled } from '@ringset/protocol/content/stored-message.ts'
-import { isBreak } from '@ringset/protocol/eras.ts'
+import type { ErrorCode } from '@ringset/base'
+import { platformBytes } from '@ringset/base/encoding'
+import { isBreak } from '@ringset/protocol'
+import { isRecalled } from '@ringset/protocol/content'
 import {
   conversationLimits,
+  hasDisappeared,
+  isContent,
+  type Message,
+  messageKinds,
   type ThreadLink
-} from '@ringset/protocol/packets/conversation-layouts.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { isContent, messageKinds } from '@ringset/protocol/packets/message-header.ts'
-import { hasDisappeared } from '@ringset/protocol/packets/retention-kinds.ts'
+} from '@ringset/protocol/packets'
 import type { Groups } from '#conversation/groups/state/groups.ts'
 import { mayRead } from '#conversation/groups/state/member.ts'
 import type { ArchivedTarget, SenderPermissions } from '#kernel/state/commands/append-layout.ts'

@@ -1,5 +1,5 @@
-import { encodeMessage } from '@ringset/protocol/content/stored-message.ts'
-import { messageKinds, plainHeader } from '@ringset/protocol/packets/message-header.ts'
+import { encodeMessage } from '@ringset/protocol/content'
+import { messageKinds, plainHeader } from '@ringset/protocol/packets'
 import { MapRows } from '@ringset/test/support/map-rows.ts'
 import { type CommandWriter, entryOf, message } from '@ringset/test/support/router-entries.ts'
 import { expect, it } from 'vitest'

@@ -1,20 +1,19 @@
-import { list, struct, u8, uint, type ValueOf } from '@ringset/base/fields.ts'
-import { platformBytes } from '@ringset/base/platform-bytes.ts'
-import { messageTypes } from '@ringset/protocol/content/message-check.ts'
-import { decodeMessage, isRecalled } from '@ringset/protocol/content/stored-message.ts'
-import { isBreak } from '@ringset/protocol/eras.ts'
-import { emoji, type MessageStatus } from '@ringset/protocol/packets/conversation-layouts.ts'
-import { type Message, uid } from '@ringset/protocol/packets/layouts.ts'
+import { list, platformBytes, struct, u8, uint, type ValueOf } from '@ringset/base/encoding'
+import { isBreak, isGroup, memberIndexOf } from '@ringset/protocol'
+import { decodeMessage, isRecalled, messageTypes } from '@ringset/protocol/content'
 import {
+  emoji,
+  hasDisappeared,
   isAmendment,
   isContent,
   isErasure,
   isUncounted,
+  type Message,
+  type MessageStatus,
   messageKinds,
-  plainHeader
-} from '@ringset/protocol/packets/message-header.ts'
-import { hasDisappeared } from '@ringset/protocol/packets/retention-kinds.ts'
-import { isGroup, memberIndexOf } from '@ringset/protocol/session.ts'
+  plainHeader,
+  uid
+} from '@ringset/protocol/packets'
 import type { Rows } from '@ringset/raft'
 import { type Row, type RowCatalog, storedAs } from '#kernel/state/rows/row-kind.ts'
 import { rowOwners } from '#kernel/state/rows/row-owners.ts'

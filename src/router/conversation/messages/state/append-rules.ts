@@ -4,12 +4,10 @@
  * flags, so the result depends only on the entry and the rows.
  */
 
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { messageTypes } from '@ringset/protocol/content/message-check.ts'
-import { encodeMessage } from '@ringset/protocol/content/stored-message.ts'
-import { fileLimits } from '@ringset/protocol/files.ts'
-import { isAmendment, messageKinds } from '@ringset/protocol/packets/message-header.ts'
-import { isGroup } from '@ringset/protocol/session.ts'
+import type { ErrorCode } from '@ringset/base'
+import { fileLimits, isGroup } from '@ringset/protocol'
+import { encodeMessage, messageTypes } from '@ringset/protocol/content'
+import { isAmendment, messageKinds } from '@ringset/protocol/packets'
 import type { Rows } from '@ringset/raft'
 import { rosterParts } from '#conversation/groups/state/group-events.ts'
 import { isTooSoon, postRefusal } from '#conversation/groups/state/group-rules.ts'

@@ -7,10 +7,10 @@
  * the newest message. Reading a message implies having received it.
  */
 
-import { struct, u8, u16, uint } from '@ringset/base/fields.ts'
-import { session } from '@ringset/protocol/packets/layouts.ts'
-import { namesOfSession, parseSession } from '@ringset/protocol/session.ts'
-import { slotOfKey } from '@ringset/routing-table/slot-of.ts'
+import { struct, u8, u16, uint } from '@ringset/base/encoding'
+import { namesOfSession, parseSession } from '@ringset/protocol'
+import { session } from '@ringset/protocol/packets'
+import { slotOfKey } from '@ringset/routing-table'
 import type { RouterState } from '#conversation/router-state.ts'
 import { ownerCommand } from '#conversation/router-state.ts'
 import { commandError, type Handler, owned, routing } from '#kernel/state/commands/command.ts'

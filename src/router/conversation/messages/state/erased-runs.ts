@@ -1,4 +1,4 @@
-import { list, struct, u8, uint, type ValueOf } from '@ringset/base/fields.ts'
+import { list, struct, u8, uint, type ValueOf } from '@ringset/base/encoding'
 
 /** Maximum runs per session. Messages in older runs count as unread again. */
 const erasedRunsMax = 256

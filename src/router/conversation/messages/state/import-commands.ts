@@ -1,12 +1,16 @@
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { struct } from '@ringset/base/fields.ts'
-import { messageTypes } from '@ringset/protocol/content/message-check.ts'
-import { encodeMessage } from '@ringset/protocol/content/stored-message.ts'
-import { blankChange, encodeGroupEvent } from '@ringset/protocol/packets/group-layouts.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { isContent, messageKinds, plainHeader } from '@ringset/protocol/packets/message-header.ts'
-import { importedBatch } from '@ringset/protocol/packets/record-kinds.ts'
-import { isGroup, memberIndexOf, parseSession } from '@ringset/protocol/session.ts'
+import type { ErrorCode } from '@ringset/base'
+import { struct } from '@ringset/base/encoding'
+import { isGroup, memberIndexOf, parseSession } from '@ringset/protocol'
+import { encodeMessage, messageTypes } from '@ringset/protocol/content'
+import {
+  blankChange,
+  encodeGroupEvent,
+  importedBatch,
+  isContent,
+  type Message,
+  messageKinds,
+  plainHeader
+} from '@ringset/protocol/packets'
 import { decide } from '#conversation/groups/state/group-rules.ts'
 import { MessageAttachments } from '#conversation/records/state/message-attachments.ts'
 import type { RouterState } from '#conversation/router-state.ts'

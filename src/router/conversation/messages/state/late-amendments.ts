@@ -1,6 +1,5 @@
-import { list, uint } from '@ringset/base/fields.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { messageKinds } from '@ringset/protocol/packets/message-header.ts'
+import { list, uint } from '@ringset/base/encoding'
+import { type Message, messageKinds } from '@ringset/protocol/packets'
 import type { Row, RowCatalog } from '#kernel/state/rows/row-kind.ts'
 import { rowOwners } from '#kernel/state/rows/row-owners.ts'
 import { type RowReader, SlotTable } from '#kernel/state/rows/row-table.ts'

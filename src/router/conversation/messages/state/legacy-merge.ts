@@ -4,17 +4,21 @@
  * more. They remain so that a replica can apply a log of that version, and must never change.
  */
 
-import { list, struct, text, uint, type ValueOf } from '@ringset/base/fields.ts'
-import { withoutReferencesFrom } from '@ringset/protocol/content/content.ts'
-import { decodeMessage, encodeMessage } from '@ringset/protocol/content/stored-message.ts'
-import { differ, isBreak } from '@ringset/protocol/eras.ts'
+import { list, struct, text, uint, type ValueOf } from '@ringset/base/encoding'
+import { differ, isBreak } from '@ringset/protocol'
+import { decodeMessage, encodeMessage, withoutReferencesFrom } from '@ringset/protocol/content'
 import {
   decodeGroupEvent,
   encodeGroupEvent,
-  memberCountChange
-} from '@ringset/protocol/packets/group-layouts.ts'
-import { hardLimits, type Message, name, session } from '@ringset/protocol/packets/layouts.ts'
-import { isContent, messageKinds, plainHeader } from '@ringset/protocol/packets/message-header.ts'
+  hardLimits,
+  isContent,
+  type Message,
+  memberCountChange,
+  messageKinds,
+  name,
+  plainHeader,
+  session
+} from '@ringset/protocol/packets'
 import { decodeRow, encodeRow } from '@ringset/raft'
 import { restateSome } from '#conversation/groups/state/group-commands.ts'
 import { isPresent } from '#conversation/groups/state/member.ts'

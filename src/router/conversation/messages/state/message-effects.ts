@@ -3,13 +3,17 @@
  * derives these effects by itself, so only the messages travel between sets.
  */
 
-import { decodeMessage } from '@ringset/protocol/content/stored-message.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import type { MessageHeader } from '@ringset/protocol/packets/message-header.ts'
-import { isContent, messageKinds } from '@ringset/protocol/packets/message-header.ts'
-import { disappearanceIn, expiryIn } from '@ringset/protocol/packets/retention-kinds.ts'
-import { isGroup } from '@ringset/protocol/session.ts'
-import { slotOfKey } from '@ringset/routing-table/slot-of.ts'
+import { isGroup } from '@ringset/protocol'
+import { decodeMessage } from '@ringset/protocol/content'
+import {
+  disappearanceIn,
+  expiryIn,
+  isContent,
+  type Message,
+  type MessageHeader,
+  messageKinds
+} from '@ringset/protocol/packets'
+import { slotOfKey } from '@ringset/routing-table'
 import { applyToGroup } from '#conversation/groups/state/group-events.ts'
 import { latestFor } from '#conversation/groups/state/member.ts'
 import { deleteExpired } from '#conversation/retention/state/bases.ts'

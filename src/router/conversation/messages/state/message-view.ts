@@ -1,16 +1,14 @@
-import { isRecalled } from '@ringset/protocol/content/stored-message.ts'
+import { isRecalled } from '@ringset/protocol/content'
 import {
   conversationLimits,
-  type MessageStatus
-} from '@ringset/protocol/packets/conversation-layouts.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import {
   editTimeOf,
+  hasDisappeared,
   isContent,
+  type Message,
+  type MessageStatus,
   messageKinds,
   plainHeader
-} from '@ringset/protocol/packets/message-header.ts'
-import { hasDisappeared } from '@ringset/protocol/packets/retention-kinds.ts'
+} from '@ringset/protocol/packets'
 import {
   latestFor,
   type Member,

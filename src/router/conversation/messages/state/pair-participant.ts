@@ -1,4 +1,4 @@
-import type { MsgidRange } from '@ringset/protocol/packets/group-layouts.ts'
+import type { MsgidRange } from '@ringset/protocol/packets'
 import { endless } from '#conversation/groups/state/member.ts'
 import type { RowReader } from '#kernel/state/rows/row-table.ts'
 import { isContact } from '#kernel/state/sessions/read-cursors.ts'

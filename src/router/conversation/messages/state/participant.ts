@@ -1,5 +1,4 @@
-import type { GroupSummary, MsgidRange } from '@ringset/protocol/packets/group-layouts.ts'
-import type { Message, ReadState } from '@ringset/protocol/packets/layouts.ts'
+import type { GroupSummary, Message, MsgidRange, ReadState } from '@ringset/protocol/packets'
 import type { Member } from '#conversation/groups/state/member.ts'
 import type { RowReader } from '#kernel/state/rows/row-table.ts'
 import type { SessionRow } from '#kernel/state/sessions/sessions.ts'

@@ -1,5 +1,5 @@
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { isGroup, memberIndexOf } from '@ringset/protocol/session.ts'
+import type { ErrorCode } from '@ringset/base'
+import { isGroup, memberIndexOf } from '@ringset/protocol'
 import type { GroupRows } from '#conversation/groups/state/group-events.ts'
 import type { GroupTables } from '#conversation/groups/state/group-participant.ts'
 import { GroupParticipant } from '#conversation/groups/state/group-participant.ts'

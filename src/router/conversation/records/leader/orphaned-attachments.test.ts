@@ -1,7 +1,6 @@
-import { encodeValue, keyIn } from '@ringset/protocol/records/declaration.ts'
-import { attachmentsKey, fileRecords } from '@ringset/protocol/records/file-records.ts'
-import { parseSession } from '@ringset/protocol/session.ts'
-import { compileTable } from '@ringset/routing-table/compile-table.ts'
+import { parseSession } from '@ringset/protocol'
+import { attachmentsKey, encodeValue, fileRecords, keyIn } from '@ringset/protocol/records'
+import { compileTable } from '@ringset/routing-table/codec'
 import { UserWorld } from '@ringset/test/support/user-world.ts'
 import { expect, it } from 'vitest'
 

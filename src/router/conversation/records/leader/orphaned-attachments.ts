@@ -4,10 +4,9 @@
  * attachments to that message. They would never be deleted, and back ends could download them.
  */
 
-import { isRecalled } from '@ringset/protocol/content/stored-message.ts'
-import { keyIn } from '@ringset/protocol/records/declaration.ts'
-import { fileRecords, readAttachmentsKey } from '@ringset/protocol/records/file-records.ts'
-import { parseSession } from '@ringset/protocol/session.ts'
+import { parseSession } from '@ringset/protocol'
+import { isRecalled } from '@ringset/protocol/content'
+import { fileRecords, keyIn, readAttachmentsKey } from '@ringset/protocol/records'
 import { encodeRow } from '@ringset/raft'
 import type { Host } from '#conversation/host.ts'
 import { slotRowName } from '#kernel/state/rows/row-keys.ts'

@@ -1,22 +1,18 @@
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
+import { type ErrorCode, RingsetError } from '@ringset/base'
+import type { EndpointId } from '@ringset/protocol'
 import {
   erasureTask,
+  type Packet,
+  type PayloadOf,
   recordKey,
   recordLimits,
-  type StoredRecord
-} from '@ringset/protocol/packets/record-kinds.ts'
-import { atQuotaOf, quotaOf } from '@ringset/protocol/records/collections.ts'
-import { keyIn } from '@ringset/protocol/records/declaration.ts'
-import { fileRecords } from '@ringset/protocol/records/file-records.ts'
-import { scheduleRecords } from '@ringset/protocol/records/schedule-records.ts'
-import { teamRecords } from '@ringset/protocol/records/team-records.ts'
-import { workOfValue } from '@ringset/protocol/work/work.ts'
+  type StoredRecord,
+  workOfValue
+} from '@ringset/protocol/packets'
+import { fileRecords, keyIn, teamRecords } from '@ringset/protocol/records'
+import { atQuotaOf, quotaOf, scheduleRecords } from '@ringset/protocol/server'
 import type { RowPage } from '@ringset/raft'
-import { isDrainedService } from '@ringset/routing-table/zones.ts'
+import { isDrainedService } from '@ringset/routing-table'
 import type { QuotaRefusal, TenantQuota } from '#conversation/retention/leader/tenant-quota.ts'
 import type { Term } from '#conversation/term.ts'
 import type { Fence } from '#kernel/leader/fence/fence.ts'

@@ -1,6 +1,5 @@
-import { struct, uint } from '@ringset/base/fields.ts'
-import { keyIn, recordFields } from '@ringset/protocol/records/declaration.ts'
-import { fileRecords } from '@ringset/protocol/records/file-records.ts'
+import { struct, uint } from '@ringset/base/encoding'
+import { fileRecords, keyIn, recordFields } from '@ringset/protocol/records'
 import { type Row, type RowCatalog, storedAs } from '#kernel/state/rows/row-kind.ts'
 import { type RowReader, SetWideTable } from '#kernel/state/rows/row-table.ts'
 

@@ -1,16 +1,14 @@
-import { decodeMessage } from '@ringset/protocol/content/stored-message.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { messageKinds } from '@ringset/protocol/packets/message-header.ts'
-import { recordLimits } from '@ringset/protocol/packets/record-kinds.ts'
-import { expiryIn } from '@ringset/protocol/packets/retention-kinds.ts'
+import { parseSession } from '@ringset/protocol'
+import { decodeMessage } from '@ringset/protocol/content'
+import { expiryIn, type Message, messageKinds, recordLimits } from '@ringset/protocol/packets'
 import {
+  attachmentsKey,
   type Declaration,
   encodeValue,
+  fileRecords,
   keyIn,
   recordFields
-} from '@ringset/protocol/records/declaration.ts'
-import { attachmentsKey, fileRecords } from '@ringset/protocol/records/file-records.ts'
-import { parseSession } from '@ringset/protocol/session.ts'
+} from '@ringset/protocol/records'
 import type { RouterState } from '#conversation/router-state.ts'
 import type { AppliedEntry } from '#kernel/state/commands/command.ts'
 import { kindOf, type SessionRef } from '#kernel/state/sessions/timelines.ts'

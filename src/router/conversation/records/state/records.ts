@@ -1,13 +1,12 @@
-import { id48, list, struct, uint } from '@ringset/base/fields.ts'
+import { id48, list, struct, uint } from '@ringset/base/encoding'
 import {
   isLocalKey,
   type RecordChange,
   type RecordContent,
   recordContent,
   type StoredRecord
-} from '@ringset/protocol/packets/record-kinds.ts'
-import { keyIn } from '@ringset/protocol/records/declaration.ts'
-import { revocationRecords } from '@ringset/protocol/revocations/revocations.ts'
+} from '@ringset/protocol/packets'
+import { keyIn, revocationRecords } from '@ringset/protocol/records'
 import type { Rows } from '@ringset/raft'
 import { decodeRow, encodeRow, storedRow } from '@ringset/raft'
 import type { TenantBytes } from '#conversation/retention/state/tenant-bytes.ts'

@@ -1,4 +1,4 @@
-import { isProduction } from '@ringset/routing-table/lineage.ts'
+import { isProduction } from '@ringset/routing-table'
 import type { Host } from '#conversation/host.ts'
 import { resultOf } from '#kernel/leader/steps.ts'
 import type { Steps } from '#kernel/leader/tasks.ts'

@@ -1,5 +1,5 @@
-import type { MsgidRange } from '@ringset/protocol/packets/group-layouts.ts'
-import type { SearchPosition } from '@ringset/protocol/search/position.ts'
+import type { SearchPosition } from '@ringset/protocol/features'
+import type { MsgidRange } from '@ringset/protocol/packets'
 import type { Reply } from '#conversation/threads/state/threads.ts'
 import type { Withdrawal } from '../state/archive-commands.ts'
 import type { ArchivePosition } from './archive-position.ts'

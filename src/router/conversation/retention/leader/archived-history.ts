@@ -1,9 +1,11 @@
-import { decodeMessage } from '@ringset/protocol/content/stored-message.ts'
-import { lastBefore, nextEra } from '@ringset/protocol/eras.ts'
-import type { MsgidRange } from '@ringset/protocol/packets/group-layouts.ts'
-import type { HistoryPage } from '@ringset/protocol/packets/layouts.ts'
-import { messageBytes } from '@ringset/protocol/packets/message-header.ts'
-import type { SessionExtent } from '@ringset/protocol/packets/retention-kinds.ts'
+import { lastBefore, nextEra } from '@ringset/protocol'
+import { decodeMessage } from '@ringset/protocol/content'
+import {
+  type HistoryPage,
+  type MsgidRange,
+  messageBytes,
+  type SessionExtent
+} from '@ringset/protocol/packets'
 import { endless } from '#conversation/groups/state/member.ts'
 import type { Host } from '#conversation/host.ts'
 import { messageViewOf, sessionRowOf } from '#conversation/messages/leader/user-views.ts'

@@ -1,9 +1,12 @@
-import { decodeMessage, encodeMessage } from '@ringset/protocol/content/stored-message.ts'
-import { isBreak, isGap } from '@ringset/protocol/eras.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { messageKinds } from '@ringset/protocol/packets/message-header.ts'
-import { disappearanceIn } from '@ringset/protocol/packets/retention-kinds.ts'
-import { prices, workOfValue } from '@ringset/protocol/work/work.ts'
+import { isBreak, isGap } from '@ringset/protocol'
+import { decodeMessage, encodeMessage } from '@ringset/protocol/content'
+import {
+  disappearanceIn,
+  type Message,
+  messageKinds,
+  prices,
+  workOfValue
+} from '@ringset/protocol/packets'
 import type { Rows } from '@ringset/raft'
 import type { Host } from '#conversation/host.ts'
 import { sessionRowOf } from '#conversation/messages/leader/user-views.ts'

@@ -1,8 +1,11 @@
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { conversationLimits } from '@ringset/protocol/packets/conversation-layouts.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { headerLimits, messageKinds } from '@ringset/protocol/packets/message-header.ts'
+import type { ErrorCode } from '@ringset/base'
+import {
+  conversationLimits,
+  headerLimits,
+  type Message,
+  messageKinds,
+  type PayloadOf
+} from '@ringset/protocol/packets'
 import { mayRead } from '#conversation/groups/state/member.ts'
 import type { Host } from '#conversation/host.ts'
 import { sessionRowOf } from '#conversation/messages/leader/user-views.ts'

@@ -1,5 +1,5 @@
-import type { BaseCursor } from '@ringset/protocol/packets/layouts.ts'
-import { isGroup } from '@ringset/protocol/session.ts'
+import { isGroup } from '@ringset/protocol'
+import type { BaseCursor } from '@ringset/protocol/packets'
 import type { Term } from '#conversation/term.ts'
 import type { SessionRow } from '#kernel/state/sessions/sessions.ts'
 import type { SessionRef } from '#kernel/state/sessions/timelines.ts'

@@ -1,4 +1,4 @@
-import type { RoleEnv } from '@ringset/protocol/role.ts'
+import type { RoleEnv } from '@ringset/protocol'
 
 /**
  * How long a group's expiry is postponed after each piece is read. After the last piece, the reader

@@ -1,5 +1,5 @@
-import { type EndpointId, routerEndpoint } from '@ringset/protocol/endpoint.ts'
-import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
+import { type EndpointId, routerEndpoint } from '@ringset/protocol'
+import { type Packet, packet } from '@ringset/protocol/packets'
 import type { RouterState } from '#conversation/router-state.ts'
 import type { KernelHost } from '#kernel/leader/host.ts'
 

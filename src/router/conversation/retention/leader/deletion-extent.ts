@@ -1,5 +1,5 @@
-import type { RetentionPolicy } from '@ringset/protocol/packets/retention-kinds.ts'
-import type { JournalTimes } from '@ringset/protocol/stricter-limits.ts'
+import type { JournalTimes } from '@ringset/protocol'
+import type { RetentionPolicy } from '@ringset/protocol/packets'
 import type { Host } from '#conversation/host.ts'
 import type { RetentionSettings } from '#kernel/limits.ts'
 import { slotPrefix, slotRowName } from '#kernel/state/rows/row-keys.ts'

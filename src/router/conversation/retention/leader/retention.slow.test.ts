@@ -1,6 +1,5 @@
-import { isContent } from '@ringset/protocol/packets/message-header.ts'
-import type { RetentionPolicy } from '@ringset/protocol/packets/retention-kinds.ts'
-import { groupSession } from '@ringset/protocol/session.ts'
+import { groupSession } from '@ringset/protocol'
+import { isContent, type RetentionPolicy } from '@ringset/protocol/packets'
 import { uidsOf } from '@ringset/test/support/router-table.ts'
 import { brief, UserWorld } from '@ringset/test/support/user-world.ts'
 import { describe, expect, it } from 'vitest'

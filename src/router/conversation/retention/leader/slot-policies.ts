@@ -1,12 +1,6 @@
-import type { RetentionPolicy } from '@ringset/protocol/packets/retention-kinds.ts'
-import {
-  milderPolicy,
-  type Policies,
-  policyFor,
-  stricterPolicy
-} from '@ringset/protocol/stricter-limits.ts'
-import { tenantOfSlot } from '@ringset/routing-table/placements.ts'
-import { slotTotal } from '@ringset/routing-table/slot-of.ts'
+import { milderPolicy, type Policies, policyFor, stricterPolicy } from '@ringset/protocol'
+import type { RetentionPolicy } from '@ringset/protocol/packets'
+import { slotTotal, tenantOfSlot } from '@ringset/routing-table'
 import type { Host } from '#conversation/host.ts'
 import type { Term } from '#conversation/term.ts'
 import { commit, concurrently, eachPage, propose } from '#kernel/leader/steps.ts'

@@ -1,4 +1,4 @@
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import type { PayloadOf } from '@ringset/protocol/packets'
 import type { Term } from '#conversation/term.ts'
 import { storedOverheadBytes } from '../state/stored-bytes.ts'
 

@@ -1,14 +1,21 @@
-import { ByteReader, ByteWriter } from '@ringset/base/bytes.ts'
-import { blob, list, struct, uint, type ValueOf } from '@ringset/base/fields.ts'
-import { decodeMessage } from '@ringset/protocol/content/stored-message.ts'
+import {
+  ByteReader,
+  ByteWriter,
+  blob,
+  list,
+  struct,
+  uint,
+  type ValueOf
+} from '@ringset/base/encoding'
+import { isGroup } from '@ringset/protocol'
+import { decodeMessage } from '@ringset/protocol/content'
 import {
   type BaseCursor,
+  type Expiry,
   hardLimits,
   sessionState,
   uid
-} from '@ringset/protocol/packets/layouts.ts'
-import type { Expiry } from '@ringset/protocol/packets/retention-kinds.ts'
-import { isGroup } from '@ringset/protocol/session.ts'
+} from '@ringset/protocol/packets'
 import {
   applyRosterPart,
   applyToGroup,

@@ -1,13 +1,13 @@
-import { isBreak, ordinalOf } from '@ringset/protocol/eras.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
+import { isBreak, isGroup, ordinalOf } from '@ringset/protocol'
 import {
+  type Disappearance,
+  hasDisappeared,
   isContent,
   isUncounted,
+  type Message,
   messageKinds,
   plainHeader
-} from '@ringset/protocol/packets/message-header.ts'
-import { type Disappearance, hasDisappeared } from '@ringset/protocol/packets/retention-kinds.ts'
-import { isGroup } from '@ringset/protocol/session.ts'
+} from '@ringset/protocol/packets'
 import {
   blankStatus,
   recipientsOf,

@@ -1,18 +1,18 @@
-import { ByteWriter } from '@ringset/base/bytes.ts'
-import { bool, type Codec, list, struct, text, u16, uint } from '@ringset/base/fields.ts'
-import { messageTypes } from '@ringset/protocol/content/message-check.ts'
-import { eraMessages } from '@ringset/protocol/eras.ts'
-import { hardLimits, name, session, uid } from '@ringset/protocol/packets/layouts.ts'
-import { messageKinds } from '@ringset/protocol/packets/message-header.ts'
+import { ByteWriter, bool, type Codec, list, struct, text, u16, uint } from '@ringset/base/encoding'
+import { eraMessages, isGroup, parseSession } from '@ringset/protocol'
+import { messageTypes } from '@ringset/protocol/content'
 import {
   disappearance,
   expiry,
   expiryOutcome,
-  retentionPolicy
-} from '@ringset/protocol/packets/retention-kinds.ts'
-import { isGroup, parseSession } from '@ringset/protocol/session.ts'
-import { featureLevels } from '@ringset/routing-table/feature-level.ts'
-import { slotOfKey } from '@ringset/routing-table/slot-of.ts'
+  hardLimits,
+  messageKinds,
+  name,
+  retentionPolicy,
+  session,
+  uid
+} from '@ringset/protocol/packets'
+import { featureLevels, slotOfKey } from '@ringset/routing-table'
 import { rulesOf } from '#conversation/messages/state/session-rules.ts'
 import { MessageAttachments } from '#conversation/records/state/message-attachments.ts'
 import type { RouterState } from '#conversation/router-state.ts'

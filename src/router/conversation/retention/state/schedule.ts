@@ -1,6 +1,5 @@
-import { decodeMessage } from '@ringset/protocol/content/stored-message.ts'
-import { messageKinds } from '@ringset/protocol/packets/message-header.ts'
-import type { RetentionPolicy } from '@ringset/protocol/packets/retention-kinds.ts'
+import { decodeMessage } from '@ringset/protocol/content'
+import { messageKinds, type RetentionPolicy } from '@ringset/protocol/packets'
 import type { RouterState } from '#conversation/router-state.ts'
 import type { AppliedEntry } from '#kernel/state/commands/command.ts'
 import type { RowReader } from '#kernel/state/rows/row-table.ts'

@@ -1,4 +1,4 @@
-import { bool, struct, uint } from '@ringset/base/fields.ts'
+import { bool, struct, uint } from '@ringset/base/encoding'
 import type { Ownership } from '#kernel/state/ownership.ts'
 import { type Row, type RowCatalog, storedAs } from '#kernel/state/rows/row-kind.ts'
 import { type RowReader, SetWideTable, SlotTable } from '#kernel/state/rows/row-table.ts'

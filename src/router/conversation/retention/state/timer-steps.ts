@@ -1,7 +1,11 @@
-import { isBreak, ordinalOf } from '@ringset/protocol/eras.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { isContent, messageKinds } from '@ringset/protocol/packets/message-header.ts'
-import { hasDisappeared, type RetentionPolicy } from '@ringset/protocol/packets/retention-kinds.ts'
+import { isBreak, ordinalOf } from '@ringset/protocol'
+import {
+  hasDisappeared,
+  isContent,
+  type Message,
+  messageKinds,
+  type RetentionPolicy
+} from '@ringset/protocol/packets'
 import type { RouterState } from '#conversation/router-state.ts'
 import type { RowReader } from '#kernel/state/rows/row-table.ts'
 import type { SessionRow } from '#kernel/state/sessions/sessions.ts'

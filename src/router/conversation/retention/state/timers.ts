@@ -1,5 +1,5 @@
-import { list, struct, uint, type ValueOf } from '@ringset/base/fields.ts'
-import type { RetentionPolicy } from '@ringset/protocol/packets/retention-kinds.ts'
+import { list, struct, uint, type ValueOf } from '@ringset/base/encoding'
+import type { RetentionPolicy } from '@ringset/protocol/packets'
 import { type ErasedRun, erasedRuns } from '#conversation/messages/state/erased-runs.ts'
 import type { Row, RowCatalog } from '#kernel/state/rows/row-kind.ts'
 import { rowOwners } from '#kernel/state/rows/row-owners.ts'

@@ -1,4 +1,4 @@
-import { secretFields } from '@ringset/protocol/revocations/record-permissions.ts'
+import { secretFields } from '@ringset/protocol/server'
 import { recordCommands } from '#conversation/records/state/record-commands.ts'
 import type { Term } from '#conversation/term.ts'
 import { commit, retry } from '#kernel/leader/steps.ts'

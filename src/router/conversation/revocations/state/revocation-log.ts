@@ -1,34 +1,30 @@
-import { list, struct, text } from '@ringset/base/fields.ts'
+import { list, struct, text } from '@ringset/base/encoding'
 import {
   parseRecordKey,
   type RecordChange,
   recordLimits,
   type StoredRecord
-} from '@ringset/protocol/packets/record-kinds.ts'
-import { encodeValue, keyIn, recordFields } from '@ringset/protocol/records/declaration.ts'
-import {
-  holdsPermissions,
-  recordChanges,
-  type SecretField
-} from '@ringset/protocol/revocations/record-permissions.ts'
+} from '@ringset/protocol/packets'
 import {
   type AccessChange,
-  isOfMessage,
-  newestKeyOf,
-  ownKeyOf,
-  permissionOf,
-  type RevocationRecord,
-  revocationKeepMs,
-  revocationRecords,
-  summaryKeyOf
-} from '@ringset/protocol/revocations/revocations.ts'
-import {
+  encodeValue,
   exactChangesMax,
   exactWindowMs,
   generalized,
   isDispensable,
-  merge
-} from '@ringset/protocol/revocations/summaries.ts'
+  isOfMessage,
+  keyIn,
+  merge,
+  newestKeyOf,
+  ownKeyOf,
+  permissionOf,
+  type RevocationRecord,
+  recordFields,
+  revocationKeepMs,
+  revocationRecords,
+  summaryKeyOf
+} from '@ringset/protocol/records'
+import { holdsPermissions, recordChanges, type SecretField } from '@ringset/protocol/server'
 import type { Rows } from '@ringset/raft'
 import type { RecordOwner, Records } from '#conversation/records/state/records.ts'
 import type { Branches } from '#kernel/state/branches.ts'

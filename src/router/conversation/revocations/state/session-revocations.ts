@@ -1,14 +1,8 @@
 /* The records that a conversation's home set adds to the revocation log. */
 
-import type { GroupChange, GroupEvent } from '@ringset/protocol/packets/group-layouts.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import {
-  digestOf,
-  listChanges,
-  revoked,
-  standings
-} from '@ringset/protocol/revocations/revocations.ts'
-import { parseSession } from '@ringset/protocol/session.ts'
+import { parseSession } from '@ringset/protocol'
+import type { GroupChange, GroupEvent, Message } from '@ringset/protocol/packets'
+import { digestOf, listChanges, revoked, standings } from '@ringset/protocol/records'
 import { exclusionOf } from '#conversation/groups/state/group-rules.ts'
 import type { GroupRef } from '#conversation/groups/state/groups.ts'
 import { isPresent } from '#conversation/groups/state/member.ts'

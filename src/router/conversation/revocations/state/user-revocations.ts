@@ -1,10 +1,15 @@
 /* The records that a user's set adds to the revocation log. */
 
-import { accountRecords } from '@ringset/protocol/records/account-records.ts'
-import { keyIn, recordFields } from '@ringset/protocol/records/declaration.ts'
-import { teamRecords } from '@ringset/protocol/records/team-records.ts'
-import { granted, type RevocationKind, revoked } from '@ringset/protocol/revocations/revocations.ts'
-import { hasOperatorBan } from '@ringset/routing-table/access/credentials.ts'
+import {
+  accountRecords,
+  granted,
+  keyIn,
+  type RevocationKind,
+  recordFields,
+  revoked,
+  teamRecords
+} from '@ringset/protocol/records'
+import { hasOperatorBan } from '@ringset/routing-table/access'
 import type { RouterState } from '#conversation/router-state.ts'
 import type { AppliedEntry } from '#kernel/state/commands/command.ts'
 import type { UserRef } from '#kernel/state/sessions/sessions.ts'

@@ -1,5 +1,5 @@
-import { Prng } from '@ringset/base/prng.ts'
-import { p2pSession, parseSession } from '@ringset/protocol/session.ts'
+import { Prng } from '@ringset/base'
+import { p2pSession, parseSession } from '@ringset/protocol'
 import type { LiveRow, Rows } from '@ringset/raft'
 import { describe, expect, it } from 'vitest'
 import { ChangeLog, changesKept, type SessionChange } from '#kernel/state/change-log.ts'

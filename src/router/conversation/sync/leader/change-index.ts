@@ -1,5 +1,5 @@
-import { hashValue } from '@ringset/base/text-hash.ts'
-import { isGroup, p2pSession } from '@ringset/protocol/session.ts'
+import { hashValue } from '@ringset/base/encoding'
+import { isGroup, p2pSession } from '@ringset/protocol'
 import type { Host } from '#conversation/host.ts'
 import {
   changesKept,

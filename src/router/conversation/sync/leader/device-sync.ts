@@ -15,12 +15,16 @@
  *   gateway continues.
  */
 
-import { eraMessages } from '@ringset/protocol/eras.ts'
-import { groupLimits, type MsgidRange } from '@ringset/protocol/packets/group-layouts.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import type { Cursor, LogPosition, Page, ReadState } from '@ringset/protocol/packets/layouts.ts'
-import { p2pSession } from '@ringset/protocol/session.ts'
-import { isInShare, wholeShare } from '@ringset/protocol/share.ts'
+import { eraMessages, isInShare, p2pSession, wholeShare } from '@ringset/protocol'
+import {
+  type Cursor,
+  groupLimits,
+  type LogPosition,
+  type MsgidRange,
+  type Page,
+  type PayloadOf,
+  type ReadState
+} from '@ringset/protocol/packets'
 import type { Receipts } from '#conversation/delivery/leader/receipts.ts'
 import type { LeftGroups } from '#conversation/groups/leader/left-groups.ts'
 import { catchUpPage } from '#conversation/groups/leader/summary-pages.ts'

@@ -11,9 +11,8 @@
  * without a timely response from the old set, the device compares all sessions.
  */
 
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import type { Cursor, LogPosition } from '@ringset/protocol/packets/layouts.ts'
-import { isGroup, memberIndexOf } from '@ringset/protocol/session.ts'
+import { isGroup, memberIndexOf } from '@ringset/protocol'
+import type { Cursor, LogPosition, PayloadOf } from '@ringset/protocol/packets'
 import { LRUCache } from 'lru-cache'
 import type { Term } from '#conversation/term.ts'
 import { call } from '#kernel/leader/steps.ts'

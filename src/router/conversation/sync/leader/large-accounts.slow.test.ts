@@ -1,7 +1,6 @@
-import { errorCodes } from '@ringset/base/error-codes/error-codes.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
-import { p2pSession } from '@ringset/protocol/session.ts'
+import { errorCodes } from '@ringset/base'
+import { p2pSession } from '@ringset/protocol'
+import type { Packet, PayloadOf } from '@ringset/protocol/packets'
 import { MovingShop } from '@ringset/test/support/moving-slot.ts'
 import { describe, expect, it } from 'vitest'
 

@@ -15,9 +15,9 @@
  * start skips less, so the messages within the margin of an unsettled start may arrive as new.
  */
 
-import { restMs } from '@ringset/base/collections/tick-list.ts'
-import { decodeMessage, storedAtMs } from '@ringset/protocol/content/stored-message.ts'
-import { isGroup, memberIndexOf } from '@ringset/protocol/session.ts'
+import { restMs } from '@ringset/base/collections'
+import { isGroup, memberIndexOf } from '@ringset/protocol'
+import { decodeMessage, storedAtMs } from '@ringset/protocol/content'
 import type { Host } from '#conversation/host.ts'
 import type { Participant } from '#conversation/messages/state/participant.ts'
 import type { CopyBarrier } from '#kernel/leader/channels/copy-barrier.ts'

@@ -1,12 +1,15 @@
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { isRecalled } from '@ringset/protocol/content/stored-message.ts'
-import type { ThreadState } from '@ringset/protocol/packets/conversation-kinds.ts'
-import { conversationLimits } from '@ringset/protocol/packets/conversation-layouts.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { isContent, isThreadOnly, messageBytes } from '@ringset/protocol/packets/message-header.ts'
-import { isGroup } from '@ringset/protocol/session.ts'
+import { type ErrorCode, RingsetError } from '@ringset/base'
+import { isGroup } from '@ringset/protocol'
+import { isRecalled } from '@ringset/protocol/content'
+import {
+  conversationLimits,
+  isContent,
+  isThreadOnly,
+  type Message,
+  messageBytes,
+  type PayloadOf,
+  type ThreadState
+} from '@ringset/protocol/packets'
 import { isPresent, placeholderFor, wasMemberAt } from '#conversation/groups/state/member.ts'
 import type { Host } from '#conversation/host.ts'
 import {

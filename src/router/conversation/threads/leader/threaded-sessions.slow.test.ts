@@ -1,5 +1,5 @@
-import { Prng } from '@ringset/base/prng.ts'
-import { groupSession, p2pSession } from '@ringset/protocol/session.ts'
+import { Prng } from '@ringset/base'
+import { groupSession, p2pSession } from '@ringset/protocol'
 import { uidsOf } from '@ringset/test/support/router-table.ts'
 import { UserWorld } from '@ringset/test/support/user-world.ts'
 import { expect, it, vi } from 'vitest'

@@ -1,11 +1,11 @@
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import { p2pSession } from '@ringset/protocol'
 import {
   isContent,
   type MessageHeader,
   messageKinds,
+  type PayloadOf,
   plainHeader
-} from '@ringset/protocol/packets/message-header.ts'
-import { p2pSession } from '@ringset/protocol/session.ts'
+} from '@ringset/protocol/packets'
 import { far, GroupWorld, near } from '@ringset/test/support/group-world.ts'
 import { route } from '@ringset/test/support/router-entries.ts'
 import { describe, expect, it } from 'vitest'

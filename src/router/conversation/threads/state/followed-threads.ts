@@ -1,6 +1,4 @@
-import type { ThreadState } from '@ringset/protocol/packets/conversation-kinds.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { isContent } from '@ringset/protocol/packets/message-header.ts'
+import { isContent, type PayloadOf, type ThreadState } from '@ringset/protocol/packets'
 import { GroupParticipant } from '#conversation/groups/state/group-participant.ts'
 import { isPresent, lastInterval, type Member, mayRead } from '#conversation/groups/state/member.ts'
 import type { ReadProgress } from '#conversation/messages/state/participant.ts'

@@ -1,6 +1,5 @@
-import { eraMessages } from '@ringset/protocol/eras.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { parseSession } from '@ringset/protocol/session.ts'
+import { eraMessages, parseSession } from '@ringset/protocol'
+import type { Message } from '@ringset/protocol/packets'
 import { endless, type Member } from '#conversation/groups/state/member.ts'
 import type { SessionRow } from '#kernel/state/sessions/sessions.ts'
 

@@ -1,12 +1,21 @@
-import type { ByteReader, ByteWriter } from '@ringset/base/bytes.ts'
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { list, struct, type ValueOf } from '@ringset/base/fields.ts'
-import { isBreak } from '@ringset/protocol/eras.ts'
-import { conversationLimits } from '@ringset/protocol/packets/conversation-layouts.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { uid } from '@ringset/protocol/packets/layouts.ts'
-import { isContent, messageKinds, plainHeader } from '@ringset/protocol/packets/message-header.ts'
-import { hasDisappeared } from '@ringset/protocol/packets/retention-kinds.ts'
+import type { ErrorCode } from '@ringset/base'
+import {
+  type ByteReader,
+  type ByteWriter,
+  list,
+  struct,
+  type ValueOf
+} from '@ringset/base/encoding'
+import { isBreak } from '@ringset/protocol'
+import {
+  conversationLimits,
+  hasDisappeared,
+  isContent,
+  type Message,
+  messageKinds,
+  plainHeader,
+  uid
+} from '@ringset/protocol/packets'
 import type { GroupRows } from '#conversation/groups/state/group-events.ts'
 import { isPresent, mayRead } from '#conversation/groups/state/member.ts'
 import { readMessage } from '#kernel/state/sessions/timelines.ts'

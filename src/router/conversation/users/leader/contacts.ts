@@ -1,11 +1,7 @@
-import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { isBotUid, memberIndexOf, p2pSession } from '@ringset/protocol/session.ts'
-import {
-  type CredentialRefusal,
-  credentialRefusal
-} from '@ringset/routing-table/access/credentials.ts'
-import { tenantOf } from '@ringset/routing-table/slot-of.ts'
+import { isBotUid, memberIndexOf, p2pSession } from '@ringset/protocol'
+import { groupLimits, type PayloadOf } from '@ringset/protocol/packets'
+import { tenantOf } from '@ringset/routing-table'
+import { type CredentialRefusal, credentialRefusal } from '@ringset/routing-table/access'
 import { smallGroupMembers } from '#conversation/groups/leader/small-groups.ts'
 import { isSeparated } from '#conversation/messages/leader/access.ts'
 import { isBlocked } from '#conversation/messages/leader/user-views.ts'

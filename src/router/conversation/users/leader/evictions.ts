@@ -1,6 +1,11 @@
-import { type EndpointId, transferEndpoint } from '@ringset/protocol/endpoint.ts'
-import type { Device, EvictionReason, Route } from '@ringset/protocol/packets/layouts.ts'
-import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
+import { type EndpointId, transferEndpoint } from '@ringset/protocol'
+import {
+  type Device,
+  type EvictionReason,
+  type Packet,
+  packet,
+  type Route
+} from '@ringset/protocol/packets'
 import type { Host } from '#conversation/host.ts'
 import { instanceId } from '../state/transfers.ts'
 

@@ -12,12 +12,10 @@
  *   which leases are overdue, and its successor grants only what was left of them.
  */
 
-import { stretchedMs } from '@ringset/base/retry/recurring-lag.ts'
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
-import { routerEndpoint, transferEndpoint } from '@ringset/protocol/endpoint.ts'
-import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
-import type { GatewayReport } from '@ringset/protocol/statistics/set-stats.ts'
-import { stallMs } from '@ringset/protocol/tick-plan.ts'
+import { stretchedMs } from '@ringset/base'
+import { type EndpointId, routerEndpoint, stallMs, transferEndpoint } from '@ringset/protocol'
+import type { GatewayReport } from '@ringset/protocol/features'
+import { type Packet, packet } from '@ringset/protocol/packets'
 import type { Host } from '#conversation/host.ts'
 import type { Term } from '#conversation/term.ts'
 import { instanceId, instancesMax } from '../state/transfers.ts'

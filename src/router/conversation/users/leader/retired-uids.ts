@@ -1,8 +1,6 @@
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { keyIn } from '@ringset/protocol/records/declaration.ts'
-import { teamRecords } from '@ringset/protocol/records/team-records.ts'
-import { isPermanentBan } from '@ringset/protocol/revocations/retirement.ts'
+import type { ErrorCode } from '@ringset/base'
+import type { PayloadOf } from '@ringset/protocol/packets'
+import { isPermanentBan, keyIn, teamRecords } from '@ringset/protocol/records'
 import type { Host } from '#conversation/host.ts'
 import { userOf } from '#conversation/messages/leader/user-views.ts'
 

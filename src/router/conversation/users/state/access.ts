@@ -1,13 +1,13 @@
-import { bool, list, oneOf, struct, uint } from '@ringset/base/fields.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import { bool, list, oneOf, struct, uint } from '@ringset/base/encoding'
 import {
   type AnyUserChange,
   allUserChanges,
+  type PayloadOf,
   signInLimits,
   type Visibility,
   visibility
-} from '@ringset/protocol/packets/layouts.ts'
-import type { UserAccess } from '@ringset/routing-table/access/credentials.ts'
+} from '@ringset/protocol/packets'
+import type { UserAccess } from '@ringset/routing-table/access'
 import type { Row, RowCatalog } from '#kernel/state/rows/row-kind.ts'
 import { rowOwners } from '#kernel/state/rows/row-owners.ts'
 import { type RowReader, SlotTable } from '#kernel/state/rows/row-table.ts'

@@ -1,6 +1,5 @@
-import { accountRecords } from '@ringset/protocol/records/account-records.ts'
-import { keyIn, recordFields } from '@ringset/protocol/records/declaration.ts'
-import { noAccountId } from '@ringset/routing-table/access/credentials.ts'
+import { accountRecords, keyIn, recordFields } from '@ringset/protocol/records'
+import { noAccountId } from '@ringset/routing-table/access'
 import type { RecordOwner, Records } from '#conversation/records/state/records.ts'
 import type { RowReader } from '#kernel/state/rows/row-table.ts'
 

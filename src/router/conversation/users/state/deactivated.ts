@@ -1,9 +1,7 @@
-import { crc32OfString } from '@ringset/base/crc32.ts'
-import { uid as uidField } from '@ringset/protocol/packets/layouts.ts'
-import { parseRecordKey, type RecordChange } from '@ringset/protocol/packets/record-kinds.ts'
-import { keyIn, recordFields } from '@ringset/protocol/records/declaration.ts'
-import { teamRecords } from '@ringset/protocol/records/team-records.ts'
-import { isUid } from '@ringset/protocol/session.ts'
+import { crc32OfString } from '@ringset/base/encoding'
+import { isUid } from '@ringset/protocol'
+import { parseRecordKey, type RecordChange, uid as uidField } from '@ringset/protocol/packets'
+import { keyIn, recordFields, teamRecords } from '@ringset/protocol/records'
 import type { Row, RowCatalog } from '#kernel/state/rows/row-kind.ts'
 import { type RowReader, SetWideTable } from '#kernel/state/rows/row-table.ts'
 

@@ -3,13 +3,8 @@
  * was written.
  */
 
-import {
-  erasureTask,
-  type RecordChange,
-  recordKey
-} from '@ringset/protocol/packets/record-kinds.ts'
-import { encodeValue, keyIn, recordFields } from '@ringset/protocol/records/declaration.ts'
-import { guestKey, teamRecords } from '@ringset/protocol/records/team-records.ts'
+import { erasureTask, type RecordChange, recordKey } from '@ringset/protocol/packets'
+import { encodeValue, guestKey, keyIn, recordFields, teamRecords } from '@ringset/protocol/records'
 import type { RecordOwner } from '#conversation/records/state/records.ts'
 import type { RouterState } from '#conversation/router-state.ts'
 import type { AppliedEntry } from '#kernel/state/commands/command.ts'

@@ -1,4 +1,4 @@
-import type { Route } from '@ringset/protocol/packets/layouts.ts'
+import type { Route } from '@ringset/protocol/packets'
 import { MapRows } from '@ringset/test/support/map-rows.ts'
 import {
   type CommandWriter,

@@ -11,10 +11,9 @@
  *   are filtered on reading, so a gateway's crash needs no write for each of its users.
  */
 
-import type { ByteReader, ByteWriter } from '@ringset/base/bytes.ts'
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { uint } from '@ringset/base/fields.ts'
-import { type Route, route as routeField } from '@ringset/protocol/packets/layouts.ts'
+import type { ErrorCode } from '@ringset/base'
+import { type ByteReader, type ByteWriter, uint } from '@ringset/base/encoding'
+import { type Route, route as routeField } from '@ringset/protocol/packets'
 import type { Row, RowCatalog } from '#kernel/state/rows/row-kind.ts'
 import { rowOwners } from '#kernel/state/rows/row-owners.ts'
 import { type RowReader, SlotTable } from '#kernel/state/rows/row-table.ts'

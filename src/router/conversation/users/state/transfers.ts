@@ -1,5 +1,5 @@
-import { bool, id48, list, struct } from '@ringset/base/fields.ts'
-import { name } from '@ringset/protocol/packets/layouts.ts'
+import { bool, id48, list, struct } from '@ringset/base/encoding'
+import { name } from '@ringset/protocol/packets'
 import type { Row, RowCatalog } from '#kernel/state/rows/row-kind.ts'
 import { type RowReader, SetWideTable } from '#kernel/state/rows/row-table.ts'
 

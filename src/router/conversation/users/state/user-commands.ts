@@ -1,7 +1,13 @@
-import { bool, id48, oneOf, struct, text, u8, uint, type ValueOf } from '@ringset/base/fields.ts'
-import type { DisconnectReason } from '@ringset/protocol/packets/event-kinds.ts'
-import { allUserChanges, name, route, signInIds, uid } from '@ringset/protocol/packets/layouts.ts'
-import { credentialRefusal, isSignedOut } from '@ringset/routing-table/access/credentials.ts'
+import { bool, id48, oneOf, struct, text, u8, uint, type ValueOf } from '@ringset/base/encoding'
+import {
+  allUserChanges,
+  type DisconnectReason,
+  name,
+  route,
+  signInIds,
+  uid
+} from '@ringset/protocol/packets'
+import { credentialRefusal, isSignedOut } from '@ringset/routing-table/access'
 import { withRevocationLog } from '#conversation/revocations/state/user-revocations.ts'
 import type { RouterState } from '#conversation/router-state.ts'
 import { command, ownerCommand } from '#conversation/router-state.ts'

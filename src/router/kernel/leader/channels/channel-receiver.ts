@@ -11,12 +11,10 @@
  *   table decides which members live here.
  */
 
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
-import { type Packet, type PacketHeader, packet } from '@ringset/protocol/packets/packet.ts'
-import { isGroup } from '@ringset/protocol/session.ts'
-import { channelEpoch } from '@ringset/routing-table/lineage.ts'
+import { type ErrorCode, RingsetError } from '@ringset/base'
+import { type EndpointId, isGroup } from '@ringset/protocol'
+import { type Packet, type PacketHeader, packet } from '@ringset/protocol/packets'
+import { channelEpoch } from '@ringset/routing-table'
 import type { ImportResult } from '#kernel/state/commands/channel-commands.ts'
 import {
   type ImportItem,

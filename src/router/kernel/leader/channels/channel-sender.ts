@@ -15,12 +15,11 @@
  * - Nothing is sent while the routing table is behind the log, or the `Fence` forbids it.
  */
 
-import { restMs } from '@ringset/base/collections/tick-list.ts'
-import { decodeMessage } from '@ringset/protocol/content/stored-message.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { priorities } from '@ringset/protocol/packets/packet.ts'
-import { isGroup } from '@ringset/protocol/session.ts'
-import { channelEpoch } from '@ringset/routing-table/lineage.ts'
+import { restMs } from '@ringset/base/collections'
+import { isGroup } from '@ringset/protocol'
+import { decodeMessage } from '@ringset/protocol/content'
+import { type PayloadOf, priorities } from '@ringset/protocol/packets'
+import { channelEpoch } from '@ringset/routing-table'
 import { channelCommands } from '#kernel/state/commands/channel-commands.ts'
 import type { FieldsOf } from '#kernel/state/commands/command.ts'
 import { commandError, isCommandError } from '#kernel/state/commands/command.ts'

@@ -15,12 +15,11 @@
  * - At most one question to each set is in flight. The reads that arrive meanwhile share the next.
  */
 
-import { restMs } from '@ringset/base/collections/tick-list.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import { type EndpointId, isFrom } from '@ringset/protocol/endpoint.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
-import { channelEpoch } from '@ringset/routing-table/lineage.ts'
+import { RingsetError } from '@ringset/base'
+import { restMs } from '@ringset/base/collections'
+import { type EndpointId, isFrom } from '@ringset/protocol'
+import type { Packet, PayloadOf } from '@ringset/protocol/packets'
+import { channelEpoch } from '@ringset/routing-table'
 import { LRUCache } from 'lru-cache'
 import type { Wait } from '../tasks.ts'
 import type { KernelTerm } from '../term.ts'

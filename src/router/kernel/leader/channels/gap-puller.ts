@@ -12,9 +12,9 @@
  * - Pulls are limited in total and per home, so one dead set cannot block pulls from other sets.
  */
 
-import { encodeMessage } from '@ringset/protocol/content/stored-message.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { isGroup } from '@ringset/protocol/session.ts'
+import { isGroup } from '@ringset/protocol'
+import { encodeMessage } from '@ringset/protocol/content'
+import type { PayloadOf } from '@ringset/protocol/packets'
 import { channelCommands } from '#kernel/state/commands/channel-commands.ts'
 import { isCommandError } from '#kernel/state/commands/command.ts'
 import type { Gap } from '#kernel/state/sessions/gaps.ts'

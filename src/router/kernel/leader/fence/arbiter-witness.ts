@@ -1,6 +1,5 @@
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
-import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
-import { covers, type SetMark } from '@ringset/protocol/set-marks.ts'
+import { covers, type EndpointId, type SetMark } from '@ringset/protocol'
+import { type Packet, packet } from '@ringset/protocol/packets'
 import type { KernelTerm } from '../term.ts'
 
 /** A leader reports its mark to the arbiters at this interval, while its log grows. */

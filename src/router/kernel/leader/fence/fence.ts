@@ -25,11 +25,10 @@
  * See docs/internals/lineage.md.
  */
 
-import { restMs } from '@ringset/base/collections/tick-list.ts'
-import { backoffMs } from '@ringset/base/retry/backoff.ts'
-import { type EndpointId, isFrom } from '@ringset/protocol/endpoint.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
-import type { SetMark } from '@ringset/protocol/set-marks.ts'
+import { backoffMs } from '@ringset/base'
+import { restMs } from '@ringset/base/collections'
+import { type EndpointId, isFrom, type SetMark } from '@ringset/protocol'
+import type { Packet } from '@ringset/protocol/packets'
 import type { FieldsOf } from '#kernel/state/commands/command.ts'
 import { isCommandError } from '#kernel/state/commands/command.ts'
 import { fenceCommands } from '#kernel/state/fence/fence-commands.ts'

@@ -1,5 +1,5 @@
-import { ByteWriter } from '@ringset/base/bytes.ts'
-import { compileTable } from '@ringset/routing-table/compile-table.ts'
+import { ByteWriter } from '@ringset/base/encoding'
+import { compileTable } from '@ringset/routing-table/codec'
 import { twoSetTable } from '@ringset/test/support/router-table.ts'
 import { RouterWorld } from '@ringset/test/support/router-world.ts'
 import { expect, it } from 'vitest'

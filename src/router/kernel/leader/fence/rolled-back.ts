@@ -1,4 +1,4 @@
-import type { LogPosition } from '@ringset/protocol/packets/layouts.ts'
+import type { LogPosition } from '@ringset/protocol/packets'
 import type { KernelHost } from '../host.ts'
 
 /**

@@ -5,8 +5,7 @@
  * send messages to the wrong set, and store rows for users who live elsewhere.
  */
 
-import { resumptionOf } from '@ringset/routing-table/lineage.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
+import { resumptionOf, type TableView } from '@ringset/routing-table'
 import type { KernelHost } from '../host.ts'
 import { isBehind } from '../host.ts'
 

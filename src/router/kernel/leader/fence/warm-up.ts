@@ -1,4 +1,4 @@
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
+import type { EndpointId } from '@ringset/protocol'
 
 /**
  * Decides whether a new leader may serve before the witnesses have confirmed its log (see

@@ -3,10 +3,9 @@
  * asks `Admission` whether this leader may serve it.
  */
 
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { RequestRouted } from '@ringset/protocol/packets/kinds.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
-import { checkUid, isGroup } from '@ringset/protocol/session.ts'
+import { RingsetError } from '@ringset/base'
+import { checkUid, isGroup } from '@ringset/protocol'
+import type { Packet, RequestRouted } from '@ringset/protocol/packets'
 import type { KernelTerm } from '../term.ts'
 import type { Verdict } from './handler.ts'
 

@@ -1,8 +1,5 @@
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
-import { requestsWith } from '@ringset/protocol/packets/kinds.ts'
-import { messageBytes } from '@ringset/protocol/packets/message-header.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
-import type { RoleEnv } from '@ringset/protocol/role.ts'
+import type { EndpointId, RoleEnv } from '@ringset/protocol'
+import { messageBytes, type Packet, requestsWith } from '@ringset/protocol/packets'
 import type { Admission } from '../admission.ts'
 
 /** The maximum time that a request is held. Shorter than the sender's per-attempt timeout. */

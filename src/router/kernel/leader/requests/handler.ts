@@ -10,17 +10,17 @@
  * `Reads` and `Writes` add the queueing, the checks for tenants and bans, and the response.
  */
 
-import type { ByteWriter } from '@ringset/base/bytes.ts'
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
+import type { ErrorCode } from '@ringset/base'
+import type { ByteWriter } from '@ringset/base/encoding'
+import type { EndpointId } from '@ringset/protocol'
 import {
   type AnswerKind,
   effectOf,
+  type Packet,
   type PayloadOf,
   type RequestKind,
   type RulesOf
-} from '@ringset/protocol/packets/kinds.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
+} from '@ringset/protocol/packets'
 
 /** All requests except APPEND, which is on the message path and has its own pipeline. */
 export type HandledKind = Exclude<RequestKind, 'APPEND'>

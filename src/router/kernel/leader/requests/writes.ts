@@ -13,14 +13,15 @@
  *   decided by the leader and written into the command, so that all replicas apply it identically.
  */
 
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { assert } from '@ringset/base/errors.ts'
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
-import { isBackEnd } from '@ringset/protocol/endpoint.ts'
-import type { KindName, PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { answerTo } from '@ringset/protocol/packets/kinds.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
-import { packet } from '@ringset/protocol/packets/packet.ts'
+import { assert, type ErrorCode } from '@ringset/base'
+import { type EndpointId, isBackEnd } from '@ringset/protocol'
+import {
+  answerTo,
+  type KindName,
+  type Packet,
+  type PayloadOf,
+  packet
+} from '@ringset/protocol/packets'
 import { isCommandError } from '#kernel/state/commands/command.ts'
 import type { KernelTerm } from '../term.ts'
 import type { HandledKind, HandlerTable, WriteHandler } from './handler.ts'

@@ -14,10 +14,9 @@
  * - Each step is idempotent, so it may be repeated after a failed import or an election.
  */
 
-import { assert } from '@ringset/base/errors.ts'
-import { encodeMessage } from '@ringset/protocol/content/stored-message.ts'
-import type { SessionRange, WriteLogCursor } from '@ringset/protocol/packets/layouts.ts'
-import { messageBytes } from '@ringset/protocol/packets/message-header.ts'
+import { assert } from '@ringset/base'
+import { encodeMessage } from '@ringset/protocol/content'
+import { messageBytes, type SessionRange, type WriteLogCursor } from '@ringset/protocol/packets'
 import { readPage } from '#kernel/leader/steps.ts'
 import type { Job, Steps } from '#kernel/leader/tasks.ts'
 import type { Command, Constant } from '#kernel/state/commands/command.ts'

@@ -12,8 +12,8 @@
  * Progress is only in memory, so the next leader starts over.
  */
 
-import { isGroup } from '@ringset/protocol/session.ts'
-import { slotFamily } from '@ringset/routing-table/slot-of.ts'
+import { isGroup } from '@ringset/protocol'
+import { slotFamily } from '@ringset/routing-table'
 import type { Steps } from '#kernel/leader/tasks.ts'
 import type { KernelTerm } from '#kernel/leader/term.ts'
 import { slotCommands } from '#kernel/state/commands/slot-commands.ts'

@@ -16,8 +16,8 @@
  * - The progress row is logged before any other row, so it shows that there are rows to clear.
  */
 
-import { assert } from '@ringset/base/errors.ts'
-import type { WriteLogCursor } from '@ringset/protocol/packets/layouts.ts'
+import { assert } from '@ringset/base'
+import type { WriteLogCursor } from '@ringset/protocol/packets'
 import type { Steps } from '#kernel/leader/tasks.ts'
 import {
   type ArrivalProgress,

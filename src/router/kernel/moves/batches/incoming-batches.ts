@@ -1,5 +1,5 @@
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
+import { getOrInsert } from '@ringset/base/collections'
+import type { TableView } from '@ringset/routing-table'
 import { call } from '#kernel/leader/steps.ts'
 import type { Steps } from '#kernel/leader/tasks.ts'
 import type { MoveTerm } from '../move-term.ts'

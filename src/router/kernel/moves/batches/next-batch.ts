@@ -1,4 +1,4 @@
-import { batchLimits } from '@ringset/protocol/work/batch-sizes.ts'
+import { batchLimits } from '@ringset/protocol/packets'
 import type { MeasuredSlot } from './slot-batch.ts'
 
 /**

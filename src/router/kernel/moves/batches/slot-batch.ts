@@ -17,7 +17,7 @@
  *   its batch at any time, and the next leader may form other batches.
  */
 
-import { batchShare } from '@ringset/protocol/work/batch-sizes.ts'
+import { batchShare } from '@ringset/protocol/packets'
 import type { Job, Steps, Wait } from '#kernel/leader/tasks.ts'
 import { slotCommands } from '#kernel/state/commands/slot-commands.ts'
 import { progressOf } from '#kernel/state/moves/arrival-progress.ts'

@@ -1,4 +1,4 @@
-import { isGroup, namesOfSession } from '@ringset/protocol/session.ts'
+import { isGroup, namesOfSession } from '@ringset/protocol'
 import { commit, eachPage } from '#kernel/leader/steps.ts'
 import { idle, type Signal, type Steps } from '#kernel/leader/tasks.ts'
 import type { KernelTerm } from '#kernel/leader/term.ts'

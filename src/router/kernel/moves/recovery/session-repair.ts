@@ -16,11 +16,9 @@
  *   only after its own step 2.
  */
 
-import { encodeMessage } from '@ringset/protocol/content/stored-message.ts'
-import { differ, eraMessages, isBreak, lastBefore } from '@ringset/protocol/eras.ts'
-import { inRepairOrder, resumptionOf } from '@ringset/routing-table/lineage.ts'
-import { ownersOf } from '@ringset/routing-table/runs.ts'
-import type { TableView } from '@ringset/routing-table/table-view.ts'
+import { differ, eraMessages, isBreak, lastBefore } from '@ringset/protocol'
+import { encodeMessage } from '@ringset/protocol/content'
+import { inRepairOrder, ownersOf, resumptionOf, type TableView } from '@ringset/routing-table'
 import type { Fence } from '#kernel/leader/fence/fence.ts'
 import { commit, eachPage } from '#kernel/leader/steps.ts'
 import type { Signal, Steps } from '#kernel/leader/tasks.ts'

@@ -10,10 +10,8 @@
  * Each step is derived from the log and is safe to repeat, so any later leader can continue.
  */
 
-import { ByteWriter } from '@ringset/base/bytes.ts'
-import { resumptionOf } from '@ringset/routing-table/lineage.ts'
-import { ownersOf } from '@ringset/routing-table/runs.ts'
-import { declaredTenants } from '@ringset/routing-table/slot-of.ts'
+import { ByteWriter } from '@ringset/base/encoding'
+import { declaredTenants, ownersOf, resumptionOf } from '@ringset/routing-table'
 import { isBehind, type KernelHost } from '#kernel/leader/host.ts'
 import type { Steps } from '#kernel/leader/tasks.ts'
 import { beginEntry, finishEntry } from '#kernel/state/entries.ts'

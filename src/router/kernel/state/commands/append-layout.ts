@@ -1,18 +1,26 @@
 /* The fields that all append commands share, as they are written to the log: see append.ts. */
 
-import type { ByteReader, ByteWriter } from '@ringset/base/bytes.ts'
-import type { Codec, ValueOf } from '@ringset/base/fields.ts'
-import { list, oneOf, struct, uint } from '@ringset/base/fields.ts'
-import { firstKeyId } from '@ringset/protocol/message-key.ts'
-import { type AppendOrder, appendOrder } from '@ringset/protocol/message-order.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import {
+  type ByteReader,
+  type ByteWriter,
+  type Codec,
+  list,
+  oneOf,
+  struct,
+  uint,
+  type ValueOf
+} from '@ringset/base/encoding'
+import { type AppendOrder, appendOrder, firstKeyId } from '@ringset/protocol'
 import {
   hardLimits,
+  headerLimits,
+  isContent,
   type Message,
   message as messageField,
-  messageHeader
-} from '@ringset/protocol/packets/layouts.ts'
-import { headerLimits, isContent, messageKinds } from '@ringset/protocol/packets/message-header.ts'
+  messageHeader,
+  messageKinds,
+  type PayloadOf
+} from '@ringset/protocol/packets'
 import { backEndSender } from '../sessions/dedup.ts'
 import { buildTimelineRow, messageIn, type SentFields } from '../sessions/timelines.ts'
 import type { CheckedCodec } from './command.ts'

@@ -15,29 +15,35 @@
  *   and the sender's permissions into the entry.
  */
 
-import type { ByteWriter } from '@ringset/base/bytes.ts'
-import { assert } from '@ringset/base/errors.ts'
-import { list, optional, struct, uint } from '@ringset/base/fields.ts'
-import { platformBytes } from '@ringset/base/platform-bytes.ts'
+import { assert } from '@ringset/base'
 import {
-  decodeMessage,
-  encodeMessage,
-  isRecalled
-} from '@ringset/protocol/content/stored-message.ts'
-import { breakMessage, eraMessages, ordinalOf } from '@ringset/protocol/eras.ts'
-import { firstKeyId } from '@ringset/protocol/message-key.ts'
-import { defaultWindow } from '@ringset/protocol/message-order.ts'
-import type { ThreadLink } from '@ringset/protocol/packets/conversation-layouts.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { type Message, name } from '@ringset/protocol/packets/layouts.ts'
+  type ByteWriter,
+  list,
+  optional,
+  platformBytes,
+  struct,
+  uint
+} from '@ringset/base/encoding'
 import {
+  breakMessage,
+  defaultWindow,
+  eraMessages,
+  firstKeyId,
+  ordinalOf,
+  routingKeyOf
+} from '@ringset/protocol'
+import { decodeMessage, encodeMessage, isRecalled } from '@ringset/protocol/content'
+import {
+  type Message,
   type MessageHeader,
   messageKinds,
-  plainHeader
-} from '@ringset/protocol/packets/message-header.ts'
-import { routingKeyOf } from '@ringset/protocol/session.ts'
+  name,
+  type PayloadOf,
+  plainHeader,
+  type ThreadLink
+} from '@ringset/protocol/packets'
 import type { Rows } from '@ringset/raft'
-import { featureLevels } from '@ringset/routing-table/feature-level.ts'
+import { featureLevels } from '@ringset/routing-table'
 import type { KernelState } from '../kernel-state.ts'
 import type { EarlierAttempt } from '../sessions/dedup.ts'
 import type { SessionRow } from '../sessions/sessions.ts'

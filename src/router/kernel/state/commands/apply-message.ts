@@ -14,12 +14,11 @@
  * `MessageEffects`.
  */
 
-import { assert } from '@ringset/base/errors.ts'
-import { decodeMessage, storedAtMs } from '@ringset/protocol/content/stored-message.ts'
-import { isNext } from '@ringset/protocol/eras.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { isGroup } from '@ringset/protocol/session.ts'
-import { slotOfKey } from '@ringset/routing-table/slot-of.ts'
+import { assert } from '@ringset/base'
+import { isGroup, isNext } from '@ringset/protocol'
+import { decodeMessage, storedAtMs } from '@ringset/protocol/content'
+import type { Message } from '@ringset/protocol/packets'
+import { slotOfKey } from '@ringset/routing-table'
 import type { KernelState } from '../kernel-state.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
 import { firstMessage, messageIn, putMessage, readMessage } from '../sessions/timelines.ts'

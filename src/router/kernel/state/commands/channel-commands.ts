@@ -11,13 +11,18 @@
  *   not stored; instead, a *gap* is recorded for `GapPuller`.
  */
 
-import { ByteReader, type ByteWriter } from '@ringset/base/bytes.ts'
-import { type Field, list, struct, u16, uint } from '@ringset/base/fields.ts'
-import { decodeMessage } from '@ringset/protocol/content/stored-message.ts'
-import { isNext } from '@ringset/protocol/eras.ts'
-import { base, hardLimits, name, session } from '@ringset/protocol/packets/layouts.ts'
-import { messageKinds } from '@ringset/protocol/packets/message-header.ts'
-import { isGroup } from '@ringset/protocol/session.ts'
+import {
+  ByteReader,
+  type ByteWriter,
+  type Field,
+  list,
+  struct,
+  u16,
+  uint
+} from '@ringset/base/encoding'
+import { isGroup, isNext } from '@ringset/protocol'
+import { decodeMessage } from '@ringset/protocol/content'
+import { base, hardLimits, messageKinds, name, session } from '@ringset/protocol/packets'
 import type { KernelState } from '../kernel-state.ts'
 import { command } from '../kernel-state.ts'
 import { type Introduction, introductionOf } from '../sessions/group-copies.ts'

@@ -1,5 +1,5 @@
-import { ByteReader } from '@ringset/base/bytes.ts'
-import { assert, RingsetError } from '@ringset/base/errors.ts'
+import { assert, RingsetError } from '@ringset/base'
+import { ByteReader } from '@ringset/base/encoding'
 import { readEntryHeader } from '../entries.ts'
 import type { Handler } from './command.ts'
 import { unfitNumber } from './command.ts'

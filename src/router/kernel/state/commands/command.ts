@@ -1,13 +1,18 @@
-import { ByteReader, type ByteWriter } from '@ringset/base/bytes.ts'
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { assert, RingsetError } from '@ringset/base/errors.ts'
-import { blob, type Field, list, u16, uint } from '@ringset/base/fields.ts'
-import { hardLimits, name } from '@ringset/protocol/packets/layouts.ts'
-import type { MessageHeader } from '@ringset/protocol/packets/message-header.ts'
-import { parseSession } from '@ringset/protocol/session.ts'
+import { assert, type ErrorCode, RingsetError } from '@ringset/base'
+import { getOrInsert } from '@ringset/base/collections'
+import {
+  ByteReader,
+  type ByteWriter,
+  blob,
+  type Field,
+  list,
+  u16,
+  uint
+} from '@ringset/base/encoding'
+import { parseSession } from '@ringset/protocol'
+import { hardLimits, type MessageHeader, name } from '@ringset/protocol/packets'
 import type { Attempt, Rows } from '@ringset/raft'
-import { type SlotSpace, slotOfKey } from '@ringset/routing-table/slot-of.ts'
+import { type SlotSpace, slotOfKey } from '@ringset/routing-table'
 import type { Ownership } from '../ownership.ts'
 import type { RowReader } from '../rows/row-table.ts'
 import type { SessionRef } from '../sessions/timelines.ts'

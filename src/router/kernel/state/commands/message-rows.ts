@@ -1,4 +1,4 @@
-import { isGroup } from '@ringset/protocol/session.ts'
+import { isGroup } from '@ringset/protocol'
 import type { KernelState } from '../kernel-state.ts'
 import { hasSenderRows } from '../sessions/recent-senders.ts'
 import type { PlannedMessage, Planning } from './command.ts'

@@ -1,6 +1,6 @@
-import { struct, uint } from '@ringset/base/fields.ts'
-import { name } from '@ringset/protocol/packets/layouts.ts'
-import { featureLevels } from '@ringset/routing-table/feature-level.ts'
+import { struct, uint } from '@ringset/base/encoding'
+import { name } from '@ringset/protocol/packets'
+import { featureLevels } from '@ringset/routing-table'
 import { command, ownerCommand } from '../kernel-state.ts'
 import { owned } from './command.ts'
 

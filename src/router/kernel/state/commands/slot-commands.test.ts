@@ -1,7 +1,6 @@
-import { encodeMessage } from '@ringset/protocol/content/stored-message.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { plainHeader } from '@ringset/protocol/packets/message-header.ts'
-import { p2pSession } from '@ringset/protocol/session.ts'
+import { p2pSession } from '@ringset/protocol'
+import { encodeMessage } from '@ringset/protocol/content'
+import { type Message, plainHeader } from '@ringset/protocol/packets'
 import { MapRows } from '@ringset/test/support/map-rows.ts'
 import {
   append,

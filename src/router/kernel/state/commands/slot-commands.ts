@@ -1,11 +1,16 @@
-import { assert } from '@ringset/base/errors.ts'
-import { blob, list, oneOf, struct, text, u16, uint, type ValueOf } from '@ringset/base/fields.ts'
-import { decodeMessage } from '@ringset/protocol/content/stored-message.ts'
-import { eraMessages, isBreak, isNext } from '@ringset/protocol/eras.ts'
-import { base, hardLimits, name, session, sessionState } from '@ringset/protocol/packets/layouts.ts'
-import { messageKinds } from '@ringset/protocol/packets/message-header.ts'
-import { isGroup } from '@ringset/protocol/session.ts'
-import { slotFamily } from '@ringset/routing-table/slot-of.ts'
+import { assert } from '@ringset/base'
+import { blob, list, oneOf, struct, text, u16, uint, type ValueOf } from '@ringset/base/encoding'
+import { eraMessages, isBreak, isGroup, isNext } from '@ringset/protocol'
+import { decodeMessage } from '@ringset/protocol/content'
+import {
+  base,
+  hardLimits,
+  messageKinds,
+  name,
+  session,
+  sessionState
+} from '@ringset/protocol/packets'
+import { slotFamily } from '@ringset/routing-table'
 import type { KernelState } from '../kernel-state.ts'
 import { command } from '../kernel-state.ts'
 import { isStreamingIn } from '../moves/arrival-progress.ts'

@@ -10,10 +10,9 @@
  * - Read cursors are rewound to the last common message, and no further.
  */
 
-import { list, struct, u16, uint, type ValueOf } from '@ringset/base/fields.ts'
-import { session, uid } from '@ringset/protocol/packets/layouts.ts'
-import { featureLevels } from '@ringset/routing-table/feature-level.ts'
-import { slotOfKey } from '@ringset/routing-table/slot-of.ts'
+import { list, struct, u16, uint, type ValueOf } from '@ringset/base/encoding'
+import { session, uid } from '@ringset/protocol/packets'
+import { featureLevels, slotOfKey } from '@ringset/routing-table'
 import type { AppliedEntry } from '../commands/command.ts'
 import { clearSession, dropMessage } from '../commands/slot-commands.ts'
 import type { KernelState } from '../kernel-state.ts'

@@ -1,6 +1,6 @@
-import { bool, id48, optional, struct, text } from '@ringset/base/fields.ts'
-import { name } from '@ringset/protocol/packets/layouts.ts'
-import { setMark } from '@ringset/protocol/set-marks.ts'
+import { bool, id48, optional, struct, text } from '@ringset/base/encoding'
+import { setMark } from '@ringset/protocol'
+import { name } from '@ringset/protocol/packets'
 import { command } from '../kernel-state.ts'
 
 /** The log commands of rollback detection. kernel/leader/fence/fence.ts explains the mechanism. */

@@ -1,5 +1,5 @@
-import { list, struct, u16, uint } from '@ringset/base/fields.ts'
-import { name } from '@ringset/protocol/packets/layouts.ts'
+import { list, struct, u16, uint } from '@ringset/base/encoding'
+import { name } from '@ringset/protocol/packets'
 import { command } from '../kernel-state.ts'
 
 /**

@@ -1,5 +1,5 @@
-import { bool, optional, struct, u16, uint, type ValueOf } from '@ringset/base/fields.ts'
-import { type Message, message, session } from '@ringset/protocol/packets/layouts.ts'
+import { bool, optional, struct, u16, uint, type ValueOf } from '@ringset/base/encoding'
+import { type Message, message, session } from '@ringset/protocol/packets'
 import { groupPrefix, sortable } from '../rows/row-keys.ts'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
 import { SetWideTable } from '../rows/row-table.ts'

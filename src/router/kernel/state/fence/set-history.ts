@@ -14,15 +14,15 @@
  * - An additional proof never lowers the recorded loss.
  */
 
-import { bool, id48, list, optional, struct, uint, type ValueOf } from '@ringset/base/fields.ts'
-import { name } from '@ringset/protocol/packets/layouts.ts'
+import { bool, id48, list, optional, struct, uint, type ValueOf } from '@ringset/base/encoding'
 import {
   marksIn,
   type SetMark,
   type WitnessedMarks,
   withMark,
   witnessedMarks
-} from '@ringset/protocol/set-marks.ts'
+} from '@ringset/protocol'
+import { name } from '@ringset/protocol/packets'
 import { branchesKept } from '@ringset/raft'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
 import { type RowReader, SetWideTable } from '../rows/row-table.ts'

@@ -1,5 +1,5 @@
-import { oneOf, struct, text, uint, type ValueOf } from '@ringset/base/fields.ts'
-import { hardLimits, name } from '@ringset/protocol/packets/layouts.ts'
+import { oneOf, struct, text, uint, type ValueOf } from '@ringset/base/encoding'
+import { hardLimits, name } from '@ringset/protocol/packets'
 import { decodeRow, encodeRow } from '@ringset/raft'
 import type { Ownership } from '../ownership.ts'
 import { slotRowKey } from '../rows/row-keys.ts'

@@ -12,11 +12,11 @@
  * - While no slot is tracked, an entry reads and writes nothing for it.
  */
 
-import { list, struct, text, u16, uint } from '@ringset/base/fields.ts'
-import { hardLimits } from '@ringset/protocol/packets/layouts.ts'
-import { parseSession } from '@ringset/protocol/session.ts'
+import { list, struct, text, u16, uint } from '@ringset/base/encoding'
+import { parseSession } from '@ringset/protocol'
+import { hardLimits } from '@ringset/protocol/packets'
 import { decodeRow, encodeRow, type Rows } from '@ringset/raft'
-import { slotOfKey } from '@ringset/routing-table/slot-of.ts'
+import { slotOfKey } from '@ringset/routing-table'
 import type { Ownership } from '../ownership.ts'
 import { groupPrefix, slotRowKey, slotRowName } from '../rows/row-keys.ts'
 import { isCopied, type Row, type RowCache, type RowCatalog, storedAs } from '../rows/row-kind.ts'

@@ -1,5 +1,5 @@
-import { type Field, list } from '@ringset/base/fields.ts'
-import type { DataClass } from '@ringset/protocol/records/declaration.ts'
+import { type Field, list } from '@ringset/base/encoding'
+import type { DataClass } from '@ringset/protocol/records'
 import type { SessionRef } from '../sessions/timelines.ts'
 import type { Row, RowCatalog } from './row-kind.ts'
 import { type RowOwner, rowOwners } from './row-owners.ts'

@@ -1,4 +1,4 @@
-import { parseSession, peerOf, unescapeUid } from '@ringset/protocol/session.ts'
+import { parseSession, peerOf, unescapeUid } from '@ringset/protocol'
 
 /** Extracts from a row id the uid or other name that determines the row's slot. */
 export interface RowOwner {

@@ -1,4 +1,4 @@
-import { struct, uint } from '@ringset/base/fields.ts'
+import { struct, uint } from '@ringset/base/encoding'
 import { MapRows } from '@ringset/test/support/map-rows.ts'
 import { describe, expect, it } from 'vitest'
 import { type Row, RowCatalog, storedAs } from './row-kind.ts'

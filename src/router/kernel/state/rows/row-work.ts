@@ -1,4 +1,4 @@
-import { prices, type WorkMeter } from '@ringset/protocol/work/work.ts'
+import { prices, type WorkMeter } from '@ringset/protocol/packets'
 import type { LiveRow, Rows } from '@ringset/raft'
 
 /**

@@ -1,6 +1,6 @@
-import { groupSession, p2pSession, parseSession } from '@ringset/protocol/session.ts'
+import { groupSession, p2pSession, parseSession } from '@ringset/protocol'
 import type { RowPage, RowRange } from '@ringset/raft'
-import { slotOfKey } from '@ringset/routing-table/slot-of.ts'
+import { slotOfKey } from '@ringset/routing-table'
 import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { RouterMachine } from '#router-machine.ts'

@@ -1,5 +1,5 @@
 import type { RowPage, RowRange } from '@ringset/raft'
-import { type SlotSpace, slotOfKey } from '@ringset/routing-table/slot-of.ts'
+import { type SlotSpace, slotOfKey } from '@ringset/routing-table'
 import { groupPrefix, slotPrefix, slotRowName } from './row-keys.ts'
 import type { RowCatalog, SlotRowKind } from './row-kind.ts'
 

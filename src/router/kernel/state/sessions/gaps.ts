@@ -1,5 +1,5 @@
-import { list, struct, u16, uint } from '@ringset/base/fields.ts'
-import { session } from '@ringset/protocol/packets/layouts.ts'
+import { list, struct, u16, uint } from '@ringset/base/encoding'
+import { session } from '@ringset/protocol/packets'
 import type { Row, RowCatalog } from '../rows/row-kind.ts'
 import { type RowReader, SetWideTable } from '../rows/row-table.ts'
 

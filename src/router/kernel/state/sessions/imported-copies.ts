@@ -1,4 +1,4 @@
-import { uint } from '@ringset/base/fields.ts'
+import { uint } from '@ringset/base/encoding'
 import type { Rows } from '@ringset/raft'
 import { decodeRow, encodeRow } from '@ringset/raft'
 import { slotRowKey } from '../rows/row-keys.ts'

@@ -1,6 +1,5 @@
-import { firstKeyId } from '@ringset/protocol/message-key.ts'
-import { blankChange } from '@ringset/protocol/packets/group-layouts.ts'
-import { parseSession } from '@ringset/protocol/session.ts'
+import { firstKeyId, parseSession } from '@ringset/protocol'
+import { blankChange } from '@ringset/protocol/packets'
 import { UserWorld } from '@ringset/test/support/user-world.ts'
 import { expect, it } from 'vitest'
 import { defaultRouterLimits } from '#kernel/limits.ts'

@@ -15,9 +15,16 @@
  * - A bucket has exactly one index row while it has keys.
  */
 
-import { ByteReader } from '@ringset/base/bytes.ts'
-import { id48, list, optional, struct, uint, type ValueOf } from '@ringset/base/fields.ts'
-import { escapeUid } from '@ringset/protocol/session.ts'
+import {
+  ByteReader,
+  id48,
+  list,
+  optional,
+  struct,
+  uint,
+  type ValueOf
+} from '@ringset/base/encoding'
+import { escapeUid } from '@ringset/protocol'
 import type { Rows } from '@ringset/raft'
 import { rowContent } from '@ringset/raft'
 import { groupPrefix, slotRowName, sortable } from '../rows/row-keys.ts'

@@ -1,6 +1,6 @@
-import { isGroup, parseSession } from '@ringset/protocol/session.ts'
+import { isGroup, parseSession } from '@ringset/protocol'
 import type { Rows } from '@ringset/raft'
-import { type SlotSpace, slotOfKey } from '@ringset/routing-table/slot-of.ts'
+import { type SlotSpace, slotOfKey } from '@ringset/routing-table'
 import type { AppliedEntry } from '../commands/command.ts'
 import type { CountersTable } from '../counters.ts'
 import type { Ownership } from '../ownership.ts'

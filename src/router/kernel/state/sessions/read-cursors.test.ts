@@ -1,8 +1,6 @@
-import { decodeMessage } from '@ringset/protocol/content/stored-message.ts'
-import { ordinalOf } from '@ringset/protocol/eras.ts'
-import type { ReadState } from '@ringset/protocol/packets/layouts.ts'
-import { messageKinds, plainHeader } from '@ringset/protocol/packets/message-header.ts'
-import { memberIndexOf, p2pSession } from '@ringset/protocol/session.ts'
+import { memberIndexOf, ordinalOf, p2pSession } from '@ringset/protocol'
+import { decodeMessage } from '@ringset/protocol/content'
+import { messageKinds, plainHeader, type ReadState } from '@ringset/protocol/packets'
 import { MapRows } from '@ringset/test/support/map-rows.ts'
 import {
   append,

@@ -1,4 +1,4 @@
-import { ByteReader, type ByteWriter } from '@ringset/base/bytes.ts'
+import { ByteReader, type ByteWriter } from '@ringset/base/encoding'
 
 /*
  * A session's most recent senders, with their deduplication state. They are packed into one latin1

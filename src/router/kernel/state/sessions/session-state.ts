@@ -1,7 +1,12 @@
-import { ByteReader, ByteWriter } from '@ringset/base/bytes.ts'
-import { decodeMessage, encodeMessage } from '@ringset/protocol/content/stored-message.ts'
-import { type Message, type SessionState, sessionState } from '@ringset/protocol/packets/layouts.ts'
-import { isContent, isThreadOnly } from '@ringset/protocol/packets/message-header.ts'
+import { ByteReader, ByteWriter } from '@ringset/base/encoding'
+import { decodeMessage, encodeMessage } from '@ringset/protocol/content'
+import {
+  isContent,
+  isThreadOnly,
+  type Message,
+  type SessionState,
+  sessionState
+} from '@ringset/protocol/packets'
 import type { RowReader } from '../rows/row-table.ts'
 import { senderIndex } from './read-cursors.ts'
 import { newState, type OwnState, type SessionRow } from './sessions.ts'

@@ -1,5 +1,4 @@
-import { firstKeyId } from '@ringset/protocol/message-key.ts'
-import type { AppendOrder } from '@ringset/protocol/message-order.ts'
+import { type AppendOrder, firstKeyId } from '@ringset/protocol'
 import { MapRows } from '@ringset/test/support/map-rows.ts'
 import {
   type AppendSpec,

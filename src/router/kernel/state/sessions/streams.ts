@@ -8,9 +8,9 @@
  * once that position has reached its `after`.
  */
 
-import type { ByteReader, ByteWriter } from '@ringset/base/bytes.ts'
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import type { AppendOrder } from '@ringset/protocol/message-order.ts'
+import type { ErrorCode } from '@ringset/base'
+import type { ByteReader, ByteWriter } from '@ringset/base/encoding'
+import type { AppendOrder } from '@ringset/protocol'
 
 /** The number of streams remembered per device and session. Each browser tab has its own stream. */
 export const streamsMax = 8

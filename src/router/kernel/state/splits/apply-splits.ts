@@ -1,7 +1,12 @@
-import { parseSession } from '@ringset/protocol/session.ts'
+import { parseSession } from '@ringset/protocol'
 import type { Rows } from '@ringset/raft'
-import { parentSlot, type SlotSpace, slotOfKey, slotTotal } from '@ringset/routing-table/slot-of.ts'
-import type { Split } from '@ringset/routing-table/table.ts'
+import {
+  parentSlot,
+  type SlotSpace,
+  type Split,
+  slotOfKey,
+  slotTotal
+} from '@ringset/routing-table'
 import type { KernelState } from '../kernel-state.ts'
 import { slotRowKey } from '../rows/row-keys.ts'
 import type { RowCatalog } from '../rows/row-kind.ts'

@@ -1,4 +1,4 @@
-import { bool, list, struct, u16, uint, type ValueOf } from '@ringset/base/fields.ts'
+import { bool, list, struct, u16, uint, type ValueOf } from '@ringset/base/encoding'
 import type { Ownership } from '../ownership.ts'
 import { groupPrefix } from '../rows/row-keys.ts'
 import type { Row, RowCatalog } from '../rows/row-kind.ts'

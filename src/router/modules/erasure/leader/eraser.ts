@@ -1,5 +1,5 @@
 import { noTenant } from '@ringset/limits'
-import { sameTenant } from '@ringset/routing-table/tenants.ts'
+import { sameTenant } from '@ringset/routing-table'
 import { DueSlots } from '#kernel/leader/due-slots.ts'
 import { idle, type Steps, type Task } from '#kernel/leader/tasks.ts'
 import type { UserRef } from '#kernel/state/sessions/sessions.ts'

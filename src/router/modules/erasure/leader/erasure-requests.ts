@@ -8,14 +8,10 @@
  * request a step that deletes.
  */
 
-import type { ByteWriter } from '@ringset/base/bytes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
-import { isFrom } from '@ringset/protocol/endpoint.ts'
-import { blankChange } from '@ringset/protocol/packets/group-layouts.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
-import { checkUid, isGroup } from '@ringset/protocol/session.ts'
+import { RingsetError } from '@ringset/base'
+import type { ByteWriter } from '@ringset/base/encoding'
+import { checkUid, type EndpointId, isFrom, isGroup } from '@ringset/protocol'
+import { blankChange, type Packet, type PayloadOf } from '@ringset/protocol/packets'
 import type { GroupRequests } from '#conversation/groups/leader/group-requests.ts'
 import { memberRefusal } from '#conversation/groups/state/group-rules.ts'
 import type { SenderPage } from '#conversation/retention/leader/archive.ts'

@@ -1,4 +1,4 @@
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import type { PayloadOf } from '@ringset/protocol/packets'
 import type { RowRange } from '@ringset/raft'
 import { readPage } from '#kernel/leader/steps.ts'
 import type { Steps } from '#kernel/leader/tasks.ts'

@@ -1,5 +1,5 @@
-import { decodeMessage } from '@ringset/protocol/content/stored-message.ts'
-import type { MsgidRange } from '@ringset/protocol/packets/group-layouts.ts'
+import { decodeMessage } from '@ringset/protocol/content'
+import type { MsgidRange } from '@ringset/protocol/packets'
 import { LRUCache } from 'lru-cache'
 import { type SessionRow, storedMessages } from '#kernel/state/sessions/sessions.ts'
 import { firstMessage } from '#kernel/state/sessions/timelines.ts'

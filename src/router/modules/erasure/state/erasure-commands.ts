@@ -1,11 +1,16 @@
-import { list, struct, u16, uint } from '@ringset/base/fields.ts'
-import { platformBytes } from '@ringset/base/platform-bytes.ts'
-import { messageTypes } from '@ringset/protocol/content/message-check.ts'
-import { decodeMessage, isRecalled } from '@ringset/protocol/content/stored-message.ts'
-import { defaultConversationSettings } from '@ringset/protocol/packets/conversation-layouts.ts'
-import { type Message, name, session, uid } from '@ringset/protocol/packets/layouts.ts'
-import { isContent, messageKinds } from '@ringset/protocol/packets/message-header.ts'
-import { erasureTask, recordKey } from '@ringset/protocol/packets/record-kinds.ts'
+import { list, platformBytes, struct, u16, uint } from '@ringset/base/encoding'
+import { decodeMessage, isRecalled, messageTypes } from '@ringset/protocol/content'
+import {
+  defaultConversationSettings,
+  erasureTask,
+  isContent,
+  type Message,
+  messageKinds,
+  name,
+  recordKey,
+  session,
+  uid
+} from '@ringset/protocol/packets'
 import { noBody } from '#conversation/messages/state/amendments.ts'
 import { logRecall } from '#conversation/revocations/state/session-revocations.ts'
 import { logErasure, withRevocationLog } from '#conversation/revocations/state/user-revocations.ts'

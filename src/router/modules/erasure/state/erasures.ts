@@ -1,5 +1,5 @@
-import { list, struct, u16, uint, type ValueOf } from '@ringset/base/fields.ts'
-import { uid } from '@ringset/protocol/packets/layouts.ts'
+import { list, struct, u16, uint, type ValueOf } from '@ringset/base/encoding'
+import { uid } from '@ringset/protocol/packets'
 import { decodeRow } from '@ringset/raft'
 import type { Ownership } from '#kernel/state/ownership.ts'
 import type { SlotRowName } from '#kernel/state/rows/row-keys.ts'

@@ -1,4 +1,4 @@
-import { isProduction } from '@ringset/routing-table/lineage.ts'
+import { isProduction } from '@ringset/routing-table'
 import type { Inventory } from '#conversation/retention/leader/archive.ts'
 import { type ArchivePosition, covers } from '#conversation/retention/leader/archive-position.ts'
 import { resultOf } from '#kernel/leader/steps.ts'

@@ -1,8 +1,11 @@
-import { decodeMessage } from '@ringset/protocol/content/stored-message.ts'
-import type { DeadLetterAction, EventOutcome } from '@ringset/protocol/packets/event-kinds.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { isContent } from '@ringset/protocol/packets/message-header.ts'
-import { parseSession } from '@ringset/protocol/session.ts'
+import { parseSession } from '@ringset/protocol'
+import { decodeMessage } from '@ringset/protocol/content'
+import {
+  type DeadLetterAction,
+  type EventOutcome,
+  isContent,
+  type PayloadOf
+} from '@ringset/protocol/packets'
 import { brief, UserWorld } from '@ringset/test/support/user-world.ts'
 import { expect, it } from 'vitest'
 import { defaultRouterLimits } from '#kernel/limits.ts'

@@ -1,10 +1,6 @@
-import { decodeMessage } from '@ringset/protocol/content/stored-message.ts'
-import {
-  eventLimits,
-  type JournalEvent,
-  type SlotPosition
-} from '@ringset/protocol/packets/event-kinds.ts'
-import { notificationLimits } from '@ringset/protocol/push/notification-kinds.ts'
+import { decodeMessage } from '@ringset/protocol/content'
+import { notificationLimits } from '@ringset/protocol/features'
+import { eventLimits, type JournalEvent, type SlotPosition } from '@ringset/protocol/packets'
 import type { RowPage } from '@ringset/raft'
 import { rowContent } from '@ringset/raft'
 import { baseRows } from '#conversation/retention/state/retention.ts'

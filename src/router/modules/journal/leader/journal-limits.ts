@@ -1,4 +1,4 @@
-import { type JournalTimes, stricterJournal } from '@ringset/protocol/stricter-limits.ts'
+import { type JournalTimes, stricterJournal } from '@ringset/protocol'
 import { Grace } from '#conversation/retention/leader/grace.ts'
 import { retentionCommands } from '#conversation/retention/state/retention-commands.ts'
 import { propose } from '#kernel/leader/steps.ts'

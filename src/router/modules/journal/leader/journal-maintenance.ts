@@ -3,7 +3,7 @@
  * that have ended without an event.
  */
 
-import { slotTotal } from '@ringset/routing-table/slot-of.ts'
+import { slotTotal } from '@ringset/routing-table'
 import { DueSlots } from '#kernel/leader/due-slots.ts'
 import { commit, eachPage, propose, resultOf } from '#kernel/leader/steps.ts'
 import { idle, type Steps } from '#kernel/leader/tasks.ts'

@@ -1,5 +1,5 @@
-import type { EventFact } from '@ringset/protocol/packets/event-kinds.ts'
-import type { Notification } from '@ringset/protocol/push/notification-kinds.ts'
+import type { Notification } from '@ringset/protocol/features'
+import type { EventFact } from '@ringset/protocol/packets'
 import type { Term } from '#conversation/term.ts'
 import type { JournalState } from '../state/journal.ts'
 import type { EventOptions } from './event-options.ts'

@@ -1,11 +1,6 @@
-import {
-  decodeMessage,
-  encodeMessage,
-  isRecalled
-} from '@ringset/protocol/content/stored-message.ts'
-import { eventLimits, type JournalEvent } from '@ringset/protocol/packets/event-kinds.ts'
-import { isContent } from '@ringset/protocol/packets/message-header.ts'
-import { isGroup, namesOfSession } from '@ringset/protocol/session.ts'
+import { isGroup, namesOfSession } from '@ringset/protocol'
+import { decodeMessage, encodeMessage, isRecalled } from '@ringset/protocol/content'
+import { eventLimits, isContent, type JournalEvent } from '@ringset/protocol/packets'
 import { smallGroupMembers } from '#conversation/groups/leader/small-groups.ts'
 import { wasMemberAt } from '#conversation/groups/state/member.ts'
 import { messageViewOf, sessionRowOf } from '#conversation/messages/leader/user-views.ts'

@@ -1,8 +1,11 @@
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
-import { type eventKinds, eventLimits } from '@ringset/protocol/packets/event-kinds.ts'
-import type { RequestKind } from '@ringset/protocol/packets/kinds.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
+import type { ErrorCode } from '@ringset/base'
+import type { EndpointId } from '@ringset/protocol'
+import {
+  type eventKinds,
+  eventLimits,
+  type Packet,
+  type RequestKind
+} from '@ringset/protocol/packets'
 import type { HandlerTable } from '#kernel/leader/requests/handler.ts'
 import type { EventSource } from './event-source.ts'
 import type { JournalTerm } from './journal-term.ts'

@@ -1,11 +1,11 @@
-import { list, oneOf, struct, u16, uint } from '@ringset/base/fields.ts'
+import { list, oneOf, struct, u16, uint } from '@ringset/base/encoding'
 import {
   type EventOutcome,
   eventLimits,
   eventOutcome,
+  name,
   type SlotPosition
-} from '@ringset/protocol/packets/event-kinds.ts'
-import { name } from '@ringset/protocol/packets/layouts.ts'
+} from '@ringset/protocol/packets'
 import { commandsFor, namesIn, owned } from '#kernel/state/commands/command.ts'
 import type { RowReader } from '#kernel/state/rows/row-table.ts'
 import type { Journal, JournalState } from './journal.ts'

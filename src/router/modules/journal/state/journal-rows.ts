@@ -1,5 +1,6 @@
-import { ByteReader, ByteWriter } from '@ringset/base/bytes.ts'
 import {
+  ByteReader,
+  ByteWriter,
   bool,
   id48,
   list,
@@ -8,13 +9,15 @@ import {
   text,
   uint,
   type ValueOf
-} from '@ringset/base/fields.ts'
+} from '@ringset/base/encoding'
 import {
   deadLetterFields,
+  device,
+  hardLimits,
   type JournalItem,
-  journalItem
-} from '@ringset/protocol/packets/event-kinds.ts'
-import { device, hardLimits, name } from '@ringset/protocol/packets/layouts.ts'
+  journalItem,
+  name
+} from '@ringset/protocol/packets'
 import { slotRowKey, sortable } from '#kernel/state/rows/row-keys.ts'
 import {
   type CachedRowKind,

@@ -2,9 +2,9 @@ import {
   type DisconnectReason,
   type EventFact,
   type JournalItem,
-  journalItem
-} from '@ringset/protocol/packets/event-kinds.ts'
-import type { Route } from '@ringset/protocol/packets/layouts.ts'
+  journalItem,
+  type Route
+} from '@ringset/protocol/packets'
 import type { Rows } from '@ringset/raft'
 import { rowContent, storedRow } from '@ringset/raft'
 import type { RouterState } from '#conversation/router-state.ts'

@@ -1,12 +1,12 @@
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
-import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
+import type { EndpointId } from '@ringset/protocol'
 import {
   type Notification,
   type NotificationRef,
   notificationLimits
-} from '@ringset/protocol/push/notification-kinds.ts'
-import type { Subscription } from '@ringset/protocol/records/device-records.ts'
-import { isDrainedService } from '@ringset/routing-table/zones.ts'
+} from '@ringset/protocol/features'
+import { type Packet, packet } from '@ringset/protocol/packets'
+import type { Subscription } from '@ringset/protocol/records'
+import { isDrainedService } from '@ringset/routing-table'
 import { journalCommands } from '#modules/journal/state/journal-commands.ts'
 import type { NotificationTerm } from './notification-term.ts'
 import { currentNotification } from './notification-view.ts'

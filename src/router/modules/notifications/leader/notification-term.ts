@@ -1,4 +1,4 @@
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
+import type { EndpointId } from '@ringset/protocol'
 import type { Term } from '#conversation/term.ts'
 
 /** The `push` section of the configuration. The values may change while the router runs. */

@@ -1,23 +1,24 @@
-import { callStepOf } from '@ringset/protocol/calls/call-messages.ts'
-import { callLimits } from '@ringset/protocol/calls/call-types.ts'
-import { messageTypes } from '@ringset/protocol/content/message-check.ts'
-import { isRecalled } from '@ringset/protocol/content/stored-message.ts'
-import { chosenLevel } from '@ringset/protocol/packets/conversation-layouts.ts'
-import type { Message, ReadState } from '@ringset/protocol/packets/layouts.ts'
-import { isContent, isThreadOnly } from '@ringset/protocol/packets/message-header.ts'
+import { isGroup } from '@ringset/protocol'
+import { isRecalled, messageTypes } from '@ringset/protocol/content'
 import {
+  callLimits,
+  callStepOf,
+  levelInForce,
   type Notification,
   type NotificationRef,
-  notificationLimits
-} from '@ringset/protocol/push/notification-kinds.ts'
-import {
-  levelInForce,
   type NotifyLevel,
+  notificationLimits,
   notifiedCount,
   notifiedReplies
-} from '@ringset/protocol/push/notify-level.ts'
-import type { Subscription } from '@ringset/protocol/records/device-records.ts'
-import { isGroup } from '@ringset/protocol/session.ts'
+} from '@ringset/protocol/features'
+import {
+  chosenLevel,
+  isContent,
+  isThreadOnly,
+  type Message,
+  type ReadState
+} from '@ringset/protocol/packets'
+import type { Subscription } from '@ringset/protocol/records'
 import {
   blocks,
   listedParticipant,

@@ -1,13 +1,14 @@
-import { groupLimits } from '@ringset/protocol/packets/group-layouts.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { type MessageHeader, plainHeader } from '@ringset/protocol/packets/message-header.ts'
-import { answer } from '@ringset/protocol/packets/packet.ts'
-import { recordKey } from '@ringset/protocol/packets/record-kinds.ts'
-import type { Notification } from '@ringset/protocol/push/notification-kinds.ts'
-import type { QuietHours } from '@ringset/protocol/push/quiet-hours.ts'
-import { pushRecords, type Subscription } from '@ringset/protocol/records/device-records.ts'
-import { personalRecords } from '@ringset/protocol/records/personal-records.ts'
-import { groupSession, p2pSession } from '@ringset/protocol/session.ts'
+import { groupSession, p2pSession } from '@ringset/protocol'
+import type { Notification, QuietHours } from '@ringset/protocol/features'
+import {
+  answer,
+  groupLimits,
+  type MessageHeader,
+  type PayloadOf,
+  plainHeader,
+  recordKey
+} from '@ringset/protocol/packets'
+import { personalRecords, pushRecords, type Subscription } from '@ringset/protocol/records'
 import { route } from '@ringset/test/support/router-entries.ts'
 import { uidsOf } from '@ringset/test/support/router-table.ts'
 import { UserWorld } from '@ringset/test/support/user-world.ts'

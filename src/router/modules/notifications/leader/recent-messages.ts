@@ -1,4 +1,4 @@
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
+import type { Message } from '@ringset/protocol/packets'
 import type { Host } from '#conversation/host.ts'
 import { sessionRowOf } from '#conversation/messages/leader/user-views.ts'
 import type { Steps } from '#kernel/leader/tasks.ts'

@@ -1,5 +1,5 @@
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import { readSession } from '@ringset/protocol/session.ts'
+import { readSession } from '@ringset/protocol'
+import type { PayloadOf } from '@ringset/protocol/packets'
 import { sessionRowOf, userOf } from '#conversation/messages/leader/user-views.ts'
 import { atAllUsers, atKey } from '#kernel/leader/requests/admit.ts'
 import type { HandlerTable } from '#kernel/leader/requests/handler.ts'

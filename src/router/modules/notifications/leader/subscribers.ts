@@ -1,11 +1,14 @@
-import { chosenLevel } from '@ringset/protocol/packets/conversation-layouts.ts'
-import type { MessageHeader } from '@ringset/protocol/packets/message-header.ts'
-import { isCrowded } from '@ringset/protocol/push/notify-level.ts'
-import { isQuiet } from '@ringset/protocol/push/quiet-hours.ts'
-import { type Declaration, decodeValue, keyIn } from '@ringset/protocol/records/declaration.ts'
-import { pushRecords, type Subscription } from '@ringset/protocol/records/device-records.ts'
-import { personalRecords } from '@ringset/protocol/records/personal-records.ts'
-import { credentialRefusal } from '@ringset/routing-table/access/credentials.ts'
+import { isCrowded, isQuiet } from '@ringset/protocol/features'
+import { chosenLevel, type MessageHeader } from '@ringset/protocol/packets'
+import {
+  type Declaration,
+  decodeValue,
+  keyIn,
+  personalRecords,
+  pushRecords,
+  type Subscription
+} from '@ringset/protocol/records'
+import { credentialRefusal } from '@ringset/routing-table/access'
 import type { GroupRef } from '#conversation/groups/state/groups.ts'
 import { userOf } from '#conversation/messages/leader/user-views.ts'
 import type { UserRef } from '#kernel/state/sessions/sessions.ts'

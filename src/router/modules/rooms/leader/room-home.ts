@@ -1,15 +1,22 @@
-import type { ByteWriter } from '@ringset/base/bytes.ts'
-import { getOrInsert } from '@ringset/base/collections/lookup.ts'
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
+import { type ErrorCode, RingsetError } from '@ringset/base'
+import { getOrInsert } from '@ringset/base/collections'
+import type { ByteWriter } from '@ringset/base/encoding'
 import { Limiter } from '@ringset/limits'
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
-import { isBackEnd, isFrom } from '@ringset/protocol/endpoint.ts'
-import { type Packet, packet } from '@ringset/protocol/packets/packet.ts'
-import type { RoomMessage, RoomSettings } from '@ringset/protocol/packets/room-kinds.ts'
-import { checkRoomMessage, leastCostBytes } from '@ringset/protocol/room.ts'
-import { checkUid } from '@ringset/protocol/session.ts'
-import { workOfValue } from '@ringset/protocol/work/work.ts'
+import {
+  checkRoomMessage,
+  checkUid,
+  type EndpointId,
+  isBackEnd,
+  isFrom,
+  leastCostBytes
+} from '@ringset/protocol'
+import {
+  type Packet,
+  packet,
+  type RoomMessage,
+  type RoomSettings,
+  workOfValue
+} from '@ringset/protocol/packets'
 import type { Host } from '#conversation/host.ts'
 import type { TenantQuota } from '#conversation/retention/leader/tenant-quota.ts'
 import type { Term } from '#conversation/term.ts'

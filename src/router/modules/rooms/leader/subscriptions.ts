@@ -1,6 +1,5 @@
-import type { EndpointId } from '@ringset/protocol/endpoint.ts'
-import type { Packet } from '@ringset/protocol/packets/packet.ts'
-import type { RoleEnv } from '@ringset/protocol/role.ts'
+import type { EndpointId, RoleEnv } from '@ringset/protocol'
+import type { Packet } from '@ringset/protocol/packets'
 
 /** A gateway loses all its subscriptions after this time without a request. */
 const leaseMs = 5_000

@@ -1,12 +1,12 @@
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { bool, struct } from '@ringset/base/fields.ts'
+import type { ErrorCode } from '@ringset/base'
+import { bool, struct } from '@ringset/base/encoding'
 import {
   type RoomSettings,
   roomChange,
   roomLimits,
   roomPublication
-} from '@ringset/protocol/packets/room-kinds.ts'
-import { listChanges } from '@ringset/protocol/revocations/revocations.ts'
+} from '@ringset/protocol/packets'
+import { listChanges } from '@ringset/protocol/records'
 import { commandError, commandsFor, owned } from '#kernel/state/commands/command.ts'
 import type { RoomState } from './rooms.ts'
 

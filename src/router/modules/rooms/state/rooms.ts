@@ -1,13 +1,12 @@
-import { id48, list, struct, uint } from '@ringset/base/fields.ts'
-import { emptyHash, extendHash, hashValue } from '@ringset/base/text-hash.ts'
+import { emptyHash, extendHash, hashValue, id48, list, struct, uint } from '@ringset/base/encoding'
+import { newestWithin } from '@ringset/protocol'
 import {
   type RoomMessage,
   type RoomSettings,
   roomLimits,
   roomMessage,
   roomSettings
-} from '@ringset/protocol/packets/room-kinds.ts'
-import { newestWithin } from '@ringset/protocol/room.ts'
+} from '@ringset/protocol/packets'
 import { storedOverheadBytes } from '#conversation/retention/state/stored-bytes.ts'
 import type { TenantBytes } from '#conversation/retention/state/tenant-bytes.ts'
 import type { RouterState } from '#conversation/router-state.ts'

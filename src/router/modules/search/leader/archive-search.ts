@@ -1,6 +1,5 @@
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { messageKinds } from '@ringset/protocol/packets/message-header.ts'
-import { compare, type SearchPosition } from '@ringset/protocol/search/position.ts'
+import { compare, type SearchPosition } from '@ringset/protocol/features'
+import { type Message, messageKinds } from '@ringset/protocol/packets'
 import type { Host } from '#conversation/host.ts'
 import { unlessWithheld } from '#conversation/messages/state/message-view.ts'
 import type { Candidates } from '#conversation/retention/leader/archive.ts'

@@ -1,5 +1,5 @@
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import type { SearchPosition } from '@ringset/protocol/search/position.ts'
+import type { SearchPosition } from '@ringset/protocol/features'
+import type { Message } from '@ringset/protocol/packets'
 import type { Steps } from '#kernel/leader/tasks.ts'
 import type { SearchedSession } from './searched-session.ts'
 

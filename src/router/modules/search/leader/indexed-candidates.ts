@@ -1,8 +1,12 @@
-import { Heap } from '@ringset/base/collections/heap.ts'
-import { queryKeys, replacedKey } from '@ringset/protocol/search/index-keys.ts'
-import { compare, type SearchPosition } from '@ringset/protocol/search/position.ts'
-import type { SearchQuery } from '@ringset/protocol/search/words.ts'
-import { prices } from '@ringset/protocol/work/work.ts'
+import { Heap } from '@ringset/base/collections'
+import {
+  compare,
+  queryKeys,
+  replacedKey,
+  type SearchPosition,
+  type SearchQuery
+} from '@ringset/protocol/features'
+import { prices } from '@ringset/protocol/packets'
 import type { Host } from '#conversation/host.ts'
 import type { Steps } from '#kernel/leader/tasks.ts'
 import {

@@ -1,8 +1,10 @@
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { isContent, messageBytes } from '@ringset/protocol/packets/message-header.ts'
-import { compare, placeText, type SearchPosition } from '@ringset/protocol/search/position.ts'
-import type { SearchQuery } from '@ringset/protocol/search/words.ts'
+import {
+  compare,
+  placeText,
+  type SearchPosition,
+  type SearchQuery
+} from '@ringset/protocol/features'
+import { isContent, type Message, messageBytes, type PayloadOf } from '@ringset/protocol/packets'
 import type { RowWork } from '#kernel/state/rows/row-work.ts'
 
 /** The price of a unit of `SearchQuery.takeWork`. */

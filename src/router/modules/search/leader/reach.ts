@@ -1,4 +1,4 @@
-import { namesOfSession } from '@ringset/protocol/session.ts'
+import { namesOfSession } from '@ringset/protocol'
 import type { Member } from '#conversation/groups/state/member.ts'
 import type { Host } from '#conversation/host.ts'
 import type { Steps } from '#kernel/leader/tasks.ts'

@@ -1,4 +1,4 @@
-import { checkUid } from '@ringset/protocol/session.ts'
+import { checkUid } from '@ringset/protocol'
 import type { Term } from '#conversation/term.ts'
 import type { CopyBarrier } from '#kernel/leader/channels/copy-barrier.ts'
 import { atSlot, atUser } from '#kernel/leader/requests/admit.ts'

@@ -7,18 +7,17 @@
  * built, the response comes early, and `next` says how far back the search has come.
  */
 
-import type { ErrorCode } from '@ringset/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/base/errors.ts'
-import type { PayloadOf } from '@ringset/protocol/packets/kinds.ts'
+import { type ErrorCode, RingsetError } from '@ringset/base'
+import { isGroup, parseSession } from '@ringset/protocol'
 import {
   compare,
   parsePlace,
   placeBefore,
   placeText,
-  type SearchPosition
-} from '@ringset/protocol/search/position.ts'
-import { SearchQuery } from '@ringset/protocol/search/words.ts'
-import { isGroup, parseSession } from '@ringset/protocol/session.ts'
+  type SearchPosition,
+  SearchQuery
+} from '@ringset/protocol/features'
+import type { PayloadOf } from '@ringset/protocol/packets'
 import { type Member, newcomer } from '#conversation/groups/state/member.ts'
 import type { Host } from '#conversation/host.ts'
 import { isSeparated, mayVisit } from '#conversation/messages/leader/access.ts'

@@ -1,8 +1,7 @@
-import { decodeMessage } from '@ringset/protocol/content/stored-message.ts'
-import type { MsgidRange } from '@ringset/protocol/packets/group-layouts.ts'
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { compare, type SearchPosition } from '@ringset/protocol/search/position.ts'
-import { routingKeyOf } from '@ringset/protocol/session.ts'
+import { routingKeyOf } from '@ringset/protocol'
+import { decodeMessage } from '@ringset/protocol/content'
+import { compare, type SearchPosition } from '@ringset/protocol/features'
+import type { Message, MsgidRange } from '@ringset/protocol/packets'
 import { type Member, readableRanges } from '#conversation/groups/state/member.ts'
 import type { Host } from '#conversation/host.ts'
 import {

@@ -1,6 +1,5 @@
-import { probePrefix } from '@ringset/protocol/records/directory-records.ts'
-import { countedDays, dayOf, partitionOf } from '@ringset/protocol/statistics/set-stats.ts'
-import { UserSketch } from '@ringset/protocol/statistics/user-sketch.ts'
+import { countedDays, dayOf, partitionOf, UserSketch } from '@ringset/protocol/features'
+import { probePrefix } from '@ringset/protocol/records'
 import type { Host } from '#conversation/host.ts'
 
 /**

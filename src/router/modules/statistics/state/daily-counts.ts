@@ -1,13 +1,8 @@
-import { bool, list, struct, uint } from '@ringset/base/fields.ts'
-import { probePrefix } from '@ringset/protocol/records/directory-records.ts'
-import { routingKeyOf } from '@ringset/protocol/session.ts'
-import {
-  countedDays,
-  type DayCounts,
-  dayOf,
-  partitionOf
-} from '@ringset/protocol/statistics/set-stats.ts'
-import { type SlotSpace, slotOfKey } from '@ringset/routing-table/slot-of.ts'
+import { bool, list, struct, uint } from '@ringset/base/encoding'
+import { routingKeyOf } from '@ringset/protocol'
+import { countedDays, type DayCounts, dayOf, partitionOf } from '@ringset/protocol/features'
+import { probePrefix } from '@ringset/protocol/records'
+import { type SlotSpace, slotOfKey } from '@ringset/routing-table'
 import type { RouterState } from '#conversation/router-state.ts'
 import type { Presence } from '#conversation/users/state/presence.ts'
 import type { SetHistory } from '#kernel/state/fence/set-history.ts'

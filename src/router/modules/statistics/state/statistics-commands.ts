@@ -1,4 +1,4 @@
-import { struct } from '@ringset/base/fields.ts'
+import { struct } from '@ringset/base/encoding'
 import { commandsFor } from '#kernel/state/commands/command.ts'
 import type { StatisticsState } from './daily-counts.ts'
 

@@ -1,4 +1,4 @@
-import { Prng } from '@ringset/base/prng.ts'
+import { Prng } from '@ringset/base'
 import { expect, test } from 'vitest'
 import { encodePostings, type NewDocument, Postings } from './postings.ts'
 

@@ -9,8 +9,7 @@
  * A look-up reads two small ranges, so the buffer need not be in memory.
  */
 
-import { keyBits } from '@ringset/protocol/search/index-keys.ts'
-import { compare, type SearchPosition } from '@ringset/protocol/search/position.ts'
+import { compare, keyBits, type SearchPosition } from '@ringset/protocol/features'
 import { BitReader, BitWriter, log2, paddingBytes } from './bits.ts'
 
 /** One version of a message's text. Its position is that of the message. */

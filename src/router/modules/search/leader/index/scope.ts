@@ -1,4 +1,4 @@
-import type { MsgidRange } from '@ringset/protocol/packets/group-layouts.ts'
+import type { MsgidRange } from '@ringset/protocol/packets'
 import type { UserRef } from '#kernel/state/sessions/sessions.ts'
 import type { IndexJob } from './index-job.ts'
 import type { Postings, Range } from './postings.ts'

@@ -17,8 +17,7 @@
  * - The keys of a removed or replaced text are discarded within `purgeEveryMs`.
  */
 
-import type { Message } from '@ringset/protocol/packets/layouts.ts'
-import { messageKinds } from '@ringset/protocol/packets/message-header.ts'
+import { type Message, messageKinds } from '@ringset/protocol/packets'
 import { userOf } from '#conversation/messages/leader/user-views.ts'
 import type { Steps } from '#kernel/leader/tasks.ts'
 import { timelineKeyParts } from '#kernel/state/sessions/timelines.ts'
