@@ -40,7 +40,7 @@ describe('the files for gateways and entry points on this machine', () => {
     const config = { ...shape, tls: { certificate, key }, entry }
     expect(clientFiles(parseConfig(config))).toMatchObject([
       { level: 'fail', text: expect.stringContaining('are not a matching certificate and key') },
-      { level: 'fail', text: `${secretFile} cannot be read` }
+      { level: 'fail', text: `${secretFile} cannot be read (ENOENT)` }
     ])
     const elsewhere = parseConfig({
       ...config,
