@@ -59,11 +59,16 @@ async function readFormat(directory: string): Promise<number | undefined> {
   throw new RingsetError('DATA_DAMAGED', problem, { directory })
 }
 
-async function writeFormat(directory: string, format: number): Promise<void> {
-  const draft = join(directory, `${fileName}.draft`)
-  await sync(draft, `${format}\n`)
-  await rename(draft, join(directory, fileName))
-  await sync(directory)
+function writeFormat(directory: string, format: number): Promise<void> {
+  return replaceFile(join(directory, fileName), `${format}\n`)
+}
+
+/** Writes a file atomically and durably. */
+export async function replaceFile(path: string, content: string | Buffer): Promise<void> {
+  const draft = `${path}.draft`
+  await sync(draft, content)
+  await rename(draft, path)
+  await sync(dirname(path))
 }
 
 /** Creates a directory and its missing parents, durably. */
@@ -76,7 +81,7 @@ export async function makeDirectory(directory: string): Promise<void> {
 }
 
 /** Makes a file or directory durable, after replacing the file's content with `text`, if given. */
-async function sync(path: string, text?: string): Promise<void> {
+async function sync(path: string, text?: string | Buffer): Promise<void> {
   await using file = await open(path, text === undefined ? 'r' : 'w', 0o600)
   if (text !== undefined) await file.writeFile(text)
   await file.sync()

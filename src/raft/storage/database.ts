@@ -17,13 +17,14 @@ import {
   type LevelPlace,
   mustBeOpenable,
   openLevel,
-  quarantineDatabase
+  quarantineDatabase,
+  trimActivityLog
 } from './recovery/open-level.ts'
 import { type Recovered, recoverDatabase } from './recovery/recover-database.ts'
 import { freshRaftGroup, garbageOf } from './recovery/recover-group.ts'
+import { recoverManifest, shortenManifest } from './recovery/rewrite-manifest.ts'
 import { Scrub } from './recovery/scrub.ts'
 import { shadowSplitKeys } from './recovery/split-keys.ts'
-import { undoTornManifest } from './recovery/torn-manifest.ts'
 import { LevelReplicaStore, type MeasuredStore, type ReplicaStoreParts } from './replica-store.ts'
 import type { Identity } from './rows/state-rows.ts'
 import { Sweeper } from './rows/sweeper.ts'
@@ -133,9 +134,12 @@ export async function openDatabase(options: DatabaseOptions): Promise<Database> 
     await makeDirectory(directory)
     await prepareFormat(directory, log)
     try {
-      await undoTornManifest(place)
-      await mustBeOpenable(place)
-      await shadowSplitKeys(place.directory)
+      const manifest = await recoverManifest(place)
+      await mustBeOpenable(place, manifest)
+      if (manifest !== undefined) {
+        await shadowSplitKeys(manifest)
+        await shortenManifest(manifest)
+      }
       return await openOnce(options, place, false)
     } catch (error) {
       const failure = storageError(error)
@@ -192,7 +196,9 @@ class LevelDatabase implements Database {
     const { spareDescriptors = 0, indexCacheBytes = 32 * mebibyte, metrics } = options
     const directory = join(options.directory, 'level')
     this.#heldFiles = new HeldFiles(directory, spareDescriptors, async () => {
-      if (!this.#checkDirectory()) await this.#reads.update()
+      if (this.#checkDirectory()) return
+      await this.#reads.update()
+      await trimActivityLog(directory)
     })
     this.#reads = new PointReads({
       level,

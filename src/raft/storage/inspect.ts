@@ -18,7 +18,7 @@ export async function inspectDatabase<T>(
   const remove = () => rm(copy, { recursive: true, force: true })
   await using _copy = { [Symbol.asyncDispose]: remove }
   await remove()
-  const filter = (path: string): boolean => !/\.(ldb|damaged)$/.test(path)
+  const filter = (path: string): boolean => !/\.(ldb|damaged)$|\bLOG(\.old)?$/.test(path)
   await cp(directory, copy, { recursive: true, dereference: true, filter })
   for (const { path } of tables.values()) {
     const shared = join(copy, 'level', basename(path))

@@ -1,4 +1,4 @@
-import type { PlacedTable } from '../recovery/level-manifest.ts'
+import type { PlacedTable } from '../recovery/manifest-edit.ts'
 import type { TableIndex } from './table-search.ts'
 
 interface Cached {

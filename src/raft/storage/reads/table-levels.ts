@@ -1,5 +1,5 @@
 import { firstWhere } from '@ringset/base/collections'
-import type { ManifestEdit, PlacedTable } from '../recovery/level-manifest.ts'
+import type { ManifestEdit, PlacedTable } from '../recovery/manifest-edit.ts'
 import { compareTo } from './table-search.ts'
 
 /**

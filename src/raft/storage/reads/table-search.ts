@@ -1,6 +1,5 @@
 import { RingsetError } from '@ringset/base'
 import { ByteReader } from '@ringset/base/encoding'
-import { keySuffixBytes, type LiveTable, type PlacedTable } from '../recovery/level-manifest.ts'
 import {
   compressedBlock,
   type Extent,
@@ -10,6 +9,7 @@ import {
   type TableRead,
   valueType
 } from '../recovery/level-table.ts'
+import { keySuffixBytes, type LiveTable, type PlacedTable } from '../recovery/manifest-edit.ts'
 
 /*
  * Finds one key in one LevelDB table. The formats are those of `doc/table_format.md`,

@@ -1,3 +1,4 @@
+import { open } from 'node:fs/promises'
 import { ByteReader, ByteWriter } from '@ringset/base/encoding'
 import { crc32c, masked, unmasked } from './crc32c.ts'
 
@@ -8,6 +9,8 @@ import { crc32c, masked, unmasked } from './crc32c.ts'
  */
 export const logBlockBytes = 32 * 1024
 const headerBytes = 7
+/** A piece of a manifest of this size is decoded in a few milliseconds. */
+const pieceBytes = 8 * logBlockBytes
 
 export const fragmentKinds = { full: 1, first: 2, middle: 3, last: 4 } as const
 
@@ -56,36 +59,64 @@ export function nextRecordAt(end: number): number {
   return restBytes < headerBytes ? end + restBytes : end
 }
 
+/** A complete record, with the offsets of its first header and of its end. */
+export interface LogRecord {
+  readonly record: Buffer
+  readonly start: number
+  readonly end: number
+}
+
+/** Called when the rest of a block is lost. It is not called for a truncated tail. */
+type OnDamage = (offset: number) => void
+
+export function readLogRecords(file: Buffer, onDamage: OnDamage): Iterable<LogRecord> {
+  return recordReader(onDamage)(file, 0)
+}
+
+/** The records of a log that end after an offset, read in pieces of bounded size. */
+export async function* logRecordsAfter(
+  path: string,
+  after: number,
+  onDamage: OnDamage
+): AsyncGenerator<LogRecord[]> {
+  await using file = await open(path)
+  const { size } = await file.stat()
+  const recordsIn = recordReader(onDamage)
+  for (let offset = after - (after % logBlockBytes); offset < size; offset += pieceBytes) {
+    const piece = Buffer.allocUnsafe(Math.min(pieceBytes, size - offset))
+    const { bytesRead } = await file.read(piece, 0, piece.length, offset)
+    yield [...recordsIn(piece.subarray(0, bytesRead), offset)].filter(({ end }) => end > after)
+  }
+}
+
 /**
- * The complete records of a log, each with the offsets of its first header and of its end.
- * @param file the log's bytes, starting at any block boundary. A record that began earlier is
- * skipped.
- * @param onDamage called when the rest of a block is lost. It is not called for a truncated tail.
+ * Joins the fragments in consecutive pieces of a log, each of which starts at a block. A record that
+ * began before the first piece is skipped.
  */
-export function* readLogRecords(
-  file: Buffer,
-  onDamage: (offset: number) => void
-): Generator<{ readonly record: Buffer; readonly start: number; readonly end: number }> {
+function recordReader(onDamage: OnDamage): (piece: Buffer, offset: number) => Iterable<LogRecord> {
   let start = 0
   let parts: Buffer[] | undefined
-  for (let from = 0; from < file.length; from += logBlockBytes) {
-    const { fragments, damagedAt } = readLogBlock(file.subarray(from, from + logBlockBytes))
-    if (fragments.length === 0) parts = undefined
-    for (const { kind, data, end } of fragments) {
-      if (kind === fragmentKinds.full || kind === fragmentKinds.first) {
-        parts = []
-        start = from + end - data.length - headerBytes
+  return function* (piece, offset) {
+    for (let at = 0; at < piece.length; at += logBlockBytes) {
+      const from = offset + at
+      const { fragments, damagedAt } = readLogBlock(piece.subarray(at, at + logBlockBytes))
+      if (fragments.length === 0) parts = undefined
+      for (const { kind, data, end } of fragments) {
+        if (kind === fragmentKinds.full || kind === fragmentKinds.first) {
+          parts = []
+          start = from + end - data.length - headerBytes
+        }
+        parts?.push(data)
+        if (parts === undefined || kind === fragmentKinds.first || kind === fragmentKinds.middle) {
+          continue
+        }
+        yield { record: Buffer.concat(parts), start, end: from + end }
+        parts = undefined
       }
-      parts?.push(data)
-      if (parts === undefined || kind === fragmentKinds.first || kind === fragmentKinds.middle) {
-        continue
-      }
-      yield { record: Buffer.concat(parts), start, end: from + end }
+      if (damagedAt === undefined) continue
       parts = undefined
+      onDamage(from + damagedAt)
     }
-    if (damagedAt === undefined) continue
-    parts = undefined
-    onDamage(from + damagedAt)
   }
 }
 

@@ -1,8 +1,15 @@
-import { open, readdir, readFile } from 'node:fs/promises'
+import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { RingsetError } from '@ringset/base'
-import { ByteReader } from '@ringset/base/encoding'
-import { logBlockBytes, nextRecordAt, readLogRecords } from './level-log.ts'
+import { logRecordsAfter, nextRecordAt } from './level-log.ts'
+import {
+  decodeEdit,
+  type Field,
+  fieldsOf,
+  type LiveTable,
+  type ManifestEdit,
+  tags
+} from './manifest-edit.ts'
 
 /**
  * The files that belong to a LevelDB directory at one moment. Any other file there is obsolete or
@@ -15,80 +22,110 @@ export interface LiveFiles {
   readonly logs: readonly string[]
 }
 
-export interface LiveTable {
-  readonly path: string
-  readonly sizeBytes: number
-}
-
-/** Fields of a manifest edit; LevelDB calls these numbers tags (`db/version_edit.cc`). */
-const tags = {
-  comparator: 1,
-  logNumber: 2,
-  nextFile: 3,
-  lastSequence: 4,
-  compactPointer: 5,
-  deletedFile: 6,
-  newFile: 7,
-  previousLog: 9
-} as const
-
-/** A table with its level and key range. */
-export interface PlacedTable extends LiveTable {
-  readonly level: number
-  readonly number: number
-  /** The first and the last key of the table. */
-  readonly smallest: Buffer
-  readonly largest: Buffer
-}
-
-/** One atomic change to the file set. A table that moves to another level is deleted and added. */
-export interface ManifestEdit {
-  readonly deleted: { readonly level: number; readonly number: number }[]
-  readonly added: PlacedTable[]
-  /** The number of the oldest write-ahead log in use. Older logs are obsolete. */
-  logNumber?: number
-  /** LevelDB's sequence number of the newest write so far. */
-  lastSequence?: number
-}
-
-/** The size of a table key's suffix: type (u8) and sequence number (u56). */
-export const keySuffixBytes = 8
-
 /**
  * Reads the list of live files. Throws DATA_DAMAGED when the manifest is damaged, and file system
  * errors.
  */
 export async function readManifest(directory: string): Promise<LiveFiles> {
-  return await liveFilesAfter(await new ManifestReader(directory).read(), directory)
+  const manifest = await FoldedManifest.read(directory)
+  if (manifest.damage !== undefined) throw manifest.damage
+  return await manifest.liveFiles()
 }
 
-/** The live files according to the first edits of a manifest. */
-export async function liveFilesAfter(
-  edits: readonly ManifestEdit[],
-  directory: string
-): Promise<LiveFiles> {
-  const placed = new Map<string, PlacedTable>()
-  let logNumber = 0
-  for (const edit of edits) {
-    for (const { level, number } of edit.deleted) placed.delete(`${level} ${number}`)
-    for (const table of edit.added) placed.set(`${table.level} ${table.number}`, table)
-    logNumber = edit.logNumber ?? logNumber
+/**
+ * The sum of a manifest's edits. LevelDB appends to its manifest for as long as the database is
+ * open, about 100 MB in a busy year, so the edits themselves are not kept.
+ */
+export class FoldedManifest {
+  readonly directory: string
+  readonly path: string
+  /** Offset of the end of the last edit. */
+  end = 0
+  /** The first damage that was passed over. */
+  damage: RingsetError | undefined
+  /** Whether an edit is missing or malformed, other than at the end of the file. */
+  hasGap = false
+  /** The keys that any edit has split between two tables: see split-keys.ts. */
+  readonly splitKeys = new Map<string, Buffer>()
+  /** Fields in their encoded form, as Latin-1: unlike a view, a string keeps no record alive. */
+  readonly #tables = new Map<number, string>()
+  readonly #settings = new Map<string, string>()
+
+  private constructor(directory: string, path: string) {
+    this.directory = directory
+    this.path = path
   }
-  const tables = [...placed.values()].sort((a, b) => a.number - b.number)
-  const oldestLog = logName(logNumber)
-  const logs = (await readdir(directory)).filter(it => it.endsWith('.log') && it >= oldestLog)
-  return {
-    tables: new Map(tables.map(table => [table.number, table])),
-    logs: logs.sort().map(log => join(directory, log))
+
+  /** Throws file system errors. */
+  static async read(directory: string): Promise<FoldedManifest> {
+    const manifest = new FoldedManifest(directory, await manifestPath(directory))
+    await manifest.update()
+    return manifest
   }
-}
 
-export function logName(number: number): string {
-  return `${padded(number)}.log`
-}
+  /** Adds the edits that were appended since the last call. Throws file system errors. */
+  async update(): Promise<void> {
+    const onDamage = (offset: number): void => {
+      this.damage ??= badBlock(this.path, offset)
+    }
+    for await (const records of logRecordsAfter(this.path, this.end, onDamage)) {
+      for (const { record, start, end } of records) {
+        if (start !== nextRecordAt(this.end)) this.hasGap = true
+        this.end = end
+        try {
+          this.#add(record)
+        } catch (error) {
+          this.hasGap = true
+          this.damage ??= malformed(this.path, error)
+        }
+      }
+    }
+  }
 
-export async function manifestPath(directory: string): Promise<string> {
-  return join(directory, (await readFile(join(directory, 'CURRENT'), 'utf8')).trimEnd())
+  hasTable(number: number): boolean {
+    return this.#tables.has(number)
+  }
+
+  /** One record that has the effect of all edits. */
+  record(): Buffer {
+    return Buffer.from([...this.#settings.values(), ...this.#tables.values()].join(''), 'latin1')
+  }
+
+  edit(): ManifestEdit {
+    return decodeEdit(this.record(), this.directory)
+  }
+
+  async liveFiles(): Promise<LiveFiles> {
+    const tables = this.edit().added.sort((a, b) => a.number - b.number)
+    return { tables: new Map(tables.map(table => [table.number, table])), logs: await this.logs() }
+  }
+
+  /** The live write-ahead logs, oldest first. */
+  async logs(): Promise<string[]> {
+    const settings = Buffer.from([...this.#settings.values()].join(''), 'latin1')
+    const { logNumber = 0 } = decodeEdit(settings, this.directory)
+    const numberOf = (name: string): number => Number.parseInt(name, 10)
+    return (await readdir(this.directory))
+      .filter(name => name.endsWith('.log') && numberOf(name) >= logNumber)
+      .sort((a, b) => numberOf(a) - numberOf(b))
+      .map(name => join(this.directory, name))
+  }
+
+  #add(record: Buffer): void {
+    let before: Field | undefined
+    for (const field of fieldsOf(record)) {
+      const { tag, level, number, start, end, added } = field
+      if (tag === tags.deletedFile) this.#tables.delete(number)
+      else if (added !== undefined) this.#tables.set(number, record.toString('latin1', start, end))
+      else this.#settings.set(`${tag} ${level}`, record.toString('latin1', start, end))
+      // The first edit lists all tables, and each edit lists those of a level in key order.
+      const edge = level > 0 && before?.level === level ? before.added?.largest : undefined
+      if (edge !== undefined && added?.smallest.equals(edge)) {
+        this.splitKeys.set(edge.toString('latin1'), Buffer.from(edge))
+      }
+      before = field
+    }
+  }
 }
 
 /** Tails a manifest. LevelDB only appends to it, until the database is opened again. */
@@ -107,82 +144,36 @@ export class ManifestReader {
    * losing an edit.
    */
   async read(): Promise<ManifestEdit[]> {
-    const directory = this.#directory
-    this.#path ??= await manifestPath(directory)
+    this.#path ??= await manifestPath(this.#directory)
     const file = this.#path
-    const from = this.#end - (this.#end % logBlockBytes)
-    const records = readLogRecords(await readFrom(file, from), at => {
-      const facts = { file, offset: from + at }
-      throw new RingsetError('DATA_DAMAGED', 'the manifest fails its checksum', facts)
-    })
-    const fresh = [...records].filter(({ end }) => from + end > this.#end)
+    const onDamage = (offset: number): never => {
+      throw badBlock(file, offset)
+    }
+    const fresh = (await Array.fromAsync(logRecordsAfter(file, this.#end, onDamage))).flat()
     // The reader skips zeros, as LevelDB does. The edits after them were not verified at startup.
     const follows = ({ start }: { start: number }, i: number): boolean =>
-      from + start === nextRecordAt(i === 0 ? this.#end : from + fresh[i - 1]!.end)
+      start === nextRecordAt(i === 0 ? this.#end : fresh[i - 1]!.end)
     if (this.#end > 0 && !fresh.every(follows)) {
       throw new RingsetError('DATA_DAMAGED', 'the manifest is missing an edit', { file })
     }
     try {
-      const edits = fresh.map(({ record }) => decodeEdit(record, directory))
-      if (fresh.length > 0) this.#end = from + fresh.at(-1)!.end
+      const edits = fresh.map(({ record }) => decodeEdit(record, this.#directory))
+      this.#end = fresh.at(-1)?.end ?? this.#end
       return edits
     } catch (error) {
-      throw new RingsetError('DATA_DAMAGED', 'the manifest is malformed', { file }, error)
+      throw malformed(file, error)
     }
   }
 }
 
-async function readFrom(path: string, offset: number): Promise<Buffer> {
-  await using file = await open(path)
-  const bytes = Buffer.allocUnsafe(Math.max(0, (await file.stat()).size - offset))
-  const { bytesRead } = await file.read(bytes, 0, bytes.length, offset)
-  return bytes.subarray(0, bytesRead)
+async function manifestPath(directory: string): Promise<string> {
+  return join(directory, (await readFile(join(directory, 'CURRENT'), 'utf8')).trimEnd())
 }
 
-export function decodeEdit(record: Buffer, directory: string): ManifestEdit {
-  const edit: ManifestEdit = { deleted: [], added: [] }
-  const reader = new ByteReader(record)
-  const text = (): Buffer => reader.bytes(reader.remaining)
-  // A view, or a copy in Node's pool of buffers, would keep 64 KiB alive for each table.
-  const key = (): Buffer => Buffer.from(new Uint8Array(text().subarray(0, -keySuffixBytes)).buffer)
-  while (reader.remaining > 0) {
-    const tag = reader.varint()
-    switch (tag) {
-      case tags.comparator:
-        text()
-        break
-      case tags.logNumber:
-        edit.logNumber = reader.varint()
-        break
-      case tags.lastSequence:
-        edit.lastSequence = reader.varint()
-        break
-      case tags.nextFile:
-      case tags.previousLog:
-        reader.varint()
-        break
-      case tags.compactPointer:
-        reader.varint()
-        text()
-        break
-      case tags.deletedFile:
-        edit.deleted.push({ level: reader.varint(), number: reader.varint() })
-        break
-      case tags.newFile: {
-        const level = reader.varint()
-        const number = reader.varint()
-        const path = join(directory, `${padded(number)}.ldb`)
-        const sizeBytes = reader.varint()
-        edit.added.push({ level, number, path, sizeBytes, smallest: key(), largest: key() })
-        break
-      }
-      default:
-        throw new RingsetError('UNSUPPORTED', `the manifest has an unknown field ${tag}`)
-    }
-  }
-  return edit
+function badBlock(file: string, offset: number): RingsetError {
+  return new RingsetError('DATA_DAMAGED', 'the manifest fails its checksum', { file, offset })
 }
 
-function padded(number: number): string {
-  return String(number).padStart(6, '0')
+function malformed(file: string, cause: unknown): RingsetError {
+  return new RingsetError('DATA_DAMAGED', 'the manifest is malformed', { file }, cause)
 }

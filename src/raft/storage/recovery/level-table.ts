@@ -4,7 +4,7 @@ import { inSteps } from '@ringset/base/async'
 import { atOnce } from '@ringset/base/collections'
 import { ByteReader } from '@ringset/base/encoding'
 import { crc32c, unmasked } from './crc32c.ts'
-import { keySuffixBytes, type LiveTable } from './level-manifest.ts'
+import { keySuffixBytes, type LiveTable } from './manifest-edit.ts'
 
 /**
  * Reads and verifies LevelDB's tables without LevelDB. LevelDB verifies checksums only on request,

@@ -1,9 +1,10 @@
-import { readdir, rename, rm, stat, writeFile } from 'node:fs/promises'
+import { readdir, rename, rm, stat, truncate, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import { type Log, RingsetError } from '@ringset/base'
 import { createLevel, type Level } from '../level.ts'
 import { readMetaFile } from '../meta-file.ts'
 import { checkDurableEnd } from './durable-end.ts'
-import { type LiveFiles, readManifest } from './level-manifest.ts'
+import type { FoldedManifest, LiveFiles } from './level-manifest.ts'
 import { checkTable, checkTableFrame } from './level-table.ts'
 
 /** Location of a database, and which of its groups have other replicas. */
@@ -23,6 +24,7 @@ const tableCheckMs = 2_000
 const tablesAtOnce = 8
 /** The block cache is small, because LevelDB itself rarely rereads a block: see `PointReads`. */
 const blockCacheBytes = 1024 * 1024
+const activityLogBytesMax = 8 * 1024 * 1024
 
 /** Returns the path of a marker file, which exists while the database is open and after a crash. */
 function inUsePath(directory: string): string {
@@ -45,6 +47,19 @@ export async function openLevel(directory: string, writeBufferBytes: number): Pr
 }
 
 /**
+ * Frees the space of LevelDB's text log, which it never rotates. LevelDB goes on writing at the same
+ * offset, so the file becomes sparse. Never rejects.
+ */
+export async function trimActivityLog(directory: string): Promise<void> {
+  const path = join(directory, 'LOG')
+  const blocks = await stat(path).then(
+    ({ blocks }) => blocks,
+    () => 0
+  )
+  if (blocks * 512 > activityLogBytesMax) await truncate(path).catch(() => {})
+}
+
+/**
  * Throws DATA_LOCKED if another process has the database open. Call it before changing the files
  * of a database that has a CURRENT file.
  */
@@ -62,7 +77,10 @@ export async function mustBeClosed(directory: string): Promise<void> {
  * CURRENT is missing, may abort the process if a table's index is damaged, and replaces a damaged
  * log by its readable part, which may be the only copy.
  */
-export async function mustBeOpenable(place: LevelPlace): Promise<void> {
+export async function mustBeOpenable(
+  place: LevelPlace,
+  manifest: FoldedManifest | undefined
+): Promise<void> {
   const { directory, metaPath, soleGroups } = place
   const meta = readMetaFile(metaPath)
   if (typeof meta !== 'string' && meta.state.databaseDamaged) {
@@ -75,9 +93,9 @@ export async function mustBeOpenable(place: LevelPlace): Promise<void> {
     return
   }
   if (names.includes('CURRENT')) {
-    // Ignore errors here, because LevelDB checks its manifest itself and accepts a truncated tail.
-    const live = await readManifest(directory).catch(() => undefined)
-    if (live === undefined) return
+    // LevelDB checks its manifest itself.
+    if (manifest === undefined) return
+    const live = await manifest.liveFiles()
     // A sole replica starts anyway, because its intact rows may be the last copy.
     const crashed = (await stat(inUsePath(directory)).catch(ignoreMissing)) !== undefined
     await checkTables(live, crashed && soleGroups.size === 0)

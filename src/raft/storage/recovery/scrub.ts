@@ -9,8 +9,9 @@ import { decodeRecord } from '../log/log-record.ts'
 import { unseal } from '../seal.ts'
 import { storageError } from '../storage-errors.ts'
 import { logBlockBytes, readLogBlock } from './level-log.ts'
-import { type LiveTable, readManifest } from './level-manifest.ts'
+import { FoldedManifest } from './level-manifest.ts'
 import { checkTable, type TableRow } from './level-table.ts'
+import type { LiveTable } from './manifest-edit.ts'
 import { ignoreMissing } from './open-level.ts'
 
 export interface ScrubOptions {
@@ -77,6 +78,7 @@ export class Scrub {
   readonly #options: ScrubOptions
   #state: ScrubState
   #damage: RingsetError | undefined
+  #manifest: FoldedManifest | undefined
   #running: Promise<void> | undefined
   #stopped = false
   #endPause: () => void = () => {}
@@ -161,13 +163,15 @@ export class Scrub {
 
   /** The live files at the start of a pass, oldest first. Later files are read in the next pass. */
   async #files(): Promise<ScrubbedFile[]> {
-    const { tables, logs } = await readManifest(this.#options.directory)
+    const manifest = await this.#currentManifest()
+    const { tables, logs } = await manifest.liveFiles()
     const ofTables = [...tables].map(([number, table]) => ({ number, ...table, table }))
     const ofLogs = await Promise.all(
-      logs.map(async path => {
+      // The manifest has the format of a log.
+      [...logs, manifest.path].map(async path => {
         // The log may be missing, because LevelDB deletes it after writing its rows to a table.
         const sizeBytes = await stat(path).then(({ size }) => size, ignoreMissing)
-        const number = Number.parseInt(basename(path), 10)
+        const number = Number(/\d+/.exec(basename(path)))
         return { number, path, sizeBytes: sizeBytes ?? 0, table: undefined }
       })
     )
@@ -182,9 +186,21 @@ export class Scrub {
       // A missing file is damage only if it is still live, because a compaction deletes its input
       // files.
       const gone = (error as NodeJS.ErrnoException).code === 'ENOENT' || file.table === undefined
-      if (gone && !(await this.#files()).some(({ path }) => path === file.path)) return
-      throw error
+      if (!gone || (await this.#isLive(file))) throw error
     }
+  }
+
+  async #isLive({ number, path, table }: ScrubbedFile): Promise<boolean> {
+    const manifest = await this.#currentManifest()
+    if (table !== undefined) return manifest.hasTable(number)
+    return path === manifest.path || (await manifest.logs()).includes(path)
+  }
+
+  async #currentManifest(): Promise<FoldedManifest> {
+    await this.#manifest?.update()
+    this.#manifest ??= await FoldedManifest.read(this.#options.directory)
+    if (this.#manifest.damage !== undefined) throw this.#manifest.damage
+    return this.#manifest
   }
 
   async #checkTable(table: LiveTable): Promise<void> {

@@ -21,24 +21,20 @@ import {
   operationsOf,
   readLogRecords
 } from './level-log.ts'
-import {
-  liveFilesAfter,
-  type ManifestEdit,
-  ManifestReader,
-  type PlacedTable
-} from './level-manifest.ts'
+import type { FoldedManifest } from './level-manifest.ts'
 import { runRead, sourceOf } from './level-table.ts'
+import type { PlacedTable } from './manifest-edit.ts'
 import { mustBeClosed } from './open-level.ts'
 
 /** Makes the split keys of a closed database harmless. Throws DATA_LOCKED and I/O errors. */
-export async function shadowSplitKeys(directory: string): Promise<void> {
-  // A missing or damaged manifest is left to LevelDB.
-  const edits = await new ManifestReader(directory).read().catch(() => [])
-  const keys = splitKeysOf(edits)
+export async function shadowSplitKeys(manifest: FoldedManifest): Promise<void> {
+  // They include the keys whose tables have since moved apart.
+  const keys = new Map(manifest.splitKeys)
   if (keys.size === 0) return
-  await mustBeClosed(directory)
-  const { logs } = await liveFilesAfter(edits, directory)
-  let sequence = edits.at(-1)!.lastSequence ?? 0
+  await mustBeClosed(manifest.directory)
+  const logs = await manifest.logs()
+  const edit = manifest.edit()
+  let sequence = edit.lastSequence ?? 0
   for (const path of logs) {
     for (const { record } of readLogRecords(await readFile(path), () => {})) {
       sequence = Math.max(sequence, lastSequenceOf(record))
@@ -46,7 +42,7 @@ export async function shadowSplitKeys(directory: string): Promise<void> {
     }
   }
   const levels = new TableLevels()
-  for (const edit of edits) levels.apply(edit)
+  levels.apply(edit)
   const rewrites: Operation[] = []
   for (const key of keys.values()) {
     const version = await endangeredVersion(levels, key).catch(error => void mustBeDamage(error))
@@ -54,22 +50,6 @@ export async function shadowSplitKeys(directory: string): Promise<void> {
   }
   if (rewrites.length === 0 || logs.length === 0) return
   await append(logs.at(-1)!, encodeBatch(sequence + 1, rewrites))
-}
-
-/**
- * The keys that any edit has split, including those whose tables have since moved apart. The first
- * edit of a manifest lists all tables, and each edit lists those of a level in key order.
- */
-function splitKeysOf(edits: readonly ManifestEdit[]): Map<string, Buffer> {
-  const keys = new Map<string, Buffer>()
-  for (const { added } of edits) {
-    for (const [i, { level, smallest }] of added.entries()) {
-      const before = added[i - 1]
-      if (level === 0 || before?.level !== level || !before.largest.equals(smallest)) continue
-      keys.set(smallest.toString('latin1'), smallest)
-    }
-  }
-  return keys
 }
 
 /** A key's newest version, unless it is above all its other versions. */

@@ -315,7 +315,7 @@ export class FaultInjector {
     const folder = this.#levelFolder(id)
     const logs = readdirSync(folder)
       .filter(file => file.endsWith('.log') && statSync(join(folder, file)).size > 0)
-      .sort()
+      .sort((a, b) => Number.parseInt(a, 10) - Number.parseInt(b, 10))
     const newest = logs.at(-1)
     if (newest === undefined) throw new RingsetError('INTERNAL', `${id} has no log file to damage`)
     const path = join(folder, newest)

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { decodeEdit } from './level-manifest.ts'
+import { decodeEdit } from './manifest-edit.ts'
 
 it("a table's keys keep no other memory alive", () => {
   const key = (letter: string) => [9, letter.charCodeAt(0), ...Buffer.alloc(8)]
