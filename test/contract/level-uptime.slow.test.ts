@@ -104,7 +104,10 @@ describe('after a year of uptime', () => {
     const manifest = await FoldedManifest.read(level)
     writeFileSync(path, Buffer.alloc(64 * 1024, 1), { flag: 'r+' })
     const key = Buffer.alloc(9)
-    appendFileSync(path, appendedRecord(statSync(path).size, edit(tags.newFile, 1, 77, 9, key, key)))
+    appendFileSync(
+      path,
+      appendedRecord(statSync(path).size, edit(tags.newFile, 1, 77, 9, key, key))
+    )
     await manifest.update()
     expect([manifest.hasTable(77), manifest.hasGap, manifest.damage]).toEqual([
       true,

@@ -104,6 +104,17 @@ export const rollbackMutants: readonly Mutant[] = [
     })
   },
   {
+    name: 'starts-blind',
+    breaks:
+      'A replica that has just started claims to have served, so an outdated set does not wait.',
+    noticedBy: ['fence', 'sending-order', 'reassigned', 'journal'],
+    world: { ...rollback, rollback: 'first', shared: false, routers: 3 },
+    tamper: () => ({
+      packet: sent =>
+        sent.kind === 'RAFT' ? { ...sent, payload: { data: sent.payload.data } } : sent
+    })
+  },
+  {
     name: 'healthy-fenced',
     breaks: 'A new leader takes the last entries of the previous term for lost ones.',
     noticedBy: ['fence'],

@@ -3,6 +3,7 @@ import { planResume } from '@ringset/operations/repair-steps'
 import { encodeValue, keyIn } from '@ringset/protocol/records'
 import { scheduleRecords } from '@ringset/protocol/server'
 import type { RouteClient } from '@ringset/route-client'
+import { Router } from '@ringset/router'
 import type { SimVerdict, Swarm } from '@ringset/verify/sim'
 import { describe, expect, it } from 'vitest'
 import { atArbiter } from '../../src/verify/sim/faults/slot-operations.ts'
@@ -35,6 +36,13 @@ describe('a set whose replicas all start from older disks', () => {
     const verdict = rolledBack(seed, 'connected')
     mustPass(verdict)
     expect(verdict.marks['outdated set fenced']).toBe(1)
+  })
+
+  it.each(someSeeds([1, 2, 3]))('waits for witnesses that start later, seed %s', seed => {
+    const world = { ...withRollback, sets: 2, shared: false, rollback: 'first' } as const
+    const verdict = play({ seed, seconds: 3, world }, () => {})
+    mustPass(verdict)
+    expect(verdict.counts.set_awaits_witness).toBeGreaterThan(0)
   })
 
   it.each(someSeeds([2, 3, 4]))('keeps what it has accepted in isolation, seed %s', seed => {
@@ -99,21 +107,76 @@ describe('a set whose replicas all start from older disks', () => {
   })
 })
 
-it('a healthy set starts and serves while all its witnesses are down (I-5)', () => {
-  const acks: number[] = []
-  const verdict = play({ seed: 1, seconds: 14 }, world => {
-    const { kernel } = world
-    kernel.schedule(3_000, () => {
-      for (const node of world.nodes) node.crash('powerLoss', 0)
+describe('a healthy set whose witnesses are down (I-5)', () => {
+  /** Stops all nodes but those of s1 at 3 s, and counts the acknowledgements after 12 s. */
+  function alone(script: (world: World, own: ReturnType<typeof nodesOf>) => void, sets = 2) {
+    const acks: number[] = []
+    const verdict = play({ seed: 1, seconds: 24, world: { sets, shared: false } }, world => {
+      const own = nodesOf(world, 's1')
+      world.kernel.schedule(3_000, () => {
+        for (const node of world.nodes) if (!own.includes(node)) node.crash('powerLoss', 0)
+      })
+      script(world, own)
+      for (const atMs of [12_000, 23_900])
+        world.kernel.schedule(atMs, () => acks.push(world.acks.size))
     })
-    kernel.schedule(3_500, () => {
-      for (const node of nodesOf(world, 's1')) node.start()
-    })
-    for (const atMs of [4_000, 13_900]) kernel.schedule(atMs, () => acks.push(world.acks.size))
+    mustPass(verdict)
+    return { serves: acks[1]! > acks[0]!, waited: (verdict.counts.set_awaits_witness ?? 0) > 0 }
+  }
+  const restart = ({ kernel }: World, nodes: ReturnType<typeof nodesOf>, atMs: number): void => {
+    for (const node of nodes) {
+      kernel.schedule(atMs, () => node.crash('powerLoss', 0))
+      kernel.schedule(atMs + 300, () => node.start())
+    }
+  }
+
+  it('waits after a start', () => {
+    const outcome = alone((world, own) => restart(world, own, 3_000))
+    expect(outcome).toEqual({ serves: false, waited: true })
   })
-  mustPass(verdict)
-  expect(verdict.counts.set_serves_unchecked).toBeGreaterThan(0)
-  expect(acks[1]).toBeGreaterThan(acks[0]!)
+
+  it('does not wait if it is the only set', () => {
+    const outcome = alone((world, own) => restart(world, own, 3_000), 1)
+    expect(outcome).toEqual({ serves: true, waited: false })
+  })
+
+  it.each(['s2', arbiterGroup])('serves once %s has started', group => {
+    const outcome = alone((world, own) => {
+      restart(world, own, 3_000)
+      for (const node of nodesOf(world, group)) world.kernel.schedule(12_000, () => node.start())
+    })
+    expect(outcome).toEqual({ serves: true, waited: true })
+  })
+
+  it('serves once an operator has told any replica', () => {
+    const outcome = alone((world, own) => {
+      restart(world, own, 3_000)
+      world.kernel.schedule(12_000, () => {
+        const follower = own.find(node => node !== leaderOf(world, 's1'))!
+        for (const role of follower.roles.values())
+          if (role instanceof Router) role.serveUnchecked()
+      })
+    })
+    expect(outcome).toEqual({ serves: true, waited: true })
+  })
+
+  it('does not wait after a quick rolling restart', () => {
+    const outcome = alone((world, own) => {
+      for (const [i, node] of [...own, ...own].entries()) restart(world, [node], 3_000 + i * 1_200)
+    })
+    expect(outcome).toEqual({ serves: true, waited: false })
+  })
+
+  it('does not wait after a partition of all its replicas', () => {
+    const outcome = alone(({ kernel, network }, own) => {
+      const cut = (isCut: boolean) => () => {
+        for (const a of own) for (const b of own) if (a !== b) network.setCut(a, b, isCut)
+      }
+      kernel.schedule(3_000, cut(true))
+      kernel.schedule(11_000, cut(false))
+    })
+    expect(outcome).toEqual({ serves: true, waited: false })
+  })
 })
 
 it('a set that has started without the arbiters holds scheduled messages until they answer', () => {

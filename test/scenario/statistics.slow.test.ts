@@ -284,11 +284,13 @@ describe('the statistics', () => {
 
   /** Like a log from before version 2.2.0, its sets have no witnessed branch until `finalize`. */
   function worldBeforeCounting() {
-    const held = vi.spyOn(BranchStart.prototype, 'tick').mockReturnValue(0)
+    const held = vi.spyOn(BranchStart.prototype, 'start').mockReturnValue()
     onTestFinished(() => held.mockRestore())
     const world = new StatisticsWorld(twoSetTable())
     const finalize = (): void => {
+      const starts = [...held.mock.contexts] as BranchStart[]
       held.mockRestore()
+      for (const start of starts) start.start()
       world.routers.pass(200)
     }
     return { world, finalize }

@@ -125,6 +125,8 @@ export class RouterWorld {
       disk
     })
     router.start()
+    // Fake replicas exchange no packets, from which they would learn that their set has served.
+    router.serveUnchecked()
   }
 
   node(setId: string, replicaId: number): WorldNode {

@@ -46,6 +46,7 @@ import {
 import { planLines, progressText } from '../../output/plan-lines.ts'
 import { type SetTargetOptions, withFile, withSetTarget } from '../../set-target.ts'
 import { atSite, type SiteOptions, withSite } from '../machines/site-options.ts'
+import { configureServe } from './set-serve.ts'
 
 interface SetOptions extends SetTargetOptions, SiteOptions, MovePace {
   readonly yes?: true
@@ -92,6 +93,7 @@ export function configureSet(command: Command): void {
   remove.action((id: string, options: SetOptions) =>
     run(options, scene => removeSet(scene, id, options))
   )
+  configureServe(command.command('serve').argument('<id>', 'name of the set', setId))
 }
 
 function withDryRun(command: Command): void {

@@ -224,8 +224,8 @@ export const dataChecks: Check[] = [
 ].flat()
 
 /**
- * The groups that do not serve because replicas have rolled back, each with a description and its
- * remedy. The `id` of the arbiters is empty.
+ * The groups that do not serve because replicas have or may have rolled back, each with a
+ * description and its remedy. The `id` of the arbiters is empty.
  */
 export function fencedRaftGroups({ arbiter, sets }: Pick<ClusterStatus, 'arbiter' | 'sets'>) {
   const arbiters = { id: '', state: '', router: arbiter, fence: undefined }
@@ -235,6 +235,11 @@ export function fencedRaftGroups({ arbiter, sets }: Pick<ClusterStatus, 'arbiter
         "resuming requires a majority of the set's nodes and all other sets; to wait until it " +
         'finishes, run: ringset recover'
       return { id, text: `set ${id} is resuming`, remedy }
+    }
+    if (state === 'waiting') {
+      const text = `set ${id} has started, and waits for the arbiters or another set to confirm that its data is the latest`
+      const remedy = `start one of them; if you are sure of its data directories, run: ringset set serve ${id}`
+      return { id, text, remedy }
     }
     const text = router.stopped?.text ?? (fence && state === 'fenced' && fenceText(id, fence))
     if (!text) return []

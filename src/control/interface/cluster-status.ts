@@ -265,7 +265,7 @@ function setView(
   const runs = table?.runs.filter(run => run.setId === id) ?? []
   const home = (leading ?? replicas[0])?.own.home
   const fence = leading ? leading.own.fence : replicas.find(({ own }) => own.fence)?.own.fence
-  const state = stateOf(entry, router, fence, leading?.own.history?.isResuming)
+  const state = stateOf(entry, router, fence, leading?.own.history)
   const isAway = router.leader !== null && zones.get(router.leader) !== home
   return {
     id,
@@ -296,11 +296,12 @@ function stateOf(
   entry: SetEntry | undefined,
   { leader, stopped }: RaftGroupView,
   fence: SetFence | undefined,
-  isResuming = false
+  history: NodeStatus['routers'][number]['history']
 ): string {
   if (entry?.state === 'lost') return entry.state
   if (fence !== undefined || (stopped && stopped.cause !== 'minority')) return 'fenced'
-  if (isResuming) return 'resuming'
+  if (history?.isResuming) return 'resuming'
+  if (history?.awaitsWitness) return 'waiting'
   return leader === null ? 'unavailable' : (entry?.state ?? 'active')
 }
 

@@ -36,6 +36,7 @@ const titles: { readonly [Name in CallName]?: (request: RequestOf<Name>) => stri
   recoverArbiters: () => 'Recover the arbiters',
   resumeSets: ({ sets }) =>
     `Resume ${sets.map(set => `set ${set.setId} from replica ${set.replicaId}`).join(', ')}`,
+  serveUnchecked: ({ set }) => `Let set ${set} serve without a check of its data`,
   drainTransfer: ({ transfer }) => `Drain gateway ${transfer}`,
   undrainTransfer: ({ transfer }) => `Undrain gateway ${transfer}`,
   drainZone: ({ zone }) => `Drain ${drainSubject(zone)}`,

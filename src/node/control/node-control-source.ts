@@ -101,6 +101,13 @@ export function nodeControlSource(
     },
     recoverArbiters: async command => ({ epoch: await changes.recover(command) }),
     resumeSets: async command => ({ epoch: await changes.resumeSets(command) }),
+    serveUnchecked: async ({ set }) => {
+      const router = roles.routers.find(({ setId }) => setId === set)
+      if (router === undefined) throw noReplica(set)
+      router.role.serveUnchecked()
+      parts.runner.wake(router.role)
+      return {}
+    },
     moveSlots: async command => ({ epoch: await changes.move(command) }),
     abortMoves: async ({ slots }) => ({ epoch: await changes.abort(slots) }),
     changeSet: async command => ({ epoch: await changes.changeSet(command) }),
@@ -170,7 +177,6 @@ function stopCalls(
   }
 }
 
-/** @param set the set id, or an empty string for the arbiter group. */
 /** The calls to the leader of one Raft group. */
 function groupCalls(
   parts: NodeParts,
@@ -184,15 +190,18 @@ function groupCalls(
   }
 }
 
+function noReplica(set: string): RingsetError {
+  return new RingsetError('UNSUPPORTED', 'this node has no replica of that group', { set })
+}
+
+/** @param set the set id, or an empty string for the arbiter group. */
 function operatorOf(
   { clock, runner }: NodeParts,
   roles: NodeRoles,
   set: string
 ): RaftGroupOperator {
   const group = set === '' ? roles.arbiters[0] : roles.routers.find(({ setId }) => setId === set)
-  if (group === undefined) {
-    throw new RingsetError('UNSUPPORTED', 'this node has no replica of that group', { set })
-  }
+  if (group === undefined) throw noReplica(set)
   return new RaftGroupOperator(group.replica, {
     nowMs: clock.nowMs,
     pause: () => pause(pauseMs),

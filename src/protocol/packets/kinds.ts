@@ -354,7 +354,14 @@ export const kinds = {
   EVICT: kind(89, struct({ transferBootId: id48(), connId: uint(), ...eviction })),
 
   // Router and router, arbiter and arbiter
-  RAFT: kind(96, struct({ data: blob(hardLimits.frameBytes) })),
+  RAFT: kind(
+    96,
+    struct({
+      data: blob(hardLimits.frameBytes),
+      /** The sender is a router that knows of no replica that has served since it started. */
+      isBlind: added(optional(bool()), undefined)
+    })
+  ),
   /** Sent by the new set to read a moving slot. For `part`, see docs/internals/slot-moves.md. */
   SLOT_READ: kind(
     100,

@@ -247,7 +247,7 @@ export class KernelRole<Term extends KernelPorts & KernelShares> implements Role
     if (received.hop > hopsMax) throw new RingsetError('BAD_PACKET', 'too many hops')
     const { fence, replies } = this.term
     if (fence.state !== 'open' && needsOpenSet(received)) {
-      throw closedError(this.#options, fence.state)
+      throw closedError(this.#options, fence)
     }
     const take = this.#running.packets[received.kind]
     if (take !== undefined) take(from, received as never)
@@ -273,6 +273,7 @@ export class KernelRole<Term extends KernelPorts & KernelShares> implements Role
     }
     const asksForVote = message.type === 'vote' || message.type === 'preVote'
     if (asksForVote && !this.listed()) return
+    this.#host.warmUp.isBlind &&= received.payload.isBlind === true
     this.#replica.step(message)
   }
 
@@ -353,6 +354,11 @@ export class KernelRole<Term extends KernelPorts & KernelShares> implements Role
     return refusal === 'unsafe' || refusal === 'notMember'
   }
 
+  /** An operator's decision that the set need not wait for a witness after this start. */
+  serveUnchecked(): void {
+    this.#host.warmUp.isBlind = false
+  }
+
   /** Whether the routing table contains this replica; true while no table is known. */
   listed(): boolean {
     return this.#listing.listed
@@ -374,7 +380,9 @@ export class KernelRole<Term extends KernelPorts & KernelShares> implements Role
   #sendRaft(message: RaftMessage): void {
     const to = this.#endpointOf(message.to)
     const priority = mayOvertake(message) ? priorities.urgent : priorities.normal
-    this.#env.send(to, packet('RAFT', { data: encodeRaftMessage(message) }, { priority }))
+    const isBlind = this.#host.warmUp.isBlind || undefined
+    const payload = { data: encodeRaftMessage(message), isBlind }
+    this.#env.send(to, packet('RAFT', payload, { priority }))
   }
 
   #endpointOf(replicaId: number): EndpointId {
@@ -441,7 +449,11 @@ function needsOpenSet(received: Packet): boolean {
   return received.kind !== 'WITNESS' && received.kind !== 'RENEW' && !isAnswer(received)
 }
 
-function closedError({ setId }: KernelOptions, state: Fence['state']): RingsetError {
+function closedError({ setId }: KernelOptions, { state, awaitsWitness }: Fence): RingsetError {
+  if (awaitsWitness) {
+    const text = `set ${setId} waits for the arbiters or another set to confirm its data`
+    return new RingsetError('SET_UNAVAILABLE', text)
+  }
   if (state === 'waiting') return new RingsetError('ROUTER_BEHIND', `set ${setId} is starting`)
   if (state === 'resuming') return new RingsetError('SET_UNAVAILABLE', `set ${setId} is resuming`)
   return new RingsetError('SET_UNAVAILABLE', `set ${setId} is fenced, because its data is outdated`)

@@ -1,11 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import {
-  judgeLiveness,
-  sparesOthers,
-  type TimedFaults,
-  testedKinds,
-  type Wait
-} from './liveness.ts'
+import { judgeLiveness, sparesOthers, testedKinds, type Wait } from './liveness.ts'
+import type { TimedFaults } from './reachability.ts'
 import { clients, dutyOf, type Faults, type Layout } from './reachability.ts'
 
 const setOn = (...voters: string[]) => {
@@ -70,7 +65,24 @@ describe('with a bound of 8 s and a heartbeat of 10 s', () => {
     ['a silent gateway of a receiver', [{ silent: ['a'], ...minute }], 49, { kind: 'delivery' }],
     ['faults elsewhere', [{ silent: ['arbiter', ...'xyz'], ...period(2, 5) }], 9],
     ['a further failover', [{ crashed: ['a'], ...period(5, 60) }], 12],
-    ['an outage of the set', [{ crashed: ['a', 'b'], ...minute }], 78]
+    ['an outage of the set', [{ crashed: ['a', 'b'], ...minute }], 78],
+    ['a start while another set runs', [{ crashed: [...'abc'], ...period(0, 5) }], 23],
+    [
+      'a start of a majority alone',
+      [
+        { crashed: [...'ab'], ...period(0, 5) },
+        { crashed: [...'xyz'], ...minute }
+      ],
+      23
+    ],
+    [
+      'a start of the whole set alone',
+      [
+        { crashed: [...'abc'], ...period(0, 5) },
+        { crashed: [...'xyz'], ...minute }
+      ],
+      78
+    ]
   ])('limits a wait during %s', (_, faults, last, more = {}) => {
     expect(late(faults, wait(1, last, more))).toBe(0)
     expect(late(faults, wait(1, last + 0.1, more))).toBe(1)

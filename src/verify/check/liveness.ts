@@ -6,27 +6,20 @@
  * The starts and ends of the faults that touch a request's sets divide time into *phases*. `dutyOf`
  * returns the required level of service in each phase. A request's clock runs only while the
  * request can be served, and restarts after a phase in which it could not. Faults on other nodes,
- * such as the arbiters, do not justify a delay.
+ * such as the arbiters, justify a delay only after a whole set has restarted (`blindStarts`).
  */
 
 import { getOrInsert } from '@ringset/base/collections'
+import { activeIn, blindStarts, periodsOf } from './blind-starts.ts'
+import type { TimedFaults } from './reachability.ts'
 import {
   type Duty,
   dutyOf,
-  type Faults,
   hasSilentGateway,
   type Layout,
   type Needs,
   nodesOfSets
 } from './reachability.ts'
-
-/** Faults with their period. `untilMs` is infinite for permanent ones. */
-export interface TimedFaults extends Faults {
-  readonly fromMs: number
-  readonly untilMs: number
-  /** When the repair began, if it took time. Service may return from then on. */
-  readonly undoneMs?: number
-}
 
 const waitKinds = ['send', 'delivery', 'read', 'lookup'] as const
 
@@ -99,11 +92,12 @@ export function judgeLiveness(
   waits: Iterable<Wait>,
   timeouts: Timeouts
 ): LivenessResult {
+  const withWaits = [...faults, ...blindStarts(layout, faults, failoverMs(timeouts))]
   let judged = 0
   const found: Overdue[] = []
   for (const alike of classesOf(waits)) {
     alike.sort((a, b) => a.untilMs - b.untilMs)
-    const phases = phasesOf(layout, faults, alike[0]!)
+    const phases = phasesOf(layout, withWaits, alike[0]!)
     const owed = phases.filter(isOwed)
     const doneMs = alike.flatMap(({ outcome, untilMs }) => (outcome === 'done' ? untilMs : []))
     for (const wait of withRetries(alike, phases)) {
@@ -134,9 +128,10 @@ export function testedKinds(
   waits: readonly Wait[],
   timeouts: Timeouts
 ): Wait['kind'][][] {
+  const withWaits = [...faults, ...blindStarts(layout, faults, failoverMs(timeouts))]
   const classes = classesOf(waits).map(([wait]) => ({
     wait: wait!,
-    phases: phasesOf(layout, faults, wait!)
+    phases: phasesOf(layout, withWaits, wait!)
   }))
   const isTested = (fault: TimedFaults, kind: Wait['kind']): boolean => {
     const untilMs = fault.undoneMs ?? fault.untilMs
@@ -201,18 +196,8 @@ function phasesOf(layout: Layout, faults: readonly TimedFaults[], needs: Needs):
       stoppedSets.some(id => needs.sets.includes(id)) ||
       [...crashed, ...silent, ...degraded, ...cuts.flat()].some(node => nodes.includes(node))
   )
-  const changesMs = relevant.flatMap(({ fromMs, untilMs }) => [fromMs, untilMs])
-  const edgesMs = [...new Set([-Infinity, ...changesMs, Infinity])].sort((a, b) => a - b)
-  return edgesMs.slice(1).map((untilMs, i) => {
-    const fromMs = edgesMs[i]!
-    const active = faults.filter(fault => fault.fromMs < untilMs && fault.untilMs > fromMs)
-    const all: Faults = {
-      crashed: active.flatMap(({ crashed = [] }) => crashed),
-      silent: active.flatMap(({ silent = [] }) => silent),
-      cuts: active.flatMap(({ cuts = [] }) => cuts),
-      stoppedSets: active.flatMap(({ stoppedSets = [] }) => stoppedSets),
-      degraded: active.flatMap(({ degraded = [] }) => degraded)
-    }
+  return periodsOf(relevant).map(([fromMs, untilMs]) => {
+    const all = activeIn(faults, fromMs, untilMs)
     const duty = dutyOf(layout, all, needs)
     return { fromMs, untilMs, duty, hasSilentGateway: hasSilentGateway(layout, all, needs) }
   })

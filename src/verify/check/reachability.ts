@@ -31,6 +31,14 @@ export interface Faults {
   readonly degraded?: readonly string[]
 }
 
+/** Faults with their period. `untilMs` is infinite for permanent ones. */
+export interface TimedFaults extends Faults {
+  readonly fromMs: number
+  readonly untilMs: number
+  /** When the repair began, if it took time. Service may return from then on. */
+  readonly undoneMs?: number
+}
+
 /** The parts of the cluster that a request depends on (I-5). */
 export interface Needs {
   /** The set of the user, and then the home set of the conversation if the request needs it. */

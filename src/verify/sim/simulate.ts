@@ -176,7 +176,7 @@ class Run {
     const world = new World(seed, this.#trace, variant, swarm)
     this.#world = world
     this.#options.script?.(world)
-    const Kind = world.swarm.rollback === 'connected' ? SetRollback : TimeTravel
+    const Kind = ['connected', 'first'].includes(world.swarm.rollback) ? SetRollback : TimeTravel
     const rollback = world.swarm.rollback === 'none' ? undefined : new Kind(world, faultMs)
     world.rollback = rollback
     if (rollback !== undefined) for (const device of world.devices) device.onlyMessages = true

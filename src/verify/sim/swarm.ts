@@ -157,10 +157,11 @@ export interface Swarm extends ClusterShape {
   readonly keptMessages: number
   /**
    * After the faults, all replicas of one set start from stale disks: see `SetRollback`. With
-   * `isolated` they initially cannot reach other nodes, and with `any`, arbitrary nodes are rolled
-   * back: see `TimeTravel`. It needs a world for which `mayRollBack` holds.
+   * `first`, which needs nodes that are not `shared`, all other nodes start later. With `isolated`
+   * they initially cannot reach other nodes, and with `any`, arbitrary nodes are rolled back: see
+   * `TimeTravel`. It needs a world for which `mayRollBack` holds.
    */
-  readonly rollback: 'none' | 'connected' | 'isolated' | 'any'
+  readonly rollback: 'none' | 'connected' | 'first' | 'isolated' | 'any'
   /** The token lifetime, or 0 for unlimited. */
   readonly tokenMs: number
   /**

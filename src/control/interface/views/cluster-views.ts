@@ -70,9 +70,9 @@ export type SetFence = NonNullable<RouterStatus['fence']>
 export interface SetView {
   readonly id: string
   /**
-   * The set's state: `active`, `draining`, `lost`, `fenced`, `resuming`, `unavailable` while its
-   * router group has no leader, or `unlisted` if nodes have its roles although it was removed or is
-   * not added yet.
+   * The set's state: `active`, `draining`, `lost`, `fenced`, `resuming`, `waiting` for a witness
+   * after a start, `unavailable` while its router group has no leader, or `unlisted` if nodes have
+   * its roles although it was removed or is not added yet.
    */
   readonly state: string
   /** The fence of a set that has rolled back, and refuses all requests. */

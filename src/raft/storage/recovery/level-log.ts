@@ -90,8 +90,8 @@ export async function* logRecordsAfter(
 }
 
 /**
- * Joins the fragments in consecutive pieces of a log, each of which starts at a block. A record that
- * began before the first piece is skipped.
+ * Joins the fragments in consecutive pieces of a log, each of which starts at a block. A record
+ * that began before the first piece is skipped.
  */
 function recordReader(onDamage: OnDamage): (piece: Buffer, offset: number) => Iterable<LogRecord> {
   let start = 0

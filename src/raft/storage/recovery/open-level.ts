@@ -47,8 +47,8 @@ export async function openLevel(directory: string, writeBufferBytes: number): Pr
 }
 
 /**
- * Frees the space of LevelDB's text log, which it never rotates. LevelDB goes on writing at the same
- * offset, so the file becomes sparse. Never rejects.
+ * Frees the space of LevelDB's text log, which it never rotates. LevelDB goes on writing at the
+ * same offset, so the file becomes sparse. Never rejects.
  */
 export async function trimActivityLog(directory: string): Promise<void> {
   const path = join(directory, 'LOG')

@@ -22,7 +22,7 @@ const outdatedMs = 6_000
  * An operator restores snapshots of the disks of all replicas of one set, and later retires that
  * set. The snapshots are taken during the faults, and restored after them, while users write.
  *
- * The checks: the set acknowledges no message if it can reach the other groups (`fence`), and the
+ * The checks: the set acknowledges no message (`fence`), and the
  * recovery keeps each message that the snapshots or another set have (`copies`).
  */
 export class SetRollback {
@@ -97,6 +97,12 @@ export class SetRollback {
       this.#write(outdatedMs)
     }
     this.#restore()
+    if (world.swarm.rollback === 'first') {
+      const others = world.nodes.filter(node => !this.#nodes.includes(node))
+      for (const node of others) node.crash('killed', 0)
+      this.#write(2 * outdatedMs)
+      for (const node of others) node.start()
+    }
     this.#write(outdatedMs)
     this.#until(`${this.setId} is not fenced`, () => world.counts.has('set_fenced'), 'fence')
     world.marks.hit('outdated set fenced')

@@ -2,6 +2,7 @@ import { Prng } from '@ringset/base'
 import { getOrInsert } from '@ringset/base/collections'
 import { type StoppedRaftGroup, stoppedRaftGroups, stoppedText } from '@ringset/control/status'
 import type { Message } from '@ringset/protocol/packets'
+import { Router } from '@ringset/router'
 import { isProduction } from '@ringset/routing-table'
 import type { SimProcess } from '../cluster/sim-process.ts'
 import type { Rollback } from '../context.ts'
@@ -450,6 +451,10 @@ export class TimeTravel implements Rollback {
     for (const node of nodes) node.crash('killed', 0)
     change()
     for (const node of nodes) node.start()
+    // An operator who is wrongly sure of the disks. Otherwise few histories would fork.
+    for (const role of nodes.flatMap(({ roles }) => [...roles.values()])) {
+      if (role instanceof Router) role.serveUnchecked()
+    }
   }
 
   /** Makes all users send, then advances the clock. */

@@ -12,7 +12,8 @@
  * log contradicts the routing table (`TableCheck`).
  *
  * The first leader after a start waits up to `witnessWaitMs` for the responses. Then it serves
- * *unchecked* and keeps asking, so that a dead witness does not take this set down too.
+ * *unchecked* and keeps asking, so that a dead witness does not take this set down too. It waits
+ * longer only if it is blind (`WarmUp`), and no witness has answered although there is another set.
  *
  * Invariants:
  * - A proof fences the set only once it is committed. A deposed leader lacks newer entries too, but
@@ -41,7 +42,7 @@ import { isAbandoned, TableCheck } from './table-check.ts'
 import type { WarmUp } from './warm-up.ts'
 
 /**
- * The minimum and maximum retry backoff for WITNESS. In the `waiting` state, the backoff stays at
+ * The minimum and maximum retry backoff for WITNESS. During a short wait, the backoff stays at
  * the minimum.
  */
 const firstPauseMs = 50
@@ -69,6 +70,10 @@ export class Fence {
    * - `resuming`: an operator has chosen this history, and `resumeSet` has not ended.
    */
   state: 'open' | 'waiting' | 'fenced' | 'resuming' = 'open'
+  /**
+   * Whether the leader is `waiting` beyond `witnessWaitMs`, until a witness or an operator acts.
+   */
+  awaitsWitness = false
   readonly #term: KernelTerm
   readonly #branchStart: BranchStart
   readonly #warmUp: WarmUp
@@ -145,10 +150,7 @@ export class Fence {
       else if (this.state === 'fenced') this.#proposeLift()
     }
     for (const setId of this.#otherSets()) this.#ask(setId, nowMs)
-    this.#ofArbiters.ask(
-      this.#markForArbiters(),
-      this.state === 'waiting' ? firstPauseMs : markReportMs
-    )
+    this.#ofArbiters.ask(this.#markForArbiters(), this.#isHurried ? firstPauseMs : markReportMs)
     return this.state === 'waiting' ? 0 : restMs
   }
 
@@ -222,6 +224,10 @@ export class Fence {
     this.#addProof({ witness, lost: undefined })
   }
 
+  get #isHurried(): boolean {
+    return this.state === 'waiting' && !this.awaitsWitness
+  }
+
   #otherSets(): string[] {
     const { env, setId } = this.#term
     const { sets = [] } = env.table().table ?? {}
@@ -234,7 +240,7 @@ export class Fence {
     if (question.hasAnswer || nowMs < question.dueAtMs) return
     const { env, calls } = this.#term
     const pause = (): void => {
-      const failures = this.state === 'waiting' ? 0 : question.failures++
+      const failures = this.#isHurried ? 0 : question.failures++
       question.dueAtMs = env.nowMs() + backoffMs(failures, firstPauseMs, pauseMaxMs)
     }
     question.dueAtMs = Number.POSITIVE_INFINITY
@@ -330,6 +336,7 @@ export class Fence {
     else if (this.#tableCheck.hasFailed()) this.state = 'fenced'
     else if (this.#hasProof) this.state = 'waiting'
     else this.state = this.#advanceWait() ? 'waiting' : 'open'
+    this.awaitsWitness &&= this.state === 'waiting' && !this.#hasProof
     this.#isUnchecked =
       this.#term.isLeading && (this.#hasGivenUp || machine.history.isUnchecked(rows))
   }
@@ -340,19 +347,28 @@ export class Fence {
    */
   #advanceWait(): boolean {
     if (this.#waitsUntilMs === 0) return false
-    const { env, setId } = this.#term
+    const { env, limits, setId } = this.#term
     // A replica with an empty data directory learns its witnesses from the first table.
     if (env.table().table === undefined) {
-      this.#waitsUntilMs = env.nowMs() + this.#term.limits.witnessWaitMs
+      this.#waitsUntilMs = env.nowMs() + limits.witnessWaitMs
       return false
     }
     const silent = this.#silentWitnesses()
-    if (silent.length > 0 && env.nowMs() < this.#waitsUntilMs) return true
+    const others = this.#otherSets().length
+    const isAlone = others > 0 && silent.length > others
+    // The first witness to answer may not be the one that knows most, so the others get their time.
+    if (this.awaitsWitness && !isAlone) this.#waitsUntilMs = env.nowMs() + limits.witnessWaitMs
+    const isOver = env.nowMs() >= this.#waitsUntilMs
+    const awaitsWitness = this.#warmUp.isBlind && isAlone && isOver
+    if (awaitsWitness && !this.awaitsWitness) env.log.warn('set_awaits_witness', { setId })
+    this.awaitsWitness = awaitsWitness
+    if (awaitsWitness || (silent.length > 0 && !isOver)) return true
     const hasWaited = this.state === 'waiting' && silent.length > 0
     if (hasWaited) env.log.warn('set_serves_unchecked', { setId, silent: silent.join(' ') })
     this.#hasGivenUp = silent.length > 0
     this.#waitsUntilMs = 0
     this.#warmUp.isWarm = true
+    this.#warmUp.isBlind = false
     return false
   }
 }

@@ -31,6 +31,7 @@ export function historyReport(host: KernelHost, fence: Fence) {
     // before it applies the command that begins the resumption, and it refuses requests until the
     // tick after the command that ends it.
     isResuming: isResuming || isAbandoned(host) || fence.state === 'resuming',
+    awaitsWitness: fence.awaitsWitness,
     isRelisting:
       replica.leading() && (host.env.table().table?.recovery?.era ?? 0) > history.relistedEra(rows),
     contradictsTable: hasOtherHistory && replica.leading(),

@@ -8,6 +8,11 @@ import type { EndpointId } from '@ringset/protocol'
  */
 export class WarmUp {
   isWarm = false
+  /**
+   * Whether the whole set may have just started. It ends when this replica has finished a wait as
+   * the leader, or hears from a replica that is not blind. Unlike warmth, it survives a partition.
+   */
+  isBlind = true
   readonly #waitMs: number
   readonly #linked = new Set<EndpointId>()
   #term = 0
@@ -23,7 +28,7 @@ export class WarmUp {
    * @param term the leader's term, or 0 if the replica is not following a leader.
    */
   follows(term: number, nowMs: number): void {
-    if (term !== this.#term) {
+    if (term !== this.#term || this.isBlind) {
       this.#term = term
       this.#sinceMs = nowMs
     } else if (term !== 0 && nowMs - this.#sinceMs > 2 * this.#waitMs) this.isWarm = true

@@ -5,11 +5,11 @@ import {
   judgeLiveness,
   overdueText,
   sparesOthers,
-  type TimedFaults,
   type Timeouts,
   testedKinds,
   type Wait
 } from '#check/liveness.ts'
+import type { TimedFaults } from '#check/reachability.ts'
 import { clients, type Faults, type Layout } from '#check/reachability.ts'
 import type { ReadSample } from '#traffic/message-sample.ts'
 import { holdersOf } from '../../faults/targets.ts'
