@@ -613,6 +613,7 @@ class RoleBuilder implements NodeRoles {
       queueMs: id => network.queueMs(`${group}/${id}`),
       windowBytes: id => network.windowBytes(`${group}/${id}`),
       damaged: () => this.#database.damage() !== undefined,
+      settlesDamage: () => hasLevel(keeper.view().table, featureLevels.damageMarks),
       comparison: {
         periodMs: () => config.storage.compareMs,
         // An arbiter also runs below `servingLevel`, beside replicas that cannot compare.

@@ -122,6 +122,15 @@ const message: fc.Arbitrary<RaftMessage> = fc.oneof(
     data
   }),
   fc.record({ type: fc.constant('compareAgain' as const), ...addressed, pass: index }),
+  fc.record({ type: fc.constant('stall' as const), ...addressed, index }),
+  fc.record({
+    type: fc.constant('stallAnswer' as const),
+    ...addressed,
+    index,
+    hasApplied: fc.boolean(),
+    isStalled: fc.boolean(),
+    key: fc.option(fc.string({ unit: 'grapheme' }), { nil: undefined })
+  }),
   fc.record({ type: fc.constant('timeoutNow' as const), ...addressed }),
   fc.record({
     type: fc.constant('readIndex' as const),

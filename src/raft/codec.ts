@@ -108,7 +108,14 @@ const bodies = {
     rows: uint(),
     data: copiedBytes
   }),
-  compareAgain: struct({ pass: uint() })
+  compareAgain: struct({ pass: uint() }),
+  stall: struct({ index: uint() }),
+  stallAnswer: struct({
+    index: uint(),
+    hasApplied: bool(),
+    isStalled: bool(),
+    key: optional(rowKeyField)
+  })
 } satisfies Record<Exclude<MessageType, 'append'>, unknown>
 
 /** The first byte of a message is the position of its type in this list. */

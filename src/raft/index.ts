@@ -11,10 +11,14 @@ export type { ProposeOutcome, ReplicaApi, ReplicaOptions } from './replica/repli
 
 export { type Readiness, ready } from './replica/read-ahead.ts'
 export {
+  damagedKey,
   decodeRow,
+  decodeStored,
   encodeRow,
   type RowFormat,
+  readStored,
   rowContent,
+  rowDamage,
   storedRow
 } from './replica/row-format.ts'
 export type { Attempt, LiveRow, ReadPlan, Rows, StateMachine } from './replica/state-machine.ts'
@@ -63,6 +67,10 @@ export type {
   Pass
 } from './comparison/comparison-api.ts'
 export { passesKey } from './comparison/comparison-codec.ts'
+
+/** The rows that are damaged on a majority of the replicas. */
+
+export { markedKeys, marksKey } from './damage/marks.ts'
 
 /** The comparison of logs after a rollback, for recovery tools. */
 

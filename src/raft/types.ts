@@ -8,7 +8,7 @@ import type { LogLineage } from './lineage/lineage.ts'
 /** A replica's id within its Raft group, from 1 to 255. Ids are never reused. 0 means none. */
 export type ReplicaId = number
 
-export const entryKinds = { normal: 0, noop: 1, config: 2, compare: 3 } as const
+export const entryKinds = { normal: 0, noop: 1, config: 2, compare: 3, damage: 4 } as const
 export type EntryKind = (typeof entryKinds)[keyof typeof entryKinds]
 
 export interface LogEntry {
@@ -17,8 +17,9 @@ export interface LogEntry {
   readonly kind: EntryKind
   /**
    * The entry's payload. It is opaque for a normal entry, an encoded `Membership` for `config`,
-   * empty or a new branch's id for a `noop`, and a range of rows for `compare`. It never changes,
-   * and the log owns it, so it must not be a view of a socket's buffer.
+   * empty or a new branch's id for a `noop`, a range of rows for `compare`, and the keys of damaged
+   * rows for `damage`. It never changes, and the log owns it, so it must not be a view of a
+   * socket's buffer.
    */
   readonly data: Buffer
 }
@@ -177,6 +178,20 @@ export type RaftMessage =
       type: 'compareAgain'
       /** The pass after which the sender was rebuilt, or in which it was absent. */
       pass: number
+    } & Addressed)
+  | ({
+      type: 'stall'
+      /** The entry that the sender cannot apply. */
+      index: number
+    } & Addressed)
+  | ({
+      type: 'stallAnswer'
+      index: number
+      hasApplied: boolean
+      /** Whether the sender has stalled too, at any entry. */
+      isStalled: boolean
+      /** The sender's damaged row, if it has stalled at the same entry. */
+      key: string | undefined
     } & Addressed)
 
 /**

@@ -54,7 +54,11 @@ export const featureLevels = {
   /** A group records who created it, and has application data. */
   applicationGroups: 11,
   /** Routers log edits as revocations of the earlier text. */
-  loggedEdits: 11
+  loggedEdits: 11,
+
+  // Version 6.0.0.
+  /** A replica that cannot apply an entry asks the others, and a log entry marks a damaged row. */
+  damageMarks: 12
 } as const
 
 /**

@@ -1,3 +1,4 @@
+import type { RingsetError } from '@ringset/base'
 import type {
   RaftMessage,
   RaftStatus,
@@ -8,6 +9,7 @@ import type {
   Rows,
   StateMachine
 } from '@ringset/raft'
+import { damagedKey } from '@ringset/raft'
 import { ReadAhead, type Readiness, ready } from '../../src/raft/replica/read-ahead.ts'
 import type { ProposeOutcome } from '../../src/raft/replica/replica-api.ts'
 import type { ReadPlan } from '../../src/raft/replica/state-machine.ts'
@@ -87,6 +89,8 @@ export class FakeReplica implements ReplicaApi {
   /** If set, it receives no entries from the other replicas. */
   deaf = false
   abandoned = false
+  /** If set, it collects the reported damage. Otherwise damage is a bug, and fails the test. */
+  damaged: RingsetError[] | undefined
   /** Simulates an append that is being written. */
   diskBusy = false
 
@@ -112,11 +116,26 @@ export class FakeReplica implements ReplicaApi {
     this.#machine.reset()
   }
 
+  /** Changes stored rows, as if the replica had been down. Undefined deletes a row. */
+  tamper(changes: ReadonlyMap<string, Buffer | undefined>): void {
+    for (const [key, value] of changes) this.#write(key, value)
+    this.#machine.reset()
+  }
+
   comparison() {
     return { isOutvoted: false, isDiffering: false, isOverdue: false }
   }
 
   compare(): undefined {}
+
+  damage() {
+    return { stalledAt: 0, rows: this.damaged?.length ?? 0 }
+  }
+
+  reportDamage(error: RingsetError): void {
+    if (this.damaged === undefined) throw new Error(error.message, { cause: error })
+    this.damaged.push(error)
+  }
 
   leading(): boolean {
     return this.#group.leader === this.#id
@@ -274,16 +293,32 @@ export class FakeReplica implements ReplicaApi {
       if (data.length === 0) continue
       if (!this.leading())
         this.readAhead(attempt => this.#machine.plan?.(data, this.#rows, attempt))
-      const results = this.#machine.apply(index, data, this.#rows)
+      const results = this.#apply(index, data)
+      if (results === undefined) return
       const done = this.#proposed.get(index)
       this.#proposed.delete(index)
       done?.({ results })
     }
   }
 
+  /** If damage is expected, the replica stalls at it for good, and the next one leads. */
+  #apply(index: number, data: Buffer): unknown[] | undefined {
+    try {
+      return this.#machine.apply(index, data, this.#rows)
+    } catch (error) {
+      if (this.damaged === undefined || damagedKey(error) === undefined) throw error
+      this.damaged.push(error as RingsetError)
+      this.deaf = true
+      this.#machine.reset()
+      const next = [...this.#group.replicas].find(([, { deaf }]) => !deaf)
+      if (this.leading() && next !== undefined) this.#group.lead(next[0])
+      return undefined
+    }
+  }
+
   won(): void {
     this.flush()
-    this.#onLeadership(true)
+    if (this.leading()) this.#onLeadership(true)
   }
 
   lost(): void {

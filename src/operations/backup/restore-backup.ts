@@ -16,7 +16,7 @@ import {
 } from '@ringset/control/config'
 import { replaceFile, syncFolder } from '@ringset/control/machine'
 import { arbiterGroup, routerGroup } from '@ringset/node'
-import { passesKey, storedRow } from '@ringset/raft'
+import { marksKey, passesKey, storedRow } from '@ringset/raft'
 import { ChunkWriter, type Database, openDatabase } from '@ringset/raft/storage'
 import { encodeEra, eraKey } from '@ringset/router/rows'
 import { ancestorsOf, clusterVersionOf, ownersOf, type RoutingTable } from '@ringset/routing-table'
@@ -184,7 +184,7 @@ async function install({ backup, table }: Restore, database: Database, set: stri
   for await (const chunk of reader.chunks(set)) {
     const rows = reader.rows(groupFileName(set), chunk)
     // The results of comparisons describe the replicas of the old cluster.
-    await add(rows.filter(([key]) => !replaced.has(key) && key !== passesKey))
+    await add(rows.filter(([key]) => !replaced.has(key) && key !== passesKey && key !== marksKey))
   }
   await add(replaced)
   await new Promise<void>(done => store.finishInstall({ term, vote: 0, commit: index }, done))

@@ -59,6 +59,8 @@ export interface ComparisonPorts
   /** Discards the log and the rows, so that the leader heals this replica. */
   discardLog(leader: ReplicaId): void
   send(message: RaftMessage): void
+  /** Whether this replica must be rebuilt because it has stalled: see ../damage/damage.ts. */
+  isStallLost(): boolean
 }
 
 /** Rows that the replicas compare at once. At the limit: the rest follows in the next range. */
@@ -134,6 +136,7 @@ export class Comparison {
 
   /** Whether this replica must discard its rows, as soon as the leader gives it a repair turn. */
   get needsRebuild(): boolean {
+    if (this.#ports.isStallLost()) return true
     const { running, last } = this.#passes
     if (running !== undefined || !last?.outvoted.some(copy => this.#isOwn(copy))) return false
     if (last.undecidedRows > 0 || last.missed.includes(this.#ports.config.id)) return false

@@ -312,6 +312,18 @@ export class HeldRows implements Rows {
     this.#writtenApplied = applied
   }
 
+  /**
+   * Drops the changes that no write has taken yet. A live row is changed in place, so this is the
+   * only way to undo a part of an entry.
+   * @returns the applied index as of which the rows now are. Later entries must be applied again.
+   */
+  rollBack(): number {
+    this.#encoding = undefined
+    this.#takeAdded()
+    this.#changed = new Map()
+    return this.#writtenApplied
+  }
+
   #onWritten(readers: readonly Reader[]): void {
     this.#writing = undefined
     for (const { read } of readers) read()

@@ -1,4 +1,4 @@
-import type { Clock, Log, Metrics, Random } from '@ringset/base'
+import type { Clock, Log, Metrics, Random, RingsetError } from '@ringset/base'
 import type { ComparisonOptions, ComparisonStatus } from '../comparison/comparison-api.ts'
 import type { LogLineage } from '../lineage/lineage.ts'
 import type { Refounding } from '../lineage/refounding.ts'
@@ -67,6 +67,11 @@ export interface ReplicaOptions {
   damaged?(): boolean
   /** Without it, the replicas' rows are not compared. */
   readonly comparison?: ComparisonOptions
+  /**
+   * Whether every replica runs a program that knows the messages and the entry that end a stall.
+   * Until then, and by default, a stalled replica only passes on its leadership.
+   */
+  settlesDamage?(): boolean
   /** Returns the usable disk space in bytes, excluding the reserve. Default: unlimited. */
   spareBytes?(): number
   /** Sends a message to `message.to`, or drops it. It must not call back into this replica. */
@@ -85,6 +90,13 @@ export interface LineageStatus extends LogLineage {
   readonly rivals: readonly ReplicaId[]
   /** True if the replica may have lost data. It does not participate until a leader heals it. */
   readonly needsHealing: boolean
+}
+
+export interface DamageStatus {
+  /** The index of the entry that this replica cannot apply; 0 if there is none. */
+  readonly stalledAt: number
+  /** The number of damaged rows that were used in the last day, and have not been replaced. */
+  readonly rows: number
 }
 
 /**
@@ -111,6 +123,13 @@ export interface ReplicaApi {
    * @returns the number of that pass, or undefined if this replica is not `leading`.
    */
   compare(pass?: number): number | undefined
+  damage(): DamageStatus
+  /**
+   * Logs a damaged row that the host has met. A leader also has the replicas compared, so that it
+   * is replaced and repaired if the others have the right row.
+   * @param error an error of `rowDamage`.
+   */
+  reportDamage(error: RingsetError): void
   /** Reads a row, reflecting all entries applied so far. */
   getRow(key: string): Buffer | undefined
   /**

@@ -21,13 +21,15 @@
  *   detects that two replicas have different histories. An operator then *refounds* the group from
  *   one log, or *abandons* the group to read what is left.
  * - Wrong rows: `Comparison` finds a replica that a majority contradicts, which is then rebuilt.
+ *   `Damage` decides what happens if an entry cannot be applied to them.
  * - Leadership: `Timeouts` adapts to a slow machine. `Evacuation` leaves drained zones.
  */
 
-import { assert } from '@ringset/base'
+import { assert, type RingsetError } from '@ringset/base'
 import { Queue } from '@ringset/base/collections'
 import { Comparison } from '../comparison/comparison.ts'
 import type { ComparisonStatus } from '../comparison/comparison-api.ts'
+import { Damage } from '../damage/damage.ts'
 import { Evacuation } from '../evacuation.ts'
 import { LineageGuard } from '../lineage/lineage-guard.ts'
 import { beginsBranch, branchEntry, LocalLineage } from '../lineage/local-lineage.ts'
@@ -53,12 +55,14 @@ import { PendingProposals } from './pending-proposals.ts'
 import type { Readiness } from './read-ahead.ts'
 import { ReadQueue } from './read-queue.ts'
 import type {
+  DamageStatus,
   LineageStatus,
   ProposeOutcome,
   ReplicaApi,
   ReplicaOptions,
   Stability
 } from './replica-api.ts'
+import { damagedKey } from './row-format.ts'
 import { SnapshotReceiver } from './snapshot-receiver.ts'
 import { defaultChunkBytes, SnapshotSender } from './snapshot-sender.ts'
 import type { ReadPlan, StateMachine } from './state-machine.ts'
@@ -75,6 +79,9 @@ interface PendingRefounding {
 
 /** Time slice for applying entries in one flush, so that packets and heartbeats are not delayed. */
 const applySliceMs = 4
+
+/** The size of the entries that are read from the log at once, after a stall. */
+const rereadBytes = 1024 * 1024
 
 const noResults: readonly unknown[] = []
 
@@ -97,6 +104,7 @@ class Replica implements ReplicaApi {
   readonly #gate: MessageGate
   readonly #evacuation: Evacuation
   readonly #comparison: Comparison
+  readonly #damage: Damage
 
   #role: Role = 'follower'
   #leader: ReplicaId = 0
@@ -115,6 +123,8 @@ class Replica implements ReplicaApi {
   #abandoned = false
   #refounding: PendingRefounding | undefined
   #applyQueue = new Queue<LogEntry>()
+  /** After a stall, entries are read from the log instead of being queued, up to this index. */
+  #rereadTo: number | undefined
   /** The prefetches in progress. Applying pauses at each `index` until its rows are in memory. */
   readonly #awaitedReads = new Queue<{ readonly index: number; readonly reads: Readiness }>()
   readonly #rows: HeldRows
@@ -159,7 +169,7 @@ class Replica implements ReplicaApi {
       ...ports,
       chunkBytes: peer => Math.min(chunkBytes, options.windowBytes?.(peer) ?? chunkBytes),
       term: () => this.#term,
-      maySend: () => !this.#comparison.isOutvoted,
+      maySend: () => !this.#comparison.isOutvoted && !this.#damage.isStalled,
       whenStored: read => this.#rows.whenStored(read),
       match: peer => this.#raft.status().progress.find(({ id }) => id === peer)?.match ?? 0,
       onEnd: (peer, ok, index) => this.#raft.reportSnapshot(peer, ok, index)
@@ -187,7 +197,15 @@ class Replica implements ReplicaApi {
       raft: () => this.#raft,
       vouching: this.#vouching,
       setTrusted: isTrusted => this.#setTrusted(isTrusted),
-      discardLog: leader => this.#discardLog('outvoted_rows_discarded', leader)
+      discardLog: leader => this.#discardLog('outvoted_rows_discarded', leader),
+      isStallLost: () => this.#damage.needsRebuild
+    })
+    this.#damage = new Damage({
+      ...options,
+      rows: this.#rows,
+      send,
+      raft: () => this.#raft,
+      compare: () => this.compare() !== undefined
     })
   }
 
@@ -308,6 +326,14 @@ class Replica implements ReplicaApi {
     return this.#comparison.request(pass)
   }
 
+  damage(): DamageStatus {
+    return this.#damage.status()
+  }
+
+  reportDamage(error: RingsetError): void {
+    this.#damage.report(error)
+  }
+
   getRow(key: string): Buffer | undefined {
     return this.#rows.get(key)
   }
@@ -374,7 +400,8 @@ class Replica implements ReplicaApi {
   }
 
   changeMembers(target: MembershipTarget): Refusal | undefined {
-    return this.#raft.proposeMembership(target)
+    // Stalled replicas could not apply the change, and so could never campaign again.
+    return this.#damage.isStalled ? 'unsafe' : this.#raft.proposeMembership(target)
   }
 
   abandon(): boolean {
@@ -440,6 +467,8 @@ class Replica implements ReplicaApi {
     this.#applied = index
     this.#rows.reset(index)
     this.#applyQueue = new Queue()
+    this.#rereadTo = undefined
+    this.#damage.reset()
     this.#machine.reset()
     this.#trimmer.reset(index)
     this.#comparison.load()
@@ -466,6 +495,7 @@ class Replica implements ReplicaApi {
       return
     }
     if (this.#receiver.finishing || this.#comparison.takes(message)) return
+    if (this.#damage.takes(message)) return
     this.#raft.lateTicks = this.#grid.behind(this.#options.clock.nowMs())
     const rule = this.#raft.step(message)
     if (rule !== undefined) {
@@ -489,7 +519,10 @@ class Replica implements ReplicaApi {
     this.#raft.damaged = damaged || this.#comparison.needsRebuild
     const { config, isDrained } = this.#options
     const isReluctant =
-      damaged || this.#comparison.isOutvoted || this.#options.reluctant?.() === true
+      damaged ||
+      this.#damage.isStalled ||
+      this.#comparison.isOutvoted ||
+      this.#options.reluctant?.() === true
     this.#raft.reluctant = isReluctant || isDrained?.(config.id) === true
     this.#raft.lateTicks = 0
     this.#evacuation.tick(nowMs, this.#leader, isReluctant)
@@ -501,6 +534,7 @@ class Replica implements ReplicaApi {
     this.#sender.tick()
     this.#vouching.tick(ticks)
     this.#comparison.tick(nowMs)
+    this.#damage.tick(nowMs)
   }
 
   ticksToNext(): number {
@@ -550,6 +584,7 @@ class Replica implements ReplicaApi {
       this.#raft.sendToAll()
       this.#drainReady()
     }
+    if (this.#rereadTo !== undefined) this.#damage.search(this.#rereadTo)
     if (this.#mayApply()) this.#applySlice()
     if (this.#refounding !== undefined) this.#advanceRefounding(this.#refounding)
     this.#writeRows()
@@ -561,8 +596,18 @@ class Replica implements ReplicaApi {
   #mayApply(): boolean {
     const awaited = this.#awaitedReads
     while (awaited.peek()?.reads.isReady) awaited.shift()
+    if (this.#rereadTo !== undefined && this.#applyQueue.size === 0) this.#reread(this.#rereadTo)
     const next = this.#applyQueue.peek()
     return next !== undefined && next.index < (awaited.peek()?.index ?? Number.POSITIVE_INFINITY)
+  }
+
+  #reread(committed: number): void {
+    const last = Math.min(committed, this.#damage.lastApplicable)
+    if (this.#applied === committed) this.#rereadTo = undefined
+    if (this.#applied === last) return
+    for (const entry of this.#store.entries(this.#applied + 1, last + 1, rereadBytes)) {
+      this.#applyQueue.push(entry)
+    }
   }
 
   #drainReady(): void {
@@ -577,7 +622,8 @@ class Replica implements ReplicaApi {
     if (ready.now.length > 0) this.#gate.sendAll(ready.now)
     if (ready.change !== undefined) this.#onRoleChange(ready.change)
     for (const entry of ready.committed) {
-      this.#applyQueue.push(entry)
+      if (this.#rereadTo === undefined) this.#applyQueue.push(entry)
+      else this.#rereadTo = entry.index
       if (entry.index > this.#lineage.commit) this.#lineage.commit = entry.index
     }
     if (ready.reads.length + ready.droppedReads.length + ready.snapshotsWanted.length === 0) return
@@ -640,10 +686,9 @@ class Replica implements ReplicaApi {
   }
 
   #applySlice(): void {
-    const queue = this.#applyQueue
-    const untilMs = queue.size > 1 ? this.#runningMs() + applySliceMs : 0
+    const untilMs = this.#applyQueue.size > 1 ? this.#runningMs() + applySliceMs : 0
     this.#isApplying = true
-    do this.#apply(queue.shift()!)
+    do this.#apply(this.#applyQueue.shift()!)
     while (this.#mayApply() && this.#runningMs() < untilMs)
     this.#isApplying = false
     this.#raft.applied(this.#applied)
@@ -659,20 +704,59 @@ class Replica implements ReplicaApi {
       assert(false, 'entries are applied in order', { index: entry.index, applied: this.#applied })
     }
     let results = noResults
-    if (entry.kind === entryKinds.normal) {
-      results = this.#machine.apply(entry.index, entry.data, this.#rows)
-    } else if (entry.kind === entryKinds.config) {
+    try {
+      if (this.#damage.takeMarks(entry.index)) this.#machine.reset()
+      if (entry.kind !== entryKinds.normal) this.#applyOwn(entry)
+      else results = this.#machine.apply(entry.index, entry.data, this.#rows)
+    } catch (error) {
+      if (damagedKey(error) === undefined) throw error
+      this.#stall(entry.index, error as RingsetError)
+      return
+    }
+    this.#applied = entry.index
+    this.#proposals.applied(entry, results, this.#options.clock)
+    const isOwn = this.#role === 'leader' && entry.term === this.#term
+    if (isOwn && this.#term !== this.#damage.stalledTerm) this.#setServing(true)
+  }
+
+  /** Applies an entry of this library. */
+  #applyOwn(entry: LogEntry): void {
+    if (entry.kind === entryKinds.config) {
       this.#unwrittenMembership = decodeMembership(entry.data)
-      this.#raft.applied(entry.index, this.#unwrittenMembership)
+      // After a stall, the core may already have this membership, or a later one.
+      const isNew = entry.index > this.#raft.status().applied
+      if (isNew) this.#raft.applied(entry.index, this.#unwrittenMembership)
     } else if (entry.kind === entryKinds.compare) {
       this.#comparison.apply(entry)
+    } else if (entry.kind === entryKinds.damage) {
+      this.#damage.apply(entry)
+      // A replica that replayed the whole log would not have the damaged row, and would stall here.
+      this.#rows.whenStored(() => {
+        if (this.#applied > 0) this.#store.write({ compactTo: 2, sync: false }, () => {})
+      })
     } else if (beginsBranch(entry)) {
       this.#lineage.apply(entry, this.#rows)
       this.#guard.review()
     }
-    this.#applied = entry.index
-    this.#proposals.applied(entry, results, this.#options.clock)
-    if (this.#role === 'leader' && entry.term === this.#term) this.#setServing(true)
+  }
+
+  /**
+   * Undoes an entry that has failed halfway. As after a crash, the replica returns to the stored
+   * rows, and applies the log from there, but only up to the entry before this one.
+   */
+  #stall(index: number, error: RingsetError): void {
+    this.#raft.applied(index - 1)
+    this.#rereadTo ??= index + this.#applyQueue.size
+    this.#applyQueue = new Queue()
+    this.#applied = this.#rows.rollBack()
+    this.#unwrittenMembership = undefined
+    this.#machine.reset()
+    this.#comparison.skipLog()
+    this.#damage.stall(index, error, this.#applied)
+    this.#sender.stopAll()
+    this.#setServing(false)
+    this.#proposals.lose(undefined)
+    this.#reads.dropAll()
   }
 
   #writeRows(): void {

@@ -56,3 +56,38 @@ export function encodeRow<T>(format: ValueFormat<T>, value: T): Buffer {
 export function decodeRow<T>(format: ValueFormat<T>, row: Buffer): T {
   return format.codec.read(new ByteReader(rowContent(format, row)))
 }
+
+/** The error for a stored row that cannot be decoded, is missing, or contradicts other rows. */
+export function rowDamage(key: string, text: string, cause?: unknown): RingsetError {
+  return new RingsetError('DATA_DAMAGED', text, { key }, cause)
+}
+
+/** The key that an error of `rowDamage` names; undefined for any other error. */
+export function damagedKey(error: unknown): string | undefined {
+  const isDamage = error instanceof RingsetError && error.code === 'DATA_DAMAGED'
+  return isDamage && typeof error.facts.key === 'string' ? error.facts.key : undefined
+}
+
+/**
+ * Decodes a row of this replica's own store. No newer release can have written it, so an unknown
+ * version is damage too.
+ * @param read decodes the content. It must not read other rows.
+ * @throws DATA_DAMAGED with the key.
+ */
+export function readStored<T>(
+  format: RowFormat,
+  key: string,
+  row: Buffer,
+  read: (reader: ByteReader) => T
+): T {
+  try {
+    return read(new ByteReader(rowContent(format, row)))
+  } catch (cause) {
+    throw rowDamage(key, `a row of the kind ${format.name} cannot be decoded`, cause)
+  }
+}
+
+/** Like `readStored`, for a format whose content is one value. */
+export function decodeStored<T>(format: ValueFormat<T>, key: string, row: Buffer): T {
+  return readStored(format, key, row, reader => format.codec.read(reader))
+}

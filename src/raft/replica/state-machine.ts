@@ -39,6 +39,9 @@ export interface StateMachine {
    * Applies one committed normal entry. Returns one result per command in it, in order, for the
    * leader that proposed it; other replicas drop the results. Malformed data throws: the proposer
    * has validated it, so this is a broken invariant.
+   * @throws the error of `rowDamage` if a row is unusable. The replica then undoes the entry, calls
+   *   `reset`, and stalls (../damage/damage.ts). If the row is among `markedKeys`, the machine
+   *   should instead refuse the commands that need it, and leave no trace of them.
    */
   apply(index: number, data: Buffer, rows: Rows): unknown[]
   /** Attempts the reads that `apply` will probably need, like a `ReadPlan`. */
@@ -48,6 +51,6 @@ export interface StateMachine {
    * entries is discarded automatically (see ../lineage/lineage-guard.ts). Default: false.
    */
   isHousekeeping?(data: Buffer): boolean
-  /** Called after a snapshot has replaced all rows. It must clear all caches. */
+  /** Called after a snapshot or a stall has replaced rows. It must clear all caches. */
   reset(): void
 }

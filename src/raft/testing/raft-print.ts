@@ -62,6 +62,8 @@ function printBody(message: RaftMessage): string {
       return message.installed ? ` installed=${message.index}` : ` next=${message.nextChunk}`
     case 'compareAnswer':
     case 'compareAgain':
+    case 'stall':
+    case 'stallAnswer':
     case 'lineage':
     case 'timeoutNow':
       return ''

@@ -81,6 +81,8 @@ interface GroupOptions {
   readonly founders?: readonly number[]
   /** The period of the comparison of rows. Default: only on request. */
   readonly compareMs?: number
+  /** Creates the state machine of a starting replica. Default: a `JournalMachine`. */
+  readonly machine?: () => StateMachine
 }
 
 /**
@@ -99,6 +101,8 @@ export class ReplicaGroup {
   readonly kept: Difference[] = []
   /** Whether leaders fail to keep differing rows. */
   isFull = false
+  /** Whether the replicas may use the messages and the entry that end a stall. */
+  settlesDamage = true
   /** Returns true to drop a message. */
   lose: (message: RaftMessage) => boolean = () => false
   /** May replace a message. */
@@ -153,7 +157,7 @@ export class ReplicaGroup {
       config: { ...groupRaftConfig, id, thrifty: this.#options.thrifty === true },
       tickMs: 10,
       store: node.disk.group('g'),
-      machine,
+      machine: this.#options.machine?.() ?? machine,
       bootstrap: { voters: founders, outgoing: [], learners: founders.includes(id) ? [] : [id] },
       joiners: [1, 2, 3].filter(one => !founders.includes(one)),
       clock: { nowMs: () => this.nowMs, wallMs: () => this.nowMs },
@@ -163,6 +167,7 @@ export class ReplicaGroup {
       trim,
       reluctant: () => this.reluctant.has(id),
       damaged: () => this.damaged.has(id),
+      settlesDamage: () => this.settlesDamage,
       comparison: {
         periodMs: () => this.#options.compareMs ?? 0,
         isEnabled: () => true,
@@ -194,6 +199,15 @@ export class ReplicaGroup {
   /** Replaces the disk of a node that is down. */
   replaceDisk(id: number, disk: MemoryDisk): void {
     this.node(id).disk = disk
+  }
+
+  /** Changes stored rows while a replica is down, and starts it again. Undefined deletes a row. */
+  tamper(id: number, rows: ReadonlyMap<string, Buffer | undefined>): void {
+    this.crash(id, 1_000)
+    const store = this.node(id).disk.group('g')
+    store.write({ rows, applied: store.recovered.applied, sync: true }, () => {})
+    this.crash(id, 1_000)
+    this.start(id)
   }
 
   /** Whether its disk marks the replica as a member. */

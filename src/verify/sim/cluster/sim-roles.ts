@@ -315,6 +315,7 @@ function replica(
       metrics: world.metrics,
       trim: { trailingEntries: world.swarm.trailingEntries, trailingBytes },
       snapshotChunkBytes: world.swarm.snapshotChunkBytes,
+      settlesDamage: () => hasLevel(process.keeper.view().table, featureLevels.damageMarks),
       comparison: {
         periodMs: () => (replicaWatch.startsComparisons ? world.swarm.compareMs : 0),
         isEnabled: () => hasLevel(process.keeper.view().table, featureLevels.comparedReplicas),

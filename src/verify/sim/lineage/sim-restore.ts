@@ -1,6 +1,6 @@
 import type { Random } from '@ringset/base'
 import { replacedRows, withNodesOf } from '@ringset/operations/repair-steps'
-import { passesKey } from '@ringset/raft'
+import { marksKey, passesKey } from '@ringset/raft'
 import { ChunkWriter, type MemoryDisk } from '@ringset/raft/storage'
 import { decodeEra, isEraKey } from '@ringset/router/rows'
 import type { RoutingTable } from '@ringset/routing-table'
@@ -42,6 +42,7 @@ export function restore(world: World, backup: SimBackup, random: Random): void {
     const replicas = set?.routers ?? table.arbiters
     const restored = new Map([...rows, ...replacedRows(table, set?.id ?? '')])
     restored.delete(passesKey)
+    restored.delete(marksKey)
     const voters = replicas.map(({ replicaId }) => replicaId)
     for (const { nodeId } of replicas) {
       install(world.node(nodeId).disk, group, restored, { index, term, voters })
