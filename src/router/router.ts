@@ -12,7 +12,7 @@ import type {
 import type { PendingDeletion } from './conversation/retention/leader/grace.ts'
 import type { MachineListener } from './conversation/router-state.ts'
 import { KernelRole } from './kernel/kernel-role.ts'
-import { historyReport } from './kernel/leader/fence/history-report.ts'
+import { historyReport, unreadHistory } from './kernel/leader/fence/history-report.ts'
 import type { KernelHost } from './kernel/leader/host.ts'
 import { SlotLoads } from './kernel/leader/slot-loads.ts'
 import type { Leader } from './kernel/module.ts'
@@ -78,26 +78,27 @@ export class Router extends KernelRole<FullTerm> {
   }
 
   history(): ReturnType<typeof historyReport> {
-    return historyReport(this.term, this.term.fence)
+    return this.term.damage.run(() => historyReport(this.term, this.term.fence)) ?? unreadHistory
   }
 
   /** The state of the sinks; empty unless this replica leads. */
   sinks(): SinkStatus[] {
-    return this.term.isLeading ? this.term.events.status() : []
+    const { isLeading, damage, events } = this.term
+    return isLeading ? (damage.run(() => events.status()) ?? []) : []
   }
 
   /** The gateways through which users count as online; empty unless this replica leads. */
   gatewayLeases(): { transfer: string; connections: number | undefined }[] {
-    return this.term.leases.list()
+    return this.term.damage.run(() => this.term.leases.list()) ?? []
   }
 
   /** Returns the source of the daily statistics. Its methods read the current values. */
   figures(): SetStats {
-    const { machine, rows } = this.term
+    const { damage, machine, rows } = this.term
     return {
       counts: partition => machine.dailyCounts.of(rows, partition),
       activeUsers: partition => this.term.activeUsers.of(partition),
-      fileBytes: partition => machine.records.fileBytes.of(rows, partition),
+      fileBytes: partition => damage.run(() => machine.records.fileBytes.of(rows, partition)) ?? 0,
       gateways: () => this.term.leases.reports()
     }
   }
@@ -141,10 +142,13 @@ export class Router extends KernelRole<FullTerm> {
     return { memoryBytes, diskBytes }
   }
 
+  /** What a damaged row hides is reported as empty. The replica's status shows the damage. */
   status(): RouterStatus {
     const { commit, applied, quarantined } = this.term.replica.status()
     const rows = this.storedRows
-    const { users, sessions } = this.term.machine.counters.get(rows)
+    const { damage, machine, sender } = this.term
+    const { ownership } = machine
+    const { users = 0, sessions = 0 } = damage.run(() => machine.counters.get(rows)) ?? {}
     return {
       setId: this.term.setId,
       replicaId: this.term.replicaId,
@@ -154,17 +158,17 @@ export class Router extends KernelRole<FullTerm> {
       commit,
       applied,
       quarantined,
-      slots: this.term.machine.ownership.count(rows, 'owned'),
-      leaving: this.term.machine.ownership.count(rows, 'gone'),
-      routeEpoch: this.term.machine.ownership.routeEpoch(rows),
+      slots: damage.run(() => ownership.count(rows, 'owned')) ?? 0,
+      leaving: damage.run(() => ownership.count(rows, 'gone')) ?? 0,
+      routeEpoch: damage.run(() => ownership.routeEpoch(rows)) ?? 0,
       users,
       sessions,
       messages: this.#counts.messages,
       connections: this.term.leases.connections,
       pendingCommands: this.term.appends.waiting + this.term.proposals.pending,
       lastEntryCommands: this.term.proposals.lastBatch,
-      fence: this.term.machine.history.fence(rows),
-      outboxes: this.term.sender.depths()
+      fence: damage.run(() => machine.history.fence(rows)),
+      outboxes: damage.run(() => sender.depths()) ?? []
     }
   }
 }

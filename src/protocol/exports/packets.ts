@@ -131,6 +131,7 @@ export {
   signalPieceBytes,
   signInIds,
   signInLimits,
+  storedMessage,
   type UserChange,
   uid,
   type Visibility,

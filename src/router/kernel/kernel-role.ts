@@ -23,10 +23,11 @@ import {
   priorities
 } from '@ringset/protocol/packets'
 import type { RaftMessage, ReplicaApi, StateMachine } from '@ringset/raft'
-import { decodeRaftMessage, encodeRaftMessage, mayOvertake } from '@ringset/raft'
+import { damagedKey, decodeRaftMessage, encodeRaftMessage, mayOvertake } from '@ringset/raft'
 import type { KernelPorts, KernelShares } from './kernel.ts'
 import { kernel } from './kernel.ts'
 import { Admission } from './leader/admission.ts'
+import { DamageGuard } from './leader/damage-guard.ts'
 import type { Fence } from './leader/fence/fence.ts'
 import { WarmUp } from './leader/fence/warm-up.ts'
 import type { KernelHost } from './leader/host.ts'
@@ -132,24 +133,31 @@ export class KernelRole<Term extends KernelPorts & KernelShares> implements Role
 
   #buildTerm(isLeading: boolean): void {
     const host = this.#host
-    const { env, machine, rows, limits } = host
+    const { env, machine, rows, limits, damage } = host
     const { commands, modules, leaderRules } = this.#assembly
     const proposals = new Proposals({
       ...host,
       commands,
       loggedSpace: () => machine.ownership.space(rows),
       timeMs: () => entryTimeMs(host, limits.clockMarginMs),
-      settle: (caller, request, result) =>
-        request.kind === 'APPEND'
-          ? term.rules.settleAppend(caller, request, result)
-          : term.writes.settle(caller, request as Packet<HandledKind>, result)
+      settle(caller, request, result) {
+        try {
+          if (request.kind === 'APPEND') term.rules.settleAppend(caller, request, result)
+          else term.writes.settle(caller, request as Packet<HandledKind>, result)
+        } catch (error) {
+          damage.report(error)
+          // DATA_DAMAGED would tell the caller that the command has had no effect.
+          host.replies.error(caller, request, 'INTERNAL')
+        }
+      },
+      onError: damage.report
     })
     const fields: Omit<TermFields, 'rules'> = {
       isLeading,
       proposals,
       proposer: new Proposer(host.admission, proposals, host.replies),
       calls: new SetCalls(env, host.hints, this.#options.identity.nodeId, this.#links),
-      tasks: new Tasks(env, () => term.fence.state === 'open'),
+      tasks: new Tasks(env, () => term.fence.state === 'open', damage.report),
       handlers: {} as HandlerTable
     }
     // Each declaration adds its shares and its handlers, which completes these two types.
@@ -191,7 +199,11 @@ export class KernelRole<Term extends KernelPorts & KernelShares> implements Role
 
   tick(): void {
     this.tickRaft()
-    this.#isTableChecked ||= refoundIfChosen(this.#host)
+    try {
+      this.#isTableChecked ||= refoundIfChosen(this.#host)
+    } catch (error) {
+      this.#host.damage.report(error)
+    }
     if (this.#ledTerm !== 0) this.#tickLeader(this.#env.nowMs())
     if (!this.#isQuiet) this.#announcer.tick()
   }
@@ -200,9 +212,13 @@ export class KernelRole<Term extends KernelPorts & KernelShares> implements Role
   #tickLeader(nowMs: number): void {
     const { calls, fence, tasks } = this.term
     // Calls time out first, so that the parts and tasks can retry them in this tick.
-    calls.tick(nowMs)
-    if (fence.state === 'open') this.#running.tick(nowMs)
-    else fence.tick(nowMs)
+    try {
+      calls.tick(nowMs)
+      if (fence.state === 'open') this.#running.tick(nowMs)
+      else fence.tick(nowMs)
+    } catch (error) {
+      this.#host.damage.report(error)
+    }
     tasks.tick(nowMs)
   }
 
@@ -233,10 +249,17 @@ export class KernelRole<Term extends KernelPorts & KernelShares> implements Role
     try {
       this.#dispatch(from, received)
     } catch (error) {
-      if (!(error instanceof RingsetError) || error.code === 'INTERNAL') throw error
-      this.#env.log.debug('router_refused_packet', { from, kind: received.kind, code: error.code })
+      const isRefusal =
+        error instanceof RingsetError &&
+        error.code !== 'INTERNAL' &&
+        damagedKey(error) === undefined
+      // The replica cannot continue after one of its own assertions has failed.
+      if (!isRefusal && received.kind === 'RAFT') throw error
+      const { code } = isRefusal ? error : this.#host.damage.report(error)
+      this.#env.log.debug('router_refused_packet', { from, kind: received.kind, code })
       if (isAnswer(received)) return
-      this.#host.replies.error(from, received, error.code, undefined, error.message.slice(0, 200))
+      const text = isRefusal ? error.message.slice(0, 200) : ''
+      this.#host.replies.error(from, received, code, undefined, text)
     } finally {
       this.#host.work.end()
     }
@@ -290,7 +313,11 @@ export class KernelRole<Term extends KernelPorts & KernelShares> implements Role
     if (peer.startsWith(own)) {
       this.#replica.peer(Number(peer.slice(own.length)), up, refused && this.listed())
       this.#host.warmUp.onPeer(peer, up)
-    } else if (isFrom(peer, 'router')) {
+    } else this.#host.damage.run(() => this.#onOtherPeer(peer, up))
+  }
+
+  #onOtherPeer(peer: EndpointId, up: boolean): void {
+    if (isFrom(peer, 'router')) {
       this.term.calls.onPeer(peer, up)
       if (up) this.term.fence.onContact(peer)
     } else if (up && isFrom(peer, 'arbiter')) this.term.fence.onContact(peer)
@@ -347,7 +374,7 @@ export class KernelRole<Term extends KernelPorts & KernelShares> implements Role
     if (this.#stoppingSinceMs === undefined) {
       this.#stoppingSinceMs = nowMs
       this.#announcer.announceNow()
-      this.term.fence.leave()
+      this.#host.damage.run(() => this.term.fence.leave())
     }
     if (!this.#isLeader() || nowMs - this.#stoppingSinceMs > handOverMs) return true
     const refusal = this.#replica.handOverLeadership()
@@ -365,7 +392,8 @@ export class KernelRole<Term extends KernelPorts & KernelShares> implements Role
   }
 
   unsettledSlots(): readonly number[] {
-    return this.#host.machine.ownership.unsettled(this.storedRows)
+    const { damage, machine } = this.#host
+    return damage.run(() => machine.ownership.unsettled(this.storedRows)) ?? []
   }
 
   /**
@@ -374,7 +402,8 @@ export class KernelRole<Term extends KernelPorts & KernelShares> implements Role
   missingSlots(): number[] {
     const { runs = [] } = this.#env.table().table ?? {}
     const own = runs.filter(({ setId }) => setId === this.#options.setId)
-    return this.#host.machine.ownership.missing(this.storedRows, own)
+    const { damage, machine } = this.#host
+    return damage.run(() => machine.ownership.missing(this.storedRows, own)) ?? []
   }
 
   #sendRaft(message: RaftMessage): void {
@@ -417,23 +446,29 @@ function hostOf(
   replica: ReplicaApi
 ): KernelHost {
   const { work } = machine.catalog
-  const rows = { get: (key: string) => work.read(replica.getRow(machine.keys.of(key))) }
+  const rows = { get: (key: string) => work.read(key, replica.getRow(machine.keys.of(key))) }
+  const damage = new DamageGuard(replica, work)
   return {
     env,
     setId: options.setId,
     replicaId: options.replicaId,
     limits: withDefaults(defaultRouterLimits, options.limits),
     replica,
+    confirm: done => replica.read(damage.guarded(done)),
     machine,
     rows,
     readRows: (range, done) =>
       machine.keys.read(
         range,
         machine.ownership.newestSpace(rows),
-        (piece, next) => replica.readRows(piece, next),
-        done
+        (piece, next) => replica.readRows(piece, damage.guarded(next)),
+        page => {
+          work.lastKey = page.rows[0]?.[0] ?? range.after
+          done(page)
+        }
       ),
     work,
+    damage,
     hints: new LeaderHints(),
     diskLow: () => options.diskLow?.() ?? false
   }

@@ -4,6 +4,7 @@ import type { RouterLimits } from '../limits.ts'
 import type { KernelState } from '../state/kernel-state.ts'
 import type { RowReader } from '../state/rows/row-table.ts'
 import type { RowWork } from '../state/rows/row-work.ts'
+import type { DamageGuard } from './damage-guard.ts'
 import type { LeaderHints } from './leader-hints.ts'
 
 /** What a router replica has whether it leads or not. It outlives each term. */
@@ -13,11 +14,14 @@ export interface KernelHost {
   readonly replicaId: number
   readonly limits: RouterLimits
   readonly replica: Omit<ReplicaApi, 'getRow' | 'readRows'>
+  /** Like `ReplicaApi.read`, for a callback that reads rows. */
+  readonly confirm: ReplicaApi['read']
   readonly machine: KernelState
   readonly rows: RowReader
   /** Like `ReplicaApi.readRows`. A range within one slot returns only that slot's rows. */
   readRows(range: RowRange, done: (page: RowPage) => void): void
   readonly work: RowWork
+  readonly damage: DamageGuard
   readonly hints: LeaderHints
   diskLow(): boolean
 }

@@ -37,6 +37,9 @@ function harness(
     }
   } as unknown as ReplicaApi
   const proposals = new Proposals({
+    onError: error => {
+      throw error
+    },
     env,
     replica,
     work: new RowWork(),

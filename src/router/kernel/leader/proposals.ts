@@ -81,6 +81,8 @@ interface ProposalsOptions {
    * applied, or may not have been.
    */
   settle(caller: EndpointId, request: Packet, result: unknown): void
+  /** See `DamageGuard.report`. It gets what `timeMs` and the callbacks of own commands throw. */
+  onError(error: unknown): void
 }
 
 /** Batches commands into log entries, and hands each result to its caller. */
@@ -98,6 +100,8 @@ export class Proposals {
   #fullBytes = 0
   /** Position of the command that is being written. */
   #commandAt = 0
+  /** Whether that command has no receiver yet. It stays so if its writer has thrown. */
+  #isWriting = false
   /** Commands that must not be logged. The next `submit` refuses them. */
   readonly #withdrawn: { readonly waiting: Waiting; readonly code: ErrorCode }[] = []
   #pendingCommands = 0
@@ -138,6 +142,7 @@ export class Proposals {
    */
   open(): ByteWriter | undefined {
     const { limits, env } = this.#options
+    this.#dropUnfinished()
     const open = this.#open
     const openBytes = open === undefined ? 0 : this.#writer.length
     if (
@@ -158,7 +163,13 @@ export class Proposals {
       return this.open()
     }
     this.#commandAt = this.#writer.length
+    this.#isWriting = true
     return this.#writer
+  }
+
+  #dropUnfinished(): void {
+    if (this.#isWriting) this.#writer.truncate(this.#commandAt)
+    this.#isWriting = false
   }
 
   /**
@@ -244,8 +255,8 @@ export class Proposals {
    */
   end(): void {
     this.#hasEnded = true
-    this.#refuseWithdrawn()
     if (this.#open !== undefined) this.#close(this.#open)
+    this.#refuseWithdrawn()
     for (let left = this.#full.size; left > 0; left--) this.#fail(this.#takeFull(), 'NO_LEADER')
   }
 
@@ -294,6 +305,7 @@ export class Proposals {
     const { env } = this.#options
     const { target } = this.#writer
     const number = target[this.#commandAt]!
+    this.#isWriting = false
     if (number === unfitNumber) {
       env.log.error('command_exceeds_limit', { command: target[this.#commandAt + 1]! })
       this.#withdraw(open, waiting, 'BAD_PACKET')
@@ -322,8 +334,18 @@ export class Proposals {
   }
 
   #close(open: OpenEntry): void {
+    this.#dropUnfinished()
     this.#open = undefined
-    open.data = finishEntry(this.#writer, open.commands.length, this.#options.timeMs())
+    try {
+      open.data = finishEntry(this.#writer, open.commands.length, this.#options.timeMs())
+    } catch (error) {
+      // The time depends on a row.
+      this.#options.onError(error)
+      for (const waiting of open.commands) this.#withdrawn.push({ waiting, code: 'DATA_DAMAGED' })
+      this.#pendingCommands -= open.commands.length
+      this.settledCount += open.commands.length
+      return
+    }
     this.#pendingBytes += open.data.length
     this.#fullBytes += open.data.length
     this.#full.push(open)
@@ -359,8 +381,15 @@ export class Proposals {
   }
 
   #settle(waiting: Waiting, result: unknown): void {
-    if (typeof waiting === 'function') waiting(result)
-    else this.#options.settle(waiting.caller, waiting.request, result)
+    if (typeof waiting !== 'function') {
+      this.#options.settle(waiting.caller, waiting.request, result)
+      return
+    }
+    try {
+      waiting(result)
+    } catch (error) {
+      this.#options.onError(error)
+    }
   }
 }
 

@@ -1,9 +1,15 @@
-import { TickList } from '@ringset/base/collections'
+import { type Ticking, TickList } from '@ringset/base/collections'
 import type { Leader, LeaderPart, PacketHandlers } from '../module.ts'
 import { mergeListeners } from '../module.ts'
 import type { KernelTerm } from './term.ts'
 
-/** Calls the parts and tasks of one term, in the turns and ticks of the router. */
+/** The pause of a part whose tick has met a damaged row. */
+const damagedRestMs = 1_000
+
+/**
+ * Calls the parts and tasks of one term, in the turns and ticks of the router. A part that meets a
+ * damaged row loses only that call.
+ */
 export class RunningTerm {
   readonly packets: PacketHandlers
   readonly #term: KernelTerm
@@ -24,18 +30,50 @@ export class RunningTerm {
     const having = <K extends keyof LeaderPart>(step: K): Having<K>[] =>
       parts.filter((part): part is Having<K> => step in part)
     this.#parts = parts
-    this.#ticks = new TickList(having('tick'), term.env.background)
+    this.#ticks = new TickList(
+      having('tick').map(part => this.#guardTicks(part)),
+      term.env.background
+    )
     this.#submitting = having('submit')
     this.#resuming = [...having('resume'), term.tasks]
     this.#flushing = having('flush')
     this.packets = Object.assign({}, ...leaders.map(leader => leader.packets))
-    term.machine.listener = mergeListeners(leaders.map(leader => leader.on))
+    const listeners = leaders.map(({ on = {} }) =>
+      Object.fromEntries(
+        Object.entries<() => void>({ ...on }).map(([event, listen]) => [
+          event,
+          term.damage.guarded(listen)
+        ])
+      )
+    )
+    term.machine.listener = { ...mergeListeners(listeners), refused: term.damage.report }
+  }
+
+  #guardTicks(part: Having<'tick'>): Ticking {
+    const tick = (nowMs: number): number => {
+      try {
+        return part.tick(nowMs)
+      } catch (error) {
+        this.#term.damage.report(error)
+        return damagedRestMs
+      }
+    }
+    return part.workKind === undefined ? { tick } : { tick, workKind: part.workKind }
+  }
+
+  #call<S extends Step>(part: { [K in S]?: () => unknown }, step: S): unknown {
+    try {
+      return part[step]?.()
+    } catch (error) {
+      this.#term.damage.report(error)
+      return undefined
+    }
   }
 
   /** Begins to lead. */
   start(): void {
     for (const { parts = [], tasks = [] } of this.#leaders) {
-      for (const part of parts) part.start?.()
+      for (const part of parts) this.#call(part, 'start')
       for (const task of tasks) this.#term.tasks.add(task)
     }
   }
@@ -45,7 +83,7 @@ export class RunningTerm {
     tasks.end()
     calls.end()
     proposals.end()
-    for (const part of this.#parts) part.end?.()
+    for (const part of this.#parts) this.#call(part, 'end')
   }
 
   /** Ticks the parts. Call it only while the set is open. */
@@ -54,19 +92,19 @@ export class RunningTerm {
   }
 
   onSplit(): void {
-    for (const part of this.#parts) part.onSplit?.()
+    for (const part of this.#parts) this.#call(part, 'onSplit')
     this.#term.tasks.onSplit()
   }
 
   onTable(): void {
-    for (const part of this.#parts) part.onTable?.()
+    for (const part of this.#parts) this.#call(part, 'onTable')
     this.#term.tasks.onTable()
     this.#ticks.wake()
   }
 
   /** Lets the parts fill the next log entry, and proposes it. */
   submit(): void {
-    for (const part of this.#submitting) if (part.hasWork) part.submit()
+    for (const part of this.#submitting) if (part.hasWork) this.#call(part, 'submit')
     const { proposals } = this.#term
     if (proposals.hasWork) proposals.submit()
   }
@@ -80,13 +118,15 @@ export class RunningTerm {
   /** @returns whether there may be new commands. */
   resume(): boolean {
     let hasCommands = false
-    for (const part of this.#resuming) if (part.hasWork && part.resume()) hasCommands = true
+    for (const part of this.#resuming)
+      if (part.hasWork && this.#call(part, 'resume')) hasCommands = true
     return hasCommands
   }
 
   flush(): void {
-    for (const part of this.#flushing) if (part.hasWork) part.flush()
+    for (const part of this.#flushing) if (part.hasWork) this.#call(part, 'flush')
   }
 }
 
+type Step = 'start' | 'end' | 'onSplit' | 'onTable' | 'submit' | 'resume' | 'flush'
 type Having<K extends keyof LeaderPart> = LeaderPart & Required<Pick<LeaderPart, K>>

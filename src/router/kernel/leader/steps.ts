@@ -13,7 +13,7 @@ import {
 import { DueSlots } from './due-slots.ts'
 import type { KernelHost } from './host.ts'
 import type { CallKind, CallResult, SetCall } from './set-calls.ts'
-import { idle, type Steps, type Wait } from './tasks.ts'
+import { damagedRetryMs, idle, type Steps, type Wait } from './tasks.ts'
 import type { KernelTerm } from './term.ts'
 
 /** Waits for the result of a function with a callback. Long reads can use it too. */
@@ -160,6 +160,7 @@ export function* concurrently<T>(
  * to `grown`. It never ends.
  * @param grown the slots with new work. This function empties the set.
  * @param visit returns true if the slot has no work left. Otherwise the next pass visits it again.
+ *   A slot with a damaged row waits longer, and does not hold back the others.
  * @param beginPass is called before each pass over the slots that are due.
  */
 export function* eachSlot(
@@ -169,6 +170,18 @@ export function* eachSlot(
   beginPass?: () => void
 ): Steps {
   const due = new DueSlots(host)
+  const retriesAtMs = new Map<number, number>()
+  function* tryVisit(slot: number): Steps<boolean> {
+    if (retriesAtMs.has(slot) && host.env.nowMs() < retriesAtMs.get(slot)!) return false
+    retriesAtMs.delete(slot)
+    try {
+      return yield* visit(slot)
+    } catch (error) {
+      host.damage.report(error)
+      retriesAtMs.set(slot, host.env.nowMs() + damagedRetryMs)
+      return false
+    }
+  }
   for (; ; yield idle()) {
     beginPass?.()
     for (const slot of grown) due.add(slot)
@@ -176,7 +189,7 @@ export function* eachSlot(
     const unfinished: number[] = []
     for (const slot of due.values()) {
       due.delete(slot)
-      if (!(yield* visit(slot))) unfinished.push(slot)
+      if (!(yield* tryVisit(slot))) unfinished.push(slot)
     }
     for (const slot of unfinished) due.add(slot)
   }

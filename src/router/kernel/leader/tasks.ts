@@ -10,10 +10,16 @@
  * - No step runs after its term has ended. Cancelling a task runs its `finally` blocks.
  * - No step runs before a routing table is known, nor, by default, while the set is not open.
  * - A task with a `workKind` is charged to the turn's budget, and yields to messages.
+ * - A damaged row ends only the steps that meet it, and those that wait for them. A task starts
+ *   again after a pause.
  */
 
+import type { RingsetError } from '@ringset/base'
 import { atOnce, type Background, restMs, type WorkKind } from '@ringset/base/collections'
 import type { RoleEnv } from '@ringset/protocol'
+
+/** The pause before work that has met a damaged row is tried again. */
+export const damagedRetryMs = 5_000
 
 /** Waits for an event. It must call `resume` once. */
 export type Wait = (resume: () => void) => void
@@ -59,6 +65,11 @@ export interface TaskOptions {
   readonly ignoresFence?: boolean
 }
 
+interface JobOptions extends TaskOptions {
+  /** Called if a damaged row ends the steps. */
+  readonly onDamage?: (error: RingsetError) => void
+}
+
 /** Work that lasts as long as the term. */
 export interface Task extends TaskOptions {
   /**
@@ -72,11 +83,16 @@ export interface Task extends TaskOptions {
 export interface Job {
   /** Whether the steps have ended or were cancelled. */
   readonly isDone: boolean
+  /** Set if a damaged row has ended the steps, which are then done but incomplete. */
+  readonly damage: RingsetError | undefined
   cancel(): void
 }
 
 class Run implements Job {
   isDone = false
+  damage: RingsetError | undefined
+  /** The failure of the last wait. It is thrown into the steps when they continue. */
+  thrown: RingsetError | undefined
   /** Whether the generator is executing. It cannot be closed meanwhile. */
   isStepping = false
   dueAtMs = 0
@@ -107,11 +123,18 @@ class Run implements Job {
   }
 }
 
+type Report = (error: unknown) => RingsetError
+
+function rethrow(error: unknown): never {
+  throw error
+}
+
 /** The tasks and jobs of one term. */
 export class Tasks {
   readonly #env: RoleEnv
   readonly #background: Background
   readonly #isOpen: () => boolean
+  readonly #report: Report
   /** The current run of each task. */
   readonly #tasks = new Map<Task, Run>()
   readonly #jobs = new Set<Run>()
@@ -122,8 +145,12 @@ export class Tasks {
   #nextDueAtMs = Number.POSITIVE_INFINITY
   #hasEnded = false
 
-  /** @param isOpen whether the set serves requests. */
-  constructor(env: RoleEnv, isOpen: () => boolean) {
+  /**
+   * @param isOpen whether the set serves requests.
+   * @param report see `DamageGuard.report`. By default, every error ends the process.
+   */
+  constructor(env: RoleEnv, isOpen: () => boolean, report: Report = rethrow) {
+    this.#report = report
     this.#env = env
     this.#background = env.background ?? atOnce
     this.#isOpen = isOpen
@@ -131,15 +158,18 @@ export class Tasks {
 
   /** Runs a task until the term ends. */
   add(task: Task): void {
-    const run: Run = new Run(repeated(task), task, () => this.#paused.delete(run))
+    const run: Run = new Run(repeated(task, this.#report), task, () => this.#paused.delete(run))
     this.#tasks.set(task, run)
     if (task.ignoresFence) this.#continue(run)
     else this.#pause(run, 0)
   }
 
   /** Runs these steps once, beginning now. A split does not affect them. */
-  start(steps: Steps<unknown>, options: TaskOptions = {}): Job {
-    const run: Run = new Run(steps, options, () => this.#jobs.delete(run))
+  start(steps: Steps<unknown>, options: JobOptions = {}): Job {
+    const run: Run = new Run(steps, options, () => {
+      this.#jobs.delete(run)
+      if (run.damage !== undefined) options.onDamage?.(run.damage)
+    })
     this.#jobs.add(run)
     if (this.#hasEnded) run.cancel()
     else this.#continue(run)
@@ -149,18 +179,21 @@ export class Tasks {
   /**
    * Runs steps for a caller that is not a task, such as a long read. The caller waits until they
    * end, or are cancelled by the timeout or the end of the term.
+   * @throws DATA_DAMAGED if the steps do.
    */
   *within(timeoutMs: number, steps: Steps<unknown>): Generator<Wait, void> {
     const run = this.start(steps) as Run
-    if (run.isDone) return
-    const timer = this.start(cancelAfter(timeoutMs, run), { ignoresFence: true })
-    yield resume => {
-      run.resumeCaller = () => {
-        timer.cancel()
-        resume()
-        this.#env.flushIn(0)
+    if (!run.isDone) {
+      const timer = this.start(cancelAfter(timeoutMs, run), { ignoresFence: true })
+      yield resume => {
+        run.resumeCaller = () => {
+          timer.cancel()
+          resume()
+          this.#env.flushIn(0)
+        }
       }
     }
+    if (run.damage !== undefined) throw run.damage
   }
 
   tick(nowMs: number): void {
@@ -251,9 +284,7 @@ export class Tasks {
       if (this.#env.table().table === undefined) this.#pause(run, restMs, idle())
       else if (!run.options.ignoresFence && !this.#isOpen()) this.#pause(run, 0)
       else {
-        run.isStepping = true
-        const { done, value } = run.steps.next()
-        run.isStepping = false
+        const { done, value } = this.#next(run)
         // A step may end the term, for example by handing over the leadership.
         if (run.isDone) run.steps.return(undefined)
         else if (done) run.cancel()
@@ -267,16 +298,35 @@ export class Tasks {
     return false
   }
 
+  #next(run: Run): ReturnType<Steps<unknown>['next']> {
+    const { steps, thrown } = run
+    run.thrown = undefined
+    run.isStepping = true
+    try {
+      return thrown === undefined ? steps.next() : steps.throw(thrown)
+    } catch (error) {
+      run.damage = this.#report(error)
+      return { done: true, value: undefined }
+    } finally {
+      run.isStepping = false
+    }
+  }
+
   /**
    * @returns true if the event has already happened. The caller then continues, without recursion.
    */
   #wait(run: Run, wait: Wait): boolean {
     let isWaiting = false
     let hasHappened = false
-    wait(() => {
-      hasHappened = true
-      if (isWaiting) this.#continue(run)
-    })
+    try {
+      wait(() => {
+        hasHappened = true
+        if (isWaiting) this.#continue(run)
+      })
+    } catch (error) {
+      run.thrown = this.#report(error)
+      return true
+    }
     isWaiting = true
     return hasHappened
   }
@@ -285,7 +335,10 @@ export class Tasks {
     return resume => {
       let open = branches.length + 1
       const onDone = (): void => {
-        if (--open === 0) resume()
+        if (--open > 0) return
+        // The other branches have finished their work first.
+        parent.thrown = parent.branches.find(({ damage }) => damage !== undefined)?.damage
+        resume()
       }
       parent.branches = branches.map(steps => new Run(steps, parent.options, onDone))
       for (const branch of parent.branches) this.#continue(branch)
@@ -299,6 +352,13 @@ function* cancelAfter(timeoutMs: number, job: Job): Steps {
   job.cancel()
 }
 
-function* repeated(task: Task): Steps {
-  for (; ; yield idle()) yield* task.run()
+function* repeated(task: Task, report: Report): Steps {
+  for (; ; yield idle()) {
+    try {
+      yield* task.run()
+    } catch (error) {
+      report(error)
+      yield damagedRetryMs
+    }
+  }
 }

@@ -136,7 +136,7 @@ export class SlotCleaner {
       const isAborted = kind === importedCopyRows.name && moveOfImportedCopy(value) === this.#epoch
       if (isAborted || kind === slotGroupRows.name) yield* this.#keysOfCopy(id)
       else if (kind === 'user-page') {
-        for (const session of sessionsOfPage(value)) yield* this.#keysOfCopy(session)
+        for (const session of sessionsOfPage(key, value)) yield* this.#keysOfCopy(session)
       }
       yield key
     }

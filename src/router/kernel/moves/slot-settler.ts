@@ -55,7 +55,7 @@ export class SlotSettler implements RenewalCaller {
   *run(): Steps {
     try {
       yield* this.#renewListed(slotGroupRows.name, ([key]) => [slotRowName(key).id])
-      yield* this.#renewListed('user-page', ([, value]) => sessionsOfPage(value))
+      yield* this.#renewListed('user-page', row => sessionsOfPage(...row))
       const step = { step: 'settle', slots: [this.#slot], move: 0, epoch: this.#epoch } as const
       while (!(yield* commitStep(this.#term, step))) yield* this.#pause(pauseMs)
     } finally {

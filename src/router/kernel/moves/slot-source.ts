@@ -464,7 +464,9 @@ export class SlotSource {
           if (sessions.at(-1)?.session !== session)
             sessions.push(...this.#copiesOf(slot, [session]))
         } else
-          sessions.push(...this.#copiesOf(slot, range === groups ? [id] : sessionsOfPage(value)))
+          sessions.push(
+            ...this.#copiesOf(slot, range === groups ? [id] : sessionsOfPage(key, value))
+          )
       },
       answer: next => ({ sessions, next })
     })

@@ -1,9 +1,9 @@
 import { assert } from '@ringset/base'
 import { SmallMap } from '@ringset/base/collections'
-import { ByteReader, list, struct, u16, uint } from '@ringset/base/encoding'
+import { list, struct, u16, uint } from '@ringset/base/encoding'
 import { name, session } from '@ringset/protocol/packets'
 import type { Rows } from '@ringset/raft'
-import { decodeRow, encodeRow, rowContent } from '@ringset/raft'
+import { decodeStored, encodeRow, readStored } from '@ringset/raft'
 import { groupPrefix } from './rows/row-keys.ts'
 import { type Row, type RowCache, type RowCatalog, storedAs } from './rows/row-kind.ts'
 import { type RowReader, SetWideTable } from './rows/row-table.ts'
@@ -128,9 +128,12 @@ export class Channels implements RowCache {
 
   /** The block whose first position is `first`; only blocks from `firstBlock` on exist. */
   block(rows: RowReader, targetSet: string, first: number): OutboxItem[] {
-    const bytes = rows.get(blockKey(targetSet, first))
-    assert(bytes !== undefined, 'an unacknowledged outbox block exists', { targetSet, first })
-    return decodeRow(blockRows, bytes)
+    const key = blockKey(targetSet, first)
+    const bytes = rows.get(key)
+    assert(bytes !== undefined, 'an unacknowledged outbox block exists', { key })
+    const items = decodeStored(blockRows, key, bytes)
+    assert(items.length > 0, 'an outbox block has items', { key })
+    return items
   }
 
   /** Deletes the blocks that are fully acknowledged, now that the target has reached `position`. */
@@ -141,12 +144,13 @@ export class Channels implements RowCache {
     const upTo = Math.min(position, outbox.last - (this.#adding.get(targetSet)?.items.length ?? 0))
     if (upTo <= outbox.acked) return
     while (outbox.firstBlock <= upTo) {
-      const bytes = rows.get(blockKey(targetSet, outbox.firstBlock))
+      const key = blockKey(targetSet, outbox.firstBlock)
+      const bytes = rows.get(key)
       // The block may be missing if a lost set's last replica is damaged. In that case, advance one
       // position at a time to find the next block.
-      const next = outbox.firstBlock + (bytes === undefined ? 1 : itemCountOf(bytes))
+      const next = outbox.firstBlock + (bytes === undefined ? 1 : itemCountOf(key, bytes))
       if (next - 1 > upTo) break
-      rows.delete(blockKey(targetSet, outbox.firstBlock))
+      rows.delete(key)
       outbox.firstBlock = next
     }
     outbox.acked = upTo
@@ -193,4 +197,8 @@ export class Channels implements RowCache {
 const blockKey = (targetSet: string, first: number): string =>
   `${groupPrefix}/${blockRows.name}/${targetSet}/${first}`
 
-const itemCountOf = (block: Buffer): number => new ByteReader(rowContent(blockRows, block)).varint()
+function itemCountOf(key: string, block: Buffer): number {
+  const count = readStored(blockRows, key, block, reader => reader.varint())
+  assert(count > 0, 'an outbox block has items', { key })
+  return count
+}

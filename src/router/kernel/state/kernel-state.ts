@@ -1,3 +1,4 @@
+import type { RingsetError } from '@ringset/base'
 import type { Message } from '@ringset/protocol/packets'
 import type { Rows } from '@ringset/raft'
 import { Branches, FormerLogs } from './branches.ts'
@@ -59,6 +60,10 @@ export interface KernelListener {
   readonly rowDeleted?: (key: string) => void
   /** Called when this set deletes its copy of a session, or a part of it. */
   readonly copyDropped?: (row: SessionRow) => void
+  /**
+   * Called when a part of an entry is refused, because it needs a row that is marked as damaged.
+   */
+  readonly refused?: (error: RingsetError) => void
 }
 
 /**

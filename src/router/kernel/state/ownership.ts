@@ -1,8 +1,8 @@
 import { assert, type ErrorCode } from '@ringset/base'
-import { ByteReader, ByteWriter, list, struct, uint } from '@ringset/base/encoding'
+import { type ByteReader, ByteWriter, list, struct, uint } from '@ringset/base/encoding'
 import { uid } from '@ringset/protocol/packets'
 import type { Rows } from '@ringset/raft'
-import { rowContent, storedRow } from '@ringset/raft'
+import { readStored, storedRow } from '@ringset/raft'
 import {
   parentSlot,
   type SlotRange,
@@ -71,8 +71,8 @@ const writer = new ByteWriter(4_096)
  * slots.
  */
 const format: RowKind = { name: 'ownership', version: 1, holds: 'internal', grantsAccess: false }
-const metaKey = `${groupPrefix}/${format.name}`
-const pageKey = (page: number): string => `${metaKey}/${page}`
+export const ownershipKey = `${groupPrefix}/${format.name}`
+const pageKey = (page: number): string => `${ownershipKey}/${page}`
 
 /**
  * Each slot's state, ownership epoch and current move epoch, as logged by the Raft group itself
@@ -390,7 +390,7 @@ export class Ownership implements RowCache {
     if (this.#routeEpoch > 0 || tenants.length > 0) writer.varint(this.#routeEpoch)
     if (tenants.length > 0 || splits !== undefined) tenantSlots.write(writer, [...tenants])
     if (splits !== undefined) splitList.write(writer, [...splits])
-    rows.put(metaKey, storedRow(format, writer.finish()))
+    rows.put(ownershipKey, storedRow(format, writer.finish()))
     for (const page of this.#dirtyPages) {
       writer.reset()
       this.#writePage(page * slotsPerRow)
@@ -450,23 +450,21 @@ export class Ownership implements RowCache {
    * until all reads are done.
    */
   #load(rows: RowReader): void {
-    const meta = rows.get(metaKey)
-    const reader = meta === undefined ? undefined : new ByteReader(rowContent(format, meta))
-    const slotCount = reader?.varint() ?? 0
-    const routeEpoch = reader?.remaining ? reader.varint() : 0
-    const tenants = reader?.remaining ? tenantSlots.read(reader) : []
-    const splits = reader?.remaining ? splitList.read(reader) : undefined
-    const space = { slotCount, tenants, splits }
+    const meta = rows.get(ownershipKey)
+    const { routeEpoch, ...space } = meta
+      ? readStored(format, ownershipKey, meta, readMeta)
+      : readMeta(undefined)
     const length = Math.ceil(slotTotal(space) / slotsPerRow)
     const pages = Array.from({ length }, (_, page) => rows.get(pageKey(page)))
-    this.#loaded = true
     this.#routeEpoch = routeEpoch
     this.#space = space
     this.#size(slotTotal(space))
     for (const [page, bytes] of pages.entries()) {
       if (bytes === undefined) continue
-      this.#readPage(new ByteReader(rowContent(format, bytes)), page * slotsPerRow)
+      readStored(format, pageKey(page), bytes, reader => this.#readPage(reader, page * slotsPerRow))
     }
+    // Only now, so that the slots of a damaged page never count as having no state.
+    this.#loaded = true
   }
 
   #readPage(reader: ByteReader, first: number): void {
@@ -477,6 +475,8 @@ export class Ownership implements RowCache {
       const state = byte & ~moveBit
       const slotEpoch = reader.varint()
       const move = (byte & moveBit) === 0 ? 0 : reader.varint()
+      const isValid = state < slotStates.length && end <= this.#states.length
+      assert(isValid, 'a page has known states for slots of the table')
       this.#counts[stateNumbers.none]! -= end - slot
       this.#counts[state]! += end - slot
       this.#states.fill(state, slot, end)
@@ -509,4 +509,13 @@ export class Ownership implements RowCache {
       if (move !== 0) writer.varint(move)
     }
   }
+}
+
+function readMeta(reader: ByteReader | undefined) {
+  const slotCount = reader?.varint() ?? 0
+  assert(slotCount <= 0x1_0000, 'a slot number has 16 bits')
+  const routeEpoch = reader?.remaining ? reader.varint() : 0
+  const tenants = reader?.remaining ? tenantSlots.read(reader) : []
+  const splits = reader?.remaining ? splitList.read(reader) : undefined
+  return { slotCount, routeEpoch, tenants, splits }
 }

@@ -76,6 +76,7 @@ export class ReplicaWatch {
     const { marks } = this.#world
     if (event === 'replica_healed') marks.hit('quarantined replica healed')
     else if (event === 'replica_behind_itself') marks.hit('older copy of a replica noticed')
+    else if (event === 'row_damaged' || event === 'replica_stalled') this.#judgeDamage(facts)
     else if (event === 'set_fenced') this.#judgeFence(facts)
     else if (event === 'histories_diverged') this.#judgeFence(facts)
     else if (event === 'replicas_compared') marks.hit('replicas compared')
@@ -101,6 +102,15 @@ export class ReplicaWatch {
     if (wrong === undefined) return
     const text = `the replicas of ${group} report that ${JSON.stringify(wrong.key)} differs at ${index}`
     throw new SimFailure('rows', text)
+  }
+
+  /**
+   * Checks that replicas meet damage only if a row was falsified. They also take a failed assertion
+   * for damage, so this reports it like the exception that it is.
+   */
+  #judgeDamage({ key, reason }: { key?: string; reason?: string }): void {
+    if (this.#world.invariants.falsified.size > 0) return
+    throw new SimFailure('DATA_DAMAGED', `${reason} ${JSON.stringify({ key })}`)
   }
 
   #judgeFence(facts: { setId?: string }): void {

@@ -118,6 +118,8 @@ export class Delivery {
   /** Sends this turn's direct messages: they are committed, even if this leader is deposed. */
   end(): void {
     this.#unsent.end()
+    // A stalled replica has undone its last entry, and the messages may be of that entry.
+    if (this.#term.replica.damage().stalledAt > 0) return
     for (const ofSession of this.#arrivals.values()) this.#route(ofSession)
     for (const toGateway of this.#outgoing.values()) this.#send(toGateway)
   }
@@ -126,7 +128,13 @@ export class Delivery {
     if (this.#unsent.isWaiting) this.#prepend(this.#unsent.takeDue())
     const arrivals = this.#arrivals.values()
     this.#arrivals.clear()
-    for (const ofSession of arrivals) this.#route(ofSession)
+    for (const ofSession of arrivals) {
+      try {
+        this.#route(ofSession)
+      } catch (error) {
+        this.#term.damage.report(error)
+      }
+    }
     if (this.#term.isLeading && this.groups.isWaiting) this.groups.flush()
     const outgoing = this.#outgoing.values()
     this.#outgoing.clear()
@@ -140,7 +148,7 @@ export class Delivery {
     const newer = this.#arrivals.values()
     this.#arrivals.clear()
     for (const ref of older) {
-      const message = readMessage(this.#term.rows, ref, ref.msgid)
+      const message = this.#term.damage.run(() => readMessage(this.#term.rows, ref, ref.msgid))
       if (message !== undefined) this.#add(ref, ref.msgid, message)
     }
     for (const arrivals of newer) {

@@ -250,8 +250,12 @@ export class Notices {
     if (this.#term.isLeading) {
       for (const change of this.#unsent.takeDue()) this.#add(change)
       for (const change of this.#changes.values()) {
-        if (change.uid === undefined) this.#addReadStates(change)
-        else this.#addOwnState(change, change.uid)
+        try {
+          if (change.uid === undefined) this.#addReadStates(change)
+          else this.#addOwnState(change, change.uid)
+        } catch (error) {
+          this.#term.damage.report(error)
+        }
       }
     } else for (const change of this.#changes.values()) this.#unsent.keep(change)
     if (this.#changes.size > 0) this.#changes = new Map()

@@ -151,9 +151,9 @@ export class GroupDelivery {
 
   /** Sends the pages and digests that are due. The leader calls this at the end of each turn. */
   flush(): void {
-    const { env, machine, rows } = this.#host
+    const { damage, env, machine, rows } = this.#host
     for (const [uid, slot] of this.#changedUsers) {
-      for (const session of machine.users.groups(rows, slot, uid)) {
+      for (const session of damage.run(() => [...machine.users.groups(rows, slot, uid)]) ?? []) {
         this.#audiences.find(session)?.unread.add(uid)
       }
     }
@@ -176,9 +176,18 @@ export class GroupDelivery {
     this.#lookUpsLeft = lookUpsPerTurn
     let nextMs = Number.POSITIVE_INFINITY
     for (const [session, backlog] of this.#backlogs) {
-      const audience = this.#audiences.open(backlog)
-      if (audience !== undefined && this.#maySend(audience, nowMs) && this.#update(audience)) {
-        this.#send(backlog, audience, nowMs)
+      let audience: Audience | undefined
+      try {
+        audience = this.#audiences.open(backlog)
+        if (audience !== undefined && this.#maySend(audience, nowMs) && this.#update(audience)) {
+          this.#send(backlog, audience, nowMs)
+        }
+      } catch (error) {
+        this.#host.damage.report(error)
+        // The audience may be incomplete. The devices learn of the messages by their heartbeats.
+        this.membersChanged(session, undefined)
+        this.#backlogs.delete(session)
+        continue
       }
       const isLeft = this.#backlogs.has(session)
       if (this.#lookUpsLeft <= 0) {
@@ -228,7 +237,10 @@ export class GroupDelivery {
       for (const uid of unread) {
         if (this.#lookUpsLeft-- <= 0) return false
         unread.delete(uid)
-        audience.set(uid, this.#listener(group, uid))
+        audience.set(
+          uid,
+          this.#host.damage.run(() => this.#listener(group, uid))
+        )
       }
       if (audience.candidates === undefined && audience.next === undefined) return true
       if (this.#lookUpsLeft <= 0) return false

@@ -95,7 +95,9 @@ export class GroupRequests {
       settle(commandError('SET_UNAVAILABLE'), false)
       return
     }
-    this.#term.tasks.start(this.#prepareAndLog(request, caller, settle))
+    this.#term.tasks.start(this.#prepareAndLog(request, caller, settle), {
+      onDamage: ({ code }) => settle(commandError(code), false)
+    })
   }
 
   *#prepareAndLog(request: Packet<'GROUP_CHANGE'>, caller: Creator, settle: Settle): Steps {

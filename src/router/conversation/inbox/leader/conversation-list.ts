@@ -18,7 +18,7 @@ import {
 import { readCharged } from '#conversation/records/leader/record-reads.ts'
 import type { Wait } from '#kernel/leader/tasks.ts'
 import type { SessionRow, UserRef } from '#kernel/state/sessions/sessions.ts'
-import { firstMessage } from '#kernel/state/sessions/timelines.ts'
+import { firstMessage, timelineKey } from '#kernel/state/sessions/timelines.ts'
 import { type ListPosition, positionIn, positionsAfter } from '../state/stored-orders.ts'
 import type { InboxCache } from './inbox-cache.ts'
 import type { OrderBuilder } from './order-builder.ts'
@@ -168,7 +168,11 @@ export class ConversationList {
     }
     // If the message was lost to damage, this finds the break that comes after it.
     const message = firstMessage(rows, slot, session, preview, latest)?.row
-    assert(message !== undefined, 'a timeline has its newest message', { session, latest })
+    if (message === undefined) {
+      assert(false, 'a timeline has its newest message', {
+        key: timelineKey(slot, session, preview)
+      })
+    }
     return decodeMessage(message)
   }
 }

@@ -1,6 +1,6 @@
 import { parseSession, peerOf } from '@ringset/protocol'
 import { defaultConversationSettings, type PayloadOf } from '@ringset/protocol/packets'
-import { decodeRow } from '@ringset/raft'
+import { decodeStored } from '@ringset/raft'
 import { readStateFor } from '#conversation/messages/leader/user-views.ts'
 import type { Term } from '#conversation/term.ts'
 import { callSlotOnce, eachPage, eachSlot, propose } from '#kernel/leader/steps.ts'
@@ -25,7 +25,7 @@ export function sendRestrictions(term: Term): Steps {
     let isEmpty = true
     yield* eachPage(term, slotRowKey(slot, taskRows.name, ''), pageBytes, function* (page) {
       isEmpty &&= page.length === 0
-      yield page.map(([, row]) => complete({ slot, ...decodeRow(taskRows, row) }))
+      yield page.map(([key, row]) => complete({ slot, ...decodeStored(taskRows, key, row) }))
       yield 0
     })
     return isEmpty

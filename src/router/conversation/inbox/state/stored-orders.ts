@@ -140,6 +140,11 @@ export class StoredOrders {
     const { catalog } = tables
     this.#tables = tables
     catalog.addSlotRows(positionRows)
+    // An entry that fails leaves its notes behind.
+    const reset = (): void => {
+      while (this.#noted.size > 0) this.#noted.shift()
+    }
+    catalog.addCache({ reportsChanges: true, flush: () => {}, reset })
     this.#orders = new SlotTable<OrderRow>(catalog, {
       name: 'order',
       version: 1,

@@ -161,7 +161,11 @@ export class Appends {
     while (this.#appends.size > 0 && this.maySubmit) {
       const { from, request, route, atMs } = this.#appends.take()!
       const { deadlineMs } = request
-      if (deadlineMs === 0 || nowMs - atMs < deadlineMs) this.#append(from, request, route)
+      try {
+        if (deadlineMs === 0 || nowMs - atMs < deadlineMs) this.#append(from, request, route)
+      } catch (error) {
+        this.#term.replies.error(from, request, this.#term.damage.report(error).code)
+      }
     }
     this.hasWork = this.#appends.size > 0
   }

@@ -88,6 +88,6 @@ export function* findLocalRecords(
 export function* readCharged(host: Host, range: RowRange): Generator<Wait, RowPage> {
   if (range.after >= range.before) return { rows: [], more: false }
   const page = yield* readPage(host, range)
-  for (const [, row] of page.rows) host.work.read(row)
+  for (const [key, row] of page.rows) host.work.read(key, row)
   return page
 }

@@ -8,7 +8,7 @@ import {
 } from '@ringset/protocol/packets'
 import { keyIn, revocationRecords } from '@ringset/protocol/records'
 import type { Rows } from '@ringset/raft'
-import { decodeRow, encodeRow, storedRow } from '@ringset/raft'
+import { decodeRow, decodeStored, encodeRow, storedRow } from '@ringset/raft'
 import type { TenantBytes } from '#conversation/retention/state/tenant-bytes.ts'
 import { Deactivated } from '#conversation/users/state/deactivated.ts'
 import { groupPrefix, slotRowKey, slotRowName, sortable } from '#kernel/state/rows/row-keys.ts'
@@ -66,7 +66,7 @@ export const recordRowPrefix = ({ slot, owner }: RecordOwner, prefix: string): s
 
 export function decodeRecord(rowKey: string, row: Buffer): StoredRecord {
   const [owner, key] = slotRowName(rowKey).id.split(recordSeparator) as [string, string]
-  const { version, content } = decodeRow(recordRows, row)
+  const { version, content } = decodeStored(recordRows, rowKey, row)
   return { owner, key, version, ...content }
 }
 

@@ -192,10 +192,13 @@ export function lacksErasure({ rows }: Host, row: SessionRow, newest: number): b
 }
 
 /** Wraps an archive query's callback, charging the query and its response to the request. */
-export function archiveAnswer<T>({ work }: Host, done: (answer: T) => void): (answer: T) => void {
+export function archiveAnswer<T>(
+  { work, damage }: Host,
+  done: (answer: T) => void
+): (answer: T) => void {
   return work.continuing(answer => {
     work.bytes += prices.archiveQuery + workOfValue(answer)
-    done(answer)
+    damage.run(() => done(answer))
   })
 }
 

@@ -9,7 +9,7 @@ import type { Participant } from '#conversation/messages/state/participant.ts'
 import type { SessionRoute } from '#kernel/leader/session-routes.ts'
 import { eventWorkFactor } from '#kernel/state/sessions/group-copies.ts'
 import type { SessionRow } from '#kernel/state/sessions/sessions.ts'
-import { firstMessage } from '#kernel/state/sessions/timelines.ts'
+import { firstMessage, timelineKey } from '#kernel/state/sessions/timelines.ts'
 
 /** Size of a message in a response, without its body. */
 export const messageOverheadBytes = 160
@@ -65,7 +65,9 @@ export class MessagePages {
       for (let msgid = Math.max(from, first, range.from); msgid <= to;) {
         if (messages.length >= count) return { page, bytes, whole: false }
         const found = firstMessage(rows, slot, session, msgid, latest)
-        assert(found !== undefined, 'a timeline has no gap', { session, msgid })
+        if (found === undefined) {
+          assert(false, 'a timeline has no gap', { key: timelineKey(slot, session, msgid) })
+        }
         if (found.msgid > to) break
         const stored = decodeMessage(found.row)
         const message = view?.show(stored) ?? stored

@@ -148,7 +148,7 @@ export class Leases {
     if (this.#lacksRoutes(request)) {
       // A deposed leader would also be missing entries, so confirm leadership with a quorum.
       const { replies } = this.#term
-      this.#term.replica.read(isConfirmed => {
+      this.#term.confirm(isConfirmed => {
         const isLost = isConfirmed && this.#lacksRoutes(request)
         replies.error(from, request, isLost ? 'TRANSFER_EXPIRED' : 'NO_LEADER')
       })

@@ -61,7 +61,9 @@ export class ChannelSender {
 
   start(): void {
     const { machine, rows } = this.#term
-    for (const targetSet of machine.channels.targetSets(rows)) this.#target(targetSet)
+    for (const targetSet of machine.channels.targetSets(rows)) {
+      this.#term.damage.run(() => this.#target(targetSet))
+    }
   }
 
   queued(targetSet: string, position: number, session: string, message: Buffer): void {
@@ -71,7 +73,13 @@ export class ChannelSender {
   flush(): void {
     if (isBehind(this.#term)) return
     for (const { channel } of this.#targets.values()) {
-      if (this.#fence.maySendTo(channel.targetSet)) this.#pump(channel)
+      try {
+        if (this.#fence.maySendTo(channel.targetSet)) this.#pump(channel)
+      } catch (error) {
+        // The item is not skipped, because the next leader may have it.
+        this.#term.damage.report(error)
+        channel.failed(this.#term.env.nowMs())
+      }
     }
   }
 
@@ -247,7 +255,7 @@ export class ChannelSender {
    * sent those items. If a quorum confirms this leader, the set has lost entries, and is fenced.
    */
   #fenceIfItemsLost(channel: OutgoingChannel, position: number): void {
-    this.#term.replica.read(confirmed => {
+    this.#term.confirm(confirmed => {
       if (!confirmed || this.#isInOutbox(channel, position)) return
       this.#fence.onLostItems(channel.targetSet)
     })

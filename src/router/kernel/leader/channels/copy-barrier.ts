@@ -91,7 +91,7 @@ export class CopyBarrier {
       const code = admission.leadership() ?? 'NO_LEADER'
       replies.error(from, request, code, admission.hint(code, request.slot))
     }
-    const refusal = this.#term.replica.read(confirmed => {
+    const refusal = this.#term.confirm(confirmed => {
       if (!confirmed) return refuse()
       const epoch = this.#oldRoutes.flushedEpoch(request.payload.epoch)
       const { last, acked } = machine.channels.outbox(rows, from.split('/')[1]!)

@@ -19,7 +19,7 @@ import { channelCommands } from '#kernel/state/commands/channel-commands.ts'
 import { isCommandError } from '#kernel/state/commands/command.ts'
 import type { Gap } from '#kernel/state/sessions/gaps.ts'
 import { call, propose } from '../steps.ts'
-import type { Job, Steps } from '../tasks.ts'
+import { damagedRetryMs, type Job, type Steps } from '../tasks.ts'
 import type { KernelTerm } from '../term.ts'
 
 type Copy = Pick<Gap, 'slot' | 'session'>
@@ -163,7 +163,15 @@ export class GapPuller {
       state: 'requested'
     }
     this.#pulls.set(session, pull)
-    pull.job = this.#term.tasks.start(this.#pull(pull, slot, owner.slotEpoch))
+    pull.job = this.#term.tasks.start(this.#pull(pull, slot, owner.slotEpoch), {
+      onDamage: () => (pull.job = this.#term.tasks.start(this.#rest(pull, damagedRetryMs)))
+    })
+  }
+
+  *#rest(pull: Pull, pauseMs: number): Steps {
+    pull.state = 'resting'
+    yield pauseMs
+    this.#pulls.delete(pull.session)
   }
 
   *#pull(pull: Pull, slot: number, slotEpoch: number): Steps {
@@ -174,11 +182,8 @@ export class GapPuller {
     const staged = rules.bases.cursorOf({ slot, session })
     const range = { uid, session, from, limit: pullMessages, copy: false, staged }
     const page = yield* call(this.#term, homeSet, 'HISTORY_READ', range, { slot, slotEpoch })
-    if (page === undefined || !(yield* this.#fill(pull, page))) {
-      pull.state = 'resting'
-      yield restMs
-    }
-    this.#pulls.delete(session)
+    if (page === undefined || !(yield* this.#fill(pull, page))) yield* this.#rest(pull, restMs)
+    else this.#pulls.delete(session)
   }
 
   /** @returns whether the session may be pulled again without a pause. */
@@ -202,6 +207,11 @@ export class GapPuller {
     const fill = { ...copy, messages: taken.map(encodeMessage) }
     const result = yield* propose(this.#term, channelCommands.fill, fill)
     if (isCommandError(result) && result.error === 'OVERLOADED') return false
+    if (isCommandError(result) && result.error === 'DATA_DAMAGED') {
+      pull.state = 'resting'
+      yield damagedRetryMs
+      return false
+    }
     // Compare with this response's `latest`, because a busy session never returns an empty page.
     const isComplete = machine.sessions.get(rows, copy.slot, session).latest >= latest
     if (isComplete && this.#renewals.get(session) === pull.renewal) this.#renewed(session)

@@ -5,7 +5,7 @@ import type { RouterLimits } from '#kernel/limits.ts'
 import type { OutboxItem } from '#kernel/state/channels.ts'
 import { eventWorkFactor, introductionOf } from '#kernel/state/sessions/group-copies.ts'
 import { emptyState, outboxMessage } from '#kernel/state/sessions/session-state.ts'
-import { kindOf } from '#kernel/state/sessions/timelines.ts'
+import { kindOf, timelineKey } from '#kernel/state/sessions/timelines.ts'
 import type { SetCall } from '../set-calls.ts'
 import type { KernelTerm } from '../term.ts'
 
@@ -198,7 +198,9 @@ export class OutgoingChannel {
     if (message === undefined && this.#term.env.table().table?.resumptions) {
       return { session, message: emptyState }
     }
-    assert(message !== undefined, 'an outbox item names a kept message', { session, msgid })
+    assert(message !== undefined, 'an outbox item names a kept message', {
+      key: timelineKey(slot, session, msgid)
+    })
     assert(machine.channels.outbox(rows, this.targetSet).last >= position, 'items exist')
     return { session, message }
   }

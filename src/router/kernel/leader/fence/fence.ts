@@ -118,7 +118,13 @@ export class Fence {
     const { env, limits } = this.#term
     this.#era = env.table().table?.recovery?.era ?? 0
     if (!this.#warmUp.isWarm) this.#waitsUntilMs = env.nowMs() + limits.witnessWaitMs
-    this.#update()
+    try {
+      this.#update()
+    } catch (error) {
+      // A damaged row may hide a fence.
+      this.state = 'waiting'
+      throw error
+    }
   }
 
   onTable(): void {

@@ -40,3 +40,15 @@ export function historyReport(host: KernelHost, fence: Fence) {
     slots: slots.map(slot => ({ slot, epoch: ownership.slotEpoch(rows, slot) }))
   }
 }
+
+/** The report of a replica whose history is in a damaged row. */
+export const unreadHistory: ReturnType<typeof historyReport> = {
+  messages: 0,
+  isResuming: false,
+  awaitsWitness: false,
+  isRelisting: false,
+  contradictsTable: false,
+  counts: [],
+  beganEmpty: false,
+  slots: []
+}

@@ -81,7 +81,11 @@ export class Reads {
 
   #resuming(read: PendingRead): () => void {
     return () => {
-      this.#enqueue(read)
+      try {
+        this.#enqueue(read)
+      } catch (error) {
+        this.#fail(read, error)
+      }
       this.#host.env.flushIn(0)
     }
   }
@@ -113,8 +117,13 @@ export class Reads {
   }
 
   #abandon({ from, request, handler }: PendingRead): void {
-    const { code = 'NO_LEADER', slot } = handler.admit(request)
-    this.#refuse(from, request, code, slot)
+    const verdict = this.#host.damage.run(() => handler.admit(request))
+    this.#refuse(from, request, verdict?.code ?? 'NO_LEADER', verdict?.slot ?? request.slot)
+  }
+
+  /** Refuses a read that has met a damaged row. */
+  #fail({ from, request }: PendingRead, error: unknown): void {
+    this.#replies.error(from, request, this.#host.damage.report(error).code)
   }
 
   submit(): void {
@@ -203,6 +212,16 @@ export class Reads {
    * @returns true once the read is answered.
    */
   #serve(read: DueRead, untilMs: number): boolean {
+    try {
+      return this.#execute(read, untilMs)
+    } catch (error) {
+      this.#waiting.delete(read)
+      this.#fail(read, error)
+      return true
+    }
+  }
+
+  #execute(read: DueRead, untilMs: number): boolean {
     const { from, request, handler } = read
     const { replica } = this.#host
     const { code, slot } = handler.admit(request)
@@ -214,7 +233,14 @@ export class Reads {
     }
     if (isLong(handler)) return this.#continue(read, handler, untilMs)
     if ('read' in handler) this.#answer(from, request, handler.read(request))
-    else handler.readLater(request, this.#answerLater(from, request))
+    else {
+      const answer = this.#answerLater(from, request)
+      try {
+        handler.readLater(request, answer)
+      } catch (error) {
+        answer(this.#host.damage.report(error).code)
+      }
+    }
     return true
   }
 

@@ -100,7 +100,7 @@ export class SequenceAllocator {
     this.#unconfirmed = []
     const { replica } = this.#term
     const term = replica.term()
-    const refusal = replica.read(confirmed => {
+    const refusal = this.#term.confirm(confirmed => {
       const leads = confirmed && replica.leading() && replica.term() === term
       for (const pending of batch) {
         if (leads) this.#serve(pending)

@@ -73,6 +73,7 @@ const importBatch: Handler<KernelState> = {
   number: 5,
   skipHousekeeping,
   execute: executeImport,
+  skip: reader => void importLayout.read(reader),
   plan(planning, reader) {
     reader.string(hardLimits.nameBytes)
     reader.varint()
@@ -245,7 +246,10 @@ function executeImport(state: KernelState, reader: ByteReader, entry: AppliedEnt
   for (let i = 0; i < count; i++) {
     const item = readItem(reader)
     if (firstPosition + i !== applied + 1) continue
-    if (importItem(state, entry, item, item.message, sourceSet) === 'done') applied++
+    // An item for a damaged conversation is dropped, so that it does not hold back the others.
+    const isRefused = entry.refusals?.beginItem(reader.position) === false
+    if (isRefused || importItem(state, entry, item, item.message, sourceSet) === 'done') applied++
+    entry.refusals?.endItem()
   }
   if (applied > before) state.channels.setApplied(entry.rows, sourceSet, applied)
   return { applied }

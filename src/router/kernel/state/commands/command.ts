@@ -13,6 +13,7 @@ import { parseSession } from '@ringset/protocol'
 import { hardLimits, type MessageHeader, name } from '@ringset/protocol/packets'
 import type { Attempt, Rows } from '@ringset/raft'
 import { type SlotSpace, slotOfKey } from '@ringset/routing-table'
+import type { Refusals } from '../marked-entry.ts'
 import type { Ownership } from '../ownership.ts'
 import type { RowReader } from '../rows/row-table.ts'
 import type { SessionRef } from '../sessions/timelines.ts'
@@ -24,6 +25,8 @@ export interface AppliedEntry {
   /** The leader's wall-clock time when it closed the entry. */
   readonly wallMs: number
   readonly space: SlotSpace
+  /** Set if the set has rows that are marked as damaged. */
+  readonly refusals?: Refusals | undefined
 }
 
 /** The context of a router's `ReadPlan`. */
@@ -62,6 +65,10 @@ export interface Handler<State = never, Result = object> {
   readonly level?: number
   /** Reads the whole command, even if it has no effect. Returns an object or a `CommandError`. */
   readonly execute: (state: State, reader: ByteReader, entry: AppliedEntry) => Result
+  /**
+   * Consumes the whole command. Needed only if `execute` uses rows before it has read all of it.
+   */
+  readonly skip?: (reader: ByteReader) => void
   /**
    * Consumes the whole command without applying it, and prefetches the rows that `execute` reads.
    */

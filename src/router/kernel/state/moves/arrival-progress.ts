@@ -1,6 +1,6 @@
 import { oneOf, struct, text, uint, type ValueOf } from '@ringset/base/encoding'
 import { hardLimits, name } from '@ringset/protocol/packets'
-import { decodeRow, encodeRow } from '@ringset/raft'
+import { decodeStored, encodeRow } from '@ringset/raft'
 import type { Ownership } from '../ownership.ts'
 import { slotRowKey } from '../rows/row-keys.ts'
 import type { RowReader } from '../rows/row-table.ts'
@@ -62,7 +62,7 @@ export function progressOf(
   move?: number
 ): ArrivalProgress | undefined {
   const row = rows.get(keyOf(slot))
-  const progress = row && decodeRow(arrivalRows, row)
+  const progress = row && decodeStored(arrivalRows, keyOf(slot), row)
   return move === undefined || progress?.move === move ? progress : undefined
 }
 

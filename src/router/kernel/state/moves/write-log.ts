@@ -15,7 +15,7 @@
 import { list, struct, text, u16, uint } from '@ringset/base/encoding'
 import { parseSession } from '@ringset/protocol'
 import { hardLimits } from '@ringset/protocol/packets'
-import { decodeRow, encodeRow, type Rows } from '@ringset/raft'
+import { decodeStored, encodeRow, type Rows } from '@ringset/raft'
 import { slotOfKey } from '@ringset/routing-table'
 import type { Ownership } from '../ownership.ts'
 import { groupPrefix, slotRowKey, slotRowName } from '../rows/row-keys.ts'
@@ -105,7 +105,7 @@ export class WriteLog implements RowCache {
   tracked(rows: RowReader): readonly TrackedSlot[] {
     if (this.#tracked !== undefined) return this.#tracked
     const row = rows.get(trackedKey)
-    this.#tracked = row === undefined ? [] : decodeRow(trackedRow, row)
+    this.#tracked = row === undefined ? [] : decodeStored(trackedRow, trackedKey, row)
     return this.#tracked
   }
 
@@ -212,6 +212,8 @@ export class WriteLog implements RowCache {
 
   reset(): void {
     this.#tracked = undefined
+    this.#sessionKeys.clear()
+    this.#open.clear()
   }
 
   #append(rows: RowReader, slot: number, keys: Iterable<string>, isSealed: boolean): void {

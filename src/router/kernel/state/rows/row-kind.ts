@@ -220,6 +220,7 @@ export class RowCatalog {
 
   reset(): void {
     this.#youngBytes = 0
+    while (this.#changed.size > 0) this.#changed.shift()
     for (const cache of this.#caches) cache.reset()
   }
 }

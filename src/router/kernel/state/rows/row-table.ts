@@ -1,8 +1,8 @@
 import { assert } from '@ringset/base'
-import { ByteReader, ByteWriter } from '@ringset/base/encoding'
+import { ByteWriter } from '@ringset/base/encoding'
 import { prices } from '@ringset/protocol/packets'
 import type { Rows } from '@ringset/raft'
-import { rowContent } from '@ringset/raft'
+import { readStored } from '@ringset/raft'
 import { groupPrefix, slotRowKey } from './row-keys.ts'
 import type {
   CachedRow,
@@ -54,6 +54,7 @@ abstract class RowTable<T extends Row> implements RowCache {
   protected cached(id: string): T | undefined {
     const row = this.young.get(id) ?? this.#renew(id)
     if (row === undefined) return undefined
+    this.#work.lastKey = row.key
     this.#work.bytes += prices.cachedRow + row.live!.sizeBytes * this.#pricePerByte
     return row
   }
@@ -72,7 +73,7 @@ abstract class RowTable<T extends Row> implements RowCache {
     const row = this.kind.blank(key)
     const bytes = rows.get(key)
     if (bytes === undefined) return row
-    this.kind.read(row, new ByteReader(rowContent(this.kind, bytes)))
+    readStored(this.kind, key, bytes, reader => this.kind.read(row, reader))
     this.#work.bytes += (this.kind.extraBytes?.(row) ?? 0) * prices.convertedByte
     return row
   }

@@ -1,5 +1,6 @@
 import { prices, type WorkMeter } from '@ringset/protocol/packets'
 import type { LiveRow, Rows } from '@ringset/raft'
+import { groupPrefix } from './row-keys.ts'
 
 /**
  * Counts the work that a router does on its rows, and attributes it to the request that is being
@@ -10,6 +11,8 @@ export class RowWork implements WorkMeter {
   bytes = 0
   /** The number of rows that were read from the store. The router reports and resets it. */
   storedRows = 0
+  /** The key of the row that was used last, which is blamed for a failure: see `asDamage`. */
+  lastKey: string = groupPrefix
   /** The work done by each command in the last applied entry. */
   readonly ofCommands: number[] = []
   /** The baseline from which the current request's work is measured. Undefined between requests. */
@@ -36,7 +39,8 @@ export class RowWork implements WorkMeter {
   }
 
   /** Counts a row that was read from the store, or found missing there, and returns it. */
-  read(row: Buffer | undefined): Buffer | undefined {
+  read(key: string, row: Buffer | undefined): Buffer | undefined {
+    this.lastKey = key
     this.storedRows++
     this.bytes += prices.storedRow + (row?.length ?? 0) * prices.storedByte
     return row
@@ -70,7 +74,7 @@ export class CountedRows implements Rows {
   }
 
   get(key: string): Buffer | undefined {
-    return this.#work.read(this.rows.get(this.#keys.of(key)))
+    return this.#work.read(key, this.rows.get(this.#keys.of(key)))
   }
 
   put(key: string, value: Buffer | LiveRow): void {

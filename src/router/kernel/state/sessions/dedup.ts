@@ -114,6 +114,8 @@ export class Dedup extends SlotTable<DedupRow> {
     scratch.reset()
     if (isSmall) writeDedup(record, scratch)
     const earlier = session.senders
+    // An entry that has failed may have left some behind.
+    if (this.#evicted.length > 0) this.#evicted.length = 0
     session.senders = withSender(earlier, sender, scratch, this.#evicted)
     while (this.#evicted.length > 0) {
       const entry = this.#evicted.shift()!

@@ -1,9 +1,15 @@
+import { assert } from '@ringset/base'
 import { ByteReader, loopedBytes, platformBytes } from '@ringset/base/encoding'
 import { eraMessages, nextEra } from '@ringset/protocol'
 import { decodeMessage, encodeMessage } from '@ringset/protocol/content'
-import { type Message, message as messageField, messageKinds } from '@ringset/protocol/packets'
+import {
+  type Message,
+  message as messageField,
+  messageKinds,
+  storedMessage
+} from '@ringset/protocol/packets'
 import type { Rows } from '@ringset/raft'
-import { rowContent, storedRow } from '@ringset/raft'
+import { readStored, storedRow } from '@ringset/raft'
 import { numberOf, slotPrefix, sortable } from '../rows/row-keys.ts'
 import type { SlotRowKind } from '../rows/row-kind.ts'
 import { rowOwners } from '../rows/row-owners.ts'
@@ -58,8 +64,16 @@ export function getMessage(
   session: string,
   msgid: number
 ): Buffer | undefined {
-  const row = rows.get(timelineKey(slot, session, msgid))
-  return row && rowContent(timelineRows, row)
+  const key = timelineKey(slot, session, msgid)
+  const row = rows.get(key)
+  return row && readStored(timelineRows, key, row, reader => checkedMessage(reader, msgid))
+}
+
+/** Returns the bytes of a stored message, which callers forward without decoding them. */
+function checkedMessage(reader: ByteReader, msgid: number): Buffer {
+  const message = storedMessage.read(reader)
+  assert(new ByteReader(message).varint() === msgid, 'a message is stored under its own msgid')
+  return message
 }
 
 /** A session, and its home slot. */

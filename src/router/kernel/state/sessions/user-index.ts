@@ -2,7 +2,7 @@ import { added, list, struct, uint } from '@ringset/base/encoding'
 import { isGroup } from '@ringset/protocol'
 import { session } from '@ringset/protocol/packets'
 import type { Attempt } from '@ringset/raft'
-import { decodeRow } from '@ringset/raft'
+import { decodeStored } from '@ringset/raft'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
 import { rowOwners } from '../rows/row-owners.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
@@ -49,8 +49,8 @@ const userPage = {
 } as const
 
 /** The sessions in a stored page of a user's index. */
-export function sessionsOfPage(page: Buffer): string[] {
-  return decodeRow(userPage, page).sessions
+export function sessionsOfPage(key: string, page: Buffer): string[] {
+  return decodeStored(userPage, key, page).sessions
 }
 
 /**

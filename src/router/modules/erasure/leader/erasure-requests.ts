@@ -73,7 +73,7 @@ export class ErasureRequests {
     if (!this.#admit(from, request, this.#slotOf(from, request))) return
     const { admission, proposer } = this.#term
     // Confirm the leadership first: a deposed leader must not report that a slot has no messages.
-    const refusal = this.#term.replica.read(confirmed => {
+    const refusal = this.#term.confirm(confirmed => {
       const read = (scanned?: Scanned): void => this.#readRooms(from, request, scanned)
       if (!confirmed) proposer.refuse(from, request, 'NO_LEADER')
       else if (!request.payload.scansAhead) read()

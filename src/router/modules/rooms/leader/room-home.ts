@@ -79,9 +79,11 @@ export class RoomHome {
 
   flush(): void {
     this.hasWork = false
-    const { env, machine, rows } = this.#term
+    const { damage, env, machine, rows } = this.#term
     for (const [{ room, listeners, gateways }, news] of this.#news) {
-      const settingsId = machine.rooms.settings(rows, env.table().slotOf(room), room).id
+      const slot = env.table().slotOf(room)
+      const settingsId = damage.run(() => machine.rooms.settings(rows, slot, room).id)
+      if (settingsId === undefined) continue
       const broadcast = packet('ROOM_BROADCAST', { room, listeners, settingsId, ...news })
       for (const gateway of gateways.keys()) env.send(gateway, broadcast)
       env.metrics.count('router_room_broadcasts_total', gateways.size)

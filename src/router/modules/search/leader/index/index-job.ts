@@ -10,19 +10,26 @@ export class IndexJob {
   /** Without `steps`, the job is done at once. */
   constructor(term: Term, steps?: Steps) {
     this.#term = term
-    this.#job = steps && term.tasks.start(this.#run(steps), { workKind: 'search' })
+    const onDamage = (): void => this.#finish()
+    this.#job = steps && term.tasks.start(this.#run(steps), { workKind: 'search', onDamage })
   }
 
   get isDone(): boolean {
     return this.#job?.isDone !== false
   }
 
-  /** Waits for the job, but not beyond `untilMs`. @returns whether the job is done. */
+  /**
+   * Waits for the job, but not beyond `untilMs`.
+   * @returns whether the job is done.
+   * @throws DATA_DAMAGED if the job has failed, because a search would then miss messages.
+   */
   *wait(untilMs = Number.POSITIVE_INFINITY): Steps<boolean> {
-    if (this.isDone) return true
-    const { env, tasks } = this.#term
-    if (untilMs < Number.POSITIVE_INFINITY) env.background?.hurry()
-    yield* tasks.within(untilMs - env.nowMs(), this.#untilDone())
+    if (!this.isDone) {
+      const { env, tasks } = this.#term
+      if (untilMs < Number.POSITIVE_INFINITY) env.background?.hurry()
+      yield* tasks.within(untilMs - env.nowMs(), this.#untilDone())
+    }
+    if (this.#job?.damage !== undefined) throw this.#job.damage
     return this.isDone
   }
 
@@ -46,7 +53,11 @@ export class IndexJob {
         yield
       }
     }
+    this.#finish()
+  }
+
+  #finish(): void {
     this.#finished.raise()
-    env.flushIn(0)
+    this.#term.env.flushIn(0)
   }
 }
