@@ -154,6 +154,20 @@ groups:
         annotations:
           summary: "Data damaged: {{ $labels.subject }}"
           description: "Check the disk. The repair starts half a minute after all other replicas of its groups are healthy; a group of one or two replicas first needs an additional replica (docs/operate/troubleshooting.md)."
+      - alert: RingsetReplicaStalled
+        expr: max by (cluster, subject) (ringset_health_finding{code="ReplicaStalled"})
+        for: 0m
+        labels: { severity: critical }
+        annotations:
+          summary: "Replica stalled: {{ $labels.subject }}"
+          description: "From cluster version 6.0 on, it is rebuilt as soon as a majority has applied that entry, so start any replica that is down (docs/operate/troubleshooting.md#a-row-is-damaged)."
+      - alert: RingsetRowsDamaged
+        expr: max by (cluster, subject) (ringset_health_finding{code="RowsDamaged"})
+        for: 0m
+        labels: { severity: critical }
+        annotations:
+          summary: "Rows damaged: {{ $labels.subject }}"
+          description: "`row_damaged` in its log gives the keys. The other replicas repair the rows if they have them; otherwise only a backup does (docs/operate/troubleshooting.md#a-row-is-damaged)."
       - alert: RingsetSettingsRefused
         expr: max by (cluster, subject) (ringset_health_finding{code="SettingsRefused"})
         for: 5m

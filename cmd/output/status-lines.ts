@@ -281,7 +281,7 @@ function replicasText({ replicas, commit, joint }: RaftGroupView): string {
   const texts = replicas.map(({ id, role, match, isolated }) => {
     if (role === 'unreachable') return paint(`${id}:down`, 'red')
     if (isolated) return paint(`${id}:isolated`, 'red')
-    if (role === 'quarantined' || role === 'halted') return paint(`${id}:${role}`, 'red')
+    if (['quarantined', 'halted', 'stalled'].includes(role)) return paint(`${id}:${role}`, 'red')
     if (role === 'waiting' || role === 'removed') return paint(`${id}:${role}`, 'yellow')
     if (role === 'leader') return paint(`${id}:leader`, 'green')
     const behind = lagOf({ commit }, { match })

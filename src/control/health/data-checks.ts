@@ -2,6 +2,7 @@ import { counted, timeUnits } from '@ringset/base'
 import { modeTexts } from '@ringset/routing-table'
 import { abandonedCopies } from '../interface/abandoned-histories.ts'
 import { openUpgrade } from '../interface/cluster-status.ts'
+import type { ReplicaStatus } from '../interface/control-source.ts'
 import { awaitsHealing, emptyText, fenceText } from '../interface/histories.ts'
 import type { ClusterStatus, RaftGroupView } from '../interface/views/cluster-views.ts'
 import { type Check, ofCluster, perNode, topic } from './check.ts'
@@ -9,6 +10,7 @@ import { type Check, ofCluster, perNode, topic } from './check.ts'
 /** Counters of invariant violations, which must stay at zero. */
 const mustBeZero = ['table_conflicts_total', 'router_misrouted_total']
 const rerun = 'rerun the interrupted `ringset recover` or `ringset restore`'
+const rowsGuide = 'docs/operate/troubleshooting.md#a-row-is-damaged'
 const heldBack =
   'it does not call sinks or push services, and does not modify the archive or a shared file store'
 
@@ -165,6 +167,23 @@ export const dataChecks: Check[] = [
         'check the disk. The repair starts half a minute after all other replicas of its groups are healthy; a group of one or two replicas first needs an additional replica (docs/operate/troubleshooting.md)',
       ...perNode(({ metrics }) => metrics.storage_repair_pending && 'has a damaged database file')
     },
+    ReplicaStalled: {
+      severity: 'critical',
+      alertMinutes: 0,
+      remedy: `from cluster version 6.0 on, it is rebuilt as soon as a majority has applied that entry, so start any replica that is down (${rowsGuide})`,
+      ...perReplicaReport(
+        ({ stalledAt }) => stalledAt && `cannot apply entry ${stalledAt}, because a row is damaged`
+      )
+    },
+    RowsDamaged: {
+      severity: 'critical',
+      alertMinutes: 0,
+      remedy: `\`row_damaged\` in its log gives the keys. The other replicas repair the rows if they have them; otherwise only a backup does (${rowsGuide})`,
+      ...perReplicaReport(
+        ({ stalledAt, damagedRows: count }) =>
+          !stalledAt && count && `has met ${counted(count, 'damaged row')} in the last day`
+      )
+    },
     DataRepaired: {
       severity: 'notice',
       remedy: 'check for a failing disk: smartctl, kernel log',
@@ -261,4 +280,17 @@ export function fencedRaftGroups({ arbiter, sets }: Pick<ClusterStatus, 'arbiter
         : 'restore the latest data directories if the stale ones have not accepted writes, or run: ringset recover'
     return { id, text, remedy }
   })
+}
+
+/** Builds a condition from what each replica of a node reports about itself. */
+function perReplicaReport(describe: (raft: ReplicaStatus) => string | false | 0 | undefined) {
+  return perNode(({ nodeId: subject, routers, arbiters }) =>
+    [
+      ...routers.map(({ set, raft }) => ({ name: `set ${set}`, raft })),
+      ...arbiters.map(({ raft }) => ({ name: 'the arbiters', raft }))
+    ].flatMap(({ name, raft }) => {
+      const text = raft && describe(raft)
+      return text ? [{ subject, text: `the replica of ${name} on node ${subject} ${text}` }] : []
+    })
+  )
 }

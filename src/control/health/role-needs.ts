@@ -126,7 +126,7 @@ function majorityOf(raft: RaftGroupView, behindMax: number, suspects: readonly s
   const providers = voters.map(({ node, role, applied, isolated, isBehind }) => ({
     node,
     isFit:
-      !['unreachable', 'quarantined', 'halted', 'waiting', 'removed'].includes(role) &&
+      !['unreachable', 'quarantined', 'halted', 'stalled', 'waiting', 'removed'].includes(role) &&
       (trustsLeader ? !isolated && !isBehind : newest - applied <= behindMax)
   }))
   return { name: 'voters', providers, raft, code: 'QUORUM_AT_RISK' } as const

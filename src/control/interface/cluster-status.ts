@@ -107,7 +107,7 @@ export function listedSets({ sets }: Pick<ClusterStatus, 'sets'>): SetView[] {
 export function redundancyOf({ replicas }: RaftGroupView, { nodes }: ClusterStatus) {
   const voters = replicas.filter(({ voter }) => voter)
   const healthy = voters.filter(({ node, role, isBehind, isolated }) => {
-    if (isolated || ['unreachable', 'quarantined', 'halted'].includes(role)) return false
+    if (isolated || ['unreachable', 'quarantined', 'halted', 'stalled'].includes(role)) return false
     if (nodes.find(({ id }) => id === node)?.scrub?.repairPending) return false
     return !isBehind
   }).length
@@ -410,10 +410,11 @@ function groupView(
   }
 }
 
-function roleOf({ role, membership, quarantined, lineage }: ReplicaStatus): string {
+function roleOf({ role, membership, quarantined, lineage, stalledAt }: ReplicaStatus): string {
   if (membership === 'waiting' || membership === 'removed') return membership
   if (lineage?.rivals.length) return 'halted'
   if (quarantined) return 'quarantined'
+  if (stalledAt) return 'stalled'
   return membership === 'learner' ? 'learner' : role
 }
 

@@ -233,6 +233,7 @@ export function replicaStatus(
 ): NodeStatus['arbiters'][number]['raft'] {
   const status = replica.status()
   const { branches, rivals, ...lineage } = replica.lineage()
+  const { stalledAt, rows: damagedRows } = replica.damage()
   return {
     ...replica.stability(),
     lineage: { ...lineage, rivals: [...rivals], branches: status.leader === 0 ? branches : [] },
@@ -247,6 +248,8 @@ export function replicaStatus(
     lastTerm: status.lastTerm,
     quarantined: status.quarantined,
     damaged: status.damaged ?? false,
+    stalledAt,
+    damagedRows,
     voters: [...status.membership.voters],
     learners: [...status.membership.learners],
     peers: status.progress

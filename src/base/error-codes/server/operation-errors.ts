@@ -29,8 +29,8 @@ export const operationErrors = {
     'cluster',
     refusal(
       105,
-      'Checksum verification of the data directory failed.',
-      "Restart the node so that the leader can repair the data. If the node does not start because no other replica exists, restore its `db` directory from a backup. If it fails to start for any other reason, move the node's directory elsewhere, but do not delete it. See docs/operate/troubleshooting.md."
+      'Stored data is damaged: it fails its checksum, cannot be decoded, or contradicts other data.',
+      "If a request has failed, retry it in a minute: the other replicas take over if they have the data, and `ringset doctor` reports what cannot be repaired. If a node has stopped, restart it so that the leader can repair the data. If the node does not start because no other replica exists, restore its `db` directory from a backup. If it fails to start for any other reason, move the node's directory elsewhere, but do not delete it. See docs/operate/troubleshooting.md."
     )
   ),
   DATA_GONE: causedBy(

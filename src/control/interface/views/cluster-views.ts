@@ -30,8 +30,8 @@ export interface ReplicaView {
   readonly node: string
   /**
    * Role in Raft, or `learner` (no vote yet), `quarantined` (may have lost data and does not vote),
-   * `halted` (another replica has a different history), `waiting` (not added yet), `removed`,
-   * `unreachable`.
+   * `halted` (another replica has a different history), `stalled` (a damaged row keeps it from
+   * applying entries), `waiting` (not added yet), `removed`, `unreachable`.
    */
   readonly role: string
   /**

@@ -26,6 +26,7 @@ const roleTones: Readonly<Record<string, Tone>> = {
   unreachable: 'bad',
   isolated: 'bad',
   halted: 'bad',
+  stalled: 'bad',
   quarantined: 'bad'
 }
 

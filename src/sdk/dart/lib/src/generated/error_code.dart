@@ -526,7 +526,7 @@ extension type const ErrorCode(String name) {
   /// The process stopped because the data disk is full or an I/O operation failed.
   static const diskFailed = ErrorCode('DISK_FAILED');
 
-  /// Checksum verification of the data directory failed.
+  /// Stored data is damaged: it fails its checksum, cannot be decoded, or contradicts other data.
   static const dataDamaged = ErrorCode('DATA_DAMAGED');
 
   /// The database directory was deleted, replaced or unmounted.
