@@ -84,7 +84,7 @@ describe('encodeFrame', () => {
       }
     )
     expect(encoded(sent).toString('hex')).toBe(
-      '00000027' + // length of the rest: 36 bytes of header, 3 of payload
+      '00000028' + // length of the rest: 36 bytes of header, 4 of payload
         '02' + // version
         '60' + // kind 96
         '00' + // no table
@@ -98,7 +98,7 @@ describe('encodeFrame', () => {
         '0f10' +
         '11121314' +
         '15161718' +
-        '026869'
+        '02686900'
     )
   })
 
