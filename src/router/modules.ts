@@ -2,6 +2,7 @@
  * The list of modules, and what is derived from it. No other file imports a module's declaration.
  */
 
+import { addDeclared } from '#kernel/module.ts'
 import { subjects } from './conversation/conversation.ts'
 import type { RouterState } from './conversation/router-state.ts'
 import type { Term } from './conversation/term.ts'
@@ -62,7 +63,7 @@ export type FullTerm = KernelPorts &
 export const declarations: readonly RouterModule<FullState, FullTerm>[] = [...subjects, ...modules]
 
 /** All commands of a router's log, by name. */
-export const commands: All<Each<Declared, 'commands'>> = Object.assign(
-  {},
+export const commands = addDeclared(
+  {} as All<Each<Declared, 'commands'>>,
   ...[kernel, ...declarations].map(declared => declared.commands)
 )

@@ -1,5 +1,6 @@
 import type { ByteWriter } from '@ringset/base/encoding'
 import type { Attempt, Rows, StateMachine } from '@ringset/raft'
+import { addDeclared } from '#kernel/module.ts'
 import { conversationRules } from './conversation/conversation.ts'
 import type { Hooks } from './conversation/hooks.ts'
 import type { MachineListener } from './conversation/router-state.ts'
@@ -33,7 +34,7 @@ export class RouterMachine extends StateWithModules implements StateMachine {
     super()
     this.catalog.cacheBytes = cacheBytes ?? this.catalog.cacheBytes
     this.listener = listener
-    for (const { tables } of declarations) Object.assign(this, tables?.(this))
+    for (const { tables } of declarations) addDeclared(this, tables?.(this))
     this.hooks = mergeListeners(declarations.map(({ hooks }) => hooks?.(this)))
   }
 

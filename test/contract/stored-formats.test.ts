@@ -43,8 +43,8 @@ import { twoSetTable } from '../support/router-table.ts'
 import { expectRecorded } from './recorded.ts'
 
 /*
- * Logs and rows outlive the release that wrote them. These scripts pin their bytes: see "A change
- * of a format" in docs/internals/extending.md. A new router command needs no step here, only an
+ * Logs and rows outlive the release that wrote them. These scripts pin their bytes: see "Change
+ * a format" in docs/internals/extending.md. A new router command needs no step here, only an
  * `example` in its declaration. Add other steps at the end. Give neighbouring fields different
  * values, so that a swap changes the bytes.
  */

@@ -47,6 +47,7 @@ import type { LeaderRules } from './leader/term.ts'
 import { entryTimeMs } from './leader/time-cuts.ts'
 import { defaultRouterLimits } from './limits.ts'
 import type { Leader, RouterModule } from './module.ts'
+import { addDeclared } from './module.ts'
 import { refoundIfChosen } from './moves/recovery/set-resumption.ts'
 import type { KernelOptions } from './options.ts'
 import type { CommandTable } from './state/commands/command-table.ts'
@@ -165,8 +166,8 @@ export class KernelRole<Term extends KernelPorts & KernelShares> implements Role
     Object.assign(term, { rules: leaderRules(term) })
     const leaders = [kernel, ...modules].map((module): Leader => {
       const leader: Leader = module.leader(term)
-      Object.assign(term, leader.shares)
-      Object.assign(term.handlers, leader.handlers)
+      addDeclared(term, leader.shares)
+      addDeclared(term.handlers, leader.handlers)
       return leader
     })
     this.term = term

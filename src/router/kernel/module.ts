@@ -4,6 +4,7 @@
  * of a turn are all derived from them. docs/internals/extending.md has an example.
  */
 
+import { assert } from '@ringset/base'
 import type { WorkKind } from '@ringset/base/collections'
 import type { EndpointId } from '@ringset/protocol'
 import type { KindName, Packet } from '@ringset/protocol/packets'
@@ -21,6 +22,16 @@ export interface RouterModule<State = never, Term = never> {
   readonly hooks?: (state: State) => object
   /** Builds what a leader needs for one term. */
   readonly leader: (term: Term) => Leader
+}
+
+/** Adds the named things of some declarations to `all`. No two may use one name. */
+export function addDeclared<T extends object>(all: T, ...declared: (object | undefined)[]): T {
+  for (const named of declared) {
+    const taken = Object.keys(named ?? {}).find(name => name in all)
+    assert(taken === undefined, 'each name is declared once', { name: taken ?? '' })
+    Object.assign(all, named)
+  }
+  return all
 }
 
 /** Handles one-way packets, and requests between routers. They may throw RingsetError. */

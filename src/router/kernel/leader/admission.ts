@@ -33,8 +33,7 @@ export class Admission {
   }
 
   /**
-   * Returns the error with which to refuse a request, or undefined to admit it. This may overwrite
-   * `slot` and `slotEpoch` of the request (see `noteLogicClient`), so read them only afterwards.
+   * Returns the error with which to refuse a request, or undefined to admit it.
    * @param slot the slot that this router computed from the request's key.
    */
   refusal(request: PacketHeader, slot: number): ErrorCode | undefined {

@@ -1,6 +1,6 @@
 import { type Ticking, TickList } from '@ringset/base/collections'
 import type { Leader, LeaderPart, PacketHandlers } from '../module.ts'
-import { mergeListeners } from '../module.ts'
+import { addDeclared, mergeListeners } from '../module.ts'
 import type { KernelTerm } from './term.ts'
 
 /** The pause of a part whose tick has met a damaged row. */
@@ -37,7 +37,7 @@ export class RunningTerm {
     this.#submitting = having('submit')
     this.#resuming = [...having('resume'), term.tasks]
     this.#flushing = having('flush')
-    this.packets = Object.assign({}, ...leaders.map(leader => leader.packets))
+    this.packets = addDeclared({}, ...leaders.map(leader => leader.packets))
     const listeners = leaders.map(({ on = {} }) =>
       Object.fromEntries(
         Object.entries<() => void>({ ...on }).map(([event, listen]) => [

@@ -32,6 +32,32 @@ function harness() {
 }
 
 describe('a task', () => {
+  it('is not idle if a table has arrived while it was busy', () => {
+    const { tasks, seen, pass } = harness()
+    tasks.add({
+      *run() {
+        seen.push('run')
+        yield 50
+        yield untilNewTable
+      }
+    })
+    pass(20)
+    tasks.onTable()
+    pass(60_000)
+    expect(seen).toHaveLength(2)
+  })
+
+  it('leaves nothing behind if it is cancelled while it waits', () => {
+    const { tasks, pass } = harness()
+    const signal = new Signal()
+    function* wait(): Steps {
+      yield idle(signal, Number.POSITIVE_INFINITY)
+    }
+    tasks.start(tasks.within(20, wait()))
+    pass(100)
+    expect(signal.waiters.size).toBe(0)
+  })
+
   it('begins at the first tick, pauses as it asks, and starts again after a rest', () => {
     const { world, tasks, seen, pass } = harness()
     tasks.add({

@@ -24,7 +24,11 @@ export const damagedRetryMs = 5_000
 /** Waits for an event. It must call `resume` once. */
 export type Wait = (resume: () => void) => void
 
-/** Wakes the tasks that are `idle` with it. If there are none, the next `idle` returns at once. */
+/**
+ * Wakes the tasks that are `idle` with it. If there are none, the next `idle` returns at once. A
+ * task that shares a signal must check its condition first, because another may have taken the
+ * signal.
+ */
 export class Signal {
   isRaised = false
   /** Maintained by `Tasks`: the function that wakes each waiting task. */
@@ -49,6 +53,9 @@ export const idle = (signal?: Signal, maxMs: number = restMs): Idle => ({ signal
 /** A pause for a task that only another routing table can give more work. */
 export const untilNewTable: Idle = idle(undefined, Number.POSITIVE_INFINITY)
 
+/** What a bare `yield` gives. */
+export type Turn = ReturnType<() => void>
+
 /**
  * Code that `Tasks` runs. It yields one of:
  * - a `Wait`;
@@ -56,7 +63,7 @@ export const untilNewTable: Idle = idle(undefined, Number.POSITIVE_INFINITY)
  * - a list of other steps, which run concurrently until all have ended;
  * - nothing, after about 0.1 ms of work, to continue when the turn's budget allows.
  */
-export type Steps<T = void> = Generator<Wait | number | Idle | Steps<unknown>[] | undefined, T>
+export type Steps<T = void> = Generator<Wait | number | Idle | Steps<unknown>[] | Turn, T>
 
 export interface TaskOptions {
   /** Set for work that can wait a tick if the turn has no time left. */
@@ -106,6 +113,10 @@ class Run implements Job {
   readonly onDone: () => void
   /** Continues a caller of `Tasks.within`. */
   resumeCaller: (() => void) | undefined
+  /** Set once the run has paused. */
+  endPause: ((run: Run) => void) | undefined
+  /** The number of tables that had arrived when it last ceased to be idle. */
+  tables: number | undefined
 
   constructor(steps: Steps<unknown>, options: TaskOptions, onDone: () => void) {
     this.steps = steps
@@ -116,6 +127,7 @@ class Run implements Job {
   cancel(): void {
     if (this.isDone) return
     this.isDone = true
+    this.endPause?.(this)
     for (const branch of this.branches) branch.cancel()
     if (!this.isStepping) this.steps.return(undefined)
     this.onDone()
@@ -143,6 +155,7 @@ export class Tasks {
   readonly #woken = new Set<Run>()
   /** No paused run is due before this time. */
   #nextDueAtMs = Number.POSITIVE_INFINITY
+  #tables = 0
   #hasEnded = false
 
   /**
@@ -222,6 +235,7 @@ export class Tasks {
   }
 
   onTable(): void {
+    this.#tables++
     for (const run of [...this.#paused]) {
       if (run.idle === undefined) continue
       if (run.options.ignoresFence) this.#endPause(run)
@@ -244,7 +258,9 @@ export class Tasks {
   }
 
   #pause(run: Run, pauseMs: number, idle?: Idle): void {
-    run.dueAtMs = this.#env.nowMs() + pauseMs
+    const hasMissedTable = idle !== undefined && run.tables !== this.#tables
+    run.dueAtMs = this.#env.nowMs() + (hasMissedTable ? 0 : pauseMs)
+    run.endPause = this.#endPause
     run.idle = idle
     this.#paused.add(run)
     this.#nextDueAtMs = Math.min(this.#nextDueAtMs, run.dueAtMs)
@@ -257,12 +273,13 @@ export class Tasks {
     if (signal.isRaised) signal.raise()
   }
 
-  #endPause(run: Run): void {
+  readonly #endPause = (run: Run): void => {
     const signal = run.idle?.signal
     signal?.waiters.delete(run)
     this.#woken.delete(run)
     if (!this.#paused.delete(run) || run.isDone) return
     if (signal !== undefined) signal.isRaised = false
+    if (run.idle !== undefined) run.tables = this.#tables
     run.idle = undefined
     // No run waits for two ticks, so that a busy process does not starve it.
     const mayWait = run.options.workKind !== undefined && !run.isPostponed
@@ -272,6 +289,7 @@ export class Tasks {
   }
 
   #continue(run: Run): void {
+    run.tables ??= this.#tables
     const { workKind } = run.options
     const step = (): boolean => this.#step(run)
     const hasYielded = workKind === undefined ? step() : this.#background.measure(workKind, step)

@@ -27,7 +27,7 @@ export function proposeStep(
     : proposals.propose(slotCommands.slotSteps, command, done)
 }
 
-/** Like `commit`, for a step of a move. */
+/** Proposes a step of a move with the turn's other commands. @returns whether it was done. */
 export function commitStep(term: KernelTerm, command: MoveStep): Steps<boolean> {
   return resultOf(done => {
     if (!proposeStep(term, command, result => done(isDone(result)))) done(false)

@@ -3,7 +3,7 @@
  * between sets and moves them with their slots, but does not know what they mean: groups, edits,
  * threads, attachments and retention are behind this interface.
  *
- * Every method runs on each replica while an entry is applied, so it must be deterministic.
+ * Any method may run on each replica while an entry is applied, so it must be deterministic.
  */
 
 import type { ErrorCode } from '@ringset/base'

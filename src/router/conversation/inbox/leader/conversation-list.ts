@@ -16,6 +16,7 @@ import {
   userOf
 } from '#conversation/messages/leader/user-views.ts'
 import { readCharged } from '#conversation/records/leader/record-reads.ts'
+import type { ReadSteps } from '#kernel/leader/requests/handler.ts'
 import type { Wait } from '#kernel/leader/tasks.ts'
 import type { SessionRow, UserRef } from '#kernel/state/sessions/sessions.ts'
 import { firstMessage, timelineKey } from '#kernel/state/sessions/timelines.ts'
@@ -46,13 +47,7 @@ export class ConversationList {
     this.#host = host
   }
 
-  *page({
-    uid,
-    limit,
-    after,
-    sessions,
-    inbox
-  }: PayloadOf<'CONVERSATIONS'>): Generator<unknown, Answer> {
+  *page({ uid, limit, after, sessions, inbox }: PayloadOf<'CONVERSATIONS'>): ReadSteps<Answer> {
     if (sessions !== undefined) {
       const { conversations, passed } = yield* this.#read(uid, sessions, () => {})
       return { conversations, next: sessions[passed] ?? '', total: 0 }

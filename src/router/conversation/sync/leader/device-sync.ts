@@ -32,6 +32,7 @@ import { listedParticipant, shownState, userOf } from '#conversation/messages/le
 import type { Participant } from '#conversation/messages/state/participant.ts'
 import type { Term } from '#conversation/term.ts'
 import type { CopyBarrier } from '#kernel/leader/channels/copy-barrier.ts'
+import type { ReadSteps } from '#kernel/leader/requests/handler.ts'
 import type { SessionRoute } from '#kernel/leader/session-routes.ts'
 import type { TimeCuts } from '#kernel/leader/time-cuts.ts'
 import type { RowWork } from '#kernel/state/rows/row-work.ts'
@@ -87,7 +88,7 @@ export class DeviceSync {
    * Messages that arrive between two steps are pushed as usual, and are after the returned
    * position.
    */
-  *answer(request: Request): Generator<unknown, Answer> {
+  *answer(request: Request): ReadSteps<Answer> {
     const { uid, position, skip, startMs } = request
     const { startTimes, barrier } = this.#term
     const { work } = this.#term
@@ -128,7 +129,7 @@ export class DeviceSync {
    * Starts a new device from a time: see start-times.ts.
    * @returns false if the device has to compare all sessions instead.
    */
-  *#startByTime(found: Found, request: Request): Generator<unknown, boolean> {
+  *#startByTime(found: Found, request: Request): ReadSteps<boolean> {
     const { limits, changes, startTimes, timeCuts } = this.#term
     const { machine, rows } = this.#term
     const { slot, uid } = userOf(this.#term, request.uid)

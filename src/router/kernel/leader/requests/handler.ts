@@ -21,6 +21,7 @@ import {
   type RequestKind,
   type RulesOf
 } from '@ringset/protocol/packets'
+import type { Turn, Wait } from '../tasks.ts'
 
 /** All requests except APPEND, which is on the message path and has its own pipeline. */
 export type HandledKind = Exclude<RequestKind, 'APPEND'>
@@ -66,12 +67,14 @@ interface CallbackRead<K extends HandledKind> extends Reading<K> {
   readLater(request: Packet<K>, done: (answer: Answer<K>) => void): void
 }
 
+export type ReadSteps<T = void> = Generator<Wait | Turn, T>
+
 /**
  * A read that may examine many sessions, members or messages, or wait for the disk. It yields
  * undefined to let other work run, or a `Wait`.
  */
 export interface LongRead<K extends HandledKind = HandledKind> extends Reading<K> {
-  steps(request: Packet<K>, from: EndpointId): Generator<unknown, Answer<K>>
+  steps(request: Packet<K>, from: EndpointId): ReadSteps<Answer<K>>
 }
 
 export type ReadHandler<K extends HandledKind = HandledKind> =

@@ -10,7 +10,7 @@ import { refusalCode } from '../proposals.ts'
 import type { Replies } from '../replies.ts'
 import type { Wait } from '../tasks.ts'
 import type { KernelTerm, LeaderRules } from '../term.ts'
-import type { Answer, HandledKind, LongRead, ReadHandler } from './handler.ts'
+import type { Answer, HandledKind, LongRead, ReadHandler, ReadSteps } from './handler.ts'
 
 type ReadPacket = Packet<HandledKind>
 
@@ -26,7 +26,7 @@ interface DueRead extends PendingRead {
   /** The time at which the caller stops waiting for the response. */
   readonly lateMs: number
   /** The remaining steps of a long read in progress. */
-  rest: Generator<unknown, Answer> | undefined
+  rest: ReadSteps<Answer> | undefined
   /** The work done by the read's earlier steps. */
   workBytes: number
 }
@@ -275,13 +275,16 @@ export class Reads {
   }
 
   #wait(read: DueRead, wait: Wait): void {
+    let isWaiting = false
     this.#waiting.add(read)
     wait(() => {
-      if (!this.#waiting.delete(read)) return
+      // If the wait ends at once, `#serveSlice` makes the read due.
+      if (!this.#waiting.delete(read) || !isWaiting) return
       // The archive's callback resumes the request.
       read.workBytes = Math.max(read.workBytes, this.#host.work.ofRequest)
       this.#addDue(read)
     })
+    isWaiting = true
   }
 
   #refuse(from: EndpointId, request: ReadPacket, code: ErrorCode, slot: number): void {

@@ -38,8 +38,9 @@ export interface Row {
  *   it while one of its users is a member.
  */
 type Move =
-  | { readonly move: 'copied' | 'appended' | 'discarded' | 'derived' }
-  // These two move rules only work for the row kinds named here, which slot moves merge.
+  | { readonly move: 'copied' | 'discarded' | 'derived' }
+  // These rules only work for the kinds named here, for which slot moves have code of their own.
+  | { readonly move: 'appended'; readonly name: 'journal-block' }
   | { readonly move: 'session'; readonly name: 'session' }
   | { readonly move: 'message'; readonly name: 'timeline' }
 export type MoveRule = Move['move']

@@ -4,8 +4,8 @@ import type { Host } from '#conversation/host.ts'
 import { unlessWithheld } from '#conversation/messages/state/message-view.ts'
 import type { Candidates } from '#conversation/retention/leader/archive.ts'
 import { archiveAnswer, lacksErasure } from '#conversation/retention/leader/archived-messages.ts'
+import type { ReadSteps } from '#kernel/leader/requests/handler.ts'
 import { resultOf } from '#kernel/leader/steps.ts'
-import type { Steps } from '#kernel/leader/tasks.ts'
 import { messagesOf } from '#kernel/state/sessions/timelines.ts'
 import { skewMaxMs } from './candidates.ts'
 import type { ArchivedPart } from './index/scope.ts'
@@ -36,7 +36,7 @@ export class ArchiveSearch {
     this.#page = page
   }
 
-  *run(uid: string): Steps {
+  *run(uid: string): ReadSteps {
     const page = this.#page
     const sinceMs = (page.end?.atMs ?? 0) - skewMaxMs
     const archived = this.#reach.archived().filter(({ newestMs }) => newestMs >= sinceMs)
@@ -68,7 +68,7 @@ export class ArchiveSearch {
   }
 
   /** The result is undefined if the archive has failed. */
-  *#ask(uid: string, archived: readonly ArchivedPart[]): Steps<Candidates | undefined> {
+  *#ask(uid: string, archived: readonly ArchivedPart[]): ReadSteps<Candidates | undefined> {
     const { query, after, limit } = this.#page.options
     const ranges = archived.flatMap(({ session, first, horizon, ranges }) =>
       ranges.map(range => ({ ...range, session, first, horizon }))
@@ -85,7 +85,10 @@ export class ArchiveSearch {
   }
 
   /** Finds the archived messages that match by an edit which the archive has not received. */
-  *#recentlyEdited(archived: readonly ArchivedPart[], { archivedTo }: Candidates): Steps<Found[]> {
+  *#recentlyEdited(
+    archived: readonly ArchivedPart[],
+    { archivedTo }: Candidates
+  ): ReadSteps<Found[]> {
     const found: Found[] = []
     let count = 0
     for (const { session, first, horizon } of archived) {
@@ -108,7 +111,7 @@ export class ArchiveSearch {
   }
 
   /** @param first the oldest msgid on the routers, from before the archive was asked. */
-  *#show(place: Found, first: number): Steps<Message | undefined> {
+  *#show(place: Found, first: number): ReadSteps<Message | undefined> {
     if ('shown' in place) return place.shown
     const source = this.#open(place.session)
     if (!source.mayRead(place.msgid)) return undefined
@@ -116,7 +119,7 @@ export class ArchiveSearch {
     return shown ? shown[0] : yield* this.#fetch(source, place.msgid)
   }
 
-  *#fetch(source: SearchedSession, msgid: number): Steps<Message | undefined> {
+  *#fetch(source: SearchedSession, msgid: number): ReadSteps<Message | undefined> {
     const shown = ++this.#fetches > fetchesMax ? undefined : yield* source.fetch(msgid)
     this.#page.isPartial ||= shown === undefined
     return shown?.[0]

@@ -1,6 +1,6 @@
 import type { SearchPosition } from '@ringset/protocol/features'
 import type { Message } from '@ringset/protocol/packets'
-import type { Steps } from '#kernel/leader/tasks.ts'
+import type { ReadSteps } from '#kernel/leader/requests/handler.ts'
 import type { SearchedSession } from './searched-session.ts'
 
 /** A stored message that the user may read, and that may match. */
@@ -20,7 +20,7 @@ export type Stop = 'end' | 'late' | 'full'
 
 /** Supplies the candidates of one request, newest first. */
 export interface CandidateSource {
-  next(): Steps<Candidate | Stop>
+  next(): ReadSteps<Candidate | Stop>
   /**
    * Ends the request.
    * @param end where the next page begins, if there is one.

@@ -8,7 +8,7 @@ import {
 } from '@ringset/protocol/features'
 import { prices } from '@ringset/protocol/packets'
 import type { Host } from '#conversation/host.ts'
-import type { Steps } from '#kernel/leader/tasks.ts'
+import type { ReadSteps } from '#kernel/leader/requests/handler.ts'
 import {
   type Candidate,
   type CandidateSource,
@@ -79,7 +79,7 @@ export class IndexedCandidates implements CandidateSource {
     return this.#heads.peek()?.place.atMs
   }
 
-  *next(): Steps<Candidate | Stop> {
+  *next(): ReadSteps<Candidate | Stop> {
     if (!this.#isStarted) yield* this.#addScopes()
     this.#isStarted = true
     for (let count = 1; ; count++) {
@@ -109,7 +109,7 @@ export class IndexedCandidates implements CandidateSource {
     return !after || ![...this.#scopes.values()].some(scope => scope.isInDoubt(after.atMs, nowMs))
   }
 
-  *#take(head: Head): Steps<Candidate | Stop | undefined> {
+  *#take(head: Head): ReadSteps<Candidate | Stop | undefined> {
     const { scope, segment, matches } = head
     if (scope.isDropped) return 'late'
     try {
@@ -140,14 +140,14 @@ export class IndexedCandidates implements CandidateSource {
   }
 
   /** Adds whatever has replaced a segment. */
-  *#follow(scope: Scope): Steps<Stop | undefined> {
+  *#follow(scope: Scope): ReadSteps<Stop | undefined> {
     if (scope.isDropped) return 'late'
     this.#addSegments(scope)
     if (scope.user !== undefined) yield* this.#addScopes()
     return undefined
   }
 
-  *#addScopes(): Steps {
+  *#addScopes(): ReadSteps {
     for (const scope of this.#reach.scopes(this.#scopes)) {
       this.#scopes.set(scope.key, scope)
       this.#addSegments(scope)

@@ -1,7 +1,7 @@
 import { namesOfSession } from '@ringset/protocol'
 import type { Member } from '#conversation/groups/state/member.ts'
 import type { Host } from '#conversation/host.ts'
-import type { Steps } from '#kernel/leader/tasks.ts'
+import type { ReadSteps } from '#kernel/leader/requests/handler.ts'
 import type { ArchivedPart, Scope } from './index/scope.ts'
 import type { SearchIndex } from './index/search-index.ts'
 import { SearchedSession } from './searched-session.ts'
@@ -30,7 +30,7 @@ export class Reach {
   }
 
   /** Updates the user's scope. @returns false if that has not finished by `untilMs`. */
-  *update(untilMs: number): Steps<boolean> {
+  *update(untilMs: number): ReadSteps<boolean> {
     if (this.#own === undefined) return true
     return (yield* this.#index.update(this.#own, untilMs)) === 'done' && !this.#own.isDropped
   }

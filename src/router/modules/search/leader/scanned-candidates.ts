@@ -1,7 +1,7 @@
 import { Heap } from '@ringset/base/collections'
 import { compare, type SearchPosition } from '@ringset/protocol/features'
 import { isContent } from '@ringset/protocol/packets'
-import type { Steps } from '#kernel/leader/tasks.ts'
+import type { ReadSteps } from '#kernel/leader/requests/handler.ts'
 import { type Candidate, type CandidateSource, type Stop, startOf } from './candidates.ts'
 import type { Entry } from './index/scope.ts'
 import type { Reach } from './reach.ts'
@@ -41,7 +41,7 @@ export class ScannedCandidates implements CandidateSource {
     return !this.#hasPassedOver
   }
 
-  *next(): Steps<Candidate | Stop> {
+  *next(): ReadSteps<Candidate | Stop> {
     if (!this.#isStarted) yield* this.#start()
     for (let head = this.#heads.pop(); head !== undefined; head = this.#heads.pop()) {
       const { place, entry, isOpen } = head
@@ -60,7 +60,7 @@ export class ScannedCandidates implements CandidateSource {
     return 'end'
   }
 
-  *#start(): Steps {
+  *#start(): ReadSteps {
     this.#isStarted = true
     const sessions = new Set<string>()
     for (const scope of this.#reach.scopes()) {

@@ -23,7 +23,7 @@ import type { Host } from '#conversation/host.ts'
 import { isSeparated, mayVisit } from '#conversation/messages/leader/access.ts'
 import { participantOf, sessionRowOf, userOf } from '#conversation/messages/leader/user-views.ts'
 import type { CopyBarrier } from '#kernel/leader/channels/copy-barrier.ts'
-import type { Steps } from '#kernel/leader/tasks.ts'
+import type { ReadSteps } from '#kernel/leader/requests/handler.ts'
 import { ArchiveSearch } from './archive-search.ts'
 import type { Candidate, CandidateSource, Stop } from './candidates.ts'
 import type { SearchIndex } from './index/search-index.ts'
@@ -75,7 +75,7 @@ export function checkOpenSearch(request: OpenRequest): void {
 }
 
 /** Serves SEARCH in the user's set. */
-export function* search(host: SearchPorts, request: Request): Steps<Answer> {
+export function* search(host: SearchPorts, request: Request): ReadSteps<Answer> {
   const { uid, session, prefix } = request
   const sessions = session === '' ? undefined : new Map([[session, undefined]])
   const hasChannels = yield* host.barrier.channels(session, uid)
@@ -94,7 +94,7 @@ function* awaitCopies(
   host: SearchPorts,
   reach: Reach,
   { uid, session }: Request
-): Steps<'done' | 'late' | 'failed'> {
+): ReadSteps<'done' | 'late' | 'failed'> {
   const { barrier } = host
   const { env, machine, rows } = host
   const { slot } = userOf(host, uid)
@@ -114,7 +114,7 @@ function* awaitCopies(
 export function* searchOpenGroups(
   host: SearchPorts,
   request: OpenRequest
-): Steps<PayloadOf<'SEARCH_OPEN_OK'> | ErrorCode> {
+): ReadSteps<PayloadOf<'SEARCH_OPEN_OK'> | ErrorCode> {
   const { index } = host
   const { env, machine, rows } = host
   const { uid } = request
@@ -141,7 +141,11 @@ export function* searchOpenGroups(
   }
 }
 
-function* searchIn(host: SearchPorts, reach: Reach, request: Request | OpenRequest): Steps<Answer> {
+function* searchIn(
+  host: SearchPorts,
+  reach: Reach,
+  request: Request | OpenRequest
+): ReadSteps<Answer> {
   const { limitBytes } = host
   const { uid, limit } = request
   const after = parsePlace(request.after)
@@ -165,7 +169,7 @@ function* searchStored(
   reach: Reach,
   page: Page,
   { start, untilMs }: { start: SearchPosition; untilMs: number }
-): Steps {
+): ReadSteps {
   const { index } = host
   const { query, after } = page.options
   const indexed = new IndexedCandidates(host, index, reach, { query, after, untilMs })

@@ -1,4 +1,5 @@
 import type { Term } from '#conversation/term.ts'
+import type { ReadSteps } from '#kernel/leader/requests/handler.ts'
 import { idle, type Job, Signal, type Steps } from '#kernel/leader/tasks.ts'
 
 /** Background work on the index that any number of requests can wait for. It outlives them. */
@@ -23,7 +24,7 @@ export class IndexJob {
    * @returns whether the job is done.
    * @throws DATA_DAMAGED if the job has failed, because a search would then miss messages.
    */
-  *wait(untilMs = Number.POSITIVE_INFINITY): Steps<boolean> {
+  *wait(untilMs = Number.POSITIVE_INFINITY): ReadSteps<boolean> {
     if (!this.isDone) {
       const { env, tasks } = this.#term
       if (untilMs < Number.POSITIVE_INFINITY) env.background?.hurry()

@@ -19,6 +19,7 @@
 
 import { type Message, messageKinds } from '@ringset/protocol/packets'
 import { userOf } from '#conversation/messages/leader/user-views.ts'
+import type { ReadSteps } from '#kernel/leader/requests/handler.ts'
 import type { Steps } from '#kernel/leader/tasks.ts'
 import { timelineKeyParts } from '#kernel/state/sessions/timelines.ts'
 import { log2 } from './bits.ts'
@@ -147,7 +148,7 @@ export class SearchIndex {
   }
 
   /** Plans the messages that are new to a scope. */
-  *update(scope: Scope, untilMs: number): Steps<Outcome> {
+  *update(scope: Scope, untilMs: number): ReadSteps<Outcome> {
     // An update that is in progress may have passed a session before its newest message arrived.
     if (scope.update && !(yield* this.#wait(scope.update, untilMs))) return 'late'
     if (scope.update?.isDone !== false) {
@@ -160,7 +161,7 @@ export class SearchIndex {
   }
 
   /** Replaces a planned segment with a built one, and possibly with a planned remainder. */
-  *build(scope: Scope, segment: Segment, untilMs: number): Steps<Outcome> {
+  *build(scope: Scope, segment: Segment, untilMs: number): ReadSteps<Outcome> {
     if (segment.job === undefined) {
       this.#evictWhile(() => !this.store.hasRoom)
       if (!this.store.hasRoom) return 'full'
@@ -305,7 +306,7 @@ export class SearchIndex {
     return new IndexJob(this.#term)
   }
 
-  *#wait(job: IndexJob, untilMs: number): Steps<boolean> {
+  *#wait(job: IndexJob, untilMs: number): ReadSteps<boolean> {
     const { env, work } = this.#term
     const startMs = env.nowMs()
     const isDone = yield* job.wait(untilMs)
