@@ -195,7 +195,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Replicas disagree: {{ $labels.subject }}"
-          description: "Nothing is overwritten. Start any replica that is down, or choose the right one (docs/operate/troubleshooting.md#replicas-differ)."
+          description: "Nothing is overwritten: snapshots, splits and moves of the differing rows wait. Start any replica that is down, or choose the right one with `ringset set replica compare SET --trust REPLICA` (docs/operate/troubleshooting.md#replicas-differ)."
       - alert: RingsetReplicasDiffered
         expr: max by (cluster, subject) (ringset_health_finding{code="ReplicasDiffered"})
         for: 0m
@@ -203,6 +203,13 @@ groups:
         annotations:
           summary: "Replicas differed: {{ $labels.subject }}"
           description: "Check the disk and memory of that node, and the kept rows (docs/operate/troubleshooting.md#replicas-differ). This warning ends after a day."
+      - alert: RingsetSlotMoveHeld
+        expr: max by (cluster, subject) (ringset_health_finding{code="SlotMoveHeld"})
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Slot move held: {{ $labels.subject }}"
+          description: "The slots stay where they are. Settle the dispute, or repair the rows (docs/operate/troubleshooting.md#replicas-differ)."
       - alert: RingsetComparisonOverdue
         expr: max by (cluster, subject) (ringset_health_finding{code="ComparisonOverdue"})
         for: 60m

@@ -618,6 +618,7 @@ class RoleBuilder implements NodeRoles {
         periodMs: () => config.storage.compareMs,
         // An arbiter also runs below `servingLevel`, beside replicas that cannot compare.
         isEnabled: () => hasLevel(keeper.view().table, featureLevels.comparedReplicas),
+        isExtended: () => hasLevel(keeper.view().table, featureLevels.disputes),
         hash: data => createHash('sha256').update(data).digest(),
         keep: (difference, done) =>
           void this.#parts.keptRows

@@ -64,7 +64,9 @@ export type { Membership, MembershipTarget } from './types.ts'
 
 export type {
   Difference,
-  Pass
+  KeyRange,
+  Pass,
+  RangeCheck
 } from './comparison/comparison-api.ts'
 export { passesKey } from './comparison/comparison-codec.ts'
 

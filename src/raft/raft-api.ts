@@ -209,6 +209,8 @@ export interface RaftCore {
    * commit is overdue.
    */
   sendToAll(): void
+  /** Tells the followers the commit index at once, for an entry that they must answer. */
+  sendCommit(): void
   reportUnreachable(peer: ReplicaId): void
   /** Limits the bytes in flight to each follower. `maxInflightBytes` still applies. */
   setWindows(windowBytes: (peer: ReplicaId) => number): void

@@ -64,6 +64,7 @@ import {
   reportSnapshot,
   reportUnreachable,
   sendBatch,
+  sendCommit,
   sendToAll
 } from './replication.ts'
 import { type RaftInitial, RaftState } from './state.ts'
@@ -377,6 +378,10 @@ export class Raft implements RaftCore {
 
   sendToAll(): void {
     sendToAll(this.#state)
+  }
+
+  sendCommit(): void {
+    sendCommit(this.#state)
   }
 
   reportUnreachable(peer: ReplicaId): void {

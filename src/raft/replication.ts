@@ -101,6 +101,15 @@ export function sendToAll(state: RaftState): void {
   }
 }
 
+/** Tells the followers the commit index at once, instead of with their next append or heartbeat. */
+export function sendCommit(state: RaftState): void {
+  if (state.role !== 'leader') return
+  for (const member of state.others) {
+    if (member.state === 'replicate' && member.sentCommit < state.log.commit) member.verify = true
+  }
+  state.pumpDue = true
+}
+
 /**
  * Sends one append that begins at `member.next`.
  * @param withEntries whether to include as many entries as one message and the window allow.

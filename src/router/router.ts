@@ -20,6 +20,7 @@ import type { SlotContents } from './kernel/moves/batches/slot-scan.ts'
 import { scanSlots } from './kernel/moves/batches/slot-scan.ts'
 import type { MovingSessions } from './kernel/moves/session-sample.ts'
 import { sampleSessions } from './kernel/moves/session-sample.ts'
+import type { HeldSlots } from './kernel/moves/slot-holds.ts'
 import type { SlotArrival } from './kernel/moves/slot-mover.ts'
 import type { ArchiveHealth } from './modules/journal/leader/archive-watch.ts'
 import type { SinkStatus } from './modules/journal/leader/event-source.ts'
@@ -129,6 +130,11 @@ export class Router extends KernelRole<FullTerm> {
 
   arrivals(slots: readonly number[]): SlotArrival[] {
     return this.term.mover.arrivals(slots)
+  }
+
+  /** The slots that cannot leave this set. Empty unless this replica is the leader. */
+  heldSlots(): HeldSlots[] {
+    return this.term.mover.holds.list()
   }
 
   /** The health of the archive; undefined unless this replica leads, and the set has an archive. */

@@ -26,6 +26,7 @@ export type { RowReader } from './kernel/state/rows/row-table.ts'
 export { membersIn } from './kernel/state/sessions/members.ts'
 export { isContact } from './kernel/state/sessions/read-cursors.ts'
 export type { SessionRow } from './kernel/state/sessions/sessions.ts'
+export { type BrokenRow, TimelineAudit } from './kernel/state/sessions/timeline-audit.ts'
 export {
   getMessage,
   messageIn,

@@ -58,7 +58,9 @@ export const featureLevels = {
 
   // Version 6.0.0.
   /** A replica that cannot apply an entry asks the others, and a log entry marks a damaged row. */
-  damageMarks: 12
+  damageMarks: 12,
+  /** A comparison records its replicas and disputes, and a leader can compare single key ranges. */
+  disputes: 12
 } as const
 
 /**

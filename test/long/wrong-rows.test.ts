@@ -64,7 +64,8 @@ it('finds and repairs wrong rows on a follower and on a leader, under traffic', 
     if (!isLeader) await leadWith(leader)
 
     const found = await run('set', 'replica', 'compare', 's1')
-    expect(found.stdout).toBe(`s1: 3 rows differ: a majority contradicts ${wrong}\n`)
+    const nodes = (await groupOf()).replicas.map(({ node }) => node).join(', ')
+    expect(found.stdout).toBe(`s1: 3 rows differ on ${nodes}: a majority contradicts ${wrong}\n`)
     expect(found.code).toBe(1)
     const { keptBy } = (await groupOf()).comparison!.lastDiffering!
     const pass = isLeader ? 4 : 2

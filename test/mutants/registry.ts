@@ -1,5 +1,6 @@
 import { reachingCore } from './core-of.ts'
 import { startMutants } from './device-starts.ts'
+import { disputeMutants } from './disputes.ts'
 import { groupMutants } from './groups.ts'
 import { handlerMutants } from './handlers.ts'
 import { historyMutants } from './history-reads.ts'
@@ -32,6 +33,7 @@ export const mutants: readonly Mutant[] = [
   ...messageMutants,
   ...channelMutants,
   ...moveMutants,
+  ...disputeMutants,
   ...rollbackMutants,
   ...presenceMutants,
   ...transferMutants,

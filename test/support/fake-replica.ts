@@ -2,6 +2,7 @@ import type { RingsetError } from '@ringset/base'
 import type {
   RaftMessage,
   RaftStatus,
+  RangeCheck,
   Refusal,
   ReplicaApi,
   RowPage,
@@ -123,10 +124,20 @@ export class FakeReplica implements ReplicaApi {
   }
 
   comparison() {
-    return { isOutvoted: false, isDiffering: false, isOverdue: false }
+    return {
+      isOutvoted: false,
+      isDisputed: false,
+      outvoted: [],
+      isDiffering: false,
+      isOverdue: false
+    }
   }
 
   compare(): undefined {}
+
+  checkRanges(_ranges: unknown, done: (result: RangeCheck) => void): void {
+    done({ outcome: 'equal', rest: [], missed: [] })
+  }
 
   damage() {
     return { stalledAt: 0, rows: this.damaged?.length ?? 0 }

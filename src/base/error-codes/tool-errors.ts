@@ -22,7 +22,7 @@ export const toolErrors = {
   ),
   BACKUP_DAMAGED: refusal(
     379,
-    'A backup file failed checksum or signature verification.',
+    'A backup file failed checksum or signature verification, or its rows contradict each other.',
     'Use another copy of the backup, or an older backup.'
   ),
   BACKUP_LACKS_FILES: refusal(

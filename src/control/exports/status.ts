@@ -49,7 +49,10 @@ export {
   comparedText,
   comparisonView,
   findingText,
-  type PassView
+  heldSlotTexts,
+  nodesJudged,
+  type PassView,
+  verdictsText
 } from '../interface/views/comparison-view.ts'
 export {
   type HandlerRoute,

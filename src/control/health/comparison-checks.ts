@@ -4,6 +4,8 @@ import {
   type ComparisonView,
   endText,
   findingText,
+  heldSlotTexts,
+  nodesJudged,
   type PassView
 } from '../interface/views/comparison-view.ts'
 import { activeRaftGroups } from './availability-checks.ts'
@@ -22,15 +24,24 @@ function perGroup(
     })
 }
 
-/** The latest pass with a difference, unless a later one has found the replicas equal. */
-function openDifference({ running, last }: ComparisonView): PassView | null {
-  return [running, last].find(pass => pass !== null && pass.differingRows > 0) ?? null
+/** The pass that explains why a replica is in doubt, or null if none is. */
+function openDifference(comparison: ComparisonView): PassView | null {
+  const { running, last, lastDiffering } = comparison
+  if (nodesJudged(comparison, 'outvoted', 'disputed').length === 0) return null
+  return [running, last, lastDiffering].find(pass => pass?.differingRows) ?? null
 }
 
 /** Whether the replicas cannot tell which of them is right. */
-function isUndecided(pass: PassView, { replicas }: Pick<RaftGroupView, 'replicas'>): boolean {
-  const isAllWrong = replicas.every(({ node, voter }) => !voter || pass.outvoted.includes(node))
-  return pass.undecidedRows > 0 || isAllWrong
+function isUndecided(comparison: ComparisonView, { replicas }: RaftGroupView): boolean {
+  const outvoted = nodesJudged(comparison, 'outvoted')
+  const isAllWrong = replicas.every(({ node, voter }) => !voter || outvoted.includes(node))
+  const hasUndecided = (openDifference(comparison)?.undecidedRows ?? 0) > 0
+  return hasUndecided || isAllWrong || nodesJudged(comparison, 'disputed').length > 0
+}
+
+/** Names the replicas whose verdict is older than the last pass. */
+function standingText({ last }: ComparisonView, pass: PassView): string {
+  return pass === last || pass.endedAtMs === 0 ? '' : `. In the last pass, ${findingText(last!)}`
 }
 
 function differenceText(pass: PassView): string {
@@ -47,16 +58,18 @@ export const comparisonChecks: Check[] = topic('comparison', {
     remedy: `the replica is rebuilt as soon as all other replicas of its group are healthy. Check its disk and memory (${guide})`,
     find: perGroup((comparison, view) => {
       const pass = openDifference(comparison)
-      return pass && !isUndecided(pass, view) && `differ: ${differenceText(pass)}`
+      if (pass === null || isUndecided(comparison, view)) return false
+      return `differ: ${differenceText(pass)}${standingText(comparison, pass)}`
     })
   },
   ReplicasDisagree: {
     severity: 'critical',
     alertMinutes: 0,
-    remedy: `nothing is overwritten. Start any replica that is down, or choose the right one (${guide})`,
+    remedy: `nothing is overwritten: snapshots, splits and moves of the differing rows wait. Start any replica that is down, or choose the right one with \`ringset set replica compare SET --trust REPLICA\` (${guide})`,
     find: perGroup((comparison, view) => {
       const pass = openDifference(comparison)
-      return pass && isUndecided(pass, view) && `disagree: ${differenceText(pass)}`
+      if (pass === null || !isUndecided(comparison, view)) return false
+      return `disagree: ${differenceText(pass)}${standingText(comparison, pass)}`
     })
   },
   // A repair can be over before the next scrape, so the alert must outlast it.
@@ -68,8 +81,20 @@ export const comparisonChecks: Check[] = topic('comparison', {
       const pass = comparison.lastDiffering
       if (pass === null || openDifference(comparison) !== null) return false
       const isRecent = reports.some(({ wallMs }) => wallMs - pass.endedAtMs < timeUnits.d)
-      return isRecent && `are equal again, but ${differenceText(pass)}`
+      const equal = nodesJudged(comparison, 'equal').join(', ')
+      const now = equal ? `on ${equal} are equal again` : 'are no longer in doubt'
+      return isRecent && `${now}, but ${differenceText(pass)}`
     })
+  },
+  SlotMoveHeld: {
+    severity: 'warning',
+    alertMinutes: 10,
+    remedy: `the slots stay where they are. Settle the dispute, or repair the rows (${guide})`,
+    find: ({ status }) =>
+      status.sets.flatMap(set => {
+        const text = heldSlotTexts(set).join('; ')
+        return text ? [{ subject: `set ${set.id}`, text }] : []
+      })
   },
   ComparisonOverdue: {
     severity: 'warning',

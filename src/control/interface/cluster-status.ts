@@ -277,6 +277,7 @@ function setView(
     sessions: leading?.own.sessions ?? 0,
     appends: leading?.own.appends ?? 0,
     leaving: leading?.own.leaving ?? 0,
+    ...(leading?.own.heldSlots?.length ? { heldSlots: leading.own.heldSlots } : {}),
     outboxes: (leading?.own.channels ?? [])
       .filter(({ waiting }) => waiting > 0)
       .map(({ targetSet, waiting }) => ({ to: targetSet, waiting })),

@@ -33,6 +33,7 @@ export type NodeObservation = Plain<messages.WatchResponse>
 export type ArbiterStatus = Plain<messages.ArbiterStatus>
 export type ArchiveHealth = Plain<messages.ArchiveHealth>
 export type ChosenGateway = Plain<messages.ChosenGateway>
+export type HeldSlots = Plain<messages.HeldSlots>
 export type ReplicaComparison = Plain<messages.ReplicaComparison>
 export type ReplicaStatus = Plain<messages.ReplicaStatus>
 export type RouterStatus = Plain<messages.RouterStatus>

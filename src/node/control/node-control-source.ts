@@ -9,7 +9,7 @@ import {
 } from '@ringset/control/interface'
 import { checkUid } from '@ringset/protocol'
 import type { Database } from '@ringset/raft/storage'
-import { explainRoute } from '@ringset/routing-table'
+import { explainRoute, featureLevels, hasLevel } from '@ringset/routing-table'
 import type { ServiceContext } from '@ringset/services/foundation'
 import type { AuditLog } from '@ringset/services/records'
 import { archiveCalls } from '../backup/archive-calls.ts'
@@ -184,7 +184,12 @@ function groupCalls(
 ): Pick<ControlSource, 'transferLeadership' | 'compareReplicas' | 'changeReplica'> {
   return {
     transferLeadership: async ({ set, to }) => operatorOf(parts, roles, set).handOver(to),
-    compareReplicas: async ({ set, pass }) => operatorOf(parts, roles, set).compare(pass),
+    compareReplicas: async ({ set, pass, chosen }) => {
+      if (chosen !== undefined && !hasLevel(parts.keeper.view().table, featureLevels.disputes)) {
+        throw new RingsetError('FEATURE_DISABLED', 'choosing a replica needs cluster version 6.0')
+      }
+      return operatorOf(parts, roles, set).compare(pass, chosen)
+    },
     changeReplica: async ({ set, replica, change }) =>
       operatorOf(parts, roles, set).change(changeOf(memberChanges, change), replica)
   }

@@ -126,6 +126,7 @@ export class NodeReport {
         fence,
         appliedAtMs: role.appliedAtMs(),
         missingSlots: role.missingSlots(),
+        heldSlots: role.heldSlots(),
         history: role.history(),
         exportedMessages: counts.value('router_exported_messages'),
         ...role.deletions(),
@@ -273,8 +274,8 @@ export function comparisonStatus(replica: ReplicaApi): ReplicaComparison {
 }
 
 /** Leaves out the position of a pass, because the key of a row can name a user. */
-function passStatus({ after, startedMs, outvoted, ...pass }: Pass) {
-  return { ...pass, outvoted: outvoted.map(({ id }) => id) }
+function passStatus({ after, startedMs, outvoted, disputed, ...pass }: Pass) {
+  return { ...pass, outvoted: outvoted.map(({ id }) => id), disputed: disputed.map(({ id }) => id) }
 }
 
 /** The membership of a replica, according to its log and the routing table. */

@@ -68,9 +68,13 @@ export class RaftGroupOperator {
     }
   }
 
-  /** Requests a comparison of the replicas' rows. Throws NOT_LEADER. */
-  compare(requested: number | undefined): ResponseOf<'compareReplicas'> {
-    const pass = this.#replica.compare(requested)
+  /**
+   * Requests a comparison of the replicas' rows. Throws NOT_LEADER. With `chosen`, it also throws
+   * REPLICA_UNKNOWN, REPLICA_DOWN and USAGE.
+   */
+  compare(requested: number | undefined, chosen?: ReplicaId): ResponseOf<'compareReplicas'> {
+    if (chosen !== undefined && requested === undefined) this.#mustBeChoosable(chosen)
+    const pass = this.#replica.compare(requested, chosen)
     if (pass === undefined) throw new RingsetError('NOT_LEADER')
     return { pass, comparison: comparisonStatus(this.#replica) }
   }
@@ -96,9 +100,24 @@ export class RaftGroupOperator {
     }
   }
 
+  /** A choice overwrites rows, so the operator must have seen a pass that reports them. */
+  #mustBeChoosable(replica: ReplicaId): void {
+    const { membership, progress } = this.#replica.status()
+    const peer = progress.find(({ id }) => id === replica)
+    if (peer === undefined || !membership.voters.includes(replica)) {
+      throw new RingsetError('REPLICA_UNKNOWN', `replica ${replica} is not a voter`, { replica })
+    }
+    if (!this.#replica.comparison().isDiffering) {
+      throw new RingsetError('USAGE', 'no dispute is open, so there is nothing to settle')
+    }
+    if (replica !== this.#replica.status().id && (!peer.reachable || peer.quarantined)) {
+      throw new RingsetError('REPLICA_DOWN', `replica ${replica} cannot be compared`, { replica })
+    }
+  }
+
   /** An outvoted replica would give leadership away at once, unless every voter is outvoted. */
   #mustNotBeOutvoted(to: ReplicaId): void {
-    const outvoted = this.#replica.comparison().last?.outvoted.map(({ id }) => id) ?? []
+    const outvoted = this.#replica.comparison().outvoted
     const hasSoundVoter = this.#replica
       .status()
       .membership.voters.some(id => !outvoted.includes(id))

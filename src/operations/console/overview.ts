@@ -11,7 +11,8 @@ import {
   openUpgrade,
   type RaftGroupView,
   redundancyOf,
-  type SetView
+  type SetView,
+  verdictsText
 } from '@ringset/control/status'
 import { type RoutingTable, slotTotal } from '@ringset/routing-table'
 import { advise } from '../autoscale/measured-load.ts'
@@ -162,7 +163,9 @@ function dataVerdictOf(status: ClusterStatus, health: Health): Omit<Verdict, 'se
 }
 
 function groupFacts(view: RaftGroupView, status: ClusterStatus) {
-  return { leader: view.leader, term: view.term, spare: redundancyOf(view, status).spare }
+  const { leader, term, comparison } = view
+  const compared = comparison === undefined ? '' : verdictsText(comparison)
+  return { leader, term, spare: redundancyOf(view, status).spare, compared }
 }
 
 /** The view of the arbiter group. It also lists the nodes that belong to no set. */

@@ -1,5 +1,10 @@
 import { counted } from '@ringset/base'
-import type { ClusterStatus, OutboxView, SetView } from '@ringset/control/status'
+import {
+  type ClusterStatus,
+  heldSlotTexts,
+  type OutboxView,
+  type SetView
+} from '@ringset/control/status'
 import type { RoutingTable } from '@ringset/routing-table'
 
 /** Reasons why moving slots are waiting. Empty if none is known. */
@@ -10,7 +15,7 @@ export function moveWaits({ sets, moves }: ClusterStatus): string[] {
   return sets.flatMap(set => {
     if (involved.has(set.id) && set.state === 'lost') return silentSurvivor(set)
     if (involved.has(set.id) && set.router.leader === null) return [`${set.id} has no leader`]
-    return targets.has(set.id) ? remainsOf(set) : []
+    return [...heldSlotTexts(set), ...(targets.has(set.id) ? remainsOf(set) : [])]
   })
 }
 

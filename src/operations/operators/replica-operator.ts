@@ -105,12 +105,23 @@ export class ReplicaOperator {
     })
   }
 
-  /** Compares all rows of a group's replicas in a new pass, and waits for its end. */
-  async compare(set: string, onProgress: (rows: number) => void): Promise<ComparisonReport> {
+  /**
+   * Compares all rows of a group's replicas in a new pass, and waits for its end.
+   * @param chosen settles a dispute: this replica's rows win, and those that differ are rebuilt.
+   */
+  async compare(
+    set: string,
+    onProgress: (rows: number) => void,
+    chosen?: number
+  ): Promise<ComparisonReport> {
     let requested: number | undefined
     for (;;) {
       const { hasEnded, running, last } = await this.#atLeader(set, async (node, view) => {
-        const { pass, comparison } = await node.calls.compareReplicas({ set, pass: requested })
+        const { pass, comparison } = await node.calls.compareReplicas({
+          set,
+          pass: requested,
+          chosen
+        })
         requested = pass
         const hasEnded = (comparison?.last?.number ?? 0) >= pass
         return { hasEnded, ...comparisonView(comparison!, view.replicas) }

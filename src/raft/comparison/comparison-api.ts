@@ -6,6 +6,11 @@ export interface ComparisonOptions {
   periodMs(): number
   /** Whether every replica runs a program that knows the entries and messages of a comparison. */
   isEnabled(): boolean
+  /**
+   * Whether every replica also knows range checks, and the fields `covered`, `disputed` and
+   * `chosen` of a pass. Until then those fields stay empty.
+   */
+  isExtended(): boolean
   /** A collision-resistant hash, such as SHA-256. It must be the same on all replicas. */
   hash(data: Buffer): Buffer
   /**
@@ -30,12 +35,12 @@ export interface DifferingRow {
   readonly key: string
   /** The row on each replica that answered; undefined where it does not exist. */
   readonly values: ReadonlyMap<ReplicaId, Buffer | undefined>
-  /** The replicas that a majority contradicts. Empty if no value has a majority. */
+  /** The replicas that a majority, or the chosen replica, contradicts. Empty if undecided. */
   readonly outvoted: readonly ReplicaId[]
 }
 
-/** A replica whose rows a majority contradicts. A rebuild gives it another incarnation. */
-export interface OutvotedCopy {
+/** The rows that a verdict is about. A rebuild gives a replica another incarnation. */
+export interface JudgedCopy {
   readonly id: ReplicaId
   readonly incarnation: number
 }
@@ -52,10 +57,20 @@ export interface Pass {
   readonly rows: number
   /** The replicas that were absent for at least one range. */
   readonly missed: ReplicaId[]
+  /** The replicas that answered for every range. Empty if the pass has not recorded them. */
+  readonly covered: ReplicaId[]
   readonly differingRows: number
   /** The differing rows that have no majority for one value, or that could not be kept. */
   readonly undecidedRows: number
-  readonly outvoted: OutvotedCopy[]
+  /**
+   * The replicas that a majority, or the chosen replica, contradicts. Once the pass has ended, this
+   * includes the earlier verdicts that it could not refute, and so does `disputed`.
+   */
+  readonly outvoted: JudgedCopy[]
+  /** The replicas that disagree on a row without a majority. */
+  readonly disputed: JudgedCopy[]
+  /** The replica whose version wins in every row, because an operator has chosen it; 0 if none. */
+  readonly chosen: ReplicaId
   /** The leaders whose hosts have stored the differing rows. */
   readonly keptBy: ReplicaId[]
 }
@@ -72,8 +87,30 @@ export interface Passes {
 export interface ComparisonStatus extends Passes {
   /** Whether a majority contradicts this replica, which then avoids leading and sends no rows. */
   readonly isOutvoted: boolean
-  /** Whether a difference is open. The leader then stays, because new replicas copy its rows. */
+  /** Whether this replica's rows are in doubt: it is outvoted, or a party to an undecided row. */
+  readonly isDisputed: boolean
+  /** The members that are outvoted. */
+  readonly outvoted: readonly ReplicaId[]
+  /** Whether any member's rows are in doubt. The leader then stays, because it serves the reads. */
   readonly isDiffering: boolean
   /** Whether no pass has ended for two periods, although this replica has run for a while. */
   readonly isOverdue: boolean
 }
+
+/** The rows with `after` < key ≤ `through`. */
+export interface KeyRange {
+  readonly after: string
+  readonly through: string
+}
+
+/** The result of `ReplicaApi.checkRanges`. */
+export type RangeCheck =
+  | {
+      /** A majority has the leader's rows, and no other voter that answered differs unreported. */
+      readonly outcome: 'equal'
+      /** What is left of the ranges, because they were too large for one check. */
+      readonly rest: readonly KeyRange[]
+      /** The voters that were not compared, because they are down or slow. */
+      readonly missed: readonly ReplicaId[]
+    }
+  | { readonly outcome: 'differing' | 'unanswered' }

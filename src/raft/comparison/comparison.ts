@@ -12,10 +12,14 @@
  * so that a new leader continues the pass, and all replicas know the verdict.
  *
  * Invariants:
- * - A replica that a majority contradicts is *outvoted*. It sends no snapshot, serves no backup,
- *   and leads only while no other voter can.
- * - It discards its rows only after a whole pass in which it answered for every range, and in which
- *   every differing row had a majority and was kept. A majority can be wrong too, if a wrong leader
+ * - A replica that a majority contradicts is *outvoted*. It leads only while no other voter can.
+ *   Replicas that disagree on a row without a majority are *disputed*, until an operator *chooses*
+ *   one, which then outvotes the others. Neither kind sends a snapshot.
+ * - A verdict lasts until its replica is rebuilt, removed, or compared and found equal
+ * (verdict.ts).
+ * - An outvoted replica discards its rows only after a whole pass in which it answered for every
+ * range, and in which
+ *   every differing row was decided and kept. A majority can be wrong too, if a wrong leader
  *   has passed on its snapshot, so no version of a row may be lost.
  * - It discards them only in its repair turn (../replica/repair-turns.ts), and only once a majority
  *   without it has committed a later entry than any that it has acknowledged. It then returns
@@ -35,16 +39,24 @@ import {
   type RaftMessage,
   type ReplicaId
 } from '../types.ts'
-import type { ComparisonStatus, OutvotedCopy, Passes } from './comparison-api.ts'
+import type {
+  ComparisonStatus,
+  JudgedCopy,
+  KeyRange,
+  Passes,
+  RangeCheck
+} from './comparison-api.ts'
 import {
+  decodeCheck,
   encodeRows,
   entryFormat,
   passesFormat,
-  passesKey,
-  type Question
+  passesKey
 } from './comparison-codec.ts'
 import { PassLeader } from './pass-leader.ts'
-import { viewRange } from './range-view.ts'
+import { RangeChecker } from './range-checker.ts'
+import { endOfKeys, viewRanges } from './range-view.ts'
+import { hasVerdict, inForce, membersOf } from './verdict.ts'
 
 export interface ComparisonPorts
   extends Pick<
@@ -71,6 +83,8 @@ const viewsMax = 2
 const askEveryMs = 1_000
 /** The interval between an outvoted leader's hand-overs. A failed one briefly blocks the group. */
 const handOverEveryMs = 10_000
+/** The interval between the log lines about a snapshot that is withheld. */
+const explainEveryMs = 60_000
 
 /** One replica's part in the comparisons of its group. */
 export class Comparison {
@@ -78,6 +92,9 @@ export class Comparison {
   readonly #startedMs: number
   #passes: Passes = {}
   #leader: PassLeader | undefined
+  #checker: RangeChecker | undefined
+  /** The term in which an operator has chosen this replica while it was the leader. */
+  #chosenInTerm = 0
   /** Only later entries are answered: see `skipLog`. */
   #answersAfter = 0
   #views = 0
@@ -87,6 +104,7 @@ export class Comparison {
   #turnUntilMs = 0
   #askAtMs = 0
   #handOverAtMs = 0
+  #explainsAtMs = 0
 
   constructor(ports: ComparisonPorts) {
     this.#ports = ports
@@ -111,8 +129,14 @@ export class Comparison {
 
   status(): ComparisonStatus {
     const { running, last } = this.#passes
-    const isDiffering = Boolean(running?.differingRows || last?.differingRows)
-    return { ...this.#passes, isOutvoted: this.isOutvoted, isDiffering, isOverdue: this.#isOverdue }
+    return {
+      ...this.#passes,
+      isOutvoted: this.isOutvoted,
+      isDisputed: this.#isDisputed,
+      outvoted: [...new Set(this.#outvoted().map(({ id }) => id))],
+      isDiffering: hasVerdict(running) || hasVerdict(last),
+      isOverdue: this.#isOverdue
+    }
   }
 
   get #isOverdue(): boolean {
@@ -129,9 +153,37 @@ export class Comparison {
   get isOutvoted(): boolean {
     const outvoted = this.#outvoted()
     if (!outvoted.some(copy => this.#isOwn(copy))) return false
-    // If every voter is wrong somewhere, one of them must still lead and send snapshots.
+    // If every voter is wrong somewhere, one of them must still lead.
     const { voters } = this.#ports.raft().status().membership
     return voters.some(voter => !outvoted.some(({ id }) => id === voter))
+  }
+
+  get #isDisputed(): boolean {
+    const { last } = this.#passes
+    const doubted = [...this.#outvoted(), ...inForce(this.#passes, 'disputed')]
+    // A pass that has not recorded its replicas does not name the parties to a dispute either.
+    const isAnonymous = last !== undefined && last.covered.length === 0 && last.undecidedRows > 0
+    return isAnonymous || doubted.some(copy => this.#isOwn(copy))
+  }
+
+  /** Whether this leader is outvoted and can hand over, so that a backup will get better rows. */
+  get isYielding(): boolean {
+    return this.isOutvoted && this.#successor() !== undefined
+  }
+
+  /**
+   * Whether a follower may get this replica's rows. A copy of disputed rows would settle the
+   * dispute with a false majority. While no replica can be chosen, that is the only way to settle
+   * it.
+   */
+  maySendSnapshot(): boolean {
+    const { comparison, clock, log, raft } = this.#ports
+    const isInDoubt = comparison?.isExtended() ? this.#isDisputed : this.isOutvoted
+    if (!isInDoubt || this.#chosenInTerm === raft().status().term) return true
+    if (clock.nowMs() < this.#explainsAtMs) return false
+    this.#explainsAtMs = clock.nowMs() + explainEveryMs
+    log.warn('snapshot_waits', { why: 'the rows of this replica are disputed' })
+    return false
   }
 
   /** Whether this replica must discard its rows, as soon as the leader gives it a repair turn. */
@@ -149,6 +201,7 @@ export class Comparison {
     const { comparison: options, store, clock, log, raft, wake } = this.#ports
     this.#leader?.stop()
     this.#leader = undefined
+    this.#checker = undefined
     if (!isLeading || options === undefined) return
     const propose = (data: Buffer): number | undefined => {
       const at = raft().propose([data], entryKinds.compare)
@@ -157,22 +210,60 @@ export class Comparison {
     }
     const ports = { options, store, clock, log, propose, status: () => raft().status() }
     const own = { rangeBytes: this.#rangeBytes, startedMs: this.#startedMs }
-    this.#leader = new PassLeader({ ...ports, ...own }, this.#passes)
+    const leader = new PassLeader({ ...ports, ...own }, this.#passes)
+    this.#leader = leader
+    this.#checker = new RangeChecker({
+      ...ports,
+      propose: data => {
+        raft().sendToAll()
+        return propose(data)
+      },
+      outvoted: () => this.#passes.last?.outvoted ?? [],
+      onDifference: () => leader.investigate()
+    })
   }
 
   /** See `ReplicaApi.compare`. */
-  request(number?: number): number | undefined {
-    return this.#leader?.request(number)
+  request(number?: number, chosen?: ReplicaId): number | undefined {
+    const { id, role, term } = this.#ports.raft().status()
+    // The group may be unable to commit the choice until a follower has had a snapshot.
+    if (chosen !== undefined) this.#chosenInTerm = chosen === id && role === 'leader' ? term : 0
+    return this.#leader?.request(number, chosen)
+  }
+
+  /** See `ReplicaApi.checkRanges`. */
+  checkRanges(ranges: readonly KeyRange[], done: (result: RangeCheck) => void): void {
+    const { comparison, raft } = this.#ports
+    const { voters, outgoing } = raft().status().membership
+    const isAlone = voters.length === 1 && outgoing.length === 0
+    if (!comparison?.isExtended() && this.#isDisputed) done({ outcome: 'differing' })
+    else if (!comparison?.isExtended() || isAlone) done({ outcome: 'equal', rest: [], missed: [] })
+    else if (this.#checker === undefined) done({ outcome: 'unanswered' })
+    else this.#checker.check(ranges, done)
   }
 
   apply({ index, data }: LogEntry): void {
+    const ranges = decodeCheck(data)
+    if (ranges === undefined) this.#applyPass(index, data)
+    else if (index > this.#answersAfter) {
+      // The followers can answer only once they know that the entry is committed.
+      this.#ports.raft().sendCommit()
+      this.#ports.wake()
+      this.#answer(index, ranges, 'prefix')
+    }
+  }
+
+  #applyPass(index: number, data: Buffer): void {
     const { passes, question } = decodeRow(entryFormat, data)
     const wasOutvoted = this.isOutvoted
     this.#passes = passes
     this.#ports.rows.put(passesKey, encodeRow(passesFormat, passes))
     if (this.isOutvoted && !wasOutvoted) this.#ports.log.error('replica_outvoted', { index })
     if (this.#outvoted().length > 0 && this.#ports.store.firstIndex() === 1) this.#dropFirstEntry()
-    if (question !== undefined && index > this.#answersAfter) this.#answer(index, question)
+    if (!this.#isDisputed && this.#passes.running === undefined) this.#chosenInTerm = 0
+    if (question === undefined || index <= this.#answersAfter) return
+    const { after, through = endOfKeys, wantsRows } = question
+    this.#answer(index, [{ after, through }], wantsRows ? 'rows' : 'hash')
   }
 
   /** Handles a message if it belongs to a comparison or a rebuild, and returns whether it did. */
@@ -181,8 +272,10 @@ export class Comparison {
       const { clock, config, tickMs } = this.#ports
       this.#turnUntilMs = clock.nowMs() + config.electionTicks * tickMs
     }
-    if (message.type === 'compareAnswer') this.#leader?.onAnswer(message)
-    else if (message.type === 'compareAgain') this.#leader?.followUp(message.pass)
+    if (message.type === 'compareAnswer') {
+      this.#leader?.onAnswer(message)
+      this.#checker?.onAnswer(message)
+    } else if (message.type === 'compareAgain') this.#leader?.followUp(message.pass)
     else if (message.type === 'readIndexAnswer' && this.#isLeaving) {
       // The quarantine's request is answered once a majority has committed a new entry without us.
       this.#isLeaving = false
@@ -193,6 +286,7 @@ export class Comparison {
 
   tick(nowMs: number): void {
     this.#leader?.tick(nowMs)
+    this.#checker?.tick(nowMs)
     if (nowMs >= this.#askAtMs) this.#askForFollowUp(nowMs)
     if (this.#isLeaving || this.needsRebuild) this.#followRepairTurn(nowMs)
     if (this.#leader !== undefined && nowMs >= this.#handOverAtMs && this.isOutvoted) {
@@ -213,13 +307,18 @@ export class Comparison {
   }
 
   #handOver(nowMs: number): void {
-    const raft = this.#ports.raft()
-    const status = raft.status()
+    const successor = this.#successor()
+    if (successor === undefined || this.#ports.raft().handOverLeadership(successor) !== undefined)
+      return
+    this.#handOverAtMs = nowMs + handOverEveryMs
+  }
+
+  /** The fittest voter that is not outvoted. */
+  #successor(): ReplicaId | undefined {
+    const status = this.#ports.raft().status()
     const isSound = ({ id }: { id: ReplicaId }): boolean =>
       !this.#outvoted().some(it => it.id === id)
-    const successor = fittest({ ...status, progress: status.progress.filter(isSound) })
-    if (successor === undefined || raft.handOverLeadership(successor.id) !== undefined) return
-    this.#handOverAtMs = nowMs + handOverEveryMs
+    return fittest({ ...status, progress: status.progress.filter(isSound) })?.id
   }
 
   /**
@@ -233,17 +332,21 @@ export class Comparison {
     })
   }
 
-  #answer(index: number, question: Question): void {
+  /**
+   * @param wanted the rows, or their hash. If the ranges are too large, the answer has neither,
+   *   except with `prefix`: it then has the hash of the rows up to the cut.
+   */
+  #answer(index: number, ranges: readonly KeyRange[], wanted: 'rows' | 'hash' | 'prefix'): void {
     const { comparison, config, raft, vouching, wake } = this.#ports
     const { leader, term, quarantined } = raft().status()
     if (comparison === undefined || leader === 0 || quarantined || this.#views >= viewsMax) return
     const head = { from: config.id, to: leader, term, index, incarnation: vouching.incarnation }
     this.#views++
     // The range has room to grow after the leader has chosen it.
-    viewRange(this.#ports, question, 2 * this.#rangeBytes, ({ rows, cut }) => {
+    viewRanges(this.#ports, ranges, 2 * this.#rangeBytes, ({ rows, cut }) => {
       this.#views--
-      const encoded = encodeRows(cut === undefined ? rows : [])
-      const data = question.wantsRows ? encoded : comparison.hash(encoded)
+      const encoded = encodeRows(cut === undefined || wanted === 'prefix' ? rows : [])
+      const data = wanted === 'rows' ? encoded : comparison.hash(encoded)
       this.#toLeader({ type: 'compareAnswer', ...head, cut, rows: rows.length, data })
       wake()
     })
@@ -255,7 +358,9 @@ export class Comparison {
     const { id } = this.#ports.config
     this.#askAtMs = nowMs + askEveryMs
     if (running !== undefined || last === undefined) return
-    const isRebuilt = last.outvoted.some(copy => copy.id === id && !this.#isOwn(copy))
+    const isRebuilt = [...last.outvoted, ...last.disputed].some(
+      copy => copy.id === id && !this.#isOwn(copy)
+    )
     if (!isRebuilt && !last.missed.includes(id)) return
     const { leader, term, quarantined } = this.#ports.raft().status()
     if (leader === 0 || quarantined) return
@@ -267,13 +372,15 @@ export class Comparison {
     else this.#ports.send(message)
   }
 
-  #outvoted(): readonly OutvotedCopy[] {
+  #outvoted(): readonly JudgedCopy[] {
     const { running, last } = this.#passes
-    const ofLast = last?.outvoted ?? none
-    return running?.outvoted.length ? [...ofLast, ...running.outvoted] : ofLast
+    // This runs in every tick.
+    if (!running?.outvoted.length && !last?.outvoted.length) return none
+    const members = membersOf(this.#ports.raft().status().membership)
+    return inForce(this.#passes, 'outvoted').filter(({ id }) => members.includes(id))
   }
 
-  #isOwn({ id, incarnation }: OutvotedCopy): boolean {
+  #isOwn({ id, incarnation }: JudgedCopy): boolean {
     return id === this.#ports.config.id && incarnation === this.#ports.vouching.incarnation
   }
 
@@ -282,4 +389,4 @@ export class Comparison {
   }
 }
 
-const none: readonly OutvotedCopy[] = []
+const none: readonly JudgedCopy[] = []

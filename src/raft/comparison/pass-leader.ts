@@ -3,10 +3,18 @@ import type { RaftStatus } from '../raft-api.ts'
 import { encodeRow } from '../replica/row-format.ts'
 import type { ReplicaStore } from '../replica/store.ts'
 import type { MessageOf, ReplicaId } from '../types.ts'
-import type { ComparisonOptions, DifferingRow, Pass, Passes } from './comparison-api.ts'
+import type { ComparisonOptions, DifferingRow, JudgedCopy, Pass, Passes } from './comparison-api.ts'
 import { decodeRows, entryFormat, type Question } from './comparison-codec.ts'
 import { compareKeys, endOfKeys } from './range-view.ts'
-import { differingRows } from './verdict.ts'
+import {
+  differingRows,
+  hasVerdict,
+  isMajority,
+  membersOf,
+  partiesTo,
+  union,
+  withEarlierVerdicts
+} from './verdict.ts'
 
 export interface PassLeaderPorts {
   readonly options: ComparisonOptions
@@ -50,6 +58,8 @@ const termStartMs = 1_000
 const startShare = 1 / 144
 /** A replica that was absent gets another pass after this share of the period. */
 const missedShare = 1 / 24
+/** While a verdict is open, range checks that find a difference start a pass at most this often. */
+const investigateEveryMs = 600_000
 
 /** Leads the passes of a group for one term. One range is compared at a time. */
 export class PassLeader {
@@ -66,7 +76,12 @@ export class PassLeader {
   #restUntilMs: number
   /** The passes up to this number were requested, and so run without pauses. */
   #requested = 0
+  /** The operator's choice of a replica, for the pass with this number. */
+  #choice: { readonly pass: number; readonly chosen: ReplicaId } | undefined
   #isFollowUpWanted = false
+  #investigatesAtMs = 0
+  /** The membership for which the open verdicts were reached. Another one may decide them. */
+  #judgedMembership: string
   /** The members that are not waited for, until they answer in time again. */
   readonly #silent = new Set<ReplicaId>()
 
@@ -74,6 +89,12 @@ export class PassLeader {
     this.#ports = ports
     this.#passes = passes
     this.#restUntilMs = ports.clock.nowMs() + termStartMs
+    const { membership } = ports.status()
+    const { covered = [], outvoted = [], disputed = [] } = passes.last ?? {}
+    const judged = [...covered, ...[...outvoted, ...disputed].map(({ id }) => id)]
+    const hasShrunk =
+      membership.voters.length === 1 || judged.some(id => !membersOf(membership).includes(id))
+    this.#judgedMembership = hasShrunk ? '' : JSON.stringify(membership)
   }
 
   stop(): void {
@@ -81,12 +102,25 @@ export class PassLeader {
   }
 
   /** See `ReplicaApi.compare`. */
-  request(number?: number): number {
+  request(number?: number, chosen?: ReplicaId): number {
     const next = ((this.#passes.running ?? this.#passes.last)?.number ?? 0) + 1
     const wanted = Math.min(number ?? next, next)
     this.#requested = Math.max(this.#requested, wanted)
+    if (chosen !== undefined) this.#choice = { pass: wanted, chosen }
     this.#restUntilMs = 0
     return wanted
+  }
+
+  /**
+   * Requests a pass because a range check has found a difference. Only a pass reaches a verdict.
+   */
+  investigate(): void {
+    const nowMs = this.#ports.clock.nowMs()
+    const { last } = this.#passes
+    if (this.#requested > (last?.number ?? 0)) return
+    if (hasVerdict(last) && nowMs < this.#investigatesAtMs) return
+    this.#investigatesAtMs = nowMs + investigateEveryMs
+    this.request()
   }
 
   /** Notes that a replica was rebuilt since the pass `number`, or has missed a part of it. */
@@ -121,33 +155,53 @@ export class PassLeader {
     const sinceMs = (atMs = 0): number => Math.abs(clock.wallMs() - atMs)
     const isFollowUp =
       this.#isFollowUpWanted &&
-      (last!.differingRows > 0 || (periodMs > 0 && sinceMs(last!.endedMs) > missedShare * periodMs))
+      (hasVerdict(last) || (periodMs > 0 && sinceMs(last!.endedMs) > missedShare * periodMs))
     const isScheduled =
       periodMs > 0 &&
       (last === undefined || sinceMs(last.startedMs) >= periodMs) &&
       nowMs - startedMs >= startShare * periodMs
     if (this.#requested > (last?.number ?? 0)) return options.isEnabled()
+    const isOpen = hasVerdict(last)
+    const isRegrouped =
+      isOpen && JSON.stringify(this.#ports.status().membership) !== this.#judgedMembership
+    if (!isFollowUp && !isScheduled && !isRegrouped) return false
     // A group of one has nothing to compare, unless it has shrunk since a difference was found.
-    const isOpen = last !== undefined && last.differingRows > 0
-    if (!isFollowUp && !isScheduled && !(isOpen && this.#members().length === 1)) return false
     return options.isEnabled() && (isOpen || this.#members().length > 1)
   }
 
   #beginPass(): void {
+    const number = (this.#passes.last?.number ?? 0) + 1
+    const isExtended = this.#ports.options.isExtended()
     const running: Pass = {
-      number: (this.#passes.last?.number ?? 0) + 1,
+      number,
       startedMs: Math.floor(this.#ports.clock.wallMs()),
       endedMs: 0,
       after: '',
       rows: 0,
       missed: [],
+      covered: isExtended ? this.#members() : [],
       differingRows: 0,
       undecidedRows: 0,
       outvoted: [],
+      disputed: [],
+      chosen: isExtended ? this.#chosenFor(number) : 0,
       keptBy: []
     }
     this.#isFollowUpWanted = false
+    this.#judgedMembership = JSON.stringify(this.#ports.status().membership)
     this.#passes = { ...this.#passes, running }
+  }
+
+  /**
+   * An operator's choice holds until the replicas that agree with the chosen one are a majority.
+   */
+  #chosenFor(number: number): ReplicaId {
+    if (this.#choice?.pass === number) return this.#choice.chosen
+    const { last } = this.#passes
+    if (last === undefined || !hasVerdict(last) || !this.#members().includes(last.chosen)) return 0
+    const doubted = [...last.outvoted, ...last.disputed].map(({ id }) => id)
+    const agreeing = last.covered.filter(id => !doubted.includes(id))
+    return isMajority(agreeing, this.#ports.status().membership) ? 0 : last.chosen
   }
 
   /** Chooses the end of the next range from the stored rows, which need not be current. */
@@ -205,7 +259,7 @@ export class PassLeader {
   #keepDifference(round: Round): void {
     const { options, status } = this.#ports
     const copies = new Map([...round.answers].map(([id, { data }]) => [id, decodeRows(data)]))
-    const rows = differingRows(copies, status().membership)
+    const rows = differingRows(copies, status().membership, this.#passes.running!.chosen)
     this.#isBusy = true
     options.keep({ pass: this.#passes.running!.number, index: round.index!, rows }, isKept => {
       this.#isBusy = false
@@ -219,14 +273,24 @@ export class PassLeader {
     const pass = this.#passes.running!
     const losers = [...new Set(rows.flatMap(({ outvoted }) => outvoted))]
     const undecided = rows.filter(({ outvoted }) => !isKept || outvoted.length === 0).length
+    const copyOf = (id: ReplicaId): JudgedCopy => ({
+      id,
+      incarnation: answers.get(id)!.incarnation
+    })
+    const added = (copies: readonly JudgedCopy[], ids: readonly ReplicaId[]): JudgedCopy[] => [
+      ...copies.filter(({ id }) => !ids.includes(id)),
+      ...ids.map(copyOf)
+    ]
+    const known = (this.#passes.last?.outvoted ?? []).filter(
+      ({ id, incarnation }) => answers.get(id)?.incarnation === incarnation
+    )
+    const parties = [...new Set(rows.flatMap(row => partiesTo(row, known)))]
     const running: Pass = {
       ...pass,
       differingRows: pass.differingRows + rows.length,
       undecidedRows: pass.undecidedRows + undecided,
-      outvoted: [
-        ...pass.outvoted.filter(({ id }) => !losers.includes(id)),
-        ...losers.map(id => ({ id, incarnation: answers.get(id)!.incarnation }))
-      ],
+      outvoted: added(pass.outvoted, losers),
+      disputed: this.#ports.options.isExtended() ? added(pass.disputed, parties) : [],
       keptBy: union(pass.keptBy, isKept ? [this.#ports.status().id] : [])
     }
     this.#passes = { ...this.#passes, running }
@@ -235,7 +299,7 @@ export class PassLeader {
   }
 
   #endRange({ question: { through }, answers }: Round): void {
-    const { clock, options, log } = this.#ports
+    const { clock, options } = this.#ports
     const before = this.#passes.running!
     const absent = this.#members().filter(id => !answers.has(id))
     const pass: Pass = {
@@ -243,15 +307,11 @@ export class PassLeader {
       after: through ?? '',
       endedMs: through === undefined ? Math.max(Math.floor(clock.wallMs()), 1) : 0,
       rows: before.rows + Math.max(...[...answers.values()].map(({ rows }) => rows)),
-      missed: union(before.missed, absent)
+      missed: union(before.missed, absent),
+      covered: before.covered.filter(id => answers.has(id))
     }
     if (through === undefined) {
-      const lastDiffering = pass.differingRows > 0 ? pass : this.#passes.lastDiffering
-      this.#passes = { running: undefined, last: pass, lastDiffering }
-      this.#silent.clear()
-      const { number, rows, differingRows } = pass
-      log.info('replicas_compared', { pass: number, rows, differingRows })
-      this.#proposeEnd()
+      this.#endPass(pass, answers)
       return
     }
     this.#passes = { ...this.#passes, running: pass }
@@ -265,6 +325,18 @@ export class PassLeader {
     this.#restUntilMs = clock.nowMs() + (firstRestShare * periodMs) / 2 ** halvings
   }
 
+  #endPass(pass: Pass, answers: Round['answers']): void {
+    const { status, log } = this.#ports
+    const incarnations = new Map([...answers].map(([id, { incarnation }]) => [id, incarnation]))
+    const last = withEarlierVerdicts(pass, this.#passes.last, status().membership, incarnations)
+    const lastDiffering = last.differingRows > 0 ? last : this.#passes.lastDiffering
+    this.#passes = { running: undefined, last, lastDiffering }
+    this.#silent.clear()
+    const { number, rows, differingRows, missed } = last
+    log.info('replicas_compared', { pass: number, rows, differingRows, missed: missed.join(' ') })
+    this.#proposeEnd()
+  }
+
   #proposeEnd(): void {
     const data = encodeRow(entryFormat, { passes: this.#passes, question: undefined })
     this.#hasEnded = this.#ports.propose(data) === undefined
@@ -273,11 +345,7 @@ export class PassLeader {
   /** Whether an operator or a repair waits for the running pass. */
   get #isUrgent(): boolean {
     const { running, last } = this.#passes
-    const isRepairing = running!.differingRows > 0 || (last?.outvoted.length ?? 0) > 0
+    const isRepairing = hasVerdict(running) || hasVerdict(last)
     return isRepairing || this.#requested >= running!.number
   }
-}
-
-function union(a: readonly ReplicaId[], b: readonly ReplicaId[]): ReplicaId[] {
-  return [...new Set([...a, ...b])].sort((x, y) => x - y)
 }

@@ -2,7 +2,7 @@ import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { HeldRows } from '../replica/held-rows.ts'
 import { MemoryDisk } from '../storage/memory/memory-store.ts'
-import { compareKeys, type RangeView, viewRange } from './range-view.ts'
+import { compareKeys, type RangeView, viewRanges } from './range-view.ts'
 
 const key = fc.string({
   unit: fc.constantFrom('a', 'b', '\0', '\uff5e', '😀'),
@@ -19,9 +19,15 @@ it('orders keys as their UTF-8 bytes', async () => {
 it('shows the rows as of its call, whether they are stored, being written or held', async () => {
   const changes = fc.array(change, { maxLength: 30 })
   const phases = fc.tuple(changes, changes, changes, changes)
-  const range = fc.record({ after: key, through: fc.option(key, { nil: undefined }) })
+  const rangeLists = fc.uniqueArray(key, { minLength: 1, maxLength: 6 }).map(keys => {
+    const bounds = keys.sort(byBytes)
+    return bounds.flatMap((after, at) =>
+      at % 2 === 0 ? { after, through: bounds[at + 1] ?? '\u{10ffff}' } : []
+    )
+  })
   await fc.assert(
-    fc.property(phases, range, fc.nat(200), ([stored, writing, held, later], range, maxBytes) => {
+    fc.property(phases, rangeLists, fc.nat(200), (phase, ranges, maxBytes) => {
+      const [stored, writing, held, later] = phase
       const disk = new MemoryDisk()
       const store = disk.group('g')
       const rows = new HeldRows(store, 0, 0, () => {})
@@ -43,17 +49,19 @@ it('shows the rows as of its call, whether they are stored, being written or hel
       apply(held)
       const expected = [...model].sort(([a], [b]) => byBytes(a, b))
       let view: RangeView | undefined
-      viewRange({ store, rows }, range, maxBytes, found => (view = found))
+      viewRanges({ store, rows }, ranges, maxBytes, found => (view = found))
       apply(later)
       disk.completeAll()
 
-      const end = view!.cut ?? range.through ?? '\u{10ffff}'
+      const end = view!.cut ?? '\u{10ffff}'
+      const isWithin = (key: string) =>
+        ranges.some(({ after, through }) => byBytes(key, after) > 0 && byBytes(key, through) <= 0)
       expect(view!.rows).toEqual(
         expected
-          .filter(([key]) => byBytes(key, range.after) > 0 && byBytes(key, end) <= 0)
+          .filter(([key]) => isWithin(key) && byBytes(key, end) <= 0)
           .map(([key, value]) => ({ key, value }))
       )
-      if (view!.cut !== undefined) expect(byBytes(view!.cut, range.after)).toBe(1)
+      if (view!.cut !== undefined) expect(byBytes(view!.cut, ranges[0]!.after)).toBe(1)
     }),
     { numRuns: 500 }
   )

@@ -1,5 +1,10 @@
 import type { Clock, Log, Metrics, Random, RingsetError } from '@ringset/base'
-import type { ComparisonOptions, ComparisonStatus } from '../comparison/comparison-api.ts'
+import type {
+  ComparisonOptions,
+  ComparisonStatus,
+  KeyRange,
+  RangeCheck
+} from '../comparison/comparison-api.ts'
 import type { LogLineage } from '../lineage/lineage.ts'
 import type { Refounding } from '../lineage/refounding.ts'
 import type { RaftConfig, RaftStatus, Refusal } from '../raft-api.ts'
@@ -120,9 +125,17 @@ export interface ReplicaApi {
   /**
    * Has all rows compared now, without pauses, in a pass that starts after this call.
    * @param pass the result of an earlier call, to renew that request with a new leader.
+   * @param chosen the voter whose version wins in every row. The others are then rebuilt from it.
    * @returns the number of that pass, or undefined if this replica is not `leading`.
    */
-  compare(pass?: number): number | undefined
+  compare(pass?: number, chosen?: ReplicaId): number | undefined
+  /**
+   * Compares the beginning of some ranges with the other voters, and starts a pass if they differ.
+   * Until the comparison `isExtended`, only the verdicts of earlier passes count.
+   * @param ranges at least one, and they must not overlap. Each costs every replica a read.
+   * @param done may run at once, and does not run after the leadership has ended.
+   */
+  checkRanges(ranges: readonly KeyRange[], done: (result: RangeCheck) => void): void
   damage(): DamageStatus
   /**
    * Logs a damaged row that the host has met. A leader also has the replicas compared, so that it
@@ -146,8 +159,8 @@ export interface ReplicaApi {
   readBeforeApply(plan: ReadPlan): void
   /**
    * Opens a frozen view of all rows that reflects all entries applied before the call. `done` runs
-   * in a later turn, and gets undefined if this replica is not the leader by then, or is outvoted.
-   * The caller must close the view.
+   * in a later turn, and gets undefined if this replica is not the leader by then, or is outvoted
+   * and about to hand over. The caller must close the view.
    * @param isLocal if true, the view is opened in those cases too.
    */
   openSnapshot(done: (source: SnapshotSource | undefined) => void, isLocal?: boolean): void

@@ -28,7 +28,7 @@
 import { assert, type RingsetError } from '@ringset/base'
 import { Queue } from '@ringset/base/collections'
 import { Comparison } from '../comparison/comparison.ts'
-import type { ComparisonStatus } from '../comparison/comparison-api.ts'
+import type { ComparisonStatus, KeyRange, RangeCheck } from '../comparison/comparison-api.ts'
 import { Damage } from '../damage/damage.ts'
 import { Evacuation } from '../evacuation.ts'
 import { LineageGuard } from '../lineage/lineage-guard.ts'
@@ -169,7 +169,7 @@ class Replica implements ReplicaApi {
       ...ports,
       chunkBytes: peer => Math.min(chunkBytes, options.windowBytes?.(peer) ?? chunkBytes),
       term: () => this.#term,
-      maySend: () => !this.#comparison.isOutvoted && !this.#damage.isStalled,
+      maySend: () => !this.#damage.isStalled && this.#comparison.maySendSnapshot(),
       whenStored: read => this.#rows.whenStored(read),
       match: peer => this.#raft.status().progress.find(({ id }) => id === peer)?.match ?? 0,
       onEnd: (peer, ok, index) => this.#raft.reportSnapshot(peer, ok, index)
@@ -322,8 +322,12 @@ class Replica implements ReplicaApi {
     return this.#comparison.status()
   }
 
-  compare(pass?: number): number | undefined {
-    return this.#comparison.request(pass)
+  compare(pass?: number, chosen?: ReplicaId): number | undefined {
+    return this.#comparison.request(pass, chosen)
+  }
+
+  checkRanges(ranges: readonly KeyRange[], done: (result: RangeCheck) => void): void {
+    this.#comparison.checkRanges(ranges, done)
   }
 
   damage(): DamageStatus {
@@ -360,7 +364,7 @@ class Replica implements ReplicaApi {
 
   openSnapshot(done: (source: SnapshotSource | undefined) => void, isLocal = false): void {
     const mayOpen = (): boolean =>
-      isLocal ? !this.#receiver.finishing : this.#serving && !this.#comparison.isOutvoted
+      isLocal ? !this.#receiver.finishing : this.#serving && !this.#comparison.isYielding
     this.#rows.whenStored(() => done(mayOpen() ? this.#store.openSnapshot() : undefined))
     this.#writeRows()
   }

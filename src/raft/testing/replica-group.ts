@@ -103,6 +103,8 @@ export class ReplicaGroup {
   isFull = false
   /** Whether the replicas may use the messages and the entry that end a stall. */
   settlesDamage = true
+  /** See `ComparisonOptions`. */
+  isExtended = true
   /** Returns true to drop a message. */
   lose: (message: RaftMessage) => boolean = () => false
   /** May replace a message. */
@@ -171,6 +173,7 @@ export class ReplicaGroup {
       comparison: {
         periodMs: () => this.#options.compareMs ?? 0,
         isEnabled: () => true,
+        isExtended: () => this.isExtended,
         hash: data => createHash('sha256').update(data).digest(),
         keep: (difference, done) => {
           if (!this.isFull) this.kept.push(difference)

@@ -99,7 +99,7 @@ export const kernel = {
         { run: () => takeInitialSlots(term), ignoresFence: true },
         { run: () => resumeSet(withFence), ignoresFence: true },
         { run: () => dropCopies(term, withFence.dropBegun), ignoresFence: true },
-        { run: () => divideSlots(term) },
+        { run: () => divideSlots(term, mover.holds) },
         new LeaderBalancer(term, term.balance),
         ...mover.tasks
       ],

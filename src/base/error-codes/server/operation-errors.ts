@@ -171,7 +171,7 @@ export const operationErrors = {
   ),
   REPLICA_OUTVOTED: refusal(
     189,
-    'The last comparison found wrong rows on the replica, so it may not lead.',
+    'A comparison has found wrong rows on the replica, so it may not lead.',
     'Wait until it is rebuilt, or specify another replica.'
   ),
   NOT_VOTER: refusal(

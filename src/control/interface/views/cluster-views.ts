@@ -1,7 +1,7 @@
 /** The cluster's status. The console's page shares these types, so they need no Node.js. */
 
 import type { ClusterMode } from '@ringset/routing-table'
-import type { ArchiveHealth, RouterStatus } from '../control-source.ts'
+import type { ArchiveHealth, HeldSlots, RouterStatus } from '../control-source.ts'
 import type { ComparisonView } from './comparison-view.ts'
 import type { LogicView, NodeView, TransferView } from './node-views.ts'
 import type { HandlerStatsView, HandlerView, RelayView, SinkView } from './service-views.ts'
@@ -87,6 +87,8 @@ export interface SetView {
   readonly appends: number
   /** Slots that have moved away, but whose old data is not deleted yet. */
   readonly leaving: number
+  /** The slots whose moves out of this set wait, if there are any. */
+  readonly heldSlots?: readonly HeldSlots[]
   /** Messages queued for other sets, by destination set. */
   readonly outboxes: readonly OutboxView[]
   readonly router: RaftGroupView

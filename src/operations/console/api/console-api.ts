@@ -86,6 +86,10 @@ export interface RaftGroup
     Pick<RaftGroupView, 'leader' | 'term'> {
   /** How many more voters may fail; negative if the quorum is lost. */
   readonly spare: number
+  /**
+   * What the last comparison says about each replica's rows. Empty if there is nothing to compare.
+   */
+  readonly compared: string
   /** The rate of new messages in the conversations whose home is this set. */
   readonly messagesPerSecond: number
   readonly members: readonly Member[]

@@ -11,6 +11,7 @@
  * Invariants:
  * - A family is divided only while none of its slots moves, and `SlotSource` holds back a move
  *   until the division has ended.
+ * - A leader whose rows are disputed divides nothing, because the corrections derive from its rows.
  * - Additions are logged before removals, so some slot always refers to a needed copy.
  */
 
@@ -26,6 +27,7 @@ import { listingRows, slotGroupRows } from '../state/sessions/group-copies.ts'
 import { divisionCommands, mayEndDivision } from '../state/splits/division-commands.ts'
 import { divisionPrefix } from '../state/splits/divisions.ts'
 import { slotsWithRows } from './batches/slot-scan.ts'
+import type { SlotHolds } from './slot-holds.ts'
 
 /** The maximum number of concurrent divisions. Each has one read or command in flight. */
 const divisionsMax = 8
@@ -39,7 +41,7 @@ const passPauseMs = 200
 type Need = FieldsOf<typeof divisionCommands.divideGroups>['needs'][number]
 
 /** The task that logs the splits of the routing table, and carries out their divisions. */
-export function* divideSlots(term: KernelTerm): Steps {
+export function* divideSlots(term: KernelTerm, holds: SlotHolds): Steps {
   const { ownership } = term.machine
   const space = ownership.newestSpace(term.rows)
   for (; space.splits !== undefined; yield passPauseMs) {
@@ -50,6 +52,10 @@ export function* divideSlots(term: KernelTerm): Steps {
     }
     const originals = [...(yield* idsUnder(term, divisionPrefix))].map(Number).sort((a, b) => a - b)
     if (originals.length === 0) break
+    if (term.replica.comparison().isDisputed) {
+      holds.hold(originals, 'undivided')
+      continue
+    }
     const left: number[] = []
     while (originals.length > 0) {
       left.push(...(yield* divideTogether(term, originals.splice(0, familiesPerEntry))))

@@ -7,7 +7,8 @@
  * The arbiters own the routing table, and begin a move by listing it there. The epoch of that table
  * identifies the move: this is the number called `move` in this folder. Then:
  *
- * 1. The new set copies the data while the old set still serves it (`IncomingBatches`).
+ * 1. The old set compares its replicas (`SlotComparer`). The new set then copies the data while
+ *    the old set still serves it (`IncomingBatches`).
  * 2. The old set *seals* the slot, which freezes its data (`SlotSource`).
  * 3. The new set copies the rest, and reports `imported` to the arbiters (`ArbiterReports`).
  * 4. The arbiters change the owner in the table. The new set logs `take`, the old one `leave`.
@@ -45,6 +46,8 @@ import { batchRead } from './batches/slot-batch.ts'
 import { detectEmptySet } from './empty-set-detector.ts'
 import type { MoveTerm } from './move-term.ts'
 import { type LoggedSlot, lastSteps } from './next-step.ts'
+import { SlotComparer } from './slot-comparer.ts'
+import { SlotHolds } from './slot-holds.ts'
 import { SlotSource, type SourceTerm } from './slot-source.ts'
 import { commitStep, type MoveStep } from './step-proposal.ts'
 
@@ -80,12 +83,14 @@ export interface SlotArrival {
 export class SlotMover {
   /** Serves requests from other sets. */
   readonly source: SlotSource
+  readonly holds: SlotHolds
   readonly tasks: readonly Task[] = [
     { run: () => this.#reconcile() },
     { run: () => detectEmptySet(this.#term, epoch => this.#reports.report([0], epoch, 'clean')) }
   ]
   readonly #term: MoveTerm
   readonly #puller: GapPuller
+  readonly #comparer: SlotComparer
   readonly #reports: ArbiterReports
   readonly #incoming: IncomingBatches
   /** Starts a comparison in this turn. Waiting for the next tick would prolong a seal. */
@@ -99,7 +104,9 @@ export class SlotMover {
   constructor(term: MoverTerm, puller: GapPuller) {
     const background = new BackgroundWork(() => term.admission.requestRate())
     this.#term = { ...term, background, progress: new Signal(), replan: () => this.#replan() }
-    this.source = new SlotSource(term)
+    this.holds = new SlotHolds(term.env)
+    this.#comparer = new SlotComparer(term, background, this.holds)
+    this.source = new SlotSource(term, this.#comparer, this.holds)
     this.#puller = puller
     this.#reports = new ArbiterReports(term.env, term.arbiters, () => term.calls.nextSequence())
     this.#incoming = new IncomingBatches(this.#term, term.arbiterReachable)
@@ -117,7 +124,7 @@ export class SlotMover {
   *#reconcile(): Steps {
     const { env, machine } = this.#term
     // A split restarts cleaning and settling, because it changes which slot a session belongs to.
-    const finished = new FinishedMoves(this.#term, this.#puller)
+    const finished = new FinishedMoves(this.#term, this.#puller, this.#comparer)
     let comparedChanges = -1
     let isMoving = false
     try {
@@ -176,6 +183,8 @@ export class SlotMover {
     const listed = unsettled.filter(({ slot, move }) => view.move(slot)?.epoch === move)
     const imported = listed.flatMap(({ slot, state }) => (state === 'imported' ? slot : []))
     this.source.keep(slot => ownership.state(rows, slot) === 'sealed')
+    this.#comparer.keep((slot, move) => view.move(slot)?.epoch === move)
+    this.holds.keep(slot => view.move(slot) !== undefined || ownership.state(rows, slot) === 'gone')
     this.#reports.keep(new Set(listed.map(({ slot }) => slot)))
     this.#report(view, imported, 'imported')
     this.#report(view, this.#stuck(view, listed), 'stuck')

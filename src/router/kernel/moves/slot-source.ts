@@ -18,6 +18,8 @@
  * Invariants:
  * - Only the set that the routing table names for the move or the resumption may read.
  * - Apart from `ofCopies`, a response says `sealed` only if all its slots are frozen for this move.
+ * - Until a slot is sealed, a leader sends none of its rows before `SlotComparer` has found them
+ * equal.
  * - A request is checked again after each asynchronous read, since the move may have ended.
  */
 
@@ -26,22 +28,25 @@ import { getOrInsert } from '@ringset/base/collections'
 import { type EndpointId, nextOrBreak } from '@ringset/protocol'
 import { decodeMessage } from '@ringset/protocol/content'
 import { hardLimits, type Message, type Packet, packet } from '@ringset/protocol/packets'
-import type { RowPage } from '@ringset/raft'
+import { damagedKey, type RowPage, rowDamage } from '@ringset/raft'
 import { lacksMajority, parentSlot, resumptionOf, slotTotal } from '@ringset/routing-table'
 import { isAbandoned } from '../leader/fence/table-check.ts'
 import { headerOf } from '../leader/replies.ts'
+import { idle, Signal, type Steps } from '../leader/tasks.ts'
 import { isCommandError } from '../state/commands/command.ts'
 import { dropCommands } from '../state/fence/drop-commands.ts'
 import { streamingCommands } from '../state/moves/streaming-commands.ts'
 import { slotPrefix, slotRowName } from '../state/rows/row-keys.ts'
 import { listingRows, slotGroupRows } from '../state/sessions/group-copies.ts'
 import { copyOf } from '../state/sessions/session-state.ts'
-import { firstMessage } from '../state/sessions/timelines.ts'
+import { firstMessage, timelineKey } from '../state/sessions/timelines.ts'
 import { sessionsOfPage } from '../state/sessions/user-index.ts'
 import { inheritedRows } from '../state/splits/apply-splits.ts'
 import { type SlotContents, scanSlots } from './batches/slot-scan.ts'
 import type { Answer } from './move-term.ts'
 import { type RepairTerm, setsMovingCopies } from './recovery/session-repair.ts'
+import type { SizedSlot, SlotComparer } from './slot-comparer.ts'
+import type { SlotHolds } from './slot-holds.ts'
 import { proposeStep } from './step-proposal.ts'
 import { canContinue, isNearEnd, readChanges } from './write-log-reader.ts'
 
@@ -72,6 +77,8 @@ const sessionPageBytes = 8 * 1024
 const pageMessages = 500
 /** Requests for rows of moving slots. At the limit: `OVERLOADED`. */
 const readsMax = 128
+/** A request waits this long for a comparison of the replicas. Then the new set must ask again. */
+const comparisonWaitMs = 500
 /** A slot up to this size is read in a single scan, instead of one scan per row kind. */
 const smallSlotBytes = 16 * 1024
 const fewRanges = 3
@@ -82,15 +89,22 @@ const empty: Answer = { sealed: false, next: '', sessions: [], messages: [], row
 /** Answers the SLOT_READ requests of other sets. */
 export class SlotSource {
   readonly #term: SourceTerm
+  readonly #comparer: SlotComparer
+  readonly #holds: SlotHolds
+  /** Raised when a comparison ends. */
+  readonly #compared = new Signal()
+  readonly #onCompared = (): void => this.#compared.raise()
   #reading = 0
   /** The activity of the new set, for each sealed slot. */
   readonly #seals = new Map<number, SealActivity>()
 
-  constructor(term: SourceTerm) {
+  constructor(term: SourceTerm, comparer: SlotComparer, holds: SlotHolds) {
     this.#term = term
+    this.#comparer = comparer
+    this.#holds = holds
   }
 
-  /** Answers SLOT_READ. Throws RingsetError for a malformed request. */
+  /** Answers SLOT_READ. */
   onRead(from: EndpointId, request: SlotRead): void {
     const refusal = this.#refusal(from, request)
     if (refusal !== undefined) {
@@ -104,7 +118,72 @@ export class SlotSource {
       if (seal !== undefined) seal.askedAtMs = nowMs
       if (seal !== undefined && part !== 'seal') seal.readAtMs = nowMs
     }
-    if (part === 'messages') this.#answer(from, request, this.#readMessages(from, request))
+    const comparison = this.#compareFor(request)
+    if (comparison === 'compared') this.#guarded(from, request, () => this.#serve(from, request))
+    else if (comparison === 'differing' || this.#reading >= readsMax)
+      this.#refuse(from, request, 'OVERLOADED')
+    else this.#term.tasks.start(this.#serveWhenCompared(from, detached(request)))
+  }
+
+  /** Starts the comparison that a request needs, if any. `sizes` does that after its scan. */
+  #compareFor(request: SlotRead): 'compared' | 'running' | 'differing' {
+    const { part, ofCopies, slot, epoch: move, ranges } = request.payload
+    if (ofCopies || part === 'late' || part === 'sizes' || this.#isFrozen(request))
+      return 'compared'
+    const open = slotsOf(request).filter(slot => !this.#mayLeave(slot, move))
+    const slots = open.map(slot => ({ slot }))
+    if (open.length > 0 && this.#comparer.compareSlots(slots, move, this.#onCompared))
+      return 'running'
+    if (!open.every(slot => this.#mayLeave(slot, move))) return 'differing'
+    if (part !== 'messages') return 'compared'
+    return this.#comparer.compareCopies({ slot, move }, ranges, this.#onCompared)
+  }
+
+  #mayLeave(slot: number, move: number): boolean {
+    return this.#comparer.isCompared(slot, move) || this.#isSealed(slot, move)
+  }
+
+  /** Waits briefly for a comparison, so that a small slot does not wait for the caller's retry. */
+  *#awaitComparison(from: EndpointId, request: SlotRead, isRunning: () => boolean): Steps<boolean> {
+    const { env } = this.#term
+    const untilMs = env.nowMs() + comparisonWaitMs
+    let refusal = this.#refusal(from, request)
+    this.#reading++
+    while (refusal === undefined && isRunning() && env.nowMs() < untilMs) {
+      yield idle(this.#compared, untilMs - env.nowMs())
+      refusal = this.#refusal(from, request)
+    }
+    this.#reading--
+    if (refusal !== undefined) this.#refuse(from, request, refusal)
+    return refusal === undefined
+  }
+
+  *#serveWhenCompared(from: EndpointId, request: SlotRead): Steps {
+    const isRunning = (): boolean => this.#compareFor(request) === 'running'
+    if (!(yield* this.#awaitComparison(from, request, isRunning))) return
+    if (this.#compareFor(request) !== 'compared') this.#refuse(from, request, 'OVERLOADED')
+    else this.#guarded(from, request, () => this.#serve(from, request))
+  }
+
+  /** Runs a step that answers a request. If the step meets a damaged row, the move must wait. */
+  #guarded(from: EndpointId, request: SlotRead, step: () => void): void {
+    try {
+      step()
+    } catch (error) {
+      if (error instanceof RingsetError && error.code === 'BAD_PACKET') {
+        this.#refuse(from, request, error.code)
+        return
+      }
+      const { slot, ofCopies } = request.payload
+      const key = damagedKey(this.#term.damage.report(error))
+      if (!ofCopies) this.#holds.hold([slot], 'damaged', key)
+      this.#refuse(from, request, 'DATA_DAMAGED')
+    }
+  }
+
+  #serve(from: EndpointId, request: SlotRead): void {
+    const { part } = request.payload
+    if (part === 'messages') this.#answerMessages(from, request)
     else if (part === 'drop') this.#drop(from, request)
     else if (part === 'seal') this.#seal(from, request)
     else if (part === 'changes') this.#answerChanges(from, request)
@@ -267,13 +346,14 @@ export class SlotSource {
     const header = detached(request)
     const { part, epoch: move } = request.payload
     const maxBytes = this.#pageBytes(from)
+    const isRefused = (slot: number): boolean => this.#slotRefusal(from, header, slot) !== undefined
     const answer = (found: readonly SlotContents[]): Partial<Answer> => {
       const slots: NonNullable<Answer['slots']> = []
       const rows: Answer['rows'] = []
       let bytes = 0
       for (const { slot, sizeBytes, isPlain, rows: all = [] } of found) {
         if (bytes >= maxBytes) break
-        const isHeld = this.#slotRefusal(from, header, slot) !== undefined
+        const isHeld = isRefused(slot) || !(this.#term.survives() || this.#mayLeave(slot, move))
         slots.push({ slot, sizeBytes, isPlain, isHeld, isSealed: this.#isSealed(slot, move) })
         bytes += measuredSlotBytes
         for (const [key, value] of part === 'plain' && isPlain ? all : []) {
@@ -289,10 +369,48 @@ export class SlotSource {
       this.#reading--
       const refusal = this.#refusal(from, header)
       if (refusal !== undefined) this.#refuse(from, header, refusal)
+      else if (part === 'sizes' && isComparing(found)) this.#term.tasks.start(answerLater(found))
       else this.#answer(from, header, answer(found))
     }
+    const isComparing = (found: readonly SizedSlot[]): boolean => {
+      const open = found.filter(({ slot }) => !this.#mayLeave(slot, move) && !isRefused(slot))
+      return !this.#term.survives() && this.#comparer.compareSlots(open, move, this.#onCompared)
+    }
+    const answerLater = (found: readonly SlotContents[]): Steps =>
+      this.#answerSizes(
+        from,
+        header,
+        () => isComparing(found),
+        () => answer(found)
+      )
     this.#reading++
     scanSlots(this.#term, slotsOf(request), done)
+  }
+
+  *#answerSizes(
+    from: EndpointId,
+    request: SlotRead,
+    isComparing: () => boolean,
+    answer: () => Partial<Answer>
+  ): Steps {
+    if (yield* this.#awaitComparison(from, request, isComparing))
+      this.#answer(from, request, answer())
+  }
+
+  #answerMessages(from: EndpointId, request: SlotRead): void {
+    const { machine, rows, routes } = this.#term
+    const { ranges, ofCopies } = request.payload
+    const answer = this.#readMessages(from, request)
+    const isEmpty = !ofCopies && !answer.messages?.length && !answer.bases?.length
+    const missing = (isEmpty ? ranges : []).find(({ session, from, to }) => {
+      const { first, latest } = machine.sessions.get(rows, routes.homeSlot(session), session)
+      return from >= first && from <= Math.min(to, latest)
+    })
+    if (missing !== undefined) {
+      const { session, from: msgid } = missing
+      throw rowDamage(timelineKey(routes.homeSlot(session), session, msgid), 'a message is missing')
+    }
+    this.#answer(from, request, answer)
   }
 
   #readMessages(caller: EndpointId, { payload }: SlotRead): Partial<Answer> {
@@ -572,7 +690,11 @@ export class SlotSource {
       this.#reading--
       const refusal = this.#refusal(from, header)
       if (refusal !== undefined) this.#refuse(from, header, refusal)
-      else this.#answer(from, header, page.answer(takeAll(asked, pages, ranges, page.take)))
+      else {
+        this.#guarded(from, header, () =>
+          this.#answer(from, header, page.answer(takeAll(asked, pages, ranges, page.take)))
+        )
+      }
     }
     const readEach = (): void => {
       const pages: RowPage[] = []

@@ -197,7 +197,7 @@ CODES: dict[str, tuple[int, bool, bool, str, str]] = {
     "FAULT_CONTROL_OFF": (125, False, False, "Fault injection is disabled on the node: `cluster.faultControl` is off.", "Let the drill start its own cluster, or see docs/operate/chaos.md to enable drills on a running one."),
     "REPLICA_UNKNOWN": (130, False, False, "The Raft group has no replica with that number.", "`ringset status` lists the replicas of each set."),
     "REPLICA_USED": (131, False, False, "A new replica's number must be higher than any number previously used in its Raft group.", "Give the new replica a higher number in the configuration and restart its node."),
-    "REPLICA_OUTVOTED": (189, False, False, "The last comparison found wrong rows on the replica, so it may not lead.", "Wait until it is rebuilt, or specify another replica."),
+    "REPLICA_OUTVOTED": (189, False, False, "A comparison has found wrong rows on the replica, so it may not lead.", "Wait until it is rebuilt, or specify another replica."),
     "NOT_VOTER": (133, False, False, "The replica is not a voting member of its Raft group.", "Promote it first (`ringset set replica promote SET REPLICA`), or specify a voter."),
     "REPLICA_DOWN": (134, False, True, "The replica has not responded recently.", "Start its node if it is stopped, or else repair its network. Wait until `ringset status` shows the replica as ok, and retry the command."),
     "REPLICA_QUARANTINED": (135, False, True, "The replica may have lost data on its disk. It does not vote or count towards a majority until it has caught up.", "Wait until `ringset status` shows the replica as ok, and retry the command."),

@@ -319,6 +319,7 @@ function replica(
       comparison: {
         periodMs: () => (replicaWatch.startsComparisons ? world.swarm.compareMs : 0),
         isEnabled: () => hasLevel(process.keeper.view().table, featureLevels.comparedReplicas),
+        isExtended: () => hasLevel(process.keeper.view().table, featureLevels.disputes),
         hash: data => Buffer.from(`${crc32(data)}`),
         keep: (difference, done) => {
           replicaWatch.differs(difference, site)

@@ -6,6 +6,7 @@ import type { Site } from '../tampering.ts'
 import { type Effect, SimFailure } from './invariants.ts'
 import type { MemberWatch } from './member-watch.ts'
 import type { SlotWatch } from './slot-watch.ts'
+import { VerdictWatch } from './verdict-watch.ts'
 
 interface ReplicaContext extends ClusterContext {
   readonly memberWatch: MemberWatch
@@ -29,6 +30,7 @@ export class ReplicaWatch {
   startsComparisons = true
   readonly #world: ReplicaContext
   readonly #groups = new Map<string, RaftGroupFacts>()
+  readonly #verdicts = new VerdictWatch()
   /** Replica → last index on its disk before the disk lost data. */
   readonly #lost = new Map<string, number>()
   /** Processes that are receiving a snapshot. */
@@ -143,6 +145,7 @@ export class ReplicaWatch {
   sent(message: RaftMessage, site: Site): void {
     const { group } = site
     const { type, from, to, term } = message
+    this.#verdicts.sent(message, site)
     if (type === 'preVote') this.#world.memberWatch.campaigns(site)
     if (type === 'snapshotAnswer') this.#answered(message, group)
     else if (type === 'timeoutNow') this.#factsOf(group).successor = to
@@ -196,6 +199,7 @@ export class ReplicaWatch {
     let judged = 0
     api.flush = () => {
       flush()
+      if (this.#world.invariants.falsified.size > 0) this.#verdicts.turn(api, site)
       const term = api.leader() === site.replicaId ? api.term() : 0
       if (term !== ledTerm) {
         if (ledTerm !== 0) this.#deposed(api, ledTerm)

@@ -1,5 +1,6 @@
 import type { ReplicaApi } from '@ringset/raft'
 import { readChunk } from '@ringset/raft/storage'
+import { TimelineAudit } from '@ringset/router/rows'
 import { arbiterGroup } from '../topology.ts'
 import type { World } from '../world.ts'
 import { SimFailure } from './invariants.ts'
@@ -44,7 +45,17 @@ export function compareRows(world: World, group: string): boolean {
     const named = differences.slice(0, namedRows).join(', ')
     throw new SimFailure('rows', `${place} in ${differences.length} rows: ${named}`)
   }
+  if (group !== arbiterGroup && world.invariants.falsified.size === 0) auditTimelines(group, first!)
   return true
+}
+
+/** Checks that a backup of these rows would not be reported as damaged. */
+function auditTimelines(group: string, { rows }: StoredRows): void {
+  const audit = new TimelineAudit()
+  for (const key of [...rows.keys()].sort()) audit.addRow(key, rows.get(key)!)
+  const [broken] = audit.finish().examples
+  if (broken !== undefined)
+    throw new SimFailure('rows', `in ${group}, ${JSON.stringify(broken.key)} is ${broken.fault}`)
 }
 
 export function storedRows({ nodeId, disk }: Node, group: string, api: ReplicaApi): StoredRows {

@@ -26,6 +26,10 @@ interface Change {
 export class SlotWatch {
   /** False for a mutant that must get past the handover, to test a later check. */
   comparesRows = true
+  /**
+   * Key → values that a script has planted on one replica. No entry may write one of them (I-12).
+   */
+  readonly wrongValues = new Map<string, Buffer[]>()
   readonly #world: SlotContext
   /** Replica → changes of the entry that it is applying. */
   readonly #changes = new Map<string, Change[]>()
@@ -64,6 +68,8 @@ export class SlotWatch {
     const rows = getOrInsert(this.#rows, group, () => new Map<string, Buffer>())
     for (const [key, value] of writes) {
       if (value === undefined) rows.delete(key)
+      else if (this.wrongValues.get(key)?.some(wrong => wrong.equals(value)))
+        throw new SimFailure('spread', `the wrong value of ${JSON.stringify(key)} reaches ${group}`)
       else rows.set(key, value)
     }
     for (const change of changes) this.#judge(group, change)

@@ -6,6 +6,7 @@ import type { MoveTerm } from '../move-term.ts'
 import type { LoggedSlot } from '../next-step.ts'
 import { OutboxScanner } from '../outbox-scanner.ts'
 import { mayDeleteRows, SlotCleaner } from '../slot-cleaner.ts'
+import { differingPauseMs, type SizedSlot, type SlotComparer } from '../slot-comparer.ts'
 import { SlotSettler } from '../slot-settler.ts'
 import { commitStep, logSlotStep } from '../step-proposal.ts'
 import { type SlotContents, scanSlots } from './slot-scan.ts'
@@ -17,17 +18,21 @@ const slotsMax = 4_096
 /**
  * Settles the slots that have arrived, and deletes those that have left. One scan finds the slots
  * without sessions, and one command ends their moves. Every other slot gets a `SlotSettler` or a
- * `SlotCleaner`.
+ * `SlotCleaner`. No slot is deleted before its replicas are found equal.
  */
 export class FinishedMoves {
   readonly #term: MoveTerm
   readonly #puller: GapPuller
+  readonly #comparer: SlotComparer
   readonly #outboxes: OutboxScanner
   /** The settler or the cleaner of each slot. */
   readonly #workers = new Map<number, { readonly logged: LoggedSlot; readonly job: Job }>()
   readonly #scans = new Map<LoggedSlot['state'], Job>()
+  /** The slot epochs in which slots that have left were found equal, until they are forgotten. */
+  readonly #compared = new Map<number, number>()
 
-  constructor(term: MoveTerm, puller: GapPuller) {
+  constructor(term: MoveTerm, puller: GapPuller, comparer: SlotComparer) {
+    this.#comparer = comparer
     this.#term = term
     this.#puller = puller
     this.#outboxes = new OutboxScanner(term)
@@ -39,6 +44,10 @@ export class FinishedMoves {
       if (this.#isUnchanged(logged)) continue
       this.#workers.delete(slot)
       job.cancel()
+    }
+    for (const slot of this.#compared.keys()) {
+      if (this.#term.machine.ownership.state(this.#term.rows, slot) !== 'gone')
+        this.#compared.delete(slot)
     }
     for (const state of ['owned', 'gone'] as const) {
       if (this.#scans.get(state)?.isDone === false) continue
@@ -66,12 +75,35 @@ export class FinishedMoves {
     const same = waiting.filter(({ slotEpoch }) => slotEpoch === epoch).slice(0, slotsMax)
     const before = new Map(same.map(logged => [logged.slot, logged]))
     const found = yield* resultOf<SlotContents[]>(done => scanSlots(term, [...before.keys()], done))
-    const current = found.filter(({ slot }) => this.#isUnchanged(before.get(slot)!))
+    const isCurrent = ({ slot }: SizedSlot): boolean => this.#isUnchanged(before.get(slot)!)
+    const isDoubted = ({ slot }: SizedSlot): boolean =>
+      state === 'gone' && this.#compared.get(slot) !== epoch
+    const due = found.filter(it => isCurrent(it) && isDoubted(it))
+    if (due.length > 0) {
+      for (const slot of yield* this.#comparer.equalSlots(due)) this.#compared.set(slot, epoch)
+      for (const it of due.filter(it => isCurrent(it) && isDoubted(it))) {
+        const job = term.tasks.start(this.#awaitEqual(it, epoch))
+        this.#workers.set(it.slot, { logged: before.get(it.slot)!, job })
+      }
+      // Scan again, because the rows may have changed meanwhile.
+      term.replan()
+      return
+    }
+    const current = found.filter(isCurrent)
     for (const { slot, isPlain } of current) if (!isPlain) this.#addWorker(before.get(slot)!)
     const plain = current.filter(({ isPlain }) => isPlain)
     const end = state === 'gone' ? this.#forget(plain, epoch) : this.#settle(plain, epoch)
     if (plain.length > 0 && !(yield* end)) yield retryMs
     term.replan()
+  }
+
+  /** Stands in as the worker of a slot whose replicas differ, so that the scans pass it by. */
+  *#awaitEqual({ slot, sizeBytes }: SlotContents, epoch: number): Steps {
+    do yield differingPauseMs
+    while ((yield* this.#comparer.equalSlots([{ slot, sizeBytes }])).length === 0)
+    this.#compared.set(slot, epoch)
+    this.#workers.delete(slot)
+    this.#term.replan()
   }
 
   #addWorker(logged: LoggedSlot): void {

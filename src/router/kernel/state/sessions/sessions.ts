@@ -74,6 +74,7 @@ export function storedMessages({ first, latest, state }: SessionRow): number {
 }
 
 const kindName = 'session'
+export const sessionRows = { name: kindName, version: 1 } as const
 /** Estimated memory of an `OwnState`, and of the route that `SessionRoutes` keeps for the row. */
 const stateBytes = 500
 
@@ -86,8 +87,7 @@ export class Sessions extends SlotTable<SessionRow> {
 
   constructor(catalog: RowCatalog, ownership: Ownership) {
     super(catalog, {
-      name: kindName,
-      version: 1,
+      ...sessionRows,
       holds: 'content',
       grantsAccess: false,
       move: 'session',

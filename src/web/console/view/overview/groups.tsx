@@ -105,6 +105,7 @@ export function RaftGroupCard({
           ))}
         </tbody>
       </table>
+      {group.compared && <p class="note">Rows: {group.compared}.</p>}
     </Card>
   )
 }

@@ -609,7 +609,7 @@ extension type const ErrorCode(String name) {
   /// A new replica's number must be higher than any number previously used in its Raft group.
   static const replicaUsed = ErrorCode('REPLICA_USED');
 
-  /// The last comparison found wrong rows on the replica, so it may not lead.
+  /// A comparison has found wrong rows on the replica, so it may not lead.
   static const replicaOutvoted = ErrorCode('REPLICA_OUTVOTED');
 
   /// The replica is not a voting member of its Raft group.
