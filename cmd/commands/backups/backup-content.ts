@@ -1,9 +1,8 @@
 import { RingsetError } from '@ringset/base'
-import { healthOf } from '@ringset/control/health'
 import type { ClusterControl } from '@ringset/control/interface'
 import type { BackupOptions } from '@ringset/operations/backup'
 import { type ClusterOptions, wholeNumber, withControl } from '@ringset/operations/cli'
-import { note, StopSignals } from '@ringset/operations/terminal'
+import { StopSignals } from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 
 /** The code that `backup create` and `backup run` share. */
@@ -36,21 +35,13 @@ export async function withBackup<T>(
     cancelled.abort(new RingsetError('CANCELLED', 'the backup was cancelled'))
   })
   const bytesPerSecond = options.maxRate && options.maxRate * mebibyte
-  return await withControl(options, async control => {
-    await noteDisputes(control)
-    return work(control, {
+  return await withControl(options, control =>
+    work(control, {
       bytesPerSecond,
       withoutArchive: !options.archive,
       withoutFiles: !options.files,
       acceptsLoss: options.acceptLoss,
       signal: cancelled.signal
     })
-  })
-}
-
-async function noteDisputes(control: ClusterControl): Promise<void> {
-  for (const { code, text } of healthOf(await control.sample()).findings) {
-    if (code === 'ReplicasDisagree')
-      note(`${text}. This backup gets the leader's rows, which may be wrong`)
-  }
+  )
 }

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { counted } from '@ringset/base'
 import type { DataFolder } from '@ringset/control/config'
-import { exclusionsOf, type Manifest } from '@ringset/operations/backup'
+import { disputesOf, exclusionsOf, type Manifest } from '@ringset/operations/backup'
 import type { TargetOptions } from '@ringset/operations/cli'
 import { secretsFolder } from '@ringset/operations/launch'
 import { print, printText, tableLines } from '@ringset/operations/terminal'
@@ -40,6 +40,7 @@ export function printContent(title: string, manifest: Manifest): void {
   if (files)
     print(`\n${counted(files.count, 'file')}, ${(files.sizeBytes / mebibyte).toFixed(2)} MiB`)
   for (const text of exclusionsOf(manifest)) printText(`It is missing ${text}.`)
+  for (const text of disputesOf(manifest)) printText(`warning: ${text}`)
 }
 
 /** Describes a backup that is not encrypted, and therefore has no secrets. */

@@ -1,4 +1,10 @@
-import { createBackup, exclusionsOf, verifyBackup } from '@ringset/operations/backup'
+import {
+  createBackup,
+  disputesOf,
+  exclusionsOf,
+  mustBeIntact,
+  verifyBackup
+} from '@ringset/operations/backup'
 import { withCluster, withExample, withFoundData, withJson } from '@ringset/operations/cli'
 import { isBackupName } from '@ringset/operations/machines'
 import { note, printJson } from '@ringset/operations/terminal'
@@ -29,7 +35,7 @@ export function configureBackup(command: Command): void {
   const verify = command
     .command('verify')
     .argument('<backup>', backupArgument)
-    .description('read a whole backup and verify its signature and checksums')
+    .description('read a whole backup and verify its signature, checksums and rows')
   withExample(
     withJson(withFoundData(withBackupSource(verify))),
     'ringset backup verify backups/monday'
@@ -57,12 +63,16 @@ async function runVerify(backup: string, options: SourceOptions): Promise<void> 
     backup,
     options,
     async (folder, obtained) => {
-      const { manifest } = (await verifyBackup(folder)).reader
+      const { reader, damage } = await verifyBackup(folder)
       if (obtained?.passedOver) throw obtained.passedOver
-      return { manifest, signature: obtained?.stored?.signature }
+      for (const text of damage.length > 0 ? disputesOf(reader.manifest) : []) note(text)
+      mustBeIntact(damage, `${backup} matches its checksums`)
+      return { manifest: reader.manifest, signature: obtained?.stored?.signature }
     }
   )
-  const verdict = exclusionsOf(manifest).length === 0 ? 'complete and undamaged' : 'undamaged'
+  const state = exclusionsOf(manifest).length === 0 ? 'complete and undamaged' : 'undamaged'
+  const verdict =
+    manifest.disputes === undefined ? state : `${state}, but its replicas were in dispute`
   if (options.json) printJson({ ...reportOf(backup, manifest), signature })
   else if (isBackupName(backup))
     printContent(`${backup} is ${signature === 'valid' ? 'authentic, ' : ''}${verdict}`, manifest)

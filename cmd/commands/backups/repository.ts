@@ -284,10 +284,21 @@ async function runHere(options: RunOptions): Promise<void> {
   const { manifest, name, copied, repaired, pruned, warning } = run
   const { writtenBytes } = repository
   const lacks = exclusionsOf(manifest)
+  const { disputes } = manifest
   const unsigned = unsignedAdvice(limits.settings.recipients, repository.keys)
   const signed = repository.keys.length > 0
   if (options.json)
-    return printJson({ name, copied, repaired, writtenBytes, pruned, lacks, warning, signed })
+    return printJson({
+      name,
+      copied,
+      repaired,
+      writtenBytes,
+      pruned,
+      lacks,
+      disputes,
+      warning,
+      signed
+    })
   const title = `wrote and verified ${name}: ${bytesText(writtenBytes)}, ${counted(copied, 'new file')}`
   if (limits.settings.recipients.length === 0) {
     printBackup(title, manifest, clusterFolderOf(options))

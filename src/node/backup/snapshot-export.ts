@@ -33,6 +33,8 @@ export class SnapshotExport {
   #source: SnapshotSource | undefined
   #endHold: (() => boolean) | undefined
   #term = 0
+  /** Whether the replica was outvoted when it took the snapshot, and no better one could lead. */
+  #wasOutvoted = false
   /** The last chunk read. It is kept so that its request can be retried. */
   #newest: { readonly number: number; readonly chunk: Promise<Chunk> } | undefined
   #reading = false
@@ -60,6 +62,7 @@ export class SnapshotExport {
       }, localStore !== undefined)
     )
     if (this.#source === undefined) throw new RingsetError('NOT_LEADER')
+    this.#wasOutvoted = replica.comparison().isOutvoted
     return this.#source.meta
   }
 
@@ -80,7 +83,7 @@ export class SnapshotExport {
     const source = this.#source
     this.#idle.refresh()
     const { replica, localStore } = this.#group
-    if (localStore === undefined && replica.comparison().isOutvoted) {
+    if (localStore === undefined && !this.#wasOutvoted && replica.comparison().isOutvoted) {
       throw interrupted('a majority of the replicas contradicts this one')
     }
     if (this.#newest?.number === number) return this.#newest.chunk

@@ -67,7 +67,15 @@ const manifestSchema = z.object({
   /** The messages copied from the archive. `lost` counts those that were missing from it. */
   archive: z.object({ rows: count, lost: count, sizeBytes: count }).optional(),
   /** The number of conversations whose archived messages are excluded. */
-  omittedArchive: count.optional()
+  omittedArchive: count.optional(),
+  /** The groups whose replicas differed. The backup has the rows of the node `source`. */
+  disputes: z
+    .array(z.object({ set: printable, source: printable, replicas: z.array(printable) }))
+    .optional(),
+  /**
+   * The number of rows that are missing or wrong according to the other rows: see `TimelineAudit`.
+   */
+  brokenRows: count.optional()
 })
 
 export type RaftGroupEntry = z.infer<typeof groupSchema>

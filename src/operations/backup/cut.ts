@@ -4,6 +4,7 @@ import { fencedRaftGroups } from '@ringset/control/health'
 import type { ClusterControl, ControlCalls, ResponseOf } from '@ringset/control/interface'
 import { type ClusterStatus, clusterStatus, listedSets } from '@ringset/control/status'
 import pRetry from 'p-retry'
+import { groupName } from './backup-doubts.ts'
 
 export interface Snapshot extends ResponseOf<'openSnapshot'> {
   /** The set id, or an empty string for the arbiter group. */
@@ -28,8 +29,6 @@ export const temporary: readonly ErrorCode[] = [
   'NOT_LEADER',
   'NO_LEADER'
 ]
-
-const groupName = (set: string): string => (set === '' ? 'the arbiter group' : `set ${set}`)
 
 /**
  * Takes a snapshot of every Raft group. The caller must close them. Throws NO_LEADER,

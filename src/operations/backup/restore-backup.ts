@@ -21,6 +21,7 @@ import { ChunkWriter, type Database, openDatabase } from '@ringset/raft/storage'
 import { encodeEra, eraKey } from '@ringset/router/rows'
 import { ancestorsOf, clusterVersionOf, ownersOf, type RoutingTable } from '@ringset/routing-table'
 import { encodeTable } from '@ringset/routing-table/codec'
+import { damageText, disputesOf } from './backup-doubts.ts'
 import { extractFiles } from './backup-files.ts'
 import { groupFileName, type Manifest, mustBeEmpty } from './backup-folder.ts'
 import { type RestoredSecrets, restoreSecrets } from './restore-secrets.ts'
@@ -101,6 +102,8 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoredCl
   replaceFile(folder.configFile, readYaml(options.configFile))
   const warnings = [
     ...exclusionsOf(manifest).map(text => `the backup is missing ${text}`),
+    ...disputesOf(manifest),
+    ...(backup.damage.length > 0 ? [`in the backup, ${damageText(backup.damage)}`] : []),
     ...(table.level > backup.table.level
       ? [
           `the restored cluster has version ${clusterVersionOf(table.level)}: to downgrade, restore with the older release`

@@ -1,9 +1,10 @@
 import { storedTable } from '@ringset/arbiter'
 import { counted, RingsetError } from '@ringset/base'
-import { decodeEra, isEraKey } from '@ringset/router/rows'
+import { decodeEra, isEraKey, TimelineAudit } from '@ringset/router/rows'
 import { highestLevel, levelFault, type RoutingTable } from '@ringset/routing-table'
 import { decodeTable } from '@ringset/routing-table/codec'
 import { archivedMessages } from './backup-archive.ts'
+import type { Damage } from './backup-doubts.ts'
 import { type FileSizes, readFileSizes } from './backup-files.ts'
 import { BackupReader, groupFileName, type Manifest, type RaftGroupEntry } from './backup-folder.ts'
 
@@ -13,6 +14,8 @@ export interface VerifiedBackup {
   /** The highest era of any slot. */
   readonly era: number
   readonly fileSizes: FileSizes
+  /** The sets whose rows contradict each other. Such a backup can still be restored. */
+  readonly damage: readonly Damage[]
 }
 
 /**
@@ -24,11 +27,16 @@ export async function verifyBackup(directory: string): Promise<VerifiedBackup> {
   const { groups } = reader.manifest
   const arbiterRows = new Map<string, Buffer>()
   const eraRows: Buffer[] = []
+  const damage: Damage[] = []
   for (const group of groups) {
+    const audit = new TimelineAudit()
     await readRows(reader, group, (key, value) => {
+      if (group.set !== '') audit.addRow(key, value)
       if (group.set === '') arbiterRows.set(key, value)
       else if (isEraKey(key)) eraRows.push(Buffer.from(value))
     })
+    const found = audit.finish()
+    if (found.count > 0) damage.push({ set: group.set, ...found })
   }
   for await (const _ of archivedMessages(reader));
   const fileSizes = await readFileSizes(reader)
@@ -45,12 +53,14 @@ export async function verifyBackup(directory: string): Promise<VerifiedBackup> {
     reader,
     table,
     fileSizes,
+    damage,
     era: eraRows.reduce((era, row) => Math.max(era, decodeEra(row)), 0)
   }
 }
 
 /** Describes what a backup omits. Empty for a complete backup. */
-export function exclusionsOf({ files, omittedFiles, archive, omittedArchive }: Manifest): string[] {
+export function exclusionsOf(manifest: Manifest): string[] {
+  const { files, omittedFiles, archive, omittedArchive, brokenRows } = manifest
   const counts = [
     [omittedFiles, 'excluded from this backup; back up their store yourself'],
     [files?.lost, 'lost before the backup'],
@@ -63,6 +73,7 @@ export function exclusionsOf({ files, omittedFiles, archive, omittedArchive }: M
     texts.push(
       `the archived messages of ${counted(omittedArchive, 'conversation')}: back up PostgreSQL yourself`
     )
+  if (brokenRows) texts.push(`${counted(brokenRows, 'row')}: lost or broken before the backup`)
   return texts
 }
 

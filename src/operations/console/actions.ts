@@ -322,6 +322,8 @@ async function backUp({ place }: Scene): Preparation {
       )
       const { exclusionsOf } = await import('../backup/verify-backup.ts')
       const lacks = exclusionsOf(manifest).map(text => ` It is missing ${text}.`)
+      const { disputesOf } = await import('../backup/backup-doubts.ts')
+      lacks.push(...disputesOf(manifest).map(text => ` Warning: ${text}.`))
       const parts = [...manifest.groups, manifest.files]
       const sizeBytes = parts.reduce((sum, part) => sum + (part?.sizeBytes ?? 0), 0)
       return `Wrote ${sizeText(sizeBytes)} to ${directory} on ${node.id}.${lacks.join('')}`

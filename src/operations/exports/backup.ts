@@ -1,6 +1,7 @@
 /** Backups and their repositories. */
 
 export { ArchiveOperator, type ArchiveState, isInPast, sizeOf } from '../backup/archive-operator.ts'
+export { disputesOf, mustBeIntact } from '../backup/backup-doubts.ts'
 export type { Manifest } from '../backup/backup-folder.ts'
 export { type BackupOptions, createBackup } from '../backup/create-backup.ts'
 export { type CheckOptions, checkBackup } from '../backup/repository/check-backup.ts'
