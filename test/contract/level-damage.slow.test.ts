@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { cpSync, readdirSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { RingsetError } from '@ringset/base'
+import type { RowPage } from '@ringset/raft'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { bundledScript } from '../support/bundled-script.ts'
 import {
@@ -238,6 +239,35 @@ describe('damaged table files', () => {
     }
     expect([...seen].some(outcome => outcome !== 'whole')).toBe(true)
   }, 120_000)
+
+  it('a row that fails its checksum in an only replica fails just the reads of that row', async () => {
+    const directory = folder.sub()
+    let database = await openAt(directory)
+    await work(database, 3)
+    const store = await database.group('set-1')
+    const marker = 'a value that is easy to find'
+    const written = rows(['marked', marker], ['marker', 'intact'])
+    const membership = { voters: [1], outgoing: [], learners: [] }
+    await runAsync<void>(done =>
+      store.write({ rows: written, applied: 8, membership, sync: true }, done)
+    )
+    await database.close()
+    await damageRows(directory, marker)
+    const fatal: RingsetError[] = []
+    database = await openAt(directory, { onFatal: error => fatal.push(error) })
+    const damaged = await database.group('set-1')
+    expect(() => damaged.getState('marked')).toThrow(
+      expect.objectContaining({ code: 'DATA_DAMAGED', facts: { key: 'marked' } })
+    )
+    const range = { after: 'mark', before: 'marl', maxBytes: 1_000 }
+    const page = await runAsync<RowPage>(done => damaged.readRange(range, done))
+    expect(page.rows.map(String)).toEqual(['marked,', 'marker,intact'])
+    expect(fatal).toEqual([])
+    await database.close()
+    database = await openAt(directory)
+    expect((await database.group('set-1')).recovered.quarantine).toBeUndefined()
+    await database.close()
+  })
 
   it('a row that fails its checksum stops the process, and the next start begins without rows', async () => {
     const directory = folder.sub()

@@ -21,6 +21,11 @@ export interface ReplicaStore {
   entries(from: number, to: number, maxBytes: number): LogEntry[]
 
   // State machine rows. Keys compare by their UTF-8 bytes.
+  /**
+   * A row that fails its checksum stops the store, so that the other replicas replace it. In a
+   * group with one voter, this throws DATA_DAMAGED with the key instead, and a page has that row
+   * empty.
+   */
   getState(key: string): Buffer | undefined
   /** Whether the store can tell, without disk I/O, that `getState` would find nothing. */
   isAbsent(key: string): boolean

@@ -1,5 +1,6 @@
 import { assert, type Log, RingsetError } from '@ringset/base'
 import type { Background } from '@ringset/base/collections'
+import { damagedKey } from '../replica/row-format.ts'
 import type {
   RecoveredReplica,
   ReplicaStore,
@@ -140,8 +141,15 @@ export class LevelReplicaStore implements ReplicaStore, BatchSource {
       return this.#rows.get(key)
     } catch (error) {
       if (this.#passesOver(error as Error, { key })) return undefined
+      if (this.#isOnlyCopy && damagedKey(error) !== undefined) throw error
       throw this.#unreadable(error as Error)
     }
+  }
+
+  /** Whether no other replica could replace the rows, so that a restart would repair nothing. */
+  get #isOnlyCopy(): boolean {
+    const { voters = [], outgoing = [] } = this.#state.membership ?? {}
+    return voters.length === 1 && outgoing.length === 0
   }
 
   isAbsent(key: string): boolean {
@@ -170,7 +178,7 @@ export class LevelReplicaStore implements ReplicaStore, BatchSource {
   }
 
   readRange(range: RowRange, done: (page: RowPage) => void): void {
-    this.#reads.read(this.#rows.prefix, range, done)
+    this.#reads.read(this.#rows.prefix, range, done, this.#isOnlyCopy)
   }
 
   /** Estimates the on-disk size of the rows between two keys, excluding recent writes. */
@@ -453,12 +461,21 @@ export class LevelReplicaStore implements ReplicaStore, BatchSource {
     let sizeBytes = 0
     for (const key of rows.keys()) {
       if (rows.get(key) !== undefined || ++this.#deletions % sampleEvery !== 0) continue
-      sizeBytes += sampleEvery * (key.length + (this.getState(key)?.length ?? 0))
+      sizeBytes += sampleEvery * (key.length + this.#sizeOf(key))
     }
     if (sizeBytes === 0) return
     const { keys, generation } = this.#state
     const range = keys.rowRange(generation, generation + 1)
     this.#afterNextWrite.push(() => this.#parts.sweeper.rowsDeleted(range, sizeBytes))
+  }
+
+  #sizeOf(key: string): number {
+    try {
+      return this.getState(key)?.length ?? 0
+    } catch (error) {
+      if (damagedKey(error) === undefined) throw error
+      return 0
+    }
   }
 
   #sweepRowsLater(generation: number): void {
@@ -490,7 +507,7 @@ export class LevelReplicaStore implements ReplicaStore, BatchSource {
       ? new RingsetError(
           'DATA_DAMAGED',
           'the stored rows cannot be read back',
-          { group: name },
+          { group: name, row: damagedKey(error) },
           error
         )
       : storageError(error)

@@ -15,6 +15,8 @@ interface RangeReadParts {
   readonly prefix: Buffer
   /** Whether to continue without the unreadable data. */
   passesOver(error: Error, where: Unreadable): boolean
+  /** Whether a row that fails its checksum is returned empty, instead of failing the read. */
+  readonly emptiesDamaged: boolean
 }
 
 /** A store's in-flight range reads. */
@@ -37,8 +39,13 @@ export class RangeReads {
   }
 
   /** @param prefix the prefix of the rows' database keys. */
-  read(prefix: Buffer, range: RowRange, done: (page: RowPage) => void): void {
-    const parts = { level: this.#level, passesOver: this.#passesOver, prefix }
+  read(
+    prefix: Buffer,
+    range: RowRange,
+    done: (page: RowPage) => void,
+    emptiesDamaged: boolean
+  ): void {
+    const parts = { level: this.#level, passesOver: this.#passesOver, prefix, emptiesDamaged }
     const reading = readLevelRange(parts, range).then(
       page => {
         if (!this.#closed) done(page)
@@ -66,11 +73,12 @@ async function readLevelRange(parts: RangeReadParts, range: RowRange): Promise<R
   for await (const slice of slicesOf(parts, range)) {
     for (const [rowKey, sealed] of slice) {
       const key = rowKey.toString('utf8', prefix.length)
-      const value = unseal(rowKey, sealed)
+      let value = unseal(rowKey, sealed)
       if (value === undefined) {
         const error = rowDamaged(key)
-        if (!passesOver(error, { key })) throw error
-        continue
+        if (passesOver(error, { key })) continue
+        if (!parts.emptiesDamaged) throw error
+        value = Buffer.alloc(0)
       }
       bytes += key.length + value.length
       if (rows.length > 0 && bytes > range.maxBytes) {
