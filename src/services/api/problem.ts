@@ -58,7 +58,7 @@ export const statusCodes: Readonly<Record<number, readonly ErrorCode[]>> = {
   413: ['REQUEST_TOO_LARGE', 'BODY_TOO_LARGE'],
   422: ['IDEMPOTENCY_KEY_REUSED'],
   429: ['RATE_LIMITED', 'ROOM_BUSY'],
-  500: ['INTERNAL', 'HANDLER_FAILED', 'HANDLER_CRASHED'],
+  500: ['INTERNAL', 'DATA_DAMAGED', 'HANDLER_FAILED', 'HANDLER_CRASHED'],
   503: [
     'OVERLOADED',
     'SET_UNAVAILABLE',
