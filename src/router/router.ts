@@ -112,7 +112,7 @@ export class Router extends KernelRole<FullTerm> {
   }
 
   measureDeletion(limits: DeletionLimits, done: (extent: DeletionExtent) => void): void {
-    measureDeletion(this.term, limits, done)
+    this.term.damage.run(() => measureDeletion(this.term, limits, done))
   }
 
   /** Measures a subset of the given slots. Slots that this set does not hold are skipped. */
@@ -120,16 +120,16 @@ export class Router extends KernelRole<FullTerm> {
     const { machine, rows } = this.term
     const isHere = (slot: number): boolean =>
       ['owned', 'sealed'].includes(machine.ownership.state(rows, slot))
-    scanSlots(this.term, slots.filter(isHere), done)
+    this.term.damage.run(() => scanSlots(this.term, slots.filter(isHere), done))
   }
 
   /** Estimates the conversations that would move with a slot. */
   measureSessions(slot: number, done: (found: MovingSessions) => void): void {
-    sampleSessions(this.term, slot, done)
+    this.term.damage.run(() => sampleSessions(this.term, slot, done))
   }
 
   arrivals(slots: readonly number[]): SlotArrival[] {
-    return this.term.mover.arrivals(slots)
+    return this.term.damage.run(() => this.term.mover.arrivals(slots)) ?? []
   }
 
   /** The slots that cannot leave this set. Empty unless this replica is the leader. */

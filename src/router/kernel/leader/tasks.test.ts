@@ -1,7 +1,9 @@
 import { atOnce } from '@ringset/base/collections'
+import { rowDamage } from '@ringset/raft'
 import { describe, expect, it } from 'vitest'
+import { asDamage } from '../state/rows/row-damage.ts'
 import { concurrently, eachPage, eachSlot, resultOf, retry } from './steps.ts'
-import { idle, Signal, type Steps, Tasks, untilNewTable } from './tasks.ts'
+import { damagedRetryMs, idle, Signal, type Steps, Tasks, untilNewTable } from './tasks.ts'
 
 function harness() {
   const world = { nowMs: 0, isOpen: true, table: {} as object | undefined, isSpent: false }
@@ -19,8 +21,9 @@ function harness() {
     background,
     flushIn() {}
   }
-  const tasks = new Tasks(env as never, () => world.isOpen)
   const seen: unknown[] = []
+  const report = (error: unknown) => asDamage(error, 'last')
+  const tasks = new Tasks(env as never, () => world.isOpen, report)
   /** Ticks every 10 ms. */
   const pass = (ms = 10): void => {
     for (let left = ms; left > 0; left -= 10) {
@@ -303,5 +306,51 @@ describe('steps', () => {
     ownership.changes++
     expect(visited()).toEqual([1, 2, 3])
     expect(seen).toHaveLength(6)
+  })
+})
+
+describe('steps that meet a damaged row', () => {
+  const damage = rowDamage('key', 'garbled')
+  function* failing(): Steps {
+    yield 0
+    throw damage
+  }
+
+  it('make their task rest before it starts again', () => {
+    const { tasks, seen, pass } = harness()
+    tasks.add({
+      *run() {
+        seen.push('run')
+        yield* failing()
+      }
+    })
+    pass(damagedRetryMs)
+    expect(seen).toHaveLength(1)
+    pass(1_000)
+    expect(seen).toHaveLength(2)
+  })
+
+  it('fail their parent, after the other branches have ended', () => {
+    const { tasks, seen, pass } = harness()
+    function* other(): Steps {
+      yield 50
+      seen.push('other')
+    }
+    function* parent(): Steps {
+      yield [failing(), other()]
+      seen.push('complete')
+    }
+    const job = tasks.start(parent(), { onDamage: error => seen.push(error) })
+    pass(100)
+    expect(seen).toEqual(['other', damage])
+    expect(job).toMatchObject({ isDone: true, damage })
+  })
+
+  it('fail the read that waits for them', () => {
+    const { tasks, pass } = harness()
+    const read = tasks.within(1_000, failing())
+    read.next().value?.(() => {})
+    pass(100)
+    expect(() => read.next()).toThrow(damage)
   })
 })
