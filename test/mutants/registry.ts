@@ -1,4 +1,5 @@
 import { reachingCore } from './core-of.ts'
+import { damageMutants } from './damaged-rows.ts'
 import { startMutants } from './device-starts.ts'
 import { disputeMutants } from './disputes.ts'
 import { groupMutants } from './groups.ts'
@@ -30,6 +31,7 @@ export const mutants: readonly Mutant[] = [
   ...membershipMutants,
   ...readMutants,
   ...storageMutants,
+  ...damageMutants,
   ...messageMutants,
   ...channelMutants,
   ...moveMutants,

@@ -259,7 +259,7 @@ class Run {
 
   /** The violation to report if the current state persists. */
   #problem(world: World): SimFailure | undefined {
-    const missing = this.#missing(world)
+    const missing = world.rowDamage.problem() ?? this.#missing(world)
     if (missing !== undefined) return new SimFailure('liveness', missing)
     const undrained = workInDrainedZones(world)
     if (undrained !== undefined) return new SimFailure('drain', undrained)

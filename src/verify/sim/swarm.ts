@@ -48,6 +48,7 @@ const newcomersKind = 'addReplica'
 const usersKind = 'changeUsers'
 const zonesKind = 'drainZone'
 const tenantsKind = 'changeTenants'
+const rowsKind = 'rowDamage'
 export type FaultKind =
   | (typeof faultKinds)[number]
   | (typeof operationKinds)[number]
@@ -55,6 +56,7 @@ export type FaultKind =
   | (typeof slowKinds)[number]
   | (typeof scarceKinds)[number]
   | (typeof lateKinds)[number]
+  | typeof rowsKind
   | typeof setsKind
   | typeof newcomersKind
   | typeof usersKind
@@ -191,7 +193,8 @@ export const defaultShape: ClusterShape & Pick<Swarm, 'tickMs'> = {
 /** Faults that change the members or the disks of a set, or whose checks allow no loss of data. */
 const notWithRollback: readonly FaultKind[] = [
   ...(['logDamage', 'wipe', 'newDisk', 'oldDisk', 'crashInstall', 'changeMembers'] as const),
-  ...(['lateRepeat', setsKind, newcomersKind, usersKind, zonesKind, tenantsKind] as const)
+  ...(['lateRepeat', setsKind, newcomersKind, usersKind, zonesKind, tenantsKind] as const),
+  rowsKind
 ]
 
 /** The properties of each world with a rollback. The checks of these features allow no loss. */
@@ -252,7 +255,7 @@ export function checkedSwarm(swarm: Swarm): Swarm {
 
 /**
  * Draws the world for a seed. One world in eight rolls back a set, and another one in eight rolls
- * back arbitrary nodes.
+ * back arbitrary nodes. A third one may damage rows.
  */
 export function drawSwarm(seed: number): Swarm {
   const swarm = drawWithoutRollback(seed)
@@ -262,6 +265,7 @@ export function drawSwarm(seed: number): Swarm {
     const faults = swarm.faults.filter(({ kind }) => !isExcluded(kind, 'any'))
     return { ...swarm, ...withTimeTravel, rollback: 'any', faults }
   }
+  if (eighth === 6) return withRowDamage(swarm)
   if (eighth > 0) return swarm
   const rollback = pick(random, ['connected', 'isolated'] as const)
   return {
@@ -271,6 +275,17 @@ export function drawSwarm(seed: number): Swarm {
     rollback,
     faults: swarm.faults.filter(({ kind }) => !isExcluded(kind, rollback))
   }
+}
+
+/**
+ * Adds the fault `rowDamage`, unless a damaged row could reach a majority before anything has read
+ * it: by a snapshot or a move, or because the other replicas leave.
+ */
+function withRowDamage(swarm: Swarm): Swarm {
+  if (swarm.trailingEntries < 10_000 || swarm.lasting || swarm.mixed) return swarm
+  const copying = [...notWithRollback, 'moveSlots', 'abortMove']
+  const faults = swarm.faults.filter(({ kind }) => !copying.includes(kind))
+  return { ...swarm, faults: [...faults, { kind: rowsKind, everyMs: 1_000 }] }
 }
 
 function drawWithoutRollback(seed: number): Swarm {

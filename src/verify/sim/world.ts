@@ -10,6 +10,7 @@ import { buildRoles } from './cluster/sim-roles.ts'
 import type { Rollback } from './context.ts'
 import { Coverage } from './coverage-points.ts'
 import { noteText } from './explain.ts'
+import { RowDamage } from './faults/row-damage.ts'
 import { StepKiller } from './faults/step-killer.ts'
 import { SimGroups } from './groups/sim-groups.ts'
 import { SimHistory } from './history.ts'
@@ -58,6 +59,7 @@ export class World {
   readonly roomWatch = new RoomWatch()
   readonly contactWatch = new ContactWatch()
   readonly stepKiller: StepKiller | undefined
+  readonly rowDamage: RowDamage = new RowDamage(this)
   readonly history: SimHistory
   readonly network: SimNetwork
   readonly gates: SimGates

@@ -100,6 +100,14 @@ export class SimDrive {
     this.disk.damage(lose, 'damaged by the simulation')
   }
 
+  /** Overwrites a row. */
+  damageRow(group: string, key: string, value: Buffer): void {
+    const store = this.disk.group(group)
+    const rows = new Map([[key, value]])
+    store.write({ rows, applied: store.recovered.applied, sync: true }, () => {})
+    this.disk = this.disk.crash(1)
+  }
+
   /** Replaces the data with an earlier copy. */
   restore(copy: MemoryDisk): void {
     this.#process.note('oldDisk')

@@ -1,5 +1,5 @@
 import { Arbiter } from '@ringset/arbiter'
-import { Prng } from '@ringset/base'
+import { errorCodes, Prng } from '@ringset/base'
 import { crc32 } from '@ringset/base/encoding'
 import { defaultLogicLimits, Logic } from '@ringset/logic'
 import {
@@ -10,6 +10,7 @@ import {
   observerEndpoint,
   type RoleEnv
 } from '@ringset/protocol'
+import type { Packet } from '@ringset/protocol/packets'
 import {
   createReplica,
   type RaftConfig,
@@ -140,6 +141,14 @@ export function buildRoles(process: NodeProcess, { id, address, roles }: NodePla
   }
 }
 
+/**
+ * The simulated users take every final refusal for a defect. Damage is repaired from the other
+ * replicas, so its refusals are dropped: the caller retries, and must be served in the end.
+ * `ReplicaWatch` checks that the damage is real.
+ */
+const isDamageRefusal = (sent: Packet): boolean =>
+  sent.kind === 'ERROR' && sent.payload.code === errorCodes.DATA_DAMAGED.number
+
 /** The environment of a role, with observers for its packets and logs. */
 function envOf(process: NodeProcess, plan: RolePlan): RoleEnv {
   const env = process.env(endpointOf(plan))
@@ -152,7 +161,7 @@ function envOf(process: NodeProcess, plan: RolePlan): RoleEnv {
     send: (to, asked) => {
       const route = { process, from: env.self, to }
       const sent = tampering.packet === undefined ? asked : tampering.packet(asked, route)
-      if (sent === undefined) return true
+      if (sent === undefined || isDamageRefusal(sent)) return true
       trafficWatch.sent(env.self, to, sent)
       transferWatch?.sent(env.self, to, sent)
       if (strange !== false) strange.sent(env.self, to, sent)

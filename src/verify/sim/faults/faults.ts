@@ -108,6 +108,9 @@ export class Fault {
       case 'newDisk':
         this.#disturbDisk(kind, node, forMs)
         break
+      case 'rowDamage':
+        this.#damageRow(node, forMs)
+        break
       case 'crashInstall':
         this.#crashInstall(node)
         break
@@ -271,6 +274,15 @@ export class Fault {
     else if (kind === 'logDamage') node.drive.damageLog(entries => this.#random.below(entries + 1))
     else node.drive.wipe()
     this.#startLater(node, forMs)
+  }
+
+  /** Has a node store its buffered rows first, because recent rows are the ones in use. */
+  #damageRow(node: SimProcess, forMs: number): void {
+    if (!node.alive || node.paused) return
+    for (const { api } of node.replicas) api.openSnapshot(source => source?.close(), true)
+    this.#after(100, () => {
+      if (this.#world.rowDamage.strike(node, this.#random)) this.#startLater(node, forMs)
+    })
   }
 
   /** Changes a group's membership, and sometimes crashes the leader before the change completes. */
