@@ -67,7 +67,10 @@ export function statusLines(picture: Picture, withRates: boolean): string[] {
 
 function comparedLines({ arbiter, sets }: ClusterStatus): string[] {
   const active = sets.filter(({ state }) => state !== 'lost' && state !== 'unlisted')
-  const text = comparedText([arbiter, ...active.map(({ router }) => router)])
+  const text = comparedText([
+    ...active.map(({ id, router }) => ({ name: `set ${id}`, view: router })),
+    { name: 'the arbiter group', view: arbiter }
+  ])
   return text ? [sentence(text)] : []
 }
 

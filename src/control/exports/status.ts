@@ -50,6 +50,7 @@ export {
   comparisonView,
   findingText,
   heldSlotTexts,
+  needsChoice,
   nodesJudged,
   type PassView,
   verdictsText

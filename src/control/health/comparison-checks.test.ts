@@ -39,9 +39,12 @@ it('does not show a replica as equal that joined after the last pass', () => {
   const last = passWith({ number: 2, covered: [1, 2] })
   const group = groupWith({ last, lastDiffering }, [1, 2, 4])
   expect(verdictsText(group.comparison)).toBe('equal on n1, n2; not compared yet on n4')
-  expect(comparedText([group])).toMatch(/on n1, n2; not compared yet in 1 group: n4$/)
+  expect(comparedText([{ name: 'set s1', view: group }])).toMatch(
+    /on n1, n2; not compared yet: n4 in set s1$/
+  )
   expect(findings(group)).toEqual([expect.stringContaining('on n1, n2 are equal again')])
-  expect(comparedText([groupWith({})])).toBe('the replicas have not been compared yet')
+  const never = { name: 'set s2', view: groupWith({}) }
+  expect(comparedText([never])).toBe('the replicas have not been compared yet')
 })
 
 it('reports undecided rows of a pass that has not recorded its replicas', () => {

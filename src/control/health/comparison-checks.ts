@@ -5,6 +5,7 @@ import {
   endText,
   findingText,
   heldSlotTexts,
+  needsChoice,
   nodesJudged,
   type PassView
 } from '../interface/views/comparison-view.ts'
@@ -31,12 +32,9 @@ function openDifference(comparison: ComparisonView): PassView | null {
   return [running, last, lastDiffering].find(pass => pass?.differingRows) ?? null
 }
 
-/** Whether the replicas cannot tell which of them is right. */
-function isUndecided(comparison: ComparisonView, { replicas }: RaftGroupView): boolean {
-  const outvoted = nodesJudged(comparison, 'outvoted')
-  const isAllWrong = replicas.every(({ node, voter }) => !voter || outvoted.includes(node))
-  const hasUndecided = (openDifference(comparison)?.undecidedRows ?? 0) > 0
-  return hasUndecided || isAllWrong || nodesJudged(comparison, 'disputed').length > 0
+/** Whether no replica will be rebuilt without an operator. */
+function isUndecided(pass: PassView, view: RaftGroupView): boolean {
+  return pass.undecidedRows > 0 || needsChoice(view)
 }
 
 /** Names the replicas whose verdict is older than the last pass. */
@@ -58,7 +56,7 @@ export const comparisonChecks: Check[] = topic('comparison', {
     remedy: `the replica is rebuilt as soon as all other replicas of its group are healthy. Check its disk and memory (${guide})`,
     find: perGroup((comparison, view) => {
       const pass = openDifference(comparison)
-      if (pass === null || isUndecided(comparison, view)) return false
+      if (pass === null || isUndecided(pass, view)) return false
       return `differ: ${differenceText(pass)}${standingText(comparison, pass)}`
     })
   },
@@ -68,7 +66,7 @@ export const comparisonChecks: Check[] = topic('comparison', {
     remedy: `nothing is overwritten: snapshots, splits and moves of the differing rows wait. Start any replica that is down, or choose the right one with \`ringset set replica compare SET --trust REPLICA\` (${guide})`,
     find: perGroup((comparison, view) => {
       const pass = openDifference(comparison)
-      if (pass === null || !isUndecided(comparison, view)) return false
+      if (pass === null || !isUndecided(pass, view)) return false
       return `disagree: ${differenceText(pass)}${standingText(comparison, pass)}`
     })
   },

@@ -2,6 +2,7 @@ import { counted } from '@ringset/base'
 import {
   type ClusterStatus,
   heldSlotTexts,
+  needsChoice,
   type OutboxView,
   type SetView
 } from '@ringset/control/status'
@@ -17,6 +18,22 @@ export function moveWaits({ sets, moves }: ClusterStatus): string[] {
     if (involved.has(set.id) && set.router.leader === null) return [`${set.id} has no leader`]
     return [...heldSlotTexts(set), ...(targets.has(set.id) ? remainsOf(set) : [])]
   })
+}
+
+/**
+ * Reasons why these moves cannot end without an operator. Empty if one of them still can. The
+ * status counts the held slots of each set, but does not list them.
+ */
+export function standstill({ sets }: ClusterStatus, moves: readonly { from: string }[]): string[] {
+  const origins = sets.filter(({ id }) => moves.some(({ from }) => from === id))
+  const isStuck = ({ id, router, heldSlots = [] }: SetView): boolean => {
+    const lasting = heldSlots.filter(
+      ({ reason }) => reason === 'damaged' || (reason !== 'unanswered' && needsChoice(router))
+    )
+    const held = lasting.reduce((sum, { count }) => sum + count, 0)
+    return held >= moves.filter(({ from }) => from === id).length
+  }
+  return origins.every(isStuck) ? origins.flatMap(heldSlotTexts) : []
 }
 
 /** The sinks for which the slots of a new tenant, and their parents, may be waiting. */

@@ -29,6 +29,7 @@ import {
   timeLeftMs,
   withSizes
 } from './move-sizes.ts'
+import { standstill } from './move-waits.ts'
 import { MoveWindow } from './move-window.ts'
 
 /** The part of `ClusterControl` needed for slot moves. */
@@ -157,8 +158,8 @@ export class SlotOperator {
   }
 
   /**
-   * Starts the moves and waits until all have finished. Throws the arbiters' errors; moves that
-   * have started then continue.
+   * Starts the moves and waits until all have finished. Throws the arbiters' errors, and
+   * DATA_DAMAGED if all moves wait for an operator. Moves that have started then continue.
    */
   async carry(plan: readonly PlannedMove[], options: CarryOptions = {}): Promise<MoveReport> {
     const { wait = true, signal, finishMs = 0, onProgress } = options
@@ -193,6 +194,7 @@ export class SlotOperator {
       if (signal?.aborted) finishByMs ??= performance.now() + finishMs
       const isStopped = finishByMs && (underWay.length === 0 || performance.now() >= finishByMs)
       if (through || isStopped) break
+      if (next.length === 0) mustNotStandStill(poller.status, underWay)
       const table = await poller.next(underWay.length)
       if (table === undefined) continue
       const owners = ownersOf(table.runs)
@@ -338,4 +340,13 @@ export function planned(table: RoutingTable, targets: ReadonlyMap<number, string
     .map(([slot, to]) => ({ slot, from: owners[slot]!, to }))
     .filter(({ from, to }) => from !== to)
     .sort((a, b) => a.slot - b.slot)
+}
+
+function mustNotStandStill(status: ClusterStatus | undefined, moves: readonly PlannedMove[]): void {
+  const reasons = status === undefined ? [] : standstill(status, moves)
+  if (reasons.length === 0) return
+  throw new RingsetError('DATA_DAMAGED', reasons.join('; '), {
+    remedy:
+      '`ringset doctor` says what to do. The moves that have started continue afterwards, unless you run `ringset set slot abort`.'
+  })
 }

@@ -90,6 +90,9 @@ export function nodesJudged({ verdicts }: ComparisonView, ...wanted: readonly Ve
   return verdicts.flatMap(({ node, verdict }) => (wanted.includes(verdict) ? node : []))
 }
 
+/** The most uncompared groups and replicas that a summary names. */
+const namedMax = 4
+
 const verdictLabels: Readonly<Record<Verdict, string>> = {
   equal: 'equal',
   outvoted: 'outvoted',
@@ -137,22 +140,38 @@ export function endText({ endedAtMs }: PassView): string {
  * Says when the least recently compared of these groups was compared, and on which nodes. Empty if
  * none needs it.
  */
-export function comparedText(groups: readonly { readonly comparison?: ComparisonView }[]): string {
-  const all = groups.flatMap(({ comparison }) =>
-    comparison && comparison.verdicts.length > 1 ? comparison : []
+export function comparedText(
+  groups: readonly {
+    readonly name: string
+    readonly view: { readonly comparison?: ComparisonView }
+  }[]
+): string {
+  const all = groups.flatMap(({ name, view: { comparison } }) =>
+    comparison && comparison.verdicts.length > 1 ? { name, ...comparison } : []
   )
   if (all.length === 0) return ''
   const ended = all.flatMap(({ last }) => last ?? []).sort((a, b) => a.endedAtMs - b.endedAtMs)
   if (ended.length === 0) return 'the replicas have not been compared yet'
-  const listed = (nodes: readonly string[]): string => [...new Set(nodes)].sort().join(', ')
-  const covered = listed(ended.flatMap(pass => pass.covered))
-  const left = all.flatMap(view => {
-    const nodes = view.verdicts.filter(({ node }) => !view.last?.covered.includes(node))
-    return nodes.length > 0 ? [nodes.map(({ node }) => node)] : []
-  })
+  const covered = [...new Set(ended.flatMap(pass => pass.covered))].sort().join(', ')
   const text = `the replicas were last compared at ${endText(ended[0]!)} or later, on ${covered}`
+  const left = all.flatMap(({ name, last, verdicts }) => {
+    if (last === null) return name
+    return verdicts.flatMap(({ node }) => (last.covered.includes(node) ? [] : `${node} in ${name}`))
+  })
   if (left.length === 0) return text
-  return `${text}; not compared yet in ${counted(left.length, 'group')}: ${listed(left.flat())}`
+  const more = left.length > namedMax ? ` and ${left.length - namedMax} more` : ''
+  return `${text}; not compared yet: ${left.slice(0, namedMax).join(', ')}${more}`
+}
+
+/** Whether the replicas cannot tell which of them is right, so that an operator must choose. */
+export function needsChoice(group: {
+  readonly comparison?: ComparisonView
+  readonly replicas: readonly { readonly node: string; readonly voter: boolean }[]
+}): boolean {
+  if (group.comparison === undefined) return false
+  const outvoted = nodesJudged(group.comparison, 'outvoted')
+  const isAllWrong = group.replicas.every(({ node, voter }) => !voter || outvoted.includes(node))
+  return isAllWrong || nodesJudged(group.comparison, 'disputed').length > 0
 }
 
 const holdReasons: Readonly<Record<string, string>> = {
