@@ -16,6 +16,7 @@ import {
   electionNeedsArbiter,
   endlessLease,
   exitsLate,
+  failsLookups,
   movesSlowly,
   offlineWhileNodeDead,
   slowElections,
@@ -71,6 +72,7 @@ export const brokenBuilds: readonly BrokenBuild[] = [
   build('arbiter-down', 'election-needs-arbiter', ['liveness'], electionNeedsArbiter),
   build('leader-kill', 'offline-while-node-dead', ['presence'], offlineWhileNodeDead),
   build('leader-kill', 'lookups-dropped', ['resumed'], dropsLookups),
+  build('leader-kill', 'lookups-fail', ['liveness'], failsLookups),
   {
     ...build('gateway-loss.yaml', 'slow-while-node-dead', ['isolation'], slowWhileNodeDead),
     alsoFails: ['untouched', 'during', 'first-ack-median']

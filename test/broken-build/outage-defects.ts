@@ -1,5 +1,5 @@
 import type { Role } from '@ringset/protocol'
-import type { Packet } from '@ringset/protocol/packets'
+import { answer, errorPayload, type Packet } from '@ringset/protocol/packets'
 import { Router } from '@ringset/router'
 import { Transfer } from '@ringset/transfer'
 import { Leases } from '../../src/router/conversation/users/leader/leases.ts'
@@ -49,6 +49,19 @@ export function dropsLookups(): Tampering {
     if (!isBroken || !isBatch || received.sequence % 2 === 0) onPacket.call(this, from, received)
   }
   return {}
+}
+
+/** While any node is dead, routers answer every other lookup of several users with an error. */
+export function failsLookups(): Tampering {
+  const isNodeDead = whileNodeDead()
+  let count = 0
+  return {
+    packet: sent => {
+      const isBatch = sent.kind === 'LOOKUP_OK' && sent.payload.users.length > 3
+      if (!isBatch || !isNodeDead() || count++ % 2 === 0) return sent
+      return answer(sent, 'ERROR', errorPayload('INTERNAL'))
+    }
+  }
 }
 
 /** Routers wait 900 ms after the loss of a peer before they start an election. */

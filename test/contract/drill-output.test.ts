@@ -55,6 +55,25 @@ it('claims liveness only for the faults and requests that could have violated it
   expect(lasting).not.toContain('not tested: liveness')
 })
 
+it('refutes liveness if lookups fail that could be served, unless a delay may explain it', () => {
+  const lasting = { ...kill, undoneMs: 16_000, repairedMs: 16_000 }
+  const lookupsWith = (error: string, untilMs = 16_000) =>
+    Array.from({ length: (untilMs - 6_000) / 250 }, (_, i) => {
+      const lookup = { uid: 's1', set: 's1', isBackend: true, atMs: 6_000 + 250 * i, ms: 1 }
+      return i % 2 === 0 ? lookup : { ...lookup, error }
+    })
+  const run = { faults: [lasting], samples: traffic(6_000, 6_200, 20_000), endMs: 20_000 }
+  const refuted = /^FAILED +liveness: .* 4 ended in an error.*^refuted: Users who.*time: fail/ms
+  expect(textOf({ ...run, lookups: lookupsWith('INTERNAL') })).toMatch(refuted)
+  expect(textOf({ ...run, lookups: lookupsWith('TIMEOUT') })).toMatch(refuted)
+  const holds = /^holds: Users who/m
+  expect(textOf({ ...run, lookups: lookupsWith('INTERNAL', 14_000) })).toMatch(holds)
+  const faults = [lasting, { ...lasting, action: 'moveSlots' as const, nodes: [] }]
+  expect(textOf({ ...run, faults, lookups: lookupsWith('TIMEOUT') })).toMatch(holds)
+  const samples = run.samples.map(one => ({ ...one, ackedMs: one.ackedMs + 1_500 }))
+  expect(textOf({ ...run, samples, lookups: lookupsWith('TIMEOUT') })).toMatch(holds)
+})
+
 it('does not pass if a claim had no data', () => {
   const { judgement } = facts()
   const checks = judgement.checks.map(one =>

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { judgeLiveness, sparesOthers, testedKinds, type Wait } from './liveness.ts'
+import { judgeLiveness, sparesOthers, testedKinds, type Wait, wereSetsServing } from './liveness.ts'
 import type { TimedFaults } from './reachability.ts'
 import { clients, dutyOf, type Faults, type Layout } from './reachability.ts'
 
@@ -119,6 +119,30 @@ describe('with a bound of 8 s and a heartbeat of 10 s', () => {
     expect(late([], ...errors)).toBe(1)
     expect(late([], ...errors, wait(5, 5))).toBe(0)
     expect(late([{ crashed: ['a'], ...period(9.5, 60) }], ...errors)).toBe(0)
+  })
+
+  it.each<[string, TimedFaults[], number, number]>([
+    ['without a fault', [], 1, 1],
+    ['during a failover', [{ crashed: ['a'], ...minute }], 8, 0],
+    ['after a failover', [{ crashed: ['a'], ...minute }], 8.1, 1],
+    ['after a restart', [{ crashed: ['a'], ...minute }], 68, 0],
+    ['during a failover elsewhere', [{ crashed: ['x'], ...minute }], 1, 1],
+    ['before a silent gateway is noticed', [{ silent: ['a'], ...minute }], 18, 0],
+    ['after a silent gateway is noticed', [{ silent: ['a'], ...minute }], 18.1, 1],
+    ['without a majority', [{ crashed: ['a', 'b'], ...minute }], 50, 0],
+    ['soon after an outage', [{ crashed: ['a', 'b'], ...minute }], 78, 0],
+    ['under pressure', [{ degraded: ['a'], ...minute }], 50, 0]
+  ])('judges one error between successes %s', (_, faults, at, count) => {
+    const waits = [wait(at - 1, at - 1), wait(at, at, { outcome: 'failed' }), wait(at + 1, at + 1)]
+    expect(judgeLiveness(layout, faults, waits, timeouts).failed).toHaveLength(count)
+  })
+
+  it('takes only prompt sends in the same sets as evidence of service', () => {
+    const failed = wait(10, 12, { kind: 'lookup', outcome: 'failed' })
+    const elsewhere = wait(10, 15, { sets: ['s1', 's2'] })
+    expect(wereSetsServing(failed, [wait(11, 11.1), elsewhere])).toBe(true)
+    expect(wereSetsServing(failed, [wait(11, 11.1), wait(10, 12)])).toBe(false)
+    expect(wereSetsServing(failed, [wait(9.5, 9.6), elsewhere])).toBe(false)
   })
 })
 

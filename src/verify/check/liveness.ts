@@ -7,6 +7,9 @@
  * returns the required level of service in each phase. A request's clock runs only while the
  * request can be served, and restarts after a phase in which it could not. Faults on other nodes,
  * such as the arbiters, justify a delay only after a whole set has restarted (`blindStarts`).
+ *
+ * An error is not service either. It is excused only while the cluster may still be recovering from
+ * the start of its phase, which takes as long as a request may wait.
  */
 
 import { getOrInsert } from '@ringset/base/collections'
@@ -31,6 +34,8 @@ export interface Wait extends Needs {
   /** When the wait ended or, if it is still open, when the observation ended. */
   readonly untilMs: number
   readonly outcome: 'done' | 'failed' | 'open'
+  /** The error code of a failed request, if it is known. */
+  readonly error?: string | undefined
 }
 
 /** The timeouts from which the bound is derived. */
@@ -61,6 +66,8 @@ export interface LivenessResult {
   readonly judged: number
   /** The violations, longest first. */
   readonly overdue: readonly Overdue[]
+  /** The requests that ended in an error although they could be served, unless they are overdue. */
+  readonly failed: readonly Wait[]
   /** Waits that exceeded the bound in a partial partition. They are not violations. */
   readonly unmasked: readonly Overdue[]
 }
@@ -74,6 +81,8 @@ interface Phase {
 
 /** The number of elections that a failover may need, because votes can split. */
 const elections = 3
+/** A send that completes within this time shows that its sets are serving. */
+const promptMs = 1_000
 
 /** The time to detect a failed leader and to elect another. */
 function failoverMs({ linkMs, electionMinMs }: Timeouts): number {
@@ -95,23 +104,26 @@ export function judgeLiveness(
   const withWaits = [...faults, ...blindStarts(layout, faults, failoverMs(timeouts))]
   let judged = 0
   const found: Overdue[] = []
+  const failed: Wait[] = []
   for (const alike of classesOf(waits)) {
     alike.sort((a, b) => a.untilMs - b.untilMs)
     const phases = phasesOf(layout, withWaits, alike[0]!)
     const owed = phases.filter(isOwed)
     const doneMs = alike.flatMap(({ outcome, untilMs }) => (outcome === 'done' ? untilMs : []))
-    for (const wait of withRetries(alike, phases)) {
+    for (const [request, wait] of withRetries(alike, phases)) {
       if (owed.some(phase => phase.fromMs <= wait.untilMs && phase.untilMs > wait.fromMs)) judged++
-      if (wait.untilMs - wait.fromMs <= boundMs(timeouts)) continue
-      const periods = [...overduePeriods(wait, phases, doneMs, timeouts)]
+      const isLong = wait.untilMs - wait.fromMs > boundMs(timeouts)
+      const periods = isLong ? [...overduePeriods(wait, phases, doneMs, timeouts)] : []
       const worst = periods.findLast(({ duty }) => duty !== 'partial') ?? periods[0]
       if (worst !== undefined) found.push(worst)
+      else if (hasFailedAfterRecovery(request, phases, timeouts)) failed.push(request)
     }
   }
   found.sort((a, b) => b.untilMs - b.fromMs - (a.untilMs - a.fromMs))
   return {
     judged,
     overdue: found.filter(({ duty }) => duty !== 'partial'),
+    failed: failed.sort((a, b) => a.untilMs - b.untilMs),
     unmasked: found.filter(({ duty }) => duty === 'partial')
   }
 }
@@ -162,17 +174,44 @@ export function sparesOthers({ fromMs, untilMs }: Overdue, waits: readonly Wait[
     quartersMs[quarter]?.push(wait.untilMs - wait.fromMs)
   }
   return quartersMs.every(
-    timesMs => timesMs.filter(ms => ms <= 1_000).length >= Math.max(0.9 * timesMs.length, 1)
+    timesMs => timesMs.filter(ms => ms <= promptMs).length >= Math.max(0.9 * timesMs.length, 1)
   )
 }
+
+/**
+ * Whether the sets of a failed request were serving at the time: sends that need no other set were
+ * made within a second of it, and all completed promptly. A caller that gives up before the bound
+ * also gets errors from a lack of CPU time, or from an election that no fault caused. Both would
+ * have delayed those sends.
+ */
+export function wereSetsServing(failed: Wait, waits: readonly Wait[]): boolean {
+  const sends = waits.filter(
+    ({ kind, sets, fromMs, untilMs }) =>
+      kind === 'send' &&
+      fromMs <= failed.untilMs + promptMs &&
+      untilMs >= failed.fromMs - promptMs &&
+      sets.every(set => failed.sets.includes(set))
+  )
+  const isPrompt = ({ fromMs, untilMs }: Wait): boolean => untilMs - fromMs <= promptMs
+  const isMeanwhile = ({ outcome, fromMs }: Wait) => outcome === 'done' && fromMs >= failed.fromMs
+  return sends.some(isMeanwhile) && sends.every(isPrompt)
+}
+
+/** Describes a request that ended in an error, with its time in seconds since `startMs`. */
+export function failedText({ kind, who, sets, untilMs, error }: Wait, startMs = 0): string {
+  const how = error === undefined ? '' : ` with ${error}`
+  return `a ${kind} of ${who} failed${how} at ${seconds(untilMs - startMs)}, while ${setsText(sets)} could serve it`
+}
+
+const seconds = (ms: number): string => `${(ms / 1_000).toFixed(1)} s`
+const setsText = (sets: readonly string[]): string => [...new Set(sets)].join(' and ')
 
 /** Describes a violation, with its time in seconds since `startMs`. */
 export function overdueText(overdue: Overdue, startMs = 0): string {
   const { wait, duty, fromMs, untilMs, limitMs } = overdue
-  const seconds = (ms: number): string => `${(ms / 1_000).toFixed(1)} s`
   const what = wait.outcome === 'failed' ? 'kept failing' : 'waited'
   const how = duty === 'progress' ? ' without any progress' : ''
-  const sets = [...new Set(wait.sets)].join(' and ')
+  const sets = setsText(wait.sets)
   return `a ${wait.kind} of ${wait.who} ${what}${how} for ${seconds(untilMs - fromMs)} from ${seconds(fromMs - startMs)} on, while ${sets} could serve it; limit: ${seconds(limitMs)}`
 }
 
@@ -205,22 +244,33 @@ function phasesOf(layout: Layout, faults: readonly TimedFaults[], needs: Needs):
 
 /**
  * Merges a caller's consecutive failures within one phase into a single wait, as if the caller had
- * retried. A fast error does not count as service.
+ * retried. A fast error does not count as service. Yields each request with its merged wait.
  */
-function* withRetries(waits: readonly Wait[], phases: readonly Phase[]): Generator<Wait> {
+function* withRetries(
+  waits: readonly Wait[],
+  phases: readonly Phase[]
+): Generator<[request: Wait, merged: Wait]> {
   const failingSinceMs = new Map<string, number>()
   for (const wait of waits) {
     if (wait.outcome !== 'failed') {
       failingSinceMs.delete(wait.who)
-      yield wait
+      yield [wait, wait]
       continue
     }
     const phase = phases.find(({ untilMs }) => untilMs > wait.untilMs)!
     const sinceMs = failingSinceMs.get(wait.who) ?? wait.fromMs
     const fromMs = sinceMs < phase.fromMs ? wait.fromMs : Math.min(sinceMs, wait.fromMs)
     failingSinceMs.set(wait.who, fromMs)
-    yield { ...wait, fromMs }
+    yield [wait, { ...wait, fromMs }]
   }
+}
+
+/** Whether a request failed so late in its phase that one from the phase's start was overdue. */
+function hasFailedAfterRecovery(wait: Wait, phases: readonly Phase[], timeouts: Timeouts): boolean {
+  if (wait.outcome !== 'failed') return false
+  const { duty, fromMs } = phases.find(({ untilMs }) => untilMs > wait.untilMs)!
+  if (duty !== 'prompt' || wait.fromMs < fromMs) return false
+  return !overduePeriods({ ...wait, fromMs }, phases, [], timeouts).next().done
 }
 
 /** @param doneMs the completion times of requests in the same class, in ascending order. */

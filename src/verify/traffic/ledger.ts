@@ -43,7 +43,8 @@ export interface LedgerRow extends Readonly<Record<Outcome, number>> {
   readonly kind: OperationKind
 }
 
-const codeOf = (error: unknown): string => (error instanceof RingsetError ? error.code : 'INTERNAL')
+export const codeOf = (error: unknown): string =>
+  error instanceof RingsetError ? error.code : 'INTERNAL'
 
 /** Counts the outcomes of operations. A drill's claims quote these counts as their evidence. */
 export class Ledger {

@@ -1,6 +1,7 @@
 import { pause } from '@ringset/base/async'
 import { allAnswered, LogicClient } from '@ringset/sdk/internal/backend'
 import type { HistoryRecorder } from '../../traffic/history-recorder.ts'
+import { codeOf } from '../../traffic/ledger.ts'
 import type { ReadSample } from '../../traffic/message-sample.ts'
 import type { PresenceLog } from './presence-log.ts'
 
@@ -52,11 +53,14 @@ export class PresenceWatch {
       isLast = signal.aborted
       const askedMs = performance.now()
       const record = this.#history.presence.lookup(askedMs)
+      let error: string | undefined
       const users = await this.#history.ledger
         .track('look up users', this.#client.lookup(uids).then(allAnswered))
-        .catch(() => undefined)
+        .catch(failure => {
+          error = codeOf(failure)
+          return undefined
+        })
       const timing = { atMs: askedMs, ms: performance.now() - askedMs }
-      const error = users === undefined ? 'failed' : undefined
       this.lookups.push({ uid: `the users of ${set}`, set, isBackend: true, ...timing, error })
       if (users !== undefined) this.#log.answered(group, askedMs, users)
       for (const { uid, routes } of users ?? []) record(uid, routes)

@@ -34,7 +34,7 @@ const others: Readonly<Record<string, string>> = {
   recovery: 'the cluster did not recover',
   serving: 'messages were not accepted at the end',
   delivery: 'connected devices received messages late',
-  liveness: 'users who could have been served waited too long',
+  liveness: 'users who could have been served waited too long or got errors',
   service: 'messaging features did not work',
   features: 'groups, edits, sign-ins or files did not work',
   program: 'your program failed',

@@ -2,12 +2,15 @@ import { counted } from '@ringset/base'
 import type { ClusterConfig } from '@ringset/control/config'
 import {
   boundMs,
+  failedText,
   judgeLiveness,
+  type Overdue,
   overdueText,
   sparesOthers,
   type Timeouts,
   testedKinds,
-  type Wait
+  type Wait,
+  wereSetsServing
 } from '#check/liveness.ts'
 import type { TimedFaults } from '#check/reachability.ts'
 import { clients, type Faults, type Layout } from '#check/reachability.ts'
@@ -17,7 +20,7 @@ import { causeOf } from '../../observe/cpu-usage.ts'
 import { isOperation, movesSlots } from '../../scenario.ts'
 import { duration } from '../page/report-html.ts'
 import { type FaultRecord, isInjected } from '../recovery.ts'
-import { examplesMax, type ReportCheck, type RunFacts } from '../report-checks.ts'
+import { examplesMax, isTemporary, type ReportCheck, type RunFacts } from '../report-checks.ts'
 import { usageDuring } from './delay-cause.ts'
 
 /**
@@ -46,25 +49,58 @@ export function livenessCheck(facts: RunFacts): ReportCheck {
   const timeouts = timeoutsOf(facts)
   const faults = timedFaults(facts)
   const waits = [...waitsOf(facts)]
-  const { judged, overdue, unmasked } = judgeLiveness(layout, faults, waits, timeouts)
+  const { judged, overdue, failed, unmasked } = judgeLiveness(layout, faults, waits, timeouts)
+  const errors = errorsOfBuild(facts, failed, waits)
+  const excused = failed.length - errors.length
   const isOfBuild =
+    errors.length > 0 ||
     overdue.slice(0, comparedMax).some(late => sparesOthers(late, waits)) ||
     overdue.some(({ fromMs, untilMs, limitMs }) => {
       return causeOf(usageDuring(facts, fromMs, untilMs), untilMs - fromMs, limitMs) === 'build'
     })
   const texts = [
     `${overdue.length} of ${counted(judged, 'request')} that could be served were late`,
+    ...(errors.length > 0 ? [`${errors.length} ended in an error`] : []),
     `limit: ${duration(boundMs(timeouts))}, plus further failovers and heartbeats`,
-    ...(unmasked.length > 0 ? [`not counted: ${unmasked.length} in a partial partition`] : [])
+    ...(unmasked.length > 0 ? [`not counted: ${unmasked.length} in a partial partition`] : []),
+    ...(excused > 0 ? [`not counted: ${counted(excused, 'error')} that a delay may explain`] : [])
+  ]
+  const ok = overdue.length + errors.length === 0
+  const textOf = (late: Overdue): string => overdueText(late, startMs)
+  const examples = [
+    ...overdue.slice(0, examplesMax).map(textOf),
+    ...errors.slice(0, examplesMax).map(wait => failedText(wait, startMs)),
+    ...unmasked.slice(0, examplesMax).map(textOf)
   ]
   return {
-    ...(overdue.length > 0 && { cause: isOfBuild ? 'build' : 'machine' }),
+    ...(!ok && { cause: isOfBuild ? 'build' : 'machine' }),
     name: 'liveness',
-    ok: judged === 0 ? 'unknown' : overdue.length === 0,
+    ok: judged === 0 ? 'unknown' : ok,
     detail: judged === 0 ? 'not tested: no request could be served' : texts.join('; '),
-    examples: [...overdue, ...unmasked].slice(0, examplesMax).map(it => overdueText(it, startMs)),
+    examples: examples.slice(0, examplesMax),
     timeLimit: true
   }
+}
+
+/**
+ * Selects the errors that no permitted delay explains. A lookup times out before the bound, so a
+ * busy machine or an operation such as a slot move can make it fail on a healthy cluster.
+ */
+function errorsOfBuild(facts: RunFacts, failed: readonly Wait[], waits: readonly Wait[]): Wait[] {
+  const recoveryMs = boundMs(timeoutsOf(facts))
+  const operations = facts.faults.filter(({ action }) => isOperation(action))
+  const meetsOperation = ({ fromMs, untilMs }: Wait): boolean =>
+    operations.some(
+      ({ atMs, repairedMs }) => atMs <= untilMs && fromMs <= (repairedMs || Infinity) + recoveryMs
+    )
+  const isFinal = ({ error }: Wait): boolean => error !== undefined && !isTemporary(error)
+  // An interrupted drill stops its cluster while requests are in progress.
+  const observed = failed.filter(({ untilMs }) => untilMs <= facts.endMs)
+  const temporary = observed.filter(wait => !isFinal(wait) && !meetsOperation(wait))
+  const unexplained = new Set(
+    temporary.slice(0, comparedMax).filter(wait => wereSetsServing(wait, waits))
+  )
+  return observed.filter(wait => isFinal(wait) || unexplained.has(wait))
 }
 
 /** What a passing liveness check has demonstrated. */
@@ -171,13 +207,14 @@ function* waitsOf(facts: RunFacts): Generator<Wait> {
     backend: isBackend ? clients : undefined,
     fromMs: atMs,
     untilMs: atMs + ms,
-    outcome: error === undefined ? 'done' : 'failed'
+    outcome: error === undefined ? 'done' : 'failed',
+    error
   })
   for (const { name, sets, atMs, ms, error } of facts.attempts ?? []) {
     if (name !== 'send to a group') continue
     const times = { fromMs: atMs, untilMs: atMs + ms }
     const outcome = error === undefined ? 'done' : 'failed'
-    yield { kind: 'send', who: 'a group member', sets: setsOf(...sets), ...times, outcome }
+    yield { kind: 'send', who: 'a group member', sets: setsOf(...sets), ...times, outcome, error }
   }
   for (const read of reads) yield waitOf('read', read)
   for (const lookup of lookups) yield waitOf('lookup', lookup)
