@@ -10,6 +10,7 @@ import {
   logsPackets,
   reversesBacklog
 } from './gateway-defects.ts'
+import { clearsBadges, findsNothing } from './inbox-defects.ts'
 import {
   closedWhileNodeDead,
   dropsLookups,
@@ -107,6 +108,8 @@ export const brokenBuilds: readonly BrokenBuild[] = [
   build('everyday.yaml', 'acked-late', ['acknowledgement'], delaysAcknowledgements),
   build('everyday.yaml', 'long-text-refused', ['serving']),
   build('everyday.yaml', 'kick-ignored', ['service']),
+  build('everyday.yaml', 'search-finds-nothing', ['search'], findsNothing),
+  build('everyday.yaml', 'badges-cleared', ['unread'], clearsBadges),
   build('everyday.yaml', 'one-user-slow', ['fairness'], delaysOneUser),
   build('everyday.yaml', 'log-flood', ['logs'], logsPackets)
 ]
@@ -124,7 +127,7 @@ export function buildNamed(name: string): Pick<BrokenBuild, 'tamper'> {
  * too. `settled` has no deadline: it waits as long as there is progress.
  */
 export function breaksSafety({ noticedBy, alsoFails = [] }: BrokenBuild): boolean {
-  const ofDrill = ['sending-order', 'durability', 'retries', 'moved-data']
+  const ofDrill = ['sending-order', 'durability', 'retries', 'moved-data', 'search', 'unread']
   const safetyChecks: readonly string[] = [...judgeNames, ...ofDrill]
   const checks = [...noticedBy, ...alsoFails].filter(check => check !== 'settled')
   return checks.length > 0 && checks.every(check => safetyChecks.includes(check))

@@ -64,6 +64,18 @@ const commonClaims: readonly Claim[] = [
     checks: ['retries', 'duplicates'],
     related: ['history', 'reassigned', 'phantoms', 'session-log', 'groups', 'service'],
     isOptional: true
+  },
+  {
+    text: 'A search that is not partial finds exactly the matching direct messages.',
+    checks: ['search'],
+    related: ['service'],
+    isOptional: true
+  },
+  {
+    text: 'Unread totals count exactly the unread direct messages.',
+    checks: ['unread'],
+    related: ['service'],
+    isOptional: true
   }
 ]
 

@@ -707,6 +707,7 @@ class ChaosRun {
       logs: this.#logs?.growth(this.#watch.nodes.map(({ id }) => id)),
       missing: this.#missing,
       serviceCheck: this.#isServiceChecked ? this.#serviceCheck : undefined,
+      inboxes: this.#serviceCheck?.inboxes,
       connections: [
         ...(workload?.lateLogins ?? []),
         ...droppedEarly(outages, faults, this.#healedMs),

@@ -9,6 +9,7 @@ import type { KeptData } from '../../traffic/kept-data.ts'
 import type { LastingError } from '../../traffic/lasting-errors.ts'
 import type { LedgerRow } from '../../traffic/ledger.ts'
 import type { MessageSample, OperationSample, ReadSample } from '../../traffic/message-sample.ts'
+import type { InboxResults } from '../../traffic/service-check/inbox-watch.ts'
 import type { FailStop } from '../faults/fault-injector.ts'
 import type { OperationOutcome } from '../faults/fault-schedule.ts'
 import type { EpochChange, LeaderChange, NodeSights } from '../observe/cluster-watch.ts'
@@ -126,6 +127,8 @@ export interface RunFacts extends DrillUsage {
         readonly kept?: Pick<KeptData, 'counts' | 'unstored'>
       }
     | undefined
+  /** Undefined if the drill does not know the cluster secret. */
+  readonly inboxes?: InboxResults | undefined
   /** Connections that were slow to establish, or that dropped without a fault. */
   readonly connections?: readonly string[]
   /** The checks of the user's program. */

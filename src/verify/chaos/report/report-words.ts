@@ -44,6 +44,8 @@ const others: Readonly<Record<string, string>> = {
   retries: 'retried messages were stored again',
   'kept-data': 'data from before the faults was lost',
   'moved-data': 'slots lost data when they moved',
+  search: 'searches failed, or had wrong results',
+  unread: 'unread totals were wrong or unavailable',
   sink: 'events did not reach a sink',
   processes: 'servers stopped unexpectedly'
 }

@@ -16,6 +16,7 @@ import {
   testedClaims,
   untestedLiveness
 } from './checks/claim-checks.ts'
+import { inboxChecks, lackingInboxFeatures } from './checks/inbox-checks.ts'
 import { keptChecks, unstoredData } from './checks/kept-checks.ts'
 import { type LivenessScope, livenessCheck, livenessScope } from './checks/liveness-check.ts'
 import { resourceChecks } from './checks/resource-checks.ts'
@@ -246,7 +247,11 @@ export function buildReport(facts: RunFacts): ChaosReport {
 }
 
 function notTested(facts: RunFacts, checks: ReportCheck[], scope: LivenessScope): string[] {
-  const omitted = [...(facts.features?.omitted ?? []), ...unstoredData(facts)]
+  const omitted = [
+    ...(facts.features?.omitted ?? []),
+    ...unstoredData(facts),
+    ...lackingInboxFeatures(facts)
+  ]
   return [...omitted, ...idleChecks(facts, checks), ...untestedLiveness(scope)]
 }
 
@@ -274,6 +279,7 @@ function allChecks(facts: RunFacts, { found, live, usual, sending }: Findings): 
     ...readChecks(facts),
     ...featureChecks(facts),
     ...keptChecks(facts),
+    ...inboxChecks(facts),
     ...resourceChecks(facts),
     ...homeChecks(facts),
     ...timeLimits(facts, found),
@@ -323,6 +329,8 @@ const needsOldMessages = [
   'retries',
   'kept-data',
   'moved-data',
+  'search',
+  'unread',
   ...needsEveryMsgid
 ]
 

@@ -26,6 +26,7 @@ import {
 } from './device-steps.ts'
 import { openPage, signIn } from './entry-steps.ts'
 import { IdleUsers } from './idle-users.ts'
+import { type InboxResults, InboxWatch } from './inbox-watch.ts'
 import { largeMessageBytes } from './large-messages.ts'
 import { keepWatching, seeOnline, showTyping, watchOthers } from './presence-steps.ts'
 import { markRead } from './read-state.ts'
@@ -81,6 +82,7 @@ export class ServiceCheck {
   readonly #idle: IdleUsers
   readonly #kept: KeptData
   readonly #contacts: Contacts
+  readonly #inboxes: InboxWatch
   readonly #returning: ReturningUser
   readonly #vanished: VanishedUsers
   readonly #silent: SilentUser
@@ -109,6 +111,7 @@ export class ServiceCheck {
     this.#vanished = new VanishedUsers(this.#users, prefix, presence.transferLeaseMs)
     this.#silent = new SilentUser(this.#users, `${prefix}silent`, presence.heartbeatMinMs)
     this.#contacts = new Contacts(this.#users, this.#ofAllSets(`${prefix}contact`))
+    this.#inboxes = new InboxWatch(this.#users, this.#ofAllSets(`${prefix}inbox`))
   }
 
   /** Wrong results, as text. */
@@ -129,6 +132,11 @@ export class ServiceCheck {
   /** The data from before the faults. */
   get kept(): Pick<KeptData, 'counts' | 'unstored' | 'slots'> {
     return this.#kept
+  }
+
+  /** The searches and unread totals so far. */
+  get inboxes(): InboxResults {
+    return this.#inboxes
   }
 
   /** Changes the data in these slots until the signal is aborted. */
@@ -159,6 +167,7 @@ export class ServiceCheck {
     this.#vanished.connect()
     await this.#withBackend(prepareMs, async backend => {
       const stored = [this.#kept, this.#returning].map(one => one.store(backend))
+      stored.push(this.#inboxes.start(backend))
       const all = Promise.all([...stored, this.#contacts.meet(backend), this.#silent.connect()])
       if (!(await this.#users.untilStalled(all))) {
         throw new RingsetError('TIMEOUT', `data was not stored: ${stalledText}`)
@@ -181,7 +190,7 @@ export class ServiceCheck {
   }
 
   readonly close = async (): Promise<void> => {
-    await Promise.all([this.#users.close(), this.#backend?.close()])
+    await Promise.all([this.#inboxes.stop(), this.#users.close(), this.#backend?.close()])
   }
 
   /** Runs `work` with a back end, and records any error as a check result. */
@@ -328,6 +337,7 @@ export class ServiceCheck {
   #fromTheStart(backend: LogicClient): Promise<void>[] {
     return [
       this.#try('contacts from the start', this.#contacts.judge()),
+      this.#try('search and unread totals', this.#inboxes.judge(backend)),
       this.#try('data from the start', this.#kept.find(backend)),
       this.#try('return after 300 messages and 71 conversations', this.#returning.judge())
     ]

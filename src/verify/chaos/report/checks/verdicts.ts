@@ -123,6 +123,8 @@ const final = [
   'retries',
   'kept-data',
   'moved-data',
+  'search',
+  'unread',
   'liveness',
   'first-ack',
   'wrong-online',
