@@ -25,6 +25,7 @@ import {
   slowWhileNodeDead,
   tenSecondElections
 } from './outage-defects.ts'
+import { comparesBlindly, storesStrayRow } from './row-defects.ts'
 
 /** Nodes with an intentional defect, and a drill on real processes that detects it. */
 export interface BrokenBuild {
@@ -87,6 +88,7 @@ export const brokenBuilds: readonly BrokenBuild[] = [
   { ...build('few-moves.yaml', 'slow-moves', ['sealed'], movesSlowly), alsoFails: ['converged'] },
   build('brief-zone-drain.yaml', 'slow-in-drain', ['drained'], delaysAcknowledgements),
   build('disk-error', 'exits-late', ['fail-stop'], exitsLate),
+  build('one-damaged-row.yaml', 'blind-comparison', ['repair'], comparesBlindly),
   build('busy-groups.yaml', 'removed-member-reads-on', ['groups']),
   build('hand-over.yaml', 'keeps-leadership', ['operations'], keepsLeadership),
   build('near-sites.yaml', 'restless-leaders', ['homes'], restlessLeaders),
@@ -110,6 +112,7 @@ export const brokenBuilds: readonly BrokenBuild[] = [
   build('everyday.yaml', 'kick-ignored', ['service']),
   build('everyday.yaml', 'search-finds-nothing', ['search'], findsNothing),
   build('everyday.yaml', 'badges-cleared', ['unread'], clearsBadges),
+  build('everyday.yaml', 'stray-row', ['replicas'], storesStrayRow),
   build('everyday.yaml', 'one-user-slow', ['fairness'], delaysOneUser),
   build('everyday.yaml', 'log-flood', ['logs'], logsPackets)
 ]
@@ -127,7 +130,15 @@ export function buildNamed(name: string): Pick<BrokenBuild, 'tamper'> {
  * too. `settled` has no deadline: it waits as long as there is progress.
  */
 export function breaksSafety({ noticedBy, alsoFails = [] }: BrokenBuild): boolean {
-  const ofDrill = ['sending-order', 'durability', 'retries', 'moved-data', 'search', 'unread']
+  const ofDrill = [
+    'sending-order',
+    'durability',
+    'retries',
+    'moved-data',
+    'search',
+    'unread',
+    'replicas'
+  ]
   const safetyChecks: readonly string[] = [...judgeNames, ...ofDrill]
   const checks = [...noticedBy, ...alsoFails].filter(check => check !== 'settled')
   return checks.length > 0 && checks.every(check => safetyChecks.includes(check))

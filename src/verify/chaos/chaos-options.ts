@@ -48,6 +48,7 @@ export interface ChaosProgress {
     | 'settling'
     | 'trying all functions'
     | 'reading back'
+    | 'comparing replicas'
     | 'judging'
     | 'removing test users'
   readonly secondsLeft: number

@@ -79,6 +79,19 @@ const commonClaims: readonly Claim[] = [
   }
 ]
 
+/** It is optional, because a drill does not compare the replicas of a running cluster. */
+const replicaClaim: Claim = {
+  text: 'All replicas of a group have the same rows at the end.',
+  checks: ['replicas'],
+  isOptional: true
+}
+
+const repairClaim: Claim = {
+  text: 'A comparison finds a damaged row, and its replica is rebuilt.',
+  checks: ['repair'],
+  related: ['replicas']
+}
+
 const presenceClaim: Claim = {
   text: 'A lookup that is answered returns each connected device.',
   checks: ['presence'],
@@ -184,12 +197,13 @@ const limitClaims: readonly (readonly [Limit, check: string, text: (limit: numbe
 /** The claims that a scenario tests. */
 export function claimsOf({ faults, workload, expect, roundTripMs }: Scenario): Claim[] {
   const has = (is: (action: FaultAction) => boolean): boolean => faults.some(fault => is(fault.do))
-  const claims = [...commonClaims]
+  const claims = [...commonClaims, replicaClaim]
   // Omit this claim after a rollback, in which a set loses its connection records.
   if (!has(action => action === 'rollBack')) claims.push(presenceClaim)
   if (workload.groups > 0) claims.push(groupClaim)
   if (workload.handlerRequestsPerSecond) claims.push(handlerClaim)
   if (has(isOperation) && expect.refusals !== undefined) claims.push(commandClaim(expect.refusals))
+  if (has(action => action === 'damageRow')) claims.push(repairClaim)
   if (has(movesSlots)) claims.push(moveClaim)
   if (has(action => action === 'diskFull' || action === 'syncError')) {
     claims.push({ text: 'A process exits within 5 s if its disk fails.', checks: ['fail-stop'] })

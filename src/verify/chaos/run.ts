@@ -21,6 +21,7 @@ import { gatewaysOn } from './faults/targets.ts'
 import { firstRate, measureRoom, withFewerUsers } from './fit-load.ts'
 import { movableSlots } from './moving-slots.ts'
 import { ClusterWatch } from './observe/cluster-watch.ts'
+import { compareGroups, type GroupComparison } from './observe/compare-replicas.ts'
 import { CpuMeter, lookEveryMs } from './observe/cpu-usage.ts'
 import { externalFaults } from './observe/external-faults.ts'
 import { judgeRun, unjudgedIn } from './observe/judge-run.ts'
@@ -124,6 +125,7 @@ class ChaosRun {
   #users = 0
   /** The final reads that did not succeed; undefined if the drill did not get that far. */
   #unread: string[] | undefined
+  #comparisons: GroupComparison[] | undefined
   /** Why the cluster did not serve the users before any fault. */
   #failedBaseline: string | undefined
   #logs: LogMeter | undefined
@@ -203,6 +205,7 @@ class ChaosRun {
     if (!this.#hasFailed) await this.#verifyFeatures(workload)
     this.#missing.push(...(await this.#readBack(workload)))
     if (!this.#hasFailed) this.#history.presence.confirm()
+    if (!this.#hasFailed && !this.#arena.lasting) await this.#compareReplicas()
     this.#progress.enter('judging')
     // Yield, so that an interrupt is handled before the synchronous work begins.
     await pause(0)
@@ -587,6 +590,12 @@ class ChaosRun {
     return this.#unlessStopped(readEachReplica(traffic, control, settleMs, this.#options.signal))
   }
 
+  async #compareReplicas(): Promise<void> {
+    this.#progress.enter('comparing replicas')
+    const compared = compareGroups(this.#arena.cluster.control, settleMs, this.#options.signal)
+    this.#comparisons = await this.#unlessStopped(compared)
+  }
+
   #reportEvent(event: string): void {
     this.#history.fault(event)
     this.#progress.show(event)
@@ -660,7 +669,7 @@ class ChaosRun {
     const { scenario, seed, reportDirectory, signal } = this.#options
     const { cluster } = this.#arena
     const gatewaysOf = (node: string): string[] => gatewaysOn(node, cluster.config)
-    const { outcomes, failStops, failures } = this.#schedule
+    const { outcomes, failStops, rowDamages, failures } = this.#schedule
     const faults = scenario.externalFaults
       ? externalFaults(this.#watch, cluster.config, { startMs, endMs })
       : this.#schedule.faults
@@ -689,6 +698,8 @@ class ChaosRun {
       faults,
       outcomes,
       failStops,
+      rowDamages,
+      comparisons: this.#comparisons,
       powerLossUnable: this.#arena.disks?.unable,
       failures,
       unrecovered: this.#recovery,

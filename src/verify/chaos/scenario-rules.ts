@@ -1,6 +1,6 @@
 import type { FieldPath, Violation } from '@ringset/control/config'
 import { mayHaveGateway, plannedNames } from './cluster/cluster-plan.ts'
-import { type ClusterNames, parseTarget, targetFields } from './faults/targets.ts'
+import { type ClusterNames, parseTarget, type Target, targetFields } from './faults/targets.ts'
 import {
   type FaultAction,
   faultActions,
@@ -161,6 +161,10 @@ function targetViolations(fault: Written, at: FieldPath, names?: Planned): Viola
     if (fault.do === 'rollBack' && (target.kind !== 'all' || target.group === 'arbiter')) {
       return { path, rule: 'target', text: 'must be `all of SET` for `rollBack`' }
     }
+    if (fault.do === 'damageRow' && !isOneRouter(target)) {
+      const text = 'must be one router of a set for `damageRow`, such as `follower of any`'
+      return { path, rule: 'target', text }
+    }
     if (fault.do === 'isolate' && target.kind !== 'all') {
       return { path, rule: 'target', text: 'must be `all of GROUP` for `isolate`' }
     }
@@ -170,6 +174,12 @@ function targetViolations(fault: Written, at: FieldPath, names?: Planned): Viola
     const isIdle = fault.do === 'drain' && field === 'target' && !mayHitGateway(fault, names)
     return isIdle ? noEffect(path, 'on nodes without a gateway') : []
   })
+}
+
+function isOneRouter(target: Target): boolean {
+  if (target.kind === 'node') return /-[abc]$/.test(target.id)
+  if (target.kind === 'role') return target.role === 'router'
+  return (target.kind === 'leader' || target.kind === 'follower') && target.group !== 'arbiter'
 }
 
 /** Whether a fault may hit a gateway. Assumes so if the cluster or the target is unknown. */

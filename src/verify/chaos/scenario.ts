@@ -11,6 +11,7 @@ import { z } from 'zod'
  * - `wipe`: SIGKILL, database deleted, restart
  * - `powerLoss`: SIGKILL, unsynced data lost, restart
  * - `bitRot`: SIGKILL, one bit of the newest log file flipped, restart
+ * - `damageRow`: SIGTERM, a stored message changed, restart, comparison until it is repaired
  * - `oldDirectory`: the data directory is copied at the beginning and restored at the end, after
  *   SIGKILL
  * - `rollBack`: all nodes of a set run on stale data directories; the current ones are restored at
@@ -25,6 +26,7 @@ const processActions = [
   'powerLoss',
   'wipe',
   'bitRot',
+  'damageRow',
   'oldDirectory',
   'rollBack',
   'nearlyFullDisk',

@@ -20,6 +20,7 @@ import { plannedNames } from './cluster-plan.ts'
 const throwAwayOnly: readonly FaultAction[] = [
   'nearlyFullDisk',
   'rollBack',
+  'damageRow',
   'addSet',
   'removeSet',
   'powerLoss'

@@ -103,7 +103,9 @@ export async function withDedicatedCluster<T>(
 }
 
 /** A log of about three seconds suffices for a quick restart. Longer faults need a snapshot. */
-function logEntries({ workload }: Scenario): number {
+function logEntries({ workload, faults }: Scenario): number {
+  // A snapshot would replace a damaged row before any comparison could find it.
+  if (faults.some(fault => fault.do === 'damageRow')) return 1_000_000
   return Math.max(128, Math.ceil(3 * workload.messagesPerSecond))
 }
 

@@ -18,6 +18,7 @@ import type { NodeDisks } from '../cluster/node-disks.ts'
 import type { ProcessAction, ScenarioFault } from '../scenario.ts'
 import { type Disturbances, nodeDisturbances } from './disturbances.ts'
 import type { LeasedFaults } from './leased-faults.ts'
+import { awaitRepair, damageRows, type RowDamage } from './row-damage.ts'
 
 /** The largest configurable disk reserve, which makes any disk count as nearly full. */
 const reserveBytes = 2 ** 40
@@ -52,6 +53,8 @@ export class FaultInjector {
   readonly #down = new Set<string>()
   /** Nodes with a copy of their old data directory. */
   readonly #copied = new Set<string>()
+  /** Nodes with a damaged row. */
+  readonly #damaged = new Set<string>()
   readonly #nearlyFull = new Set<string>()
   readonly #failing = new Map<string, Disturbances>()
   readonly #leased: Pick<LeasedFaults, 'do' | 'undo'>
@@ -59,6 +62,7 @@ export class FaultInjector {
   readonly #changes: OpenChanges
   readonly #signal: AbortSignal | undefined
   readonly failStops: FailStop[] = []
+  readonly rowDamages: RowDamage[] = []
   /**
    * Serialises starts, because a node reads the configuration when it starts, and a fault may
    * change it temporarily.
@@ -94,7 +98,7 @@ export class FaultInjector {
    * restores it from its peers.
    */
   free(action: ProcessAction, node: string): boolean {
-    const destroys = ['wipe', 'bitRot', 'oldDirectory', 'rollBack'].includes(action)
+    const destroys = ['wipe', 'bitRot', 'damageRow', 'oldDirectory', 'rollBack'].includes(action)
     if (destroys && this.#down.size > 0) return false
     return !this.#paused.has(node) && !this.#down.has(node)
   }
@@ -121,12 +125,14 @@ export class FaultInjector {
     if (action === 'diskFull' || action === 'syncError') {
       return Math.max(...(await all(nodes, id => this.#failDisk(fault, action, id))))
     }
+    // After a crash, a replica applies its last entries again, which could undo the row damage.
+    const isGraceful = action === 'terminate' || action === 'damageRow'
     const ended = await all(nodes, id =>
-      action === 'terminate' ? this.#cluster.stopNode(id) : this.#cluster.killNode(id)
+      isGraceful ? this.#cluster.stopNode(id) : this.#cluster.killNode(id)
     )
     for (const id of nodes) await this.#damage(action, id)
     if (action === 'rollBack') await this.#rollBack(nodes)
-    const late = ended.filter(({ how }) => how !== (action === 'terminate' ? 'stopped' : 'killed'))
+    const late = ended.filter(({ how }) => how !== (isGraceful ? 'stopped' : 'killed'))
     if (late.length === 0) return
     const texts = late.map(({ id, how, ms }) => `${id} was ${how} after ${ms} ms`)
     throw new RingsetError('NODE_FAILED', texts.join(', '))
@@ -172,6 +178,10 @@ export class FaultInjector {
     if (action === 'wipe') this.#wipe(id)
     if (action === 'powerLoss' && !this.#disks?.unable) await this.#disks?.losePower(id)
     if (action === 'bitRot') this.#turnBit(id)
+    if (action === 'damageRow') {
+      await damageRows(this.#cluster, id)
+      this.#damaged.add(id)
+    }
     if (action === 'oldDirectory') {
       this.#copy(id)
       await this.#start(id)
@@ -242,6 +252,7 @@ export class FaultInjector {
       down.map(async id => {
         await this.#repair(id)
         if (!this.#cluster.isRunning(id)) await this.#start(id)
+        if (this.#damaged.delete(id)) await this.#awaitRowRepair(id)
         this.#down.delete(id)
         this.#changes.end([{ kind: 'node', id }])
       })
@@ -250,6 +261,14 @@ export class FaultInjector {
     for (const result of [...(await resumed), ...repaired]) {
       if (result.status === 'rejected') throw result.reason
     }
+  }
+
+  /** The fault lasts until then, so that no second replica loses or changes its data meanwhile. */
+  async #awaitRowRepair(id: string): Promise<void> {
+    const damage = await awaitRepair(this.#cluster, id, this.#signal)
+    if (this.#signal?.aborted) return
+    this.rowDamages.push(damage)
+    if (!this.#cluster.isRunning(id)) await this.#start(id)
   }
 
   /** Throws NOT_RUNNING, and NODE_FAILED unless the node responds again. */

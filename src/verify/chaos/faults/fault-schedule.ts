@@ -27,6 +27,7 @@ import { type FaultTexts, textOfOperation, textsOfFault } from './fault-texts.ts
 import { LeasedFaults } from './leased-faults.ts'
 import { OperatorActions, type RollWork, type SlotContents } from './operations.ts'
 import { RemoteInjector } from './remote-injector.ts'
+import type { RowDamage } from './row-damage.ts'
 import {
   drawn,
   drawnInTime,
@@ -148,6 +149,10 @@ export class FaultSchedule {
 
   get failStops(): readonly FailStop[] {
     return this.#injector.failStops
+  }
+
+  get rowDamages(): readonly RowDamage[] {
+    return this.#injector.rowDamages
   }
 
   /**

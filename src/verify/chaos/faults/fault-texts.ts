@@ -12,6 +12,7 @@ const faultTexts: Record<ProcessAction | NodeAction | LinkAction, readonly [stri
   powerLoss: ['cut the power of %', restarted],
   wipe: ['killed and wiped %', restarted],
   bitRot: ['killed and corrupted %', restarted],
+  damageRow: ['shut down and damaged a row of %', 'restarted and compared %'],
   oldDirectory: ['copied the data directory of %', 'restarted % from the old copy'],
   rollBack: ['rolled back the data directories of %', 'restarted % with the newest data'],
   nearlyFullDisk: ['nearly filled the disk of %', 'freed the disk of %'],

@@ -27,6 +27,7 @@ interface FaultRequest {
  */
 export class RemoteInjector {
   readonly failStops = []
+  readonly rowDamages = []
   readonly #cluster: Pick<DrillCluster, 'node'>
   readonly #orders = new Map<string, FaultRequest>()
 

@@ -27,6 +27,7 @@ const disconnecting: readonly FaultAction[] = [
   'powerLoss',
   'wipe',
   'bitRot',
+  'damageRow',
   'rollBack',
   'drain',
   'drainZone'

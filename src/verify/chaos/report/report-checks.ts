@@ -12,8 +12,10 @@ import type { MessageSample, OperationSample, ReadSample } from '../../traffic/m
 import type { InboxResults } from '../../traffic/service-check/inbox-watch.ts'
 import type { FailStop } from '../faults/fault-injector.ts'
 import type { OperationOutcome } from '../faults/fault-schedule.ts'
+import type { RowDamage } from '../faults/row-damage.ts'
 import type { EpochChange, LeaderChange, NodeSights } from '../observe/cluster-watch.ts'
 import type { CommitWait } from '../observe/commit-waits.ts'
+import type { GroupComparison } from '../observe/compare-replicas.ts'
 import { type Cause, type DrillUsage, isSaturated } from '../observe/cpu-usage.ts'
 import type { FollowingChange } from '../observe/followings.ts'
 import type { LogGrowth } from '../observe/log-growth.ts'
@@ -73,6 +75,9 @@ export interface RunFacts extends DrillUsage {
   readonly faults: readonly FaultRecord[]
   readonly outcomes: readonly OperationOutcome[]
   readonly failStops: readonly FailStop[]
+  readonly rowDamages?: readonly RowDamage[]
+  /** The final comparison of the replicas; undefined if there was none. */
+  readonly comparisons?: readonly GroupComparison[] | undefined
   /** Why nodes kept unsynced data in a power loss; undefined if they lost it, as intended. */
   readonly powerLossUnable?: string | undefined
   /** Faults that could not be injected or undone. */

@@ -46,6 +46,8 @@ const others: Readonly<Record<string, string>> = {
   'moved-data': 'slots lost data when they moved',
   search: 'searches failed, or had wrong results',
   unread: 'unread totals were wrong or unavailable',
+  replicas: 'replicas stored different rows',
+  repair: 'a damaged row was not repaired',
   sink: 'events did not reach a sink',
   processes: 'servers stopped unexpectedly'
 }

@@ -19,6 +19,7 @@ import {
 import { inboxChecks, lackingInboxFeatures } from './checks/inbox-checks.ts'
 import { keptChecks, unstoredData } from './checks/kept-checks.ts'
 import { type LivenessScope, livenessCheck, livenessScope } from './checks/liveness-check.ts'
+import { replicaChecks, uncomparedReplicas } from './checks/replica-checks.ts'
 import { resourceChecks } from './checks/resource-checks.ts'
 import { timeLimits } from './checks/time-limits.ts'
 import { readChecks, sendingOrder, userChecks, usualWaits } from './checks/user-checks.ts'
@@ -252,7 +253,12 @@ function notTested(facts: RunFacts, checks: ReportCheck[], scope: LivenessScope)
     ...unstoredData(facts),
     ...lackingInboxFeatures(facts)
   ]
-  return [...omitted, ...idleChecks(facts, checks), ...untestedLiveness(scope)]
+  return [
+    ...omitted,
+    ...idleChecks(facts, checks),
+    ...uncomparedReplicas(facts),
+    ...untestedLiveness(scope)
+  ]
 }
 
 function programOf({ startMs, historyStartMs = startMs }: RunFacts): ChaosReport['program'] {
@@ -280,6 +286,7 @@ function allChecks(facts: RunFacts, { found, live, usual, sending }: Findings): 
     ...featureChecks(facts),
     ...keptChecks(facts),
     ...inboxChecks(facts),
+    ...replicaChecks(facts),
     ...resourceChecks(facts),
     ...homeChecks(facts),
     ...timeLimits(facts, found),

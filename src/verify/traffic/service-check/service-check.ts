@@ -41,6 +41,7 @@ import {
   writeNotes
 } from './sending.ts'
 import { SilentUser } from './silent-user.ts'
+import { storeSpareMessages } from './spare-messages.ts'
 import { VanishedUsers } from './vanished-users.ts'
 
 export interface ServiceCheckOptions extends KeptDataOptions {
@@ -167,7 +168,8 @@ export class ServiceCheck {
     this.#vanished.connect()
     await this.#withBackend(prepareMs, async backend => {
       const stored = [this.#kept, this.#returning].map(one => one.store(backend))
-      stored.push(this.#inboxes.start(backend))
+      const spares = this.#ofAllSets(`${this.#options.prefix}spare`)
+      stored.push(this.#inboxes.start(backend), storeSpareMessages(this.#users, backend, spares))
       const all = Promise.all([...stored, this.#contacts.meet(backend), this.#silent.connect()])
       if (!(await this.#users.untilStalled(all))) {
         throw new RingsetError('TIMEOUT', `data was not stored: ${stalledText}`)

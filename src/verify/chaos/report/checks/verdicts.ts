@@ -41,6 +41,7 @@ const afterLoad = [
   'features',
   'errors',
   'sink',
+  'repair',
   'homes',
   'cleanup'
 ]
@@ -74,7 +75,7 @@ export function withCauses(checks: readonly ReportCheck[], facts: RunFacts): Rep
  * that did not happen, or about work that the user's program did not finish.
  */
 export function isNeededForSafety({ name, timeLimit }: ReportCheck): boolean {
-  return !timeLimit || name === 'faults' || name.startsWith('program')
+  return !timeLimit || name === 'faults' || name === 'repair' || name.startsWith('program')
 }
 
 /** The verdict that decides the exit code. */
@@ -125,6 +126,8 @@ const final = [
   'moved-data',
   'search',
   'unread',
+  'replicas',
+  'repair',
   'liveness',
   'first-ack',
   'wrong-online',
