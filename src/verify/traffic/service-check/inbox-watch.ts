@@ -68,10 +68,13 @@ export class InboxWatch implements InboxResults {
     await this.#watching
   }
 
-  /** After the faults: checks that both follow a new message, and the totals a read cursor. */
-  async judge(backend: LogicClient): Promise<void> {
+  /**
+   * After the faults: checks that both follow a new message, and the totals a read cursor.
+   * @param signal interrupts the drill.
+   */
+  async judge(backend: LogicClient, signal: AbortSignal): Promise<void> {
     await this.stop()
-    await Promise.all(this.#inboxes.map(inbox => inbox.judge(backend)))
+    await Promise.all(this.#inboxes.map(inbox => inbox.judge(backend, signal)))
   }
 }
 
@@ -112,16 +115,16 @@ class Inbox {
     await this.#readTotals(signal)
   }
 
-  async judge(backend: LogicClient): Promise<void> {
+  async judge(backend: LogicClient, signal: AbortSignal): Promise<void> {
     const { search, unread } = this.#results
     const [friend] = this.#friends
     await this.#receive(backend, friend, `the last ${word}`)
-    await this.#until(search, () => this.#search())
-    await this.#until(unread, () => this.#readTotals())
+    await this.#until(search, signal, () => this.#search())
+    await this.#until(unread, signal, () => this.#readTotals())
     await this.#client.markConversationRead({ to: friend })
     this.#unread.delete(friend)
     this.#staleAnswersLeft = staleAnswersMax
-    await this.#until(unread, () => this.#readTotals())
+    await this.#until(unread, signal, () => this.#readTotals())
     await this.#client.close()
   }
 
@@ -133,9 +136,15 @@ class Inbox {
   }
 
   /** Repeats a request until it has decided something. */
-  async #until(answers: InboxAnswers, isDecided: () => Promise<boolean>): Promise<void> {
-    const look = async (): Promise<boolean> =>
-      answers.wrong.size > 0 || isRefused(answers) || (await isDecided())
+  async #until(
+    answers: InboxAnswers,
+    signal: AbortSignal,
+    isDecided: () => Promise<boolean>
+  ): Promise<void> {
+    const look = async (): Promise<boolean> => {
+      signal.throwIfAborted()
+      return answers.wrong.size > 0 || isRefused(answers) || (await isDecided())
+    }
     const wait = { timeoutMs: stalledMs / 2, intervalMs: pollMs }
     if (await waitUntil(look, wait)) this.#users.advanced()
     else answers.unanswered.push(this.#client.uid)

@@ -339,7 +339,7 @@ export class ServiceCheck {
   #fromTheStart(backend: LogicClient): Promise<void>[] {
     return [
       this.#try('contacts from the start', this.#contacts.judge()),
-      this.#try('search and unread totals', this.#inboxes.judge(backend)),
+      this.#try('search and unread totals', this.#inboxes.judge(backend, this.#options.signal)),
       this.#try('data from the start', this.#kept.find(backend)),
       this.#try('return after 300 messages and 71 conversations', this.#returning.judge())
     ]
