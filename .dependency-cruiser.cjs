@@ -466,6 +466,10 @@ const layers = {
     'verify/chaos'
   ],
   'verify/chaos': [
+    // The fault `damageRow` opens the database of a stopped node.
+    'node',
+    'raft',
+    'raft/storage',
     'operations/cli',
     'control/health',
     'base',

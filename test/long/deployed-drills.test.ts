@@ -35,7 +35,10 @@ it(
       const needed = ['faults', 'loss', 'groups', 'features', 'cleanup']
       expect(passed, name).toEqual(expect.arrayContaining(needed))
       const features = notTested.filter(text => !text.startsWith('liveness during'))
-      expect(features).toEqual([expect.stringMatching(/^read-state.* \(no data\)$/)])
+      expect(features).toEqual([
+        expect.stringMatching(/^read-state.* \(no data\)$/),
+        expect.stringMatching(/^equal replicas/)
+      ])
     }
     expect(reportOf('observe').faults.map(({ nodes }) => nodes)).toContainEqual(['m1'])
     const { impact } = reportOf('set-down')

@@ -80,7 +80,15 @@ describe.skipIf(process.platform !== 'linux')('a chaos drill', () => {
     )
     expect(details.get('features')).toContain('send to a group, edit, sign in, share a file')
     expect([...details.keys()]).toEqual(
-      expect.arrayContaining(['groups', 'sink', 'presence', 'liveness'])
+      expect.arrayContaining([
+        'groups',
+        'sink',
+        'presence',
+        'liveness',
+        'search',
+        'unread',
+        'replicas'
+      ])
     )
     expect(details.get('program')).toBe('the program exited with code 0')
     expect(details.get('program-users')).toContain('stored once, and received once in order')

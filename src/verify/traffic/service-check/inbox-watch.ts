@@ -74,7 +74,10 @@ export class InboxWatch implements InboxResults {
    */
   async judge(backend: LogicClient, signal: AbortSignal): Promise<void> {
     await this.stop()
-    await Promise.all(this.#inboxes.map(inbox => inbox.judge(backend, signal)))
+    // Each inbox listens to it, which could exceed the listener limit of the drill's own signal.
+    const own = AbortSignal.any([signal])
+    setMaxListeners(0, own)
+    await Promise.all(this.#inboxes.map(inbox => inbox.judge(backend, own)))
   }
 }
 
@@ -119,12 +122,12 @@ class Inbox {
     const { search, unread } = this.#results
     const [friend] = this.#friends
     await this.#receive(backend, friend, `the last ${word}`)
-    await this.#until(search, signal, () => this.#search())
-    await this.#until(unread, signal, () => this.#readTotals())
+    await this.#until(search, signal, () => this.#search(signal))
+    await this.#until(unread, signal, () => this.#readTotals(signal))
     await this.#client.markConversationRead({ to: friend })
     this.#unread.delete(friend)
     this.#staleAnswersLeft = staleAnswersMax
-    await this.#until(unread, signal, () => this.#readTotals())
+    await this.#until(unread, signal, () => this.#readTotals(signal))
     await this.#client.close()
   }
 
@@ -151,9 +154,9 @@ class Inbox {
   }
 
   /** Resolves with whether the answer was complete. A partial one may lack matches. */
-  async #search(signal?: AbortSignal): Promise<boolean> {
+  async #search(signal: AbortSignal): Promise<boolean> {
     const answers = this.#results.search
-    const page = await attempt(answers, () => this.#client.search(word, {}, { signal }))
+    const page = await attempt(answers, signal, () => this.#client.search(word, {}, { signal }))
     if (page === undefined) return false
     const found = page.messages.map(({ text }) => text).toSorted()
     const wanted = this.#matches.filter(text => !page.partial || found.includes(text)).toSorted()
@@ -165,10 +168,10 @@ class Inbox {
   }
 
   /** Resolves with whether the totals were correct, or can no longer be excused as stale. */
-  async #readTotals(signal?: AbortSignal): Promise<boolean> {
+  async #readTotals(signal: AbortSignal): Promise<boolean> {
     const answers = this.#results.unread
     const read = () => this.#client.conversations({ withTotals: true }, { signal })
-    const page = await attempt(answers, read)
+    const page = await attempt(answers, signal, read)
     if (page === undefined) return false
     const messages = this.#unread.values().reduce((sum, count) => sum + count, 0)
     const wanted = { conversations: this.#unread.size, messages, notified: messages }
@@ -192,11 +195,15 @@ export function isRefused({ correct, wrong, errors }: InboxAnswers): boolean {
   return correct + wrong.size === 0 && refusals.some(code => errors.has(code))
 }
 
-async function attempt<T>(answers: InboxAnswers, work: () => Promise<T>): Promise<T | undefined> {
+async function attempt<T>(
+  answers: InboxAnswers,
+  signal: AbortSignal,
+  work: () => Promise<T>
+): Promise<T | undefined> {
   try {
     return await work()
   } catch (error) {
-    answers.errors.add(codeOf(error))
+    if (!signal.aborted) answers.errors.add(codeOf(error))
     return undefined
   }
 }
