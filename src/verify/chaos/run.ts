@@ -58,6 +58,11 @@ const resumeMs = 20_000
 /** Before any fault, this many messages must be acknowledged within `baselineMs`. */
 const baselineMessages = 3
 const baselineMs = 20_000
+/**
+ * The longest interval between a replica's checkpoints. A restart applies the entries since the last
+ * one again, which would restore a damaged message that was written meanwhile.
+ */
+const checkpointMs = 10_000
 const tablePollMs = 500
 /** Requests per second to the user's handlers, unless the scenario has a rate. */
 const handlerRate = 20
@@ -372,6 +377,7 @@ class ChaosRun {
     await this.#features.prepare()
     this.#serviceCheck = workload.serviceCheck(signal, movableSlots(scenario, shared.table.table!))
     await this.#serviceCheck?.prepare()
+    if (scenario.faults.some(fault => fault.do === 'damageRow')) await this.#wait(checkpointMs)
     if (!signal.aborted) {
       const vanishing = this.#serviceCheck?.vanishingUsers ?? []
       this.#presenceLog.expectToVanish(vanishing)

@@ -125,7 +125,6 @@ export class FaultInjector {
     if (action === 'diskFull' || action === 'syncError') {
       return Math.max(...(await all(nodes, id => this.#failDisk(fault, action, id))))
     }
-    // After a crash, a replica applies its last entries again, which could undo the row damage.
     const isGraceful = action === 'terminate' || action === 'damageRow'
     const ended = await all(nodes, id =>
       isGraceful ? this.#cluster.stopNode(id) : this.#cluster.killNode(id)
