@@ -59,8 +59,8 @@ const resumeMs = 20_000
 const baselineMessages = 3
 const baselineMs = 20_000
 /**
- * The longest interval between a replica's checkpoints. A restart applies the entries since the last
- * one again, which would restore a damaged message that was written meanwhile.
+ * The longest interval between a replica's checkpoints. A restart applies the entries since the
+ * last one again, which would restore a damaged message that was written meanwhile.
  */
 const checkpointMs = 10_000
 const tablePollMs = 500
