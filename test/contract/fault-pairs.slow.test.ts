@@ -180,8 +180,11 @@ function fault(action: FaultAction, at: number, seconds: number): ScenarioFault 
   return { ...plainFault(action), target: who, at, seconds, heldBytes: 1 }
 }
 
-// A rollback needs a real set to fence itself.
-const actions = faultActions.filter(action => !isOperation(action) && action !== 'rollBack')
+/** A rollback needs a real set to fence itself, and a damaged row needs one to repair it. */
+const needsRealSet = ['rollBack', 'damageRow']
+const actions = faultActions.filter(
+  action => !isOperation(action) && !needsRealSet.includes(action)
+)
 /** The second fault begins with the first or within it, and ends before, with or after it. */
 const overlaps = [0, 1].flatMap(at => [1.5, 2, 3].map(end => [at, end - at] as const))
 
