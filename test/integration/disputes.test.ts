@@ -12,7 +12,7 @@ import { withOneSet } from '../support/one-set.ts'
 import { commandsIn, findingOf, runAdvised } from '../support/remedies.ts'
 import type { TestCluster } from '../support/test-cluster.ts'
 
-/** Deletes the message with this text on a stopped node. Returns its key, if it is stored yet. */
+/** Deletes the message with this text on a stopped node. Returns its key. */
 async function deleteMessage(cluster: TestCluster, node: string, text: string) {
   const directory = join(dataFolder(cluster.directory).nodeFolder(node), 'db')
   const clusterNodeIdentity = `${cluster.cluster.config.cluster.name}/${node}`
@@ -22,26 +22,36 @@ async function deleteMessage(cluster: TestCluster, node: string, text: string) {
     store.readRange({ after: '', before: 'group', maxBytes: 2 ** 30 }, done)
   )
   const [key] = rows.find(([key, row]) => key.includes('/timeline/') && row.includes(text)) ?? []
-  if (key === undefined) return undefined
+  if (key === undefined) throw new Error(`${node} has not stored the message`)
   const write = { rows: new Map([[key, undefined]]), applied: store.recovered.applied, sync: true }
   await new Promise<void>(done => store.write(write, done))
   return key
 }
 
 /** Restarts a node without one of its messages, and returns the key of that message. */
-function loseMessage(cluster: TestCluster, node: string, text: string): Promise<string> {
-  return eventually(`${node} has stored the message`, 60_000, async () => {
-    await cluster.cluster.stopNode(node)
-    const key = await deleteMessage(cluster, node, text)
-    await cluster.cluster.startNode(node)
-    return key
-  })
+async function loseMessage(cluster: TestCluster, node: string, text: string): Promise<string> {
+  await cluster.cluster.stopNode(node)
+  const key = await deleteMessage(cluster, node, text)
+  await cluster.cluster.startNode(node)
+  return key
 }
 
-async function writeNotes(cluster: TestCluster): Promise<void> {
+/** Returns when every replica has the messages in its database, and not only in its log. */
+async function writeNotes({ cluster, ringset }: ReturnType<typeof withOneSet>): Promise<void> {
   const [ann, bob] = (await cluster.usersOf('s1', 2)) as [string, string]
   const logic = cluster.logicClient()
   for (const n of [1, 2, 3, 4]) await logic.append({ uid: ann, to: bob, body: `note ${n}` })
+  await eventually('a pass covers all replicas', 60_000, async () => {
+    const { code } = await ringset.run('set', 'replica', 'compare', 's1')
+    const { comparison } = (await cluster.status()).sets[0]!.router
+    return code === 0 && comparison?.last?.covered.length === 3
+  })
+  // Before it opens a snapshot, a replica writes the rows that it holds in memory.
+  for (const node of cluster.routerNodes('s1')) {
+    const { calls } = cluster.cluster.node(node)
+    const { snapshot } = await calls.openSnapshot({ set: 's1', isLocal: true })
+    await calls.closeSnapshot({ snapshot })
+  }
 }
 
 describe('a backup', () => {
@@ -61,7 +71,7 @@ describe('a backup', () => {
       return (await restoreBackup({ ...folders, configFile })).warnings.join('\n')
     }
     const groupOf = async () => (await cluster.status()).sets[0]!.router
-    await writeNotes(cluster)
+    await writeNotes(set)
     const leader = await cluster.leader('s1')
     const wrong = cluster.routerNodes('s1').find(id => id !== leader)!
     const key = await loseMessage(cluster, wrong, 'note 2')
@@ -109,13 +119,14 @@ describe('a dispute without a majority', () => {
   it('is settled by the command that doctor names', async () => {
     const { cluster, ringset } = set
     const groupOf = async () => (await cluster.status()).sets[0]!.router
-    await writeNotes(cluster)
+    await writeNotes(set)
     for (const [at, node] of cluster.routerNodes('s1').entries()) {
       await loseMessage(cluster, node, `note ${at + 1}`)
     }
     await eventually('a pass covers all replicas', 60_000, async () => {
       await ringset.run('set', 'replica', 'compare', 's1')
-      return (await groupOf()).comparison?.last?.covered.length === 3
+      const last = (await groupOf()).comparison?.last
+      return last?.covered.length === 3 && last.differingRows > 0
     })
     const { leader, replicas } = await groupOf()
     const chosen = replicas.find(({ node }) => node !== leader)!
