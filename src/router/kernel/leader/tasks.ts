@@ -160,7 +160,8 @@ export class Tasks {
 
   /**
    * @param isOpen whether the set serves requests.
-   * @param report see `DamageGuard.report`. By default, every error ends the process.
+   * @param report logs an error that a damaged row caused, and rethrows any other error. The
+   *   default rethrows all errors.
    */
   constructor(env: RoleEnv, isOpen: () => boolean, report: Report = rethrow) {
     this.#report = report

@@ -6,7 +6,7 @@
  * dropped, and the entry runs again without that part. A part is a command, or an item of a channel
  * batch, which carries the messages of many conversations.
  *
- * Invariant: a refused part leaves no trace in the rows, and no listener hears of it.
+ * Invariant: a refused command or item changes no rows and triggers no listener.
  */
 
 import type { RingsetError } from '@ringset/base'
