@@ -15,13 +15,30 @@ import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt'
 import { nodeFeatures } from '@ringset/features/node'
 import { deduplicated, max_items, required, scope, values } from '@ringset/net/proto/api'
 import { isStruct, isValue } from '@ringset/net/rpc'
-import { eventsPath, hasEffects, loadMethods, pathOf, statusCodes } from '@ringset/services/api'
+import {
+  actorFieldOf,
+  eventsPath,
+  hasEffects,
+  loadMethods,
+  pathOf,
+  statusCodes
+} from '@ringset/services/api'
 
 const implemented = await loadMethods(nodeFeatures)
 
 function ownFieldOf(method: DescMethod): string {
-  const users = implemented.find(method)?.users
-  return users?.principals.length ? users.ownField : ''
+  const names = implemented.find(method)?.names ?? {}
+  return (principalsOf(method).length > 0 && actorFieldOf(names)) || ''
+}
+
+const principalsOf = (method: DescMethod): string[] =>
+  (implemented.find(method)?.callers ?? []).filter(one => one === 'user' || one === 'bot')
+
+/** The access level of the method's route at an entry point: see `serveMethods`. */
+function entryAccessOf(method: DescMethod): string | undefined {
+  const callers = implemented.find(method)?.callers ?? []
+  if (callers.includes('page')) return callers.includes('guest') ? 'guest' : 'user'
+  return callers.find(one => one === 'administrator')
 }
 
 const root = join(import.meta.dirname, '../..')
@@ -113,7 +130,7 @@ function reachable(messages: readonly DescMessage[]): Set<DescMessage> {
 
 function operationOf(method: DescMethod, comment: string): object {
   const needed = getOption(method, scope)
-  const principals = implemented.find(method)?.users?.principals ?? []
+  const principals = principalsOf(method)
   const field = ownFieldOf(method)
   const notes = [
     needed && `Needs the scope \`${needed}\`.`,
@@ -128,6 +145,7 @@ function operationOf(method: DescMethod, comment: string): object {
     security: [{ key: needed === '' ? [] : [needed] }, ...principals.map(name => ({ [name]: [] }))],
     ...(hasEffects(method) && { parameters: [ref('parameters', 'IdempotencyKey')] }),
     ...(getOption(method, deduplicated) && { 'x-deduplicated': true }),
+    'x-entry-access': entryAccessOf(method),
     requestBody: { required: true, content: json(method.input) },
     responses: {
       200: { description: 'The call succeeded.', content: json(method.output) },

@@ -1,5 +1,6 @@
+import { getOption } from '@bufbuild/protobuf'
 import { nodeFeatures } from '@ringset/features/node'
-import { ServerApi } from '@ringset/net/proto/api'
+import { deduplicated, ServerApi } from '@ringset/net/proto/api'
 import { hasEffects, loadMethods } from '@ringset/services/api'
 import { expect, it } from 'vitest'
 
@@ -16,4 +17,11 @@ it('each method of the server API with effects has a title for the audit log', (
     method => hasEffects(method) && !methods.get(method).audit
   )
   expect(untitled.map(({ name }) => name)).toEqual([])
+})
+
+it('api.proto tells gRPC clients how each method is retried', () => {
+  for (const method of ServerApi.methods) {
+    const changing = getOption(method, deduplicated) ? 'routers' : 'stored'
+    expect(methods.get(method).retry, method.name).toBe(hasEffects(method) ? changing : 'safe')
+  }
 })

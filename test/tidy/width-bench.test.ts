@@ -1,8 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { methodNames } from '@ringset/net/rpc'
 import { describe, expect, it } from 'vitest'
-import { apiMethods } from '../bench/width/api-methods.ts'
 import { backendMethods, pythonMethods, sdkMethods } from '../bench/width/client-methods.ts'
 import { interfaces } from '../bench/width/operation.ts'
 import { labelOf, operations } from '../bench/width/operations.ts'
@@ -10,10 +8,6 @@ import { pythonPackage } from '../support/python.ts'
 
 // The compiler checks the tables of the TypeScript SDKs against their declarations.
 describe('the width benchmark', () => {
-  it('knows each method of the server API', () => {
-    expect(Object.keys(apiMethods).sort()).toEqual([...methodNames].sort())
-  })
-
   it('knows each method of the Python client', () => {
     const source = readFileSync(join(pythonPackage, 'ringset/client.py'), 'utf8')
     const declared = [...source.matchAll(/^ {4}async def ([a-z]\w*)/gm)].map(match => match[1])
@@ -21,7 +15,7 @@ describe('the width benchmark', () => {
   })
 
   it('has each operation that stands in for a method', () => {
-    const tables: object[] = [apiMethods, sdkMethods, backendMethods, pythonMethods]
+    const tables: object[] = [sdkMethods, backendMethods, pythonMethods]
     const named = tables
       .flatMap(table => Object.values(table))
       .flatMap(entry => /^measured in: (.*)/.exec(entry.excuse ?? '')?.[1] ?? [])

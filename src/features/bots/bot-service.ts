@@ -16,11 +16,9 @@ import type { PostParser } from './parsers.ts'
 import { botRecords } from './records.ts'
 import { Streams } from './streams.ts'
 
-const reads: ServedMethods = {
+const methods: ServedMethods = {
   listStreams: { fields: ['session'] },
-  listCommands: { fields: ['session'] }
-}
-const management: ServedMethods = {
+  listCommands: { fields: ['session'] },
   listWebhooks: {
     fields: ['group']
   },
@@ -51,8 +49,7 @@ export function botService(context: ServiceContext): EntryService {
     routes.app.addHook('onClose', () => parser.close())
     const webhooks = new IncomingWebhooks(context)
     new Streams(context).handleTasks()
-    serveMethods(entry, { access: 'guest' }, reads)
-    serveMethods(entry, { access: 'user' }, management)
+    serveMethods(entry, methods)
     routes.app.register(async scope =>
       addPosts(new ServiceRoutes(scope, entry.callers), webhooks, parser)
     )

@@ -4,11 +4,12 @@ import { botSuffix, isBotUid, isUid, parseSession } from '@ringset/protocol'
 import { groupLimits } from '@ringset/protocol/packets'
 import {
   type ApiExtension,
+  auditAs,
+  emptyExample,
   inRange,
   listPage,
   type Methods,
-  namesAt,
-  onBehalf,
+  place,
   requireIsolation,
   sessionAt
 } from '@ringset/services/api'
@@ -23,8 +24,6 @@ const membersPerCall = 100
 /** The maximum number of bots per group whose commands are offered. */
 const botsMax = 50
 
-const names = ({ uid }: { readonly uid: string }): string[] => [uid]
-
 /** Resolves a bot's uid, in which the bot suffix may be omitted. */
 function resolve<Request extends { readonly uid: string }>(request: Request): Request {
   const name = isBotUid(request.uid) ? request.uid.slice(0, -botSuffix.length) : request.uid
@@ -33,9 +32,14 @@ function resolve<Request extends { readonly uid: string }>(request: Request): Re
 
 const botMethods = {
   createBot: {
+    callers: [],
+    reveals: 'anything',
+    names: { uid: 'user', webhookUrl: 'text' },
+    retry: 'stored',
+    paging: 'none',
+    example: { request: ({ bot }) => ({ uid: bot }) },
     audit: { of: 'all', title: ({ uid }) => `Create the bot ${uid}` },
     resolve,
-    names,
     run({ uid, name, webhookUrl }, call) {
       requireIsolation(call)
       if (
@@ -55,9 +59,14 @@ const botMethods = {
     }
   },
   updateBot: {
+    callers: [],
+    reveals: 'anything',
+    names: { uid: 'user', webhookUrl: 'text' },
+    retry: 'stored',
+    paging: 'none',
+    example: { after: 'createBot', request: ({ bot }) => ({ uid: bot, newKey: true }) },
     audit: { of: 'all', title: ({ uid }) => `Change the key or the webhook of ${uid}` },
     resolve,
-    names,
     run({ uid, ...change }, call) {
       requireIsolation(call)
       const isTrusted = call.caller.via === 'control'
@@ -65,13 +74,23 @@ const botMethods = {
     }
   },
   deleteBot: {
+    callers: [],
+    reveals: 'anything',
+    names: { uid: 'user' },
+    retry: 'stored',
+    paging: 'none',
+    example: { after: 'createBot', request: ({ bot }) => ({ uid: bot }) },
     audit: { of: 'all', title: ({ uid }) => `Delete the bot ${uid}` },
     resolve,
-    names,
     run: ({ uid }, call) => new Bots(call).delete(uid)
   },
   listBots: {
-    names: () => [],
+    callers: [],
+    reveals: 'anything',
+    names: {},
+    retry: 'safe',
+    paging: { items: 'bots' },
+    example: emptyExample,
     async run({ pageToken }, call) {
       const { caller } = call
       const page = await listPage(call, 'bots', pageToken, after =>
@@ -81,20 +100,38 @@ const botMethods = {
     }
   },
   setBotCommands: {
-    users: { principals: ['bot'], ownField: 'uid' },
+    callers: ['bot'],
+    reveals: 'own',
+    names: { uid: 'actor' },
+    retry: 'stored',
+    paging: 'none',
+    example: { after: 'createBot', request: ({ bot }) => ({ uid: bot, commands: [] }) },
     audit: { of: 'people', title: ({ uid }) => `Set the commands of ${uid}` },
     resolve,
-    names,
     run: ({ uid, commands }, call) =>
       new Bots(call).setCommands(uid, commands, call.caller.bot ? call.asUser(uid) : undefined)
   },
   streamMessage: {
-    users: { principals: ['bot'], ownField: 'from' },
+    callers: ['bot'],
+    reveals: 'conversation',
+    names: { from: 'actor', ...place },
+    retry: 'stored',
+    paging: 'none',
+    example: {
+      after: 'createBot',
+      request: ({ bot, peer, name, text }) => ({
+        from: bot,
+        to: peer,
+        id: name,
+        index: 0,
+        text,
+        last: true
+      })
+    },
     audit: {
       of: 'people',
       title: ({ from, index }) => (index === 0 ? `Stream a message from ${from}` : undefined)
     },
-    names: request => namesAt(request.from, request),
     async run(request, call) {
       const { from, id, text, idleSeconds = streamLimits.idleMs / 1_000 } = request
       if (!isUid(from) || !isBotUid(from))
@@ -126,38 +163,79 @@ export const botApi: ApiExtension<{ webhooks: IncomingWebhooks; commandReads: Li
   }),
   methods: {
     ...botMethods,
-    listStreams: onBehalf(async ({ uid, ...place }, call) => ({
-      streams: await new Streams(call).of(uid, sessionAt(uid, place))
-    })),
-    listCommands: onBehalf(async ({ uid, ...place }, call, { commandReads }) => {
-      // Rate-limit this, because each request may read all members of a large group.
-      commandReads.of(uid).take()
-      const parts = parseSession(sessionAt(uid, place))
-      const ofGroup = () =>
-        call.asUser(uid).group(parts.routingKey).members({ only: 'bots', limit: botsMax })
-      const members = parts.type === 'p2p' ? parts.members : (await ofGroup()).map(bot => bot.uid)
-      const { found } = await readAvailable(
-        members.filter(isBotUid),
-        async bot =>
-          (await call.directory.profile(bot, uid)) &&
-          (await new Bots(call).commands(bot)).map(command => ({ ...command, bot }))
-      )
-      return { commands: found.flat() }
-    }),
-    listWebhooks: onBehalf(async ({ uid, group }, _, { webhooks }) => ({
-      webhooks: await webhooks.list(uid, group)
-    })),
-    createWebhook: onBehalf(
-      async ({ uid, group, name, entryUrl }, { config, keyStamp }, { webhooks }) => {
+    listStreams: {
+      callers: ['page', 'guest'],
+      reveals: 'conversation',
+      names: { uid: 'client', ...place },
+      retry: 'safe',
+      paging: 'whole',
+      example: { request: ({ uid, group }) => ({ uid, group }) },
+      run: async ({ uid, ...at }, call) => ({
+        streams: await new Streams(call).of(uid, sessionAt(uid, at))
+      })
+    },
+    listCommands: {
+      callers: ['page', 'guest'],
+      reveals: 'conversation',
+      names: { uid: 'client', ...place },
+      retry: 'safe',
+      paging: 'whole',
+      example: { request: ({ uid, group }) => ({ uid, group }) },
+      async run({ uid, ...at }, call, { commandReads }) {
+        // Rate-limit this, because each request may read all members of a large group.
+        commandReads.of(uid).take()
+        const parts = parseSession(sessionAt(uid, at))
+        const ofGroup = () =>
+          call.asUser(uid).group(parts.routingKey).members({ only: 'bots', limit: botsMax })
+        const members = parts.type === 'p2p' ? parts.members : (await ofGroup()).map(bot => bot.uid)
+        const { found } = await readAvailable(
+          members.filter(isBotUid),
+          async bot =>
+            (await call.directory.profile(bot, uid)) &&
+            (await new Bots(call).commands(bot)).map(command => ({ ...command, bot }))
+        )
+        return { commands: found.flat() }
+      }
+    },
+    listWebhooks: {
+      callers: ['page'],
+      reveals: 'conversation',
+      names: { uid: 'client', group: 'group' },
+      retry: 'safe',
+      paging: 'whole',
+      example: { after: 'createWebhook', request: ({ name }) => ({ uid: name, group: name }) },
+      run: async ({ uid, group }, _, { webhooks }) => ({
+        webhooks: await webhooks.list(uid, group)
+      })
+    },
+    createWebhook: {
+      callers: ['page'],
+      reveals: 'conversation',
+      names: { uid: 'client', group: 'group', entryUrl: 'text' },
+      retry: 'stored',
+      paging: 'none',
+      example: { after: 'createGroup', request: ({ name }) => ({ uid: name, group: name, name }) },
+      audit: auditAs('Create an incoming webhook', 'all'),
+      async run({ uid, group, name, entryUrl }, { config, keyStamp }, { webhooks }) {
         inRange('the length of name', name.length, 0, 1_024)
         const { id, path } = await webhooks.create(uid, group, name, keyStamp)
         return { id, url: (config.entry.publicUrl ?? entryUrl).replace(/(?<!\/)\/+$/, '') + path }
+      }
+    },
+    removeWebhook: {
+      callers: ['page'],
+      reveals: 'conversation',
+      names: { uid: 'client', group: 'group' },
+      retry: 'stored',
+      paging: 'none',
+      example: {
+        after: 'createWebhook',
+        request: ({ name, id }) => ({ uid: name, group: name, id })
       },
-      'Create an incoming webhook',
-      'all'
-    ),
-    removeWebhook: onBehalf(async ({ uid, group, id }, _, { webhooks }) => {
-      await webhooks.remove(uid, group, id)
-    }, 'Remove an incoming webhook')
+      audit: auditAs('Remove an incoming webhook'),
+      async run({ uid, group, id }, _, { webhooks }) {
+        await webhooks.remove(uid, group, id)
+      }
+    }
   }
 }

@@ -1,8 +1,15 @@
 import { RingsetError, reasonOf } from '@ringset/base'
 import { maskedNumber } from '@ringset/control/config'
+import { groupSession } from '@ringset/protocol'
 import { callLimits } from '@ringset/protocol/features'
 import { dialScope } from '@ringset/routing-table/access'
-import { type ApiExtension, inRange, listPage, type Methods } from '@ringset/services/api'
+import {
+  type ApiExtension,
+  emptyExample,
+  inRange,
+  listPage,
+  type Methods
+} from '@ringset/services/api'
 import { ignoreUnavailable } from '@ringset/services/records'
 import { callTargetOf } from './call-access.ts'
 import { CallStore } from './call-store.ts'
@@ -18,7 +25,12 @@ interface CallState {
 
 const methods = {
   listCalls: {
-    names: () => [],
+    callers: [],
+    reveals: 'anything',
+    names: {},
+    retry: 'safe',
+    paging: { items: 'calls' },
+    example: emptyExample,
     async run({ pageToken }, call, { calls: store }) {
       const prefix = call.caller.tenant?.prefix
       const page = await listPage(call, 'calls', pageToken, after => store.list(after, prefix))
@@ -32,7 +44,12 @@ const methods = {
     }
   },
   getCallServers: {
-    names: () => [],
+    callers: [],
+    reveals: 'anything',
+    names: {},
+    retry: 'safe',
+    paging: 'whole',
+    example: emptyExample,
     async run(_, { caller, config, table }, { calls }) {
       if (caller.tenant)
         throw new RingsetError(
@@ -67,11 +84,19 @@ const methods = {
     }
   },
   dialConference: {
+    callers: [],
+    reveals: 'anything',
+    names: { uid: 'user', numbers: 'text' },
+    retry: 'routers',
+    paging: 'none',
+    example: {
+      needs: 'a SIP trunk',
+      request: ({ uid }) => ({ uid, numbers: ['+12025550100', '+12025550101'] })
+    },
     audit: {
       of: 'all',
       title: ({ uid, numbers }) => `Dial ${numbers.map(maskedNumber).join(', ')} for ${uid}`
     },
-    names: ({ uid }) => [uid],
     async run(request, { idempotency, config }, { dialOuts }) {
       if (idempotency === undefined)
         throw new RingsetError('BAD_REQUEST', 'DialConference needs an Idempotency-Key')
@@ -84,8 +109,13 @@ const methods = {
     }
   },
   endCall: {
+    callers: [],
+    reveals: 'anything',
+    names: { place: place => callTargetOf(place).names },
+    retry: 'stored',
+    paging: 'none',
+    example: { request: ({ group }) => ({ place: groupSession(group) }) },
     audit: { of: 'all', title: ({ place }) => `End the call in ${place}` },
-    names: ({ place }) => callTargetOf(place).names,
     async run(request, _, { calls }) {
       const place = callTargetOf(request.place)
       const found = await calls.get(place)

@@ -1,6 +1,6 @@
 import { limiterEnv } from '@ringset/limits'
 import { parseSession } from '@ringset/protocol'
-import { type ApiExtension, inRange, onBehalf, sessionAt } from '@ringset/services/api'
+import { type ApiExtension, auditAs, inRange, place, sessionAt } from '@ringset/services/api'
 import { ParserThread, parserProgram } from '@ringset/services/parsing'
 import { LinkPreviews } from './link-previews.ts'
 import type { PageParser } from './parsers.ts'
@@ -15,13 +15,25 @@ export const previewApi: ApiExtension<{ parser: PageParser; previews: LinkPrevie
     void parser.close()
   },
   methods: {
-    addPreview: onBehalf(async ({ uid, msgid, link, ...place }, call, { previews }) => {
-      const session = sessionAt(uid, place)
-      parseSession(session)
-      inRange('the length of link', link.length, 1, 2_000)
-      const { users } = await call.asBackend().request(uid, 'LOOKUP', { uids: [uid] })
-      const requester = { uid, isGuest: users[0]!.guest !== undefined }
-      return { preview: await previews.add(requester, session, msgid, link) }
-    }, 'Add a link preview')
+    addPreview: {
+      callers: ['page', 'guest'],
+      reveals: 'conversation',
+      names: { uid: 'client', ...place, link: 'text' },
+      retry: 'stored',
+      paging: 'none',
+      example: {
+        needs: 'a web site',
+        request: ({ uid, group, old }) => ({ uid, group, msgid: old, link: 'https://example.org/' })
+      },
+      audit: auditAs('Add a link preview'),
+      async run({ uid, msgid, link, ...at }, call, { previews }) {
+        const session = sessionAt(uid, at)
+        parseSession(session)
+        inRange('the length of link', link.length, 1, 2_000)
+        const { users } = await call.asBackend().request(uid, 'LOOKUP', { uids: [uid] })
+        const requester = { uid, isGuest: users[0]!.guest !== undefined }
+        return { preview: await previews.add(requester, session, msgid, link) }
+      }
+    }
   }
 }

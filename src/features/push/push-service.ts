@@ -63,5 +63,5 @@ export function servePush(entry: EntryContext, service: PushService): void {
     service.unsubscribe(uid, one => one.signInId === signInId)
   )
   entry.routes.app.addHook('onClose', async () => service.close())
-  serveMethods(entry, { access: 'guest' }, methods)
+  serveMethods(entry, methods)
 }

@@ -3,12 +3,13 @@ import { RingsetError } from '@ringset/base'
 import { checkUid, namesOfSession } from '@ringset/protocol'
 import {
   type Call,
+  type Given,
   type Methods,
-  namesAt,
+  newUserAfter,
   oneOf,
   ownsItem,
-  sessionAt,
-  type UserRule
+  place,
+  sessionAt
 } from '@ringset/services/api'
 import { Schedule, type Visibility } from './schedule.ts'
 
@@ -35,16 +36,21 @@ const visibleTo =
   item =>
     ownsItem(call, item)
 
-const users: UserRule = { principals: ['user'], ownField: 'uid', admitsGuests: true }
+const time = { localTime: 'text', timeZone: 'text' } as const
+const later = ({ text }: Given) => ({ text, atMs: Date.now() + 86_400_000 })
 
 export const scheduleMethods = {
   scheduleMessage: {
-    users: { ...users, ownField: 'from' },
+    callers: ['user', 'page', 'guest'],
+    reveals: 'conversation',
+    names: { from: 'actor', ...place, ...time },
+    retry: 'stored',
+    paging: 'none',
+    example: { request: given => ({ from: given.name, to: given.uid, ...later(given) }) },
     audit: {
       of: 'people',
       title: request => `Schedule a message in ${sessionAt(request.from, request)}`
     },
-    names: request => namesAt(request.from, request),
     async run(request, call) {
       const { from, text, content, atMs, localTime, timeZone } = request
       checkUid(from)
@@ -58,9 +64,13 @@ export const scheduleMethods = {
     }
   },
   createReminder: {
-    users,
+    callers: ['user', 'page', 'guest'],
+    reveals: 'own',
+    names: { uid: 'actor', about: ({ session }) => namesOfSession(session), ...time },
+    retry: 'stored',
+    paging: 'none',
+    example: { request: given => ({ uid: given.name, ...later(given) }) },
     audit: { of: 'people', title: ({ uid }) => `Set a reminder for ${uid}` },
-    names: ({ uid, about }) => [uid, ...(about ? namesOfSession(about.session) : [])],
     async run({ uid, id, text: body, about, atMs, localTime, timeZone }, call) {
       checkUid(uid)
       const draft = { body, atMs, localTime, timeZone, kind: 'reminder' } as const
@@ -72,8 +82,12 @@ export const scheduleMethods = {
     }
   },
   listScheduled: {
-    users,
-    names: ({ uid }) => [uid],
+    callers: ['user', 'page', 'guest'],
+    reveals: 'own',
+    names: { uid: 'actor' },
+    retry: 'safe',
+    paging: 'whole',
+    example: newUserAfter('createReminder'),
     async run({ uid }, call) {
       checkUid(uid)
       const items = await new Schedule(call).list(uid, visibleTo(call))
@@ -86,9 +100,16 @@ export const scheduleMethods = {
     }
   },
   updateScheduled: {
-    users,
+    callers: ['user', 'page', 'guest'],
+    reveals: 'own',
+    names: { uid: 'actor', ...time },
+    retry: 'stored',
+    paging: 'none',
+    example: {
+      after: 'createReminder',
+      request: ({ name, id, text }) => ({ uid: name, id, text })
+    },
     audit: { of: 'people', title: ({ uid }) => `Change a scheduled item of ${uid}` },
-    names: ({ uid }) => [uid],
     async run({ uid, id, text, content, atMs, localTime, timeZone }, call) {
       checkUid(uid)
       const body = (text ?? content) === undefined ? undefined : oneOf<unknown>({ text, content })
@@ -101,9 +122,13 @@ export const scheduleMethods = {
     }
   },
   cancelScheduled: {
-    users,
+    callers: ['user', 'page', 'guest'],
+    reveals: 'own',
+    names: { uid: 'actor' },
+    retry: 'stored',
+    paging: 'none',
+    example: { after: 'createReminder', request: ({ name, id }) => ({ uid: name, id }) },
     audit: { of: 'people', title: ({ uid }) => `Cancel a scheduled item of ${uid}` },
-    names: ({ uid }) => [uid],
     async run({ uid, id }, call) {
       checkUid(uid)
       await new Schedule(call).cancel(uid, id, visibleTo(call))

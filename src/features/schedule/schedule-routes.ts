@@ -18,6 +18,6 @@ const options = { bodyLimit: 8 * scheduleLimits.bodyBytes }
 export function scheduleService(context: ServiceContext): EntryService {
   return entry => {
     new ScheduleTasks(context).handle()
-    serveMethods(entry, { access: 'guest', options }, methods)
+    serveMethods(entry, methods, options)
   }
 }

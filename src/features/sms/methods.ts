@@ -19,8 +19,13 @@ export const smsApi: ApiExtension<SmsGateway> = {
   textSender: senderTo,
   methods: {
     sendSms: {
+      callers: [],
+      reveals: 'anything',
+      names: { to: 'text' },
+      retry: 'stored',
+      paging: 'none',
+      example: { needs: 'an SMS provider', request: ({ text }) => ({ to: '+12025550100', text }) },
       audit: { of: 'people', title: ({ to }) => `Send an SMS to ${maskedNumber(to)}` },
-      names: () => [],
       run: async ({ to, text }, call, sms) => await senderTo(to, call, sms)(text)
     }
   }

@@ -1,7 +1,7 @@
 import { RingsetError } from '@ringset/base'
 import { dayOf, sketchError } from '@ringset/protocol/features'
 import { tenantNamed, tenantUnknown } from '@ringset/routing-table'
-import { type Call, inRange, type Methods } from '@ringset/services/api'
+import { type Call, emptyExample, inRange, type Methods } from '@ringset/services/api'
 import { dayOfDate, monthDays, statisticsDays } from './day-records.ts'
 import { csvOf, readStatistics, type StatisticsQuery } from './statistics.ts'
 
@@ -22,7 +22,12 @@ function tenantFor({ caller, table }: Call, id: string | undefined): StatisticsQ
 
 export const statisticsMethods = {
   getStatistics: {
-    names: () => [],
+    callers: [],
+    reveals: 'anything',
+    names: { until: 'text', set: 'text', tenant: 'text', format: 'text' },
+    retry: 'safe',
+    paging: 'whole',
+    example: emptyExample,
     async run({ days = monthDays, until, set: setId, tenant: tenantId, format }, call) {
       const tenant = tenantFor(call, tenantId)
       const seesSets = !call.caller.key?.tenant

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto'
-import { type DescMethod, getOption } from '@bufbuild/protobuf'
+import type { DescMethod } from '@bufbuild/protobuf'
 import { MethodOptions_IdempotencyLevel } from '@bufbuild/protobuf/wkt'
-import { assert, faultOf, type Log, type Metrics, RingsetError, reasonOf } from '@ringset/base'
+import { faultOf, type Log, type Metrics, RingsetError, reasonOf } from '@ringset/base'
 import { FailureLog } from '@ringset/net'
-import { type Problem, ServerApi, scope } from '@ringset/net/proto/api'
+import { type Problem, ServerApi } from '@ringset/net/proto/api'
 import {
   type ApiCalls,
   type ApiOperator,
@@ -15,7 +15,6 @@ import {
   type MethodName,
   type Plain
 } from '@ringset/net/rpc'
-import { isUid } from '@ringset/protocol'
 import type { RecordRequest } from '@ringset/protocol/features'
 import { afterEffect, prices } from '@ringset/protocol/packets'
 import { probePrefix } from '@ringset/protocol/records'
@@ -39,13 +38,13 @@ import {
   secretOf,
   UserCallers
 } from './callers.ts'
-import { refuseCreator, refuseOwn } from './lock-out.ts'
-import type { ApiPorts, Call, Idempotency, Method, Origin, UserRule } from './method.ts'
+import { refuseOwn } from './lock-out.ts'
+import type { AnyMethod, ApiPorts, Call, Idempotency, Origin } from './method.ts'
 import type { MethodTable } from './methods/methods.ts'
-import { refuseMistakenUids } from './mistaken-uids.ts'
+import { namesOf, targetsOf } from './names.ts'
+import { defaultsOf, type Invocation, Pipeline, requireCaller } from './pipeline.ts'
 import { problemOf } from './problem.ts'
 import { RememberedAnswers } from './remembered-answers.ts'
-import { checkAsUser, sessionsOfGuest } from './user-rules.ts'
 import { binaryOf, jsonOf, type RequestFormat, requestOfBinary, requestOfJson } from './wire.ts'
 
 /** A call, as a transport has received it. */
@@ -102,8 +101,8 @@ export interface DispatcherOptions {
 }
 
 /**
- * Checks, executes and records calls from keys, tokens, the CLI and the console. Every method call
- * goes through this class.
+ * Authenticates, executes and records calls from keys, tokens, the CLI and the console. Every method
+ * call goes through this class, which applies the steps of pipeline.ts.
  */
 export class Dispatcher {
   readonly #ports: ApiPorts
@@ -112,6 +111,7 @@ export class Dispatcher {
   readonly #keyCallers: KeyCallers
   readonly #botCallers: BotCallers
   readonly #userCallers: UserCallers
+  readonly #pipeline: Pipeline
   readonly #options: DispatcherOptions
   /** The actors and titles of recent audit log entries about test users. */
   readonly #probeEntries = new LRUCache<string, true>({ max: 100, ttl: 600_000 })
@@ -129,6 +129,7 @@ export class Dispatcher {
     this.#keyCallers = new KeyCallers(limits)
     this.#botCallers = new BotCallers(limits)
     this.#userCallers = new UserCallers(ports, limits)
+    this.#pipeline = new Pipeline(ports, this.#userCallers)
     this.#failures = new FailureLog(log, 'api_failed')
     this.#bugs = new FailureLog(log, 'api_failed', 'error')
   }
@@ -154,7 +155,7 @@ export class Dispatcher {
     const request = method.resolve?.(given) ?? given
     refuseOwn(operator, method, request)
     const api = this.callsOf({ ...operator, hasAuditEntry: true })
-    const [uid] = method.targets?.(request) ?? []
+    const [uid] = targetsOf(method.names, request)
     const found = uid === undefined ? undefined : await api.checkUser({ uid }).catch(() => {})
     const advice = found?.similarUid ? ` Did you mean ${found.similarUid}?` : ''
     const warnings = found?.unknown ? [`The user ${uid} was never seen.${advice}`] : []
@@ -176,7 +177,11 @@ export class Dispatcher {
     { method, request, idempotencyKey }: EncodedCall
   ): Promise<Buffer> {
     const read = () => requestOfBinary(method.input, request)
-    const answer = await this.#answer(operatorCaller(operator), method, read, idempotencyKey)
+    const answer = await this.#answer(
+      this.#invocation(operatorCaller(operator), method),
+      read,
+      idempotencyKey
+    )
     return binaryOf(method.output, answer)
   }
 
@@ -187,28 +192,33 @@ export class Dispatcher {
   async serveEntry(call: EntryCall, name: MethodName, json: object): Promise<object> {
     const { uid, asAdministrator, idempotencyKey } = call
     const method = ServerApi.method[name]
-    const read = (own = {}) => requestOfJson(method.input, JSON.stringify({ ...json, ...own }))
-    if (asAdministrator) {
-      if (!this.#ports.config.console.enabled) throw consoleIsOff()
-      // A chat page sign-in lasts for weeks, so it has fewer permissions than the console.
-      const operator = { name: uid, uid, isPerson: true, isOnChatPage: true }
-      return await this.#answer(operatorCaller({ ...operator, via: 'console' }), method, read)
-    }
-    const caller = this.#userCallers.of(call)
-    const { users } = this.#options.methods.get(method)
-    assert(users !== undefined, `${name} can act as a user`)
-    const own = users.ownField ? { [users.ownField]: uid } : {}
-    return await this.#answer(caller, method, () => read(own), idempotencyKey)
+    if (asAdministrator && !this.#ports.config.console.enabled) throw consoleIsOff()
+    // A chat page sign-in lasts for weeks, so it has fewer permissions than the console.
+    const caller = asAdministrator
+      ? operatorCaller({ name: uid, uid, isPerson: true, isOnChatPage: true, via: 'console' })
+      : this.#userCallers.of(call)
+    const invocation = { ...this.#invocation(caller, method), isAtEntry: true }
+    const read = () =>
+      requestOfJson(method.input, JSON.stringify({ ...json, ...defaultsOf(invocation) }))
+    return await this.#answer(invocation, read, asAdministrator ? undefined : idempotencyKey)
   }
 
-  async #answer(caller: Caller, method: DescMethod, read: () => object, idempotencyKey?: string) {
+  /** Throws UNSUPPORTED. */
+  #invocation(caller: Caller, described: DescMethod): Invocation {
+    return { caller, described, method: this.#options.methods.get(described) }
+  }
+
+  async #answer(invocation: Invocation, read: () => object, idempotencyKey?: string) {
+    const { caller, described } = invocation
     const startMs = this.#ports.clock.nowMs()
     try {
-      const { answer } = await this.#execute(caller, method, read(), idempotencyKey)
-      this.#record(method.name, caller, startMs)
-      return jsonOf(method.output, answer)
+      requireCaller(invocation)
+      const request = await this.#pipeline.admit(invocation, read())
+      const { answer } = await this.#execute(invocation, request, idempotencyKey)
+      this.#record(described.name, caller, startMs)
+      return jsonOf(described.output, answer)
     } catch (error) {
-      this.#record(method.name, caller, startMs, problemOf(error))
+      this.#record(described.name, caller, startMs, problemOf(error))
       throw error
     }
   }
@@ -316,11 +326,8 @@ export class Dispatcher {
 
   async #authorize(incoming: Incoming, caller: KeyCaller, work: CallWork): Promise<Answered> {
     const { method: described } = incoming
-    const { actsAs }: Caller = caller
-    const { users } = this.#options.methods.get(described)
-    requirePermission(caller, described, users)
-    const field = users?.ownField
-    const defaults = actsAs && field ? { [field]: actsAs } : {}
+    const invocation = this.#invocation(caller, described)
+    requireCaller(invocation)
     const body = await caller.receive(classOf(described), meter =>
       incoming.receive(work, meter, caller)
     )
@@ -328,48 +335,30 @@ export class Dispatcher {
     await work.pace()
     const admitted = await incoming.requests(described.input, body, caller.shape)
     work.debit(prices.requestValue * admitted.values)
-    const request = admitted.convert(defaults)
-    const idempotencyKey = incoming.header(idempotencyHeader)
-    if (actsAs !== undefined) {
-      checkAsUser(actsAs, principalOf(caller), described, users, request, idempotencyKey)
-    }
+    const given = admitted.convert(defaultsOf(invocation))
     const authorization = incoming.header('authorization')
     const verify = async () =>
-      requirePermission(await this.authenticate(authorization, described), described, users)
+      requireCaller({ ...invocation, caller: await this.authenticate(authorization, described) })
     // Verify the key again, because it may have been revoked or lost a scope while a slow request
     // was arriving.
     await verify()
-    // `Sync` uses a connection to a gateway, which enforces the guest rules itself.
-    const mayBeGuest = actsAs && principalOf(caller) === 'user' && classOf(described) !== 'sync'
-    if (mayBeGuest && (await this.#userCallers.isGuest(actsAs))) {
-      const sessions = sessionsOfGuest(actsAs, described, users, request)
-      await this.#ports.guestScopes.requireReadable(actsAs, sessions)
-    }
+    const request = await this.#pipeline.admit(invocation, given)
     const origin = { secret: secretOf(authorization)!, connection: incoming.connection, verify }
     await work.pace()
     if (described.idempotency !== MethodOptions_IdempotencyLevel.NO_SIDE_EFFECTS) work.accept()
-    return await this.#execute(caller, described, request, idempotencyKey, origin)
+    return await this.#execute(invocation, request, incoming.header(idempotencyHeader), origin)
   }
 
+  /** @param request a request that the pipeline has admitted. */
   async #execute(
-    caller: Caller,
-    described: DescMethod,
-    given: object,
+    invocation: Invocation,
+    request: object,
     idempotencyKey: string | undefined,
     origin?: Origin
   ): Promise<Answered> {
     const { methods } = this.#options
-    const method = methods.get(described)
-    const request = method.resolve?.(given) ?? given
-    refuseOwn(caller, method, request)
+    const { caller, described, method } = invocation
     const { actsAs } = caller
-    // Skip this check for users. Their requests take the same path as device requests, where tenant
-    // isolation is enforced.
-    if (actsAs === undefined && !method.names(request).every(name => caller.owns(name))) {
-      const text =
-        caller.tenant && `the key may use only names that begin with ${caller.tenant.prefix}`
-      throw new RingsetError('OUTSIDE_TENANT', text)
-    }
     const idempotency = idempotencyOf(described, request, idempotencyKey)
     const { asUser, asBackend } = this.#ports
     const actor = actsAs === undefined ? asBackend() : asUser(actsAs)
@@ -384,10 +373,7 @@ export class Dispatcher {
       textSender: phone => methods.textSender(phone, call, this.#ports)
     }
     const run = async (): Promise<object> => {
-      const isExact = 'exact' in request && request.exact === true
-      if (method.targets && !isExact) await refuseMistakenUids(call, method.targets(request))
-      await refuseCreator(call, method, request)
-      if (caller.key?.tenant) await this.#refuseBanned(authorsOf(described, method, request))
+      await this.#pipeline.checkUsers(invocation, request, call)
       return (await method.run(request, call, methods.stateFor(described, this.#ports))) ?? {}
     }
     const title = this.#auditTitle(method, request, caller)
@@ -397,21 +383,13 @@ export class Dispatcher {
     return await this.#once(call, described, () => audit.record(facts, run))
   }
 
-  async #refuseBanned(authors: readonly string[]): Promise<void> {
-    for (const uid of new Set(authors.filter(isUid))) {
-      if (await this.#userCallers.hasOperatorBan(uid)) {
-        throw new RingsetError('BANNED_BY_OPERATOR', `the operator has banned ${uid}`)
-      }
-    }
-  }
-
   /** Test users from drills and `roll` share one audit entry, so that they do not flood the log. */
-  #auditTitle(method: Method<object, object>, request: object, caller: Caller): string | undefined {
+  #auditTitle(method: AnyMethod, request: object, caller: Caller): string | undefined {
     const { audit } = method
     if (audit === undefined || caller.hasAuditEntry || caller.actsAs) return undefined
     const isOfAll = typeof audit.of === 'function' ? audit.of(request) : audit.of === 'all'
     if (!caller.isPerson) return isOfAll ? audit.title(request) : undefined
-    const names = method.names(request)
+    const names = namesOf(method.names, request)
     const isProbe = names.length > 0 && names.every(name => name?.startsWith(probePrefix))
     if (!isProbe || 'role' in request) return audit.title(request)
     const title = audit
@@ -442,13 +420,6 @@ export class Dispatcher {
   }
 }
 
-function authorsOf(described: DescMethod, method: Method<object, object>, request: object) {
-  if (method.authors) return method.authors(request)
-  const isRead = described.idempotency === MethodOptions_IdempotencyLevel.NO_SIDE_EFFECTS
-  const author: unknown = Reflect.get(request, method.users?.ownField || 'from')
-  return !isRead && typeof author === 'string' ? [author] : []
-}
-
 function idempotencyOf(
   method: DescMethod,
   request: object,
@@ -466,18 +437,3 @@ function idempotencyOf(
 
 const hashOf = (parts: readonly unknown[]): string =>
   createHash('sha256').update(JSON.stringify(parts)).digest('base64url')
-
-const principalOf = ({ bot }: Caller) => (bot === undefined ? 'user' : 'bot')
-
-/** Throws SCOPE_MISSING. */
-function requirePermission(caller: Caller, method: DescMethod, users: UserRule | undefined): void {
-  if (caller.actsAs !== undefined) {
-    const principal = principalOf(caller)
-    if (users?.principals.includes(principal)) return
-    throw new RingsetError('SCOPE_MISSING', `a ${principal} cannot call ${method.name}`)
-  }
-  const needed = getOption(method, scope)
-  if (needed !== '' && !caller.hasScope(needed)) {
-    throw new RingsetError('SCOPE_MISSING', `${method.name} needs the scope ${needed}`)
-  }
-}

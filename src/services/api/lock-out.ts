@@ -4,9 +4,8 @@ import { RingsetError } from '@ringset/base'
 import { pagesAfter } from '@ringset/base/async'
 import { operatorRecords } from '@ringset/protocol/records'
 import type { Caller } from './callers.ts'
-import type { Call, Method } from './method.ts'
-
-type AnyMethod = Method<object, object>
+import type { AnyMethod, Call } from './method.ts'
+import { namesOf } from './names.ts'
 
 const ownAccount = (): RingsetError =>
   new RingsetError(
@@ -16,7 +15,7 @@ const ownAccount = (): RingsetError =>
 
 /** Throws FORBIDDEN if an operator targets their own account. */
 export function refuseOwn({ uid }: Pick<Caller, 'uid'>, method: AnyMethod, request: object): void {
-  if (method.locksOut && uid !== undefined && method.names(request).includes(uid))
+  if (method.locksOut && uid !== undefined && namesOf(method.names, request).includes(uid))
     throw ownAccount()
 }
 
@@ -25,7 +24,8 @@ export async function refuseCreator(call: Call, method: AnyMethod, request: obje
   const { key } = call.caller
   if (!method.locksOut || key === undefined) return
   const ownKeys = call.records.collection(operatorRecords.ownKey)
-  for (const uid of method.names(request)) if (await ownKeys.get(uid, key.hash)) throw ownAccount()
+  for (const uid of namesOf(method.names, request))
+    if (await ownKeys.get(uid, key.hash)) throw ownAccount()
 }
 
 /**

@@ -9,6 +9,8 @@ import type { ServiceContext } from '../foundation/context/context.ts'
 import type { NodeBackend } from '../foundation/context/node-backend.ts'
 import type { UserRequest } from '../foundation/context/user-gateway.ts'
 import type { Caller } from './callers.ts'
+import type { Example } from './example.ts'
+import type { Names } from './names.ts'
 import type { SyncConnection, SyncDevices } from './sync/sync.ts'
 
 export interface ApiFiles {
@@ -122,33 +124,63 @@ export interface Confirmation<Request, Response> {
   result(response: Response, request: Request): string
 }
 
-/** The kind of caller: a user with a connect token, or a bot with its key. */
-export type Principal = 'user' | 'bot'
+/**
+ * Who may call a method, besides operators and the keys that have its scope in api.proto.
+ * - `user`, `bot`: a connect token or a bot's key, at an API server.
+ * - `page`: a connect token, at an entry point. A service must also serve it: see `serveMethods`.
+ * - `guest`: guests too, wherever users may call it.
+ * - `administrator`: an administrator's sign-in, under `/v1/admin/` at an entry point.
+ */
+export type Principal = 'user' | 'bot' | 'page' | 'guest' | 'administrator'
 
-/** Opens a method to callers who act as a user (`Call.actor`). */
-export interface UserRule {
-  /** Who may call the method at an API server. For entry points, `serveMethods` decides. */
-  readonly principals: readonly Principal[]
-  /** The request field that identifies the acting user; empty if there is no such field. */
-  readonly ownField: 'from' | 'uid' | 'owner' | ''
-  /**
-   * Whether guests may call the method. The conversation that a request names must then be within
-   * the scope of the guest, and the method must show no other names (ADR 209).
-   */
-  readonly admitsGuests?: boolean
-}
+/** The callers of a method that every participant of a conversation needs. */
+export const participants = ['user', 'guest', 'bot'] as const
 
+/**
+ * What a response or a refusal can tell its caller.
+ * - `own`: only the data of the actor or of the caller.
+ * - `conversation`: the conversation that the request names. The routers decide who may read it.
+ * - `profiles`: the users whom the request names. `Directory` shows a user only the visible ones.
+ * - `directory`: names that the caller did not know. Users need the action `find`.
+ * - `anything`: whatever the caller owns. Users and bots can never call such a method.
+ */
+export type Revealed = 'own' | 'conversation' | 'profiles' | 'directory' | 'anything'
+
+/**
+ * What makes it safe to retry a call.
+ * - `safe`: a second call has no further effect, so it needs no key.
+ * - `routers`: the method passes `Call.idempotency` on, and the routers deduplicate the change.
+ * - `stored`: the pipeline stores the response under the call's `Idempotency-Key`.
+ */
+export type Retry = 'safe' | 'routers' | 'stored'
+
+type ListField<Response> = {
+  [Field in keyof Response]-?: Response[Field] extends readonly unknown[] ? Field : never
+}[keyof Response]
+
+/**
+ * There is one paging convention: `pageToken` in the request, and `nextPageToken` in the response.
+ * Such a method names the list that continues. Any other says `whole` if its response has lists,
+ * which must then be bounded and never be cut short, and otherwise `none`.
+ */
+type Paging<Response> = 'nextPageToken' extends keyof Response
+  ? { readonly items: ListField<Response> }
+  : [ListField<Response>] extends [never]
+    ? 'none'
+    : 'whole'
+
+/** The declaration of a method. pipeline.ts enforces its rules for every port. */
 export interface Method<Request, Response, State = unknown> {
-  /** If omitted, only API keys and operators can call the method. */
-  readonly users?: UserRule | undefined
+  readonly callers: readonly Principal[]
+  readonly reveals: Revealed
+  /** Data that the request does not name must be filtered with `call.caller.owns`. */
+  readonly names: Names<Request>
+  readonly retry: Retry
+  readonly paging: Paging<Response>
+  readonly example: Example<Request>
   /**
-   * Every uid, group and room whose data the call reads or changes. A key with a tenant must own
-   * all of them. Data that the request does not name must be filtered with `call.caller.owns`.
-   */
-  names(request: Request): readonly string[]
-  /**
-   * The users in whose name the call writes. Default: `users.ownField` or `from`, unless the call
-   * only reads. A key with a tenant cannot write as a user whom the operator has banned.
+   * The users in whose name the call writes. Default: the actor, unless the call only reads. A key
+   * with a tenant cannot write as a user whom the operator has banned.
    */
   authors?(request: Request): readonly string[]
   /** Required for a method with side effects. */
@@ -158,10 +190,20 @@ export interface Method<Request, Response, State = unknown> {
   readonly locksOut?: boolean
   /** Converts the names in a request to their stored form, before anything else sees them. */
   resolve?(request: Request): Request
-  /** The uids for which a typo would look like a success: see `refuseMistakenUids`. */
-  targets?(request: Request): readonly string[]
   /** @param state the state returned by `ApiExtension.open`. */
   run(request: Request, call: Call, state: State): Promise<Response>
+}
+
+/** A method of which only the rules are known. */
+export type AnyMethod = Omit<Method<object, object>, 'paging'> & {
+  readonly paging: 'none' | 'whole' | { readonly items: string }
+}
+
+/** The audit entry of a method that acts for the `client` in the field `uid`. */
+export function auditAs<
+  Request extends { readonly uid: string; readonly group?: string | undefined }
+>(action: string, of: Audit<Request>['of'] = 'people'): Audit<Request> {
+  return { of, title: ({ uid, group }) => `${action} as ${uid}${group ? ` in ${group}` : ''}` }
 }
 
 /** A method whose response has no fields returns nothing. */
@@ -249,12 +291,4 @@ interface PlacedItem {
 /** Whether a list may show the item to the caller. Throws BAD_SESSION. */
 export function ownsItem(call: Call, { session, about }: PlacedItem): boolean {
   return [session, about?.session].every(one => one === undefined || ownsSession(call, one))
-}
-
-/**
- * Implements `names` for a request about one conversation.
- * @param uid the acting user, which may be empty for a group.
- */
-export function namesAt(uid: string, place: ConversationFields): readonly string[] {
-  return [...namesOfSession(sessionAt(uid, place)), ...(uid === '' ? [] : [uid])]
 }

@@ -2,24 +2,25 @@
 
 export { startApiServer } from '../api/api.ts'
 export { Dispatcher, hasEffects, type PlannedCall, pathOf } from '../api/dispatcher.ts'
+export { emptyExample, type Given, newUserAfter, userExample } from '../api/example.ts'
 export { eventsPath } from '../api/http-transport.ts'
 export {
+  type AnyMethod,
   type ApiExtension,
   type ApiFiles,
   type ApiPorts,
+  auditAs,
   type Call,
   inRange,
   type Methods,
-  namesAt,
   oneOf,
   ownsItem,
   requireIsolation,
   requireScope,
-  sessionAt,
-  type UserRule
+  sessionAt
 } from '../api/method.ts'
 export { loadMethods, type MethodTable } from '../api/methods/methods.ts'
-export { onBehalf } from '../api/methods/on-behalf.ts'
+export { actorFieldOf, fieldsWith, place } from '../api/names.ts'
 export { listPage } from '../api/page-token.ts'
 export { statusCodes } from '../api/problem.ts'
 export { SyncDevices } from '../api/sync/sync.ts'

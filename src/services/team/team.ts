@@ -29,7 +29,7 @@ const exportsPerMinute = 12
 
 const text = z.string().max(256)
 
-const guestMethods: ServedMethods = {
+const personalMethods: ServedMethods = {
   findGroupsWithGuests: { fields: ['groups'] },
   saveMessage: { fields: ['session', 'msgid', 'isSaved'] },
   listSaved: { fields: [] }
@@ -43,7 +43,7 @@ export function teamService(options: TeamOptions): EntryService {
     serveUserMethods(context, options)
     const { signIn } = options.config.entry
     if (signIn !== 'oidc' && signIn !== 'accounts') return
-    serveMethods(context, { access: 'administrator' }, administratorMethods(options))
+    serveMethods(context, administratorMethods(options))
     serveExport(context, options)
     if (signIn !== 'accounts') return
     addJoining(context, options)
@@ -60,8 +60,7 @@ function serveUserMethods(context: EntryContext, options: TeamOptions): void {
       return request
     }
   }
-  serveMethods(context, { access: 'user' }, { findGroups })
-  serveMethods(context, { access: 'guest' }, guestMethods)
+  serveMethods(context, { findGroups, ...personalMethods })
 }
 
 function serveExport(context: EntryContext, options: TeamOptions): void {
@@ -70,10 +69,10 @@ function serveExport(context: EntryContext, options: TeamOptions): void {
     fields: ['pageToken'],
     complete(request, { uid }) {
       if (!request.pageToken) exports.of(uid).take()
-      return { ...request, exact: true }
+      return request
     }
   }
-  serveMethods(context, { access: 'user' }, { exportUser })
+  serveMethods(context, { exportUser })
 }
 
 function addJoining({ routes }: EntryContext, options: TeamOptions): void {

@@ -117,7 +117,9 @@ export class Attack {
   *#ofApi(): Generator<Probe> {
     const { ports, token, botKey } = this.#target
     for (const method of ServerApi.methods) {
-      const [principal] = implemented.find(method)?.users?.principals ?? []
+      const principal = implemented
+        .find(method)
+        ?.callers.find(one => one === 'user' || one === 'bot')
       if (principal === undefined) continue
       const secret = principal === 'user' ? token : botKey
       const operation = pathOf(method).slice('/v1/'.length)

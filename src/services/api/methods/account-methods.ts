@@ -17,6 +17,7 @@ import { Guests } from '../../foundation/users/guests.ts'
 import { hasConversations, isTaken } from '../../foundation/users/known-users.ts'
 import { refuseRetired, uidToInvite } from '../../foundation/users/retired-uids.ts'
 import { TeamLinks } from '../../team/team-links.ts'
+import { emptyExample } from '../example.ts'
 import { keepAnAdministrator } from '../lock-out.ts'
 import { type Call, inRange, type Methods, requireIsolation } from '../method.ts'
 import { listPage } from '../page-token.ts'
@@ -25,8 +26,6 @@ const linkSecondsMax = 90 * 86_400
 export const nameLength = 256
 /** @limit Sign-in and profiles: accounts created per team link → `BAD_REQUEST` */
 const teamLinkUsesMax = 5_000
-
-const names = ({ uid }: { readonly uid: string }): string[] => [uid]
 
 export function resolve<Request extends { readonly uid: string }>(request: Request): Request {
   const uid = accountNameOrUid(request.uid)
@@ -180,13 +179,18 @@ const roleEffects = {
 
 export const accountMethods = {
   inviteAccount: {
+    callers: ['administrator'],
+    reveals: 'anything',
+    names: { uid: 'user', phone: 'text' },
+    retry: 'stored',
+    paging: 'none',
+    example: { request: ({ name }) => ({ uid: name }) },
     audit: {
       of: 'all',
       title: ({ uid, role, email, phone }) =>
         `Invite ${uid}${role ? ` with the role ${roleName(role)}` : ''}${mailText(email)}${phone ? `, by SMS to ${maskedNumber(phone)}` : ''}`
     },
     resolve,
-    names,
     async run(request, call) {
       const { name = '', ttlSeconds } = request
       const uid = await uidToInvite(call, request.uid)
@@ -219,6 +223,12 @@ export const accountMethods = {
     }
   },
   resetAccount: {
+    callers: [],
+    reveals: 'anything',
+    names: { uid: 'user' },
+    retry: 'stored',
+    paging: 'none',
+    example: { needs: 'an account that has a password', request: ({ name }) => ({ uid: name }) },
     audit: {
       of: 'all',
       title: ({ uid, secondFactors, email }) =>
@@ -226,7 +236,6 @@ export const accountMethods = {
     },
     locksOut: true,
     resolve,
-    names,
     async run({ uid, secondFactors, ttlSeconds, email }, call) {
       const { accounts, asBackend } = call
       const guard = linkGuard(call, uid)
@@ -245,6 +254,12 @@ export const accountMethods = {
     }
   },
   setAccountRole: {
+    callers: [],
+    reveals: 'anything',
+    names: { uid: 'user' },
+    retry: 'stored',
+    paging: 'none',
+    example: { after: 'inviteAccount', request: ({ name }) => ({ uid: name, role: 'viewer' }) },
     audit: { of: 'all', title: ({ uid, role }) => `Give ${uid} the role ${roleName(role)}` },
     confirmation: {
       effects: ({ role }) => [roleEffects[role as Account['role']]],
@@ -252,7 +267,6 @@ export const accountMethods = {
     },
     locksOut: true,
     resolve,
-    names,
     async run({ uid, role }, call) {
       requireAccounts(call)
       await refuseRetired(call, uid)
@@ -264,7 +278,12 @@ export const accountMethods = {
     }
   },
   listAccounts: {
-    names: () => [],
+    callers: [],
+    reveals: 'anything',
+    names: {},
+    retry: 'safe',
+    paging: { items: 'accounts' },
+    example: emptyExample,
     async run({ pageToken }, call) {
       const page = await listPage(call, 'accounts', pageToken, after =>
         call.accounts.list(after, call.caller.tenant?.prefix)
@@ -281,8 +300,13 @@ export const accountMethods = {
     }
   },
   createTeamLink: {
+    callers: ['administrator'],
+    reveals: 'anything',
+    names: { prefix: 'name' },
+    retry: 'stored',
+    paging: 'none',
+    example: { request: () => ({ limit: 1 }) },
     audit: { of: 'all', title: ({ limit }) => `Create a team link with a limit of ${limit}` },
-    names: ({ prefix }) => [prefix],
     async run({ prefix, limit, ttlSeconds }, call) {
       const { name: createdBy } = call.caller
       requireAccounts(call)
@@ -304,7 +328,12 @@ export const accountMethods = {
     }
   },
   listTeamLinks: {
-    names: () => [],
+    callers: ['administrator'],
+    reveals: 'anything',
+    names: {},
+    retry: 'safe',
+    paging: { items: 'links' },
+    example: emptyExample,
     async run({ pageToken }, call) {
       const links = new TeamLinks(call)
       const page = await listPage(call, 'team links', pageToken, after => links.list(after))
@@ -312,6 +341,12 @@ export const accountMethods = {
     }
   },
   revokeTeamLink: {
+    callers: ['administrator'],
+    reveals: 'anything',
+    names: {},
+    retry: 'stored',
+    paging: 'none',
+    example: { after: 'createTeamLink', request: ({ id }) => ({ id }) },
     audit: { of: 'all', title: ({ id }) => `Revoke the team link ${id}` },
     confirmation: {
       effects: () => [
@@ -319,7 +354,6 @@ export const accountMethods = {
       ],
       result: () => 'The link was revoked.'
     },
-    names: () => [],
     run: ({ id }, call) => new TeamLinks(call).revoke(id, prefix => manages(call, prefix))
   }
 } satisfies Partial<Methods>

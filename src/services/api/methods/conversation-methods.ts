@@ -16,7 +16,15 @@ import {
 import { currentWork } from '../../foundation/budgets/call-work.ts'
 import { type Listed, shownConversation } from '../answers/shown-conversation.ts'
 import { mapPaced } from '../answers/shown-message.ts'
-import { type Call, inRange, type Methods, namesAt, ownsSession, sessionAt } from '../method.ts'
+import {
+  type Call,
+  inRange,
+  type Methods,
+  ownsSession,
+  participants,
+  sessionAt
+} from '../method.ts'
+import { place } from '../names.ts'
 import { pageCursorOf, pageTokenOf } from '../page-token.ts'
 
 /** Stop fetching router pages once the previews or the work reach these sizes. */
@@ -61,7 +69,12 @@ async function readList(
 /** Methods for a user's conversation list, and for conversation actions other than messaging. */
 export const conversationMethods = {
   listConversations: {
-    names: ({ uid }) => [uid],
+    callers: participants,
+    reveals: 'own',
+    names: { uid: 'actor', prefix: 'text' },
+    retry: 'safe',
+    paging: { items: 'conversations' },
+    example: { request: ({ uid }) => ({ uid, limit: 50 }) },
     async run({ uid, limit = listLimits.initial, pageToken, knownChecksum, ...filter }, call) {
       checkUid(uid)
       inRange('limit', limit, 1, listLimits.max)
@@ -79,14 +92,21 @@ export const conversationMethods = {
     }
   },
   updateConversation: {
+    callers: participants,
+    reveals: 'conversation',
+    names: { uid: 'actor', ...place },
+    retry: 'stored',
+    paging: 'none',
+    example: {
+      request: ({ uid, group, old }) => ({ uid, group, settings: { pinned: old % 2 === 0 } })
+    },
     audit: {
       of: ({ settings }) => settings?.blocked !== undefined,
-      title: ({ uid, settings: { blocked } = {}, ...place }) =>
+      title: ({ uid, settings: { blocked } = {}, ...at }) =>
         blocked === undefined
           ? `Change conversation settings for ${uid}`
-          : `${blocked ? 'Block' : 'Unblock'} ${sessionAt(uid, place)} for ${uid}`
+          : `${blocked ? 'Block' : 'Unblock'} ${sessionAt(uid, at)} for ${uid}`
     },
-    names: request => namesAt(request.uid, request),
     async run(request, call) {
       const { uid, settings: { blocked, accepted, ...others } = {} } = request
       checkUid(uid)
@@ -101,8 +121,13 @@ export const conversationMethods = {
     }
   },
   sendTyping: {
+    callers: participants,
+    reveals: 'conversation',
+    names: { uid: 'actor', ...place },
+    retry: 'stored',
+    paging: 'none',
+    example: { request: ({ uid, group }) => ({ uid, group, typing: true }) },
     audit: { of: 'people', title: ({ uid }) => `Send a typing indicator as ${uid}` },
-    names: request => namesAt(request.uid, request),
     async run(request, call) {
       const { uid, typing = true } = request
       checkUid(uid)

@@ -8,22 +8,17 @@ import {
   type MemberQuery,
   sortedMembers
 } from '@ringset/sdk/internal/client'
-import { type Call, inRange, type Methods } from '../method.ts'
+import { emptyExample, type Given } from '../example.ts'
+import { type Call, inRange, type Methods, participants } from '../method.ts'
 import { namePage } from '../name-pages.ts'
 
 interface OfGroup {
   readonly group: string
 }
-type OfUsers = OfGroup & { readonly uids: readonly string[] }
-type OfUser = OfGroup & { readonly uid: string }
 
-/**
- * Returns only the group's name for the ownership check, because a tenant may restrict any user in
- * its own groups.
- */
-const groupName = ({ group }: OfGroup): string[] => [group]
-const withUsers = ({ group, uids }: OfUsers): string[] => [group, ...uids]
-const withUser = ({ group, uid }: OfUser): string[] => [group, uid]
+const ofGroup = ({ group }: Given) => ({ group })
+const ofNewGroup = ({ name }: Given) => ({ group: name })
+const newMember = ({ group, name }: Given) => ({ group, uids: [name] })
 
 /** The settings that decide who can enter a group, read it, and write to it. */
 const accessSettings = ['joining', 'adding', 'history', 'reading', 'posting', 'status'] as const
@@ -57,16 +52,34 @@ export const some = (uids: readonly string[]): string =>
 
 export const groupMethods = {
   createGroup: {
+    callers: ['user'],
+    reveals: 'conversation',
+    names: { group: 'group', owner: 'actor', members: 'user' },
+    retry: 'routers',
+    paging: 'none',
+    example: { request: ({ name, uid }) => ({ group: name, owner: name, members: [uid] }) },
     audit: { of: 'all', title: ({ group }) => `Create group ${group}` },
-    names: ({ group, owner, members }) => [group, owner, ...members],
     run(request, call) {
       const members = [...new Set([request.owner, ...request.members])]
       return groupOf(request, call).create({ ...(request.settings as GroupSettings), members })
     }
   },
-  getGroup: { names: groupName, run: shownGroup },
+  getGroup: {
+    callers: participants,
+    reveals: 'conversation',
+    names: { group: 'group' },
+    retry: 'safe',
+    paging: 'whole',
+    example: { request: ofGroup },
+    run: shownGroup
+  },
   listGroups: {
-    names: () => [],
+    callers: [],
+    reveals: 'anything',
+    names: {},
+    retry: 'safe',
+    paging: { items: 'groups' },
+    example: emptyExample,
     async run({ pageToken }, call) {
       const { names, ...page } = await namePage(call, 'groups', pageToken)
       const groups = await Promise.all(names.map(group => shownGroup({ group }, call)))
@@ -74,7 +87,12 @@ export const groupMethods = {
     }
   },
   listGroupMembers: {
-    names: ({ group, uids }) => [group, ...uids],
+    callers: participants,
+    reveals: 'conversation',
+    names: { group: 'group', uids: 'user', prefix: 'text', only: 'text' },
+    retry: 'safe',
+    paging: { items: 'members' },
+    example: { request: ofGroup },
     async run(request, call) {
       const { pageToken = '', pageSize = groupLimits.listedMembers, prefix, uids } = request
       inRange('pageSize', pageSize, 1, groupLimits.listedMembers)
@@ -95,7 +113,12 @@ export const groupMethods = {
     }
   },
   listGroupReaders: {
-    names: groupName,
+    callers: ['user', 'guest'],
+    reveals: 'conversation',
+    names: { group: 'group' },
+    retry: 'safe',
+    paging: 'whole',
+    example: { after: 'createGroup', request: ({ name }) => ({ group: name, msgid: 1 }) },
     async run(request, call) {
       const group = groupOf(request, call)
       if (request.msgid === 0) return { read: [], unread: [], receipts: await group.receipts() }
@@ -103,6 +126,12 @@ export const groupMethods = {
     }
   },
   updateGroup: {
+    callers: ['user'],
+    reveals: 'conversation',
+    names: { group: 'group' },
+    retry: 'routers',
+    paging: 'none',
+    example: { request: ({ group, name }) => ({ group, settings: { title: name } }) },
     audit: {
       of: ({ settings }) => accessSettings.some(name => settings?.[name]),
       title: ({ group, settings }) =>
@@ -114,37 +143,73 @@ export const groupMethods = {
       ],
       result: () => 'The group was updated.'
     },
-    names: groupName,
     run: (request, call) => groupOf(request, call).update(request.settings as GroupSettings)
   },
   addGroupMembers: {
+    callers: ['user'],
+    reveals: 'conversation',
+    names: { group: 'group', uids: 'user' },
+    retry: 'routers',
+    paging: 'none',
+    example: { after: 'inviteAccount', request: newMember },
     audit: { of: 'all', title: ({ uids, group }) => `Add ${some(uids)} to group ${group}` },
-    names: withUsers,
     run: (request, call) => groupOf(request, call).add(request.uids)
   },
   removeGroupMembers: {
+    callers: ['user'],
+    reveals: 'conversation',
+    names: { group: 'group', uids: 'text' },
+    retry: 'routers',
+    paging: 'none',
+    example: { after: 'addGroupMembers', request: newMember },
     audit: { of: 'all', title: ({ uids, group }) => `Remove ${some(uids)} from group ${group}` },
-    names: groupName,
     run: (request, call) => groupOf(request, call).remove(request.uids)
   },
   declineGroupRequests: {
+    callers: ['user'],
+    reveals: 'conversation',
+    names: { group: 'group', uids: 'text' },
+    retry: 'routers',
+    paging: 'none',
+    example: { after: 'inviteAccount', request: newMember },
     audit: { of: 'people', title: ({ uids, group }) => `Decline ${some(uids)} in group ${group}` },
-    names: groupName,
     run: (request, call) => groupOf(request, call).decline(request.uids)
   },
   joinGroup: {
+    callers: ['user'],
+    reveals: 'conversation',
+    names: { group: 'group', uid: 'actor', invitation: 'text' },
+    retry: 'routers',
+    paging: 'none',
+    example: {
+      after: 'createGroupInvitation',
+      request: ({ name, code, peer }) => ({ group: name, uid: peer, invitation: code })
+    },
     audit: { of: 'all', title: ({ uid, group }) => `Let ${uid} join group ${group}` },
-    names: withUser,
     run: async (request, call) => ({
       state: await groupOf(request, call, request.uid).join({ invitation: request.invitation })
     })
   },
   leaveGroup: {
+    callers: participants,
+    reveals: 'conversation',
+    names: { group: 'group', uid: 'actor' },
+    retry: 'routers',
+    paging: 'none',
+    example: { after: 'addGroupMembers', request: ({ group, name }) => ({ group, uid: name }) },
     audit: { of: 'all', title: ({ uid, group }) => `Let ${uid} leave group ${group}` },
-    names: withUser,
     run: (request, call) => groupOf(request, call, request.uid).leave()
   },
   setGroupRole: {
+    callers: ['user'],
+    reveals: 'conversation',
+    names: { group: 'group', uids: 'user' },
+    retry: 'routers',
+    paging: 'none',
+    example: {
+      after: 'addGroupMembers',
+      request: given => ({ ...newMember(given), role: 'admin' })
+    },
     audit: {
       of: 'all',
       title: ({ uids, group, role }) => `Make ${some(uids)} ${role} of group ${group}`
@@ -154,7 +219,6 @@ export const groupMethods = {
         role === 'owner' ? ['The current owner becomes an admin of the group.'] : [],
       result: () => 'The role was changed.'
     },
-    names: withUsers,
     async run(request, call) {
       const { uids, role } = request
       const group = groupOf(request, call)
@@ -164,29 +228,54 @@ export const groupMethods = {
     }
   },
   muteGroupMembers: {
+    callers: ['user'],
+    reveals: 'conversation',
+    names: { group: 'group', uids: 'text' },
+    retry: 'routers',
+    paging: 'none',
+    example: { after: 'addGroupMembers', request: newMember },
     audit: { of: 'all', title: ({ uids, group }) => `Mute ${some(uids)} in group ${group}` },
-    names: groupName,
     run: (request, call) => groupOf(request, call).mute(request.uids, { untilMs: request.untilMs })
   },
   unmuteGroupMembers: {
+    callers: ['user'],
+    reveals: 'conversation',
+    names: { group: 'group', uids: 'text' },
+    retry: 'routers',
+    paging: 'none',
+    example: { after: 'muteGroupMembers', request: newMember },
     audit: { of: 'all', title: ({ uids, group }) => `Unmute ${some(uids)} in group ${group}` },
-    names: groupName,
     run: (request, call) => groupOf(request, call).unmute(request.uids)
   },
   createGroupInvitation: {
+    callers: ['user'],
+    reveals: 'conversation',
+    names: { group: 'group' },
+    retry: 'stored',
+    paging: 'none',
+    example: { after: 'createGroup', request: ofNewGroup },
     audit: { of: 'all', title: ({ group }) => `Create an invitation to group ${group}` },
-    names: groupName,
     // No idempotency key: a retry generates a new random code, which must be stored.
     run: ({ group, expiresAtMs }, { actor }) => actor.group(group).invite({ expiresAtMs })
   },
   revokeGroupInvitation: {
+    callers: ['user'],
+    reveals: 'conversation',
+    names: { group: 'group' },
+    retry: 'routers',
+    paging: 'none',
+    example: { after: 'createGroupInvitation', request: ofNewGroup },
     audit: { of: 'all', title: ({ group }) => `Revoke the invitation to group ${group}` },
-    names: groupName,
     run: (request, call) => groupOf(request, call).revokeInvitation()
   },
   dissolveGroup: {
+    callers: ['user'],
+    reveals: 'conversation',
+    names: { group: 'group' },
+    retry: 'routers',
+    paging: 'none',
+    example: { after: 'createGroup', request: ofNewGroup },
     audit: { of: 'all', title: ({ group }) => `Dissolve group ${group}` },
-    names: groupName,
     run: (request, call) => groupOf(request, call).dissolve()
   }
 } satisfies Partial<Methods>

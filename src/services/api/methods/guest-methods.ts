@@ -11,6 +11,7 @@ import { isTaken } from '../../foundation/users/known-users.ts'
 import { refuseRetired, uidToInvite } from '../../foundation/users/retired-uids.ts'
 import { defaultGroups } from '../../team/default-groups.ts'
 import { invitedUid } from '../../team/provider-guests.ts'
+import { emptyExample, newUserAfter } from '../example.ts'
 import { keepAnAdministrator } from '../lock-out.ts'
 import { type Call, inRange, type Methods, requireIsolation, requireScope } from '../method.ts'
 import { listPage } from '../page-token.ts'
@@ -36,8 +37,6 @@ interface OfGuest {
   readonly uid: string
   readonly groups: readonly string[]
 }
-
-const withGroups = ({ uid, groups }: OfGuest): string[] => [uid, ...groups]
 
 /** The expiry as text for the audit log, which also describes requests that are refused. */
 function untilText(untilMs: number): string {
@@ -149,13 +148,18 @@ async function checkDemotion(call: Call, uid: string): Promise<void> {
 
 export const guestMethods = {
   inviteGuest: {
+    callers: ['administrator'],
+    reveals: 'anything',
+    names: { uid: 'user', groups: 'name' },
+    retry: 'stored',
+    paging: 'none',
+    example: { request: ({ name, group }) => ({ uid: name, groups: [group] }) },
     audit: {
       of: 'all',
       title: ({ uid, groups, untilMs, email }) =>
         `Invite ${uid} as a guest to ${groups.join(', ')}${untilMs === undefined ? '' : `, ${untilText(untilMs)}`}${mailText(email)}`
     },
     resolve,
-    names: withGroups,
     async run(given, call) {
       const request = { ...given, uid: await uidToInvite(call, given.uid) }
       if (call.config.entry.signIn === 'oidc') return await inviteAddress(call, request)
@@ -182,7 +186,12 @@ export const guestMethods = {
     }
   },
   listGuests: {
-    names: () => [],
+    callers: ['administrator'],
+    reveals: 'anything',
+    names: {},
+    retry: 'safe',
+    paging: { items: 'guests' },
+    example: emptyExample,
     async run({ pageToken }, call) {
       const { caller } = call
       const page = await listPage(call, 'guests', pageToken, after =>
@@ -196,6 +205,12 @@ export const guestMethods = {
     }
   },
   updateGuest: {
+    callers: ['administrator'],
+    reveals: 'anything',
+    names: { uid: 'user', groups: 'name', removedGroups: 'name' },
+    retry: 'stored',
+    paging: 'none',
+    example: { after: 'inviteGuest', request: ({ name }) => ({ uid: name, untilMs: 0 }) },
     audit: {
       of: 'all',
       title: ({ uid, groups, removedGroups, untilMs }) =>
@@ -211,7 +226,6 @@ export const guestMethods = {
       result: () => "The guest's access was updated."
     },
     resolve,
-    names: request => [...withGroups(request), ...request.removedGroups],
     async run(request, call) {
       const { uid, groups, removedGroups, untilMs } = request
       await refuseRetired(call, uid)
@@ -225,6 +239,15 @@ export const guestMethods = {
     }
   },
   demoteMember: {
+    callers: ['administrator'],
+    reveals: 'anything',
+    names: { uid: 'user', groups: 'name' },
+    retry: 'stored',
+    paging: 'none',
+    example: {
+      after: 'inviteAccount',
+      request: ({ name, group }) => ({ uid: name, groups: [group] })
+    },
     audit: {
       of: 'all',
       title: ({ uid, groups, untilMs = 0 }) =>
@@ -240,7 +263,6 @@ export const guestMethods = {
     },
     locksOut: true,
     resolve,
-    names: withGroups,
     async run(request, call) {
       const { uid, groups, untilMs = 0 } = request
       checkExpiry(call, untilMs)
@@ -257,6 +279,12 @@ export const guestMethods = {
     }
   },
   promoteGuest: {
+    callers: ['administrator'],
+    reveals: 'anything',
+    names: { uid: 'user' },
+    retry: 'stored',
+    paging: 'none',
+    example: newUserAfter('inviteGuest'),
     audit: { of: 'all', title: ({ uid }) => `Make the guest ${uid} a member` },
     confirmation: {
       effects: () => [
@@ -266,7 +294,6 @@ export const guestMethods = {
       result: () => 'The user is now a member.'
     },
     resolve,
-    names: ({ uid }) => [uid],
     async run({ uid }, call) {
       await refuseRetired(call, uid)
       const guests = new Guests(call)

@@ -3,13 +3,19 @@ import { readAvailable } from '../../foundation/records/sets.ts'
 import { Deactivations } from '../../foundation/users/deactivations.ts'
 import { confineToGroups } from '../../foundation/users/demotion.ts'
 import { Guests } from '../../foundation/users/guests.ts'
+import { emptyExample, newUserAfter } from '../example.ts'
 import { type Methods, requireIsolation, requireScope } from '../method.ts'
 import { listPage } from '../page-token.ts'
 import { linkGuard, managedPrefix, manages, resolve } from './account-methods.ts'
 
 export const invitationMethods = {
   listInvitations: {
-    names: () => [],
+    callers: ['administrator'],
+    reveals: 'anything',
+    names: {},
+    retry: 'safe',
+    paging: { items: 'accounts' },
+    example: emptyExample,
     async run({ pageToken }, call) {
       const page = await listPage(call, 'invitations', pageToken, after =>
         call.accounts.list(after, managedPrefix(call), isInvited)
@@ -26,9 +32,14 @@ export const invitationMethods = {
     }
   },
   revokeInvitation: {
+    callers: ['administrator'],
+    reveals: 'anything',
+    names: { uid: 'user' },
+    retry: 'stored',
+    paging: 'none',
+    example: newUserAfter('inviteAccount'),
     audit: { of: 'all', title: ({ uid }) => `Revoke the invitation of ${uid}` },
     resolve,
-    names: ({ uid }) => [uid],
     async run({ uid }, call) {
       const guests = new Guests(call)
       if (call.config.entry.signIn === 'oidc') {

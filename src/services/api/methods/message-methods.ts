@@ -1,7 +1,7 @@
 import { RingsetError } from '@ringset/base'
 import type * as api from '@ringset/net/proto/api'
 import type { Plain } from '@ringset/net/rpc'
-import { checkUid, fileLimits, firstKeyId, isFileId, namesOfSession } from '@ringset/protocol'
+import { checkUid, fileLimits, firstKeyId, groupSession, isFileId } from '@ringset/protocol'
 import type { Body } from '@ringset/protocol/content'
 import { isContent, searchLimits } from '@ringset/protocol/packets'
 import {
@@ -13,17 +13,19 @@ import {
 } from '@ringset/sdk/internal/client'
 import { currentWork } from '../../foundation/budgets/call-work.ts'
 import { mapPaced, shownMessage } from '../answers/shown-message.ts'
+import { type Given, userExample } from '../example.ts'
 import { contentAfter, contentBefore, type MessagePage } from '../message-pages.ts'
 import {
   type Call,
   hasPlace,
   inRange,
   type Methods,
-  namesAt,
   oneOf,
   ownsSession,
+  participants,
   sessionAt
 } from '../method.ts'
+import { namesOf, place } from '../names.ts'
 import { pageCursorOf, pageTokenOf } from '../page-token.ts'
 import { problemOf } from '../problem.ts'
 
@@ -51,10 +53,8 @@ async function send(request: SendRequest, { actor, caller }: Call, callKey: stri
   return await actor.append(key === undefined ? message : { ...message, key })
 }
 
-const names = (request: Pick<SendRequest, 'from' | 'to' | 'group' | 'session'>) => {
-  if (request.from !== '' || request.to === undefined) return namesAt(request.from, request)
-  throw new RingsetError('BAD_REQUEST', '`from` is required in a direct conversation')
-}
+const sender = { from: 'actor', ...place } as const
+const reaction = ({ uid, group, msgid }: Given) => ({ uid, group, msgid, emoji: '👍' })
 
 /**
  * A page of messages ends after this much work. A back end's page fits the maximum number of
@@ -93,8 +93,13 @@ async function readMessages(
 
 function reacting(kind: 'react' | 'unreact'): Methods['addReaction'] {
   return {
+    callers: participants,
+    reveals: 'conversation',
+    names: { uid: 'actor', ...place },
+    retry: 'routers',
+    paging: 'none',
+    example: { after: kind === 'react' ? 'sendMessage' : 'addReaction', request: reaction },
     audit: { of: 'people', title: ({ uid }) => `Change a reaction of ${uid}` },
-    names: request => namesAt(request.uid, request),
     async run(request, { actor, idempotency }) {
       const { uid, msgid, emoji } = request
       const session = sessionAt(uid, request)
@@ -105,16 +110,34 @@ function reacting(kind: 'react' | 'unreact'): Methods['addReaction'] {
 
 export const messageMethods = {
   sendMessage: {
+    callers: participants,
+    reveals: 'conversation',
+    names: { from: 'actor', ...place, key: 'text' },
+    retry: 'routers',
+    paging: 'none',
+    example: { request: ({ uid, group, text }) => ({ from: uid, group, text }) },
     audit: {
       of: 'people',
       title: request => `Send a message in ${sessionAt(request.from, request)}`
     },
-    names,
-    run: (request, call) => send(request, call, call.idempotency?.id)
+    async run(request, call) {
+      const { caller, idempotency } = call
+      const isUser = caller.actsAs !== undefined && caller.bot === undefined
+      if (isUser && (idempotency ?? request.clientId ?? request.key) === undefined) {
+        const text = 'a message needs the header Idempotency-Key, with the same value in each retry'
+        throw new RingsetError('BAD_REQUEST', text)
+      }
+      return await send(request, call, idempotency?.id)
+    }
   },
   sendMessages: {
+    callers: [],
+    reveals: 'anything',
+    names: { messages: messages => messages.flatMap(message => namesOf(sender, message)) },
+    retry: 'routers',
+    paging: 'whole',
+    example: { request: ({ uid, group, text }) => ({ messages: [{ from: uid, group, text }] }) },
     audit: { of: 'people', title: ({ messages }) => `Send ${messages.length} messages` },
-    names: ({ messages }) => messages.flatMap(names),
     authors: ({ messages }) => messages.map(({ from }) => from),
     async run({ messages }, call) {
       const results = await Promise.all(
@@ -131,11 +154,19 @@ export const messageMethods = {
     }
   },
   editMessage: {
+    callers: participants,
+    reveals: 'conversation',
+    names: sender,
+    retry: 'routers',
+    paging: 'none',
+    example: {
+      after: 'sendMessage',
+      request: ({ uid, group, msgid, text }) => ({ from: uid, group, msgid, text })
+    },
     audit: {
       of: 'people',
       title: request => `Edit a message in ${sessionAt(request.from, request)}`
     },
-    names,
     async run(request, { actor, idempotency }) {
       const { from: uid, msgid } = request
       const session = sessionAt(uid, request)
@@ -143,13 +174,21 @@ export const messageMethods = {
     }
   },
   recallMessage: {
+    callers: participants,
+    reveals: 'conversation',
+    names: sender,
+    retry: 'routers',
+    paging: 'none',
+    example: {
+      after: 'sendMessage',
+      request: ({ uid, group, msgid }) => ({ from: uid, group, msgid })
+    },
     // List no authors, so that a tenant can clean up after a banned user.
     authors: () => [],
     audit: {
       of: 'people',
       title: request => `Recall a message in ${sessionAt(request.from, request)}`
     },
-    names,
     async run(request, { actor, idempotency }) {
       const { from: uid, msgid } = request
       await actor.recall({ uid, session: sessionAt(uid, request), msgid, key: idempotency?.id })
@@ -158,7 +197,12 @@ export const messageMethods = {
   addReaction: reacting('react'),
   removeReaction: reacting('unreact'),
   listReactors: {
-    names: request => namesAt(request.uid, request),
+    callers: participants,
+    reveals: 'conversation',
+    names: { uid: 'actor', ...place },
+    retry: 'safe',
+    paging: 'whole',
+    example: { after: 'addReaction', request: reaction },
     async run(request, call) {
       const { uid, msgid } = request
       checkUid(uid)
@@ -172,7 +216,14 @@ export const messageMethods = {
     }
   },
   listMessages: {
-    names: request => namesAt(request.uid, request),
+    callers: participants,
+    reveals: 'conversation',
+    names: { uid: 'actor', ...place },
+    retry: 'safe',
+    paging: { items: 'messages' },
+    example: {
+      request: ({ uid, group, old }) => ({ uid, group, beforeMsgid: old + 1, limit: 50 })
+    },
     async run(request, call) {
       const { uid, afterMsgid, beforeMsgid, pageToken } = request
       if (afterMsgid !== undefined) oneOf({ afterMsgid, beforeMsgid })
@@ -192,7 +243,12 @@ export const messageMethods = {
     }
   },
   listThreads: {
-    names: ({ uid }) => [uid],
+    callers: participants,
+    reveals: 'own',
+    names: { uid: 'actor' },
+    retry: 'safe',
+    paging: 'whole',
+    example: userExample,
     async run({ uid }, call) {
       checkUid(uid)
       const { threads } = await call.actor.request(uid, 'THREADS', { uid, session: '' })
@@ -210,8 +266,16 @@ export const messageMethods = {
     }
   },
   markRead: {
+    callers: participants,
+    reveals: 'conversation',
+    names: { uid: 'actor', ...place },
+    retry: 'stored',
+    paging: 'none',
+    example: {
+      after: 'sendMessage',
+      request: ({ peer, group, msgid }) => ({ uid: peer, group, msgid })
+    },
     audit: { of: 'people', title: ({ uid }) => `Mark messages as read for ${uid}` },
-    names: request => namesAt(request.uid, request),
     async run(request, call) {
       const { uid, msgid, thread: root } = request
       checkUid(uid)
@@ -223,8 +287,16 @@ export const messageMethods = {
     }
   },
   followThread: {
+    callers: participants,
+    reveals: 'conversation',
+    names: { uid: 'actor', group: 'group', session: 'session' },
+    retry: 'stored',
+    paging: 'none',
+    example: {
+      after: 'sendMessage',
+      request: ({ uid, group, msgid }) => ({ uid, group, thread: msgid, following: true })
+    },
     audit: { of: 'people', title: ({ uid }) => `Change the threads that ${uid} follows` },
-    names: request => namesAt(request.uid, request),
     async run(request, call) {
       const { uid, thread: root, following = true } = request
       checkUid(uid)
@@ -236,7 +308,15 @@ export const messageMethods = {
     }
   },
   getFileAddress: {
-    names: ({ session }) => namesOfSession(session),
+    callers: participants,
+    reveals: 'conversation',
+    names: { session: 'session' },
+    retry: 'safe',
+    paging: 'none',
+    example: {
+      needs: 'an attached file',
+      request: ({ group }) => ({ session: groupSession(group), id: '0'.repeat(32) })
+    },
     async run({ session, id }, { files, caller, clock }) {
       if (!isFileId(id)) throw new RingsetError('BAD_REQUEST', 'id must be 32 hex digits')
       const nowMs = Math.floor(clock.wallMs())
@@ -245,9 +325,22 @@ export const messageMethods = {
     }
   },
   createUpload: {
+    callers: ['bot'],
+    reveals: 'conversation',
+    names: { from: 'actor', ...place, type: 'text' },
+    retry: 'stored',
+    paging: 'none',
+    example: {
+      request: ({ name, uid }) => ({
+        from: name,
+        to: uid,
+        name: 'a.txt',
+        type: 'text/plain',
+        sizeBytes: 1
+      })
+    },
     // The message to which the file is attached is audited instead.
     audit: { of: 'people', title: () => undefined },
-    names,
     async run(request, { files, caller }) {
       const { from, name, type, sizeBytes } = request
       checkUid(from)
@@ -258,10 +351,12 @@ export const messageMethods = {
     }
   },
   searchMessages: {
-    names: request =>
-      (hasPlace(request) ? namesAt(request.uid, request) : [request.uid]).concat(
-        request.from || []
-      ),
+    callers: ['user', 'guest'],
+    reveals: 'conversation',
+    names: { uid: 'actor', ...place, from: from => (from ? [from] : []), words: 'text' },
+    retry: 'safe',
+    paging: { items: 'messages' },
+    example: { request: ({ uid, text }) => ({ uid, words: text.split(' ')[0] }) },
     async run(request, call) {
       const { uid, words = '', limit = 20, pageToken, from, hasFiles, sinceMs, beforeMs } = request
       const range = {

@@ -3,8 +3,7 @@ import { assert, RingsetError } from '@ringset/base'
 import { getOrInsert } from '@ringset/base/collections'
 import { uncharged } from '../../foundation/budgets/call-work.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
-import type { ApiExtension, Call, Method, Methods, SendText } from '../method.ts'
-import { coreUserRule } from '../user-rules.ts'
+import type { AnyMethod, ApiExtension, Call, Methods, SendText } from '../method.ts'
 import { accountMethods } from './account-methods.ts'
 import { conversationMethods } from './conversation-methods.ts'
 import { groupMethods } from './group-methods.ts'
@@ -31,8 +30,6 @@ const coreMethods: Partial<Methods> = {
   ...roomMethods
 }
 
-type AnyMethod = Method<object, object>
-
 /** The core and feature methods, and the features' per-node state. */
 export class MethodTable {
   readonly #methods = new Map<string, AnyMethod>()
@@ -41,11 +38,11 @@ export class MethodTable {
 
   constructor(extensions: readonly ApiExtension[]) {
     this.#extensions = extensions
-    for (const [name, method] of Object.entries(coreMethods)) {
-      this.#methods.set(name, { users: coreUserRule(name), ...(method as AnyMethod) })
-    }
-    for (const [name, method] of extensions.flatMap(({ methods }) => Object.entries(methods))) {
+    const all = [coreMethods, ...extensions.map(({ methods }) => methods)]
+    for (const [name, method] of all.flatMap(methods => Object.entries(methods))) {
       assert(!this.#methods.has(name), `${name} has one implementation`)
+      const isOpen = method.callers.some(caller => caller !== 'administrator')
+      assert(!isOpen || method.reveals !== 'anything', `${name} filters what it shows to users`)
       this.#methods.set(name, method as AnyMethod)
     }
   }

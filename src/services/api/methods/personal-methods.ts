@@ -8,8 +8,9 @@ import { compareAndSet, conflict } from '../../foundation/records/compare-and-se
 import { Guests } from '../../foundation/users/guests.ts'
 import { findOpenGroups } from '../../team/open-groups.ts'
 import { mapPaced, shownMessage } from '../answers/shown-message.ts'
-import { type Call, inRange, type Methods, sessionAt } from '../method.ts'
-import { onBehalf } from './on-behalf.ts'
+import { userExample } from '../example.ts'
+import { auditAs, type Call, inRange, type Methods, sessionAt } from '../method.ts'
+import { place } from '../names.ts'
 
 async function savedBy(uid: string, { records }: Call) {
   const messages = []
@@ -20,8 +21,18 @@ async function savedBy(uid: string, { records }: Call) {
 
 /** A user's privacy settings, timers, pins, saved messages and view of groups. */
 export const personalMethods: Partial<Methods> = {
-  updatePrivacy: onBehalf(
-    ({ uid, ...patch }, { asUser }) => {
+  updatePrivacy: {
+    callers: [],
+    reveals: 'own',
+    names: { uid: 'client', firstMessage: 'text', groupAdds: 'text', notify: 'text' },
+    retry: 'stored',
+    paging: 'whole',
+    example: { request: ({ name }) => ({ uid: name, notify: 'mentions' }) },
+    audit: auditAs(
+      'Update the privacy settings',
+      ({ firstMessage, groupAdds }) => !!(firstMessage || groupAdds)
+    ),
+    run({ uid, ...patch }, { asUser }) {
       let version = 0
       return compareAndSet(async () => {
         const request = { uid, version, ...patch } as PayloadOf<'PRIVACY'>
@@ -30,12 +41,17 @@ export const personalMethods: Partial<Methods> = {
         version = stored.version
         return hasValues(privacy, patch) ? privacy : conflict
       })
-    },
-    'Update the privacy settings',
-    ({ firstMessage, groupAdds }) => !!(firstMessage || groupAdds)
-  ),
-  updateRetention: onBehalf(
-    async (request, { asUser }) => {
+    }
+  },
+  updateRetention: {
+    callers: [],
+    reveals: 'conversation',
+    names: { uid: 'client', ...place },
+    retry: 'stored',
+    paging: 'none',
+    example: { request: ({ uid, group }) => ({ uid, group }) },
+    audit: auditAs('Update the timer of a conversation', ({ policy }) => policy !== undefined),
+    async run(request, { asUser }) {
       const session = sessionAt(request.uid, request)
       const { routingKey } = parseSession(session)
       const { inherited, ...policy } = await exchangeRetention(
@@ -43,45 +59,103 @@ export const personalMethods: Partial<Methods> = {
         request.policy
       )
       return { policy, inherited }
+    }
+  },
+  pinMessage: {
+    callers: [],
+    reveals: 'conversation',
+    names: { uid: 'client', ...place },
+    retry: 'stored',
+    paging: 'none',
+    example: {
+      after: 'sendMessage',
+      request: ({ uid, group, msgid }) => ({ uid, group, msgid, pinned: false })
     },
-    'Update the timer of a conversation',
-    ({ policy }) => policy !== undefined
-  ),
-  pinMessage: onBehalf(async ({ uid, msgid, pinned = true, ...place }, { asUser }) => {
-    await asUser(uid).setPinned({ session: sessionAt(uid, place), msgid }, pinned)
-  }, 'Pin or unpin a message'),
-  listPins: onBehalf(({ uid, ...place }, { asUser }) =>
-    asUser(uid).request(uid, 'PINS', { session: sessionAt(uid, place) })
-  ),
-  saveMessage: onBehalf(async ({ uid, msgid, isSaved = true, ...place }, call) => {
-    const session = sessionAt(uid, place)
-    parseSession(session)
-    const saved = call.records.collection(personalRecords.saved)
-    const key = `${session}/${msgid}`
-    if (!isSaved) await saved.delete(uid, key)
-    else if ((await saved.get(uid, key)) === undefined) {
-      if ((await savedBy(uid, call)).length >= savedMessagesMax) {
-        throw new RingsetError('BAD_REQUEST', `at most ${savedMessagesMax} messages can be saved`)
+    audit: auditAs('Pin or unpin a message'),
+    async run({ uid, msgid, pinned = true, ...at }, { asUser }) {
+      await asUser(uid).setPinned({ session: sessionAt(uid, at), msgid }, pinned)
+    }
+  },
+  listPins: {
+    callers: [],
+    reveals: 'conversation',
+    names: { uid: 'client', ...place },
+    retry: 'safe',
+    paging: 'whole',
+    example: { request: ({ uid, group }) => ({ uid, group }) },
+    run: ({ uid, ...at }, { asUser }) =>
+      asUser(uid).request(uid, 'PINS', { session: sessionAt(uid, at) })
+  },
+  saveMessage: {
+    callers: ['page', 'guest'],
+    reveals: 'own',
+    names: { uid: 'client', ...place },
+    retry: 'stored',
+    paging: 'none',
+    example: { request: ({ uid, group, old }) => ({ uid, group, msgid: old, isSaved: true }) },
+    audit: auditAs('Change the saved messages'),
+    async run({ uid, msgid, isSaved = true, ...at }, call) {
+      const session = sessionAt(uid, at)
+      parseSession(session)
+      const saved = call.records.collection(personalRecords.saved)
+      const key = `${session}/${msgid}`
+      if (!isSaved) await saved.delete(uid, key)
+      else if ((await saved.get(uid, key)) === undefined) {
+        if ((await savedBy(uid, call)).length >= savedMessagesMax) {
+          throw new RingsetError('BAD_REQUEST', `at most ${savedMessagesMax} messages can be saved`)
+        }
+        await saved.put(uid, key, { session, msgid, savedAtMs: Math.floor(call.clock.wallMs()) })
       }
-      await saved.put(uid, key, { session, msgid, savedAtMs: Math.floor(call.clock.wallMs()) })
     }
-  }, 'Change the saved messages'),
-  listSaved: onBehalf(async ({ uid }, call) => ({ messages: await savedBy(uid, call) })),
-  listMentions: onBehalf(async ({ uid, after }, { asUser }) => {
-    const { results, next } = await asUser(uid).request(uid, 'MENTIONS', { skip: after })
-    return {
-      messages: await mapPaced(results, one => shownMessage(one.session, one.message)),
-      next
+  },
+  listSaved: {
+    callers: ['page', 'guest'],
+    reveals: 'own',
+    names: { uid: 'client' },
+    retry: 'safe',
+    paging: 'whole',
+    example: userExample,
+    run: async ({ uid }, call) => ({ messages: await savedBy(uid, call) })
+  },
+  listMentions: {
+    callers: [],
+    reveals: 'own',
+    names: { uid: 'client' },
+    retry: 'safe',
+    paging: 'whole',
+    example: userExample,
+    async run({ uid, after }, { asUser }) {
+      const { results, next } = await asUser(uid).request(uid, 'MENTIONS', { skip: after })
+      return {
+        messages: await mapPaced(results, one => shownMessage(one.session, one.message)),
+        next
+      }
     }
-  }),
-  findGroups: onBehalf(({ uid, text, after }, call) => {
-    requireDirectorySearch(call.config)
-    inRange('the length of text', text.length, 0, 256)
-    inRange('the length of after', after?.length ?? 0, 0, 128)
-    return findOpenGroups(call, uid, text, after)
-  }),
-  findGroupsWithGuests: onBehalf(({ uid, groups }, call) => {
-    for (const group of groups) checkUid(group)
-    return new Guests(call).groupsWithGuests(groups, uid)
-  })
+  },
+  findGroups: {
+    callers: ['page'],
+    reveals: 'directory',
+    names: { uid: 'client', after: 'text' },
+    retry: 'safe',
+    paging: 'whole',
+    example: { request: ({ uid }) => ({ uid, text: 'team' }) },
+    run({ uid, text, after }, call) {
+      requireDirectorySearch(call.config)
+      inRange('the length of text', text.length, 0, 256)
+      inRange('the length of after', after?.length ?? 0, 0, 128)
+      return findOpenGroups(call, uid, text, after)
+    }
+  },
+  findGroupsWithGuests: {
+    callers: ['page', 'guest'],
+    reveals: 'conversation',
+    names: { uid: 'client', groups: 'name' },
+    retry: 'safe',
+    paging: 'whole',
+    example: { request: ({ uid, group }) => ({ uid, groups: [group] }) },
+    run({ uid, groups }, call) {
+      for (const group of groups) checkUid(group)
+      return new Guests(call).groupsWithGuests(groups, uid)
+    }
+  }
 }

@@ -2,13 +2,19 @@ import { RingsetError } from '@ringset/base'
 import { checkUid } from '@ringset/protocol'
 import { directoryLimits } from '../../foundation/directory/directory.ts'
 import { refuseRetired } from '../../foundation/users/retired-uids.ts'
+import { userExample } from '../example.ts'
 import { inRange, type Methods, oneOf } from '../method.ts'
 import { ignoreUnknownUser } from '../mistaken-uids.ts'
 import { listPage } from '../page-token.ts'
 
 export const profileMethods = {
   getProfiles: {
-    names: ({ uids }) => uids,
+    callers: ['page', 'guest', 'bot'],
+    reveals: 'profiles',
+    names: { uids: 'user' },
+    retry: 'safe',
+    paging: 'whole',
+    example: { request: ({ uid, peer }) => ({ uids: [uid, peer] }) },
     async run({ uids }, { caller, directory }) {
       if (caller.actsAs !== undefined && caller.bot === undefined) {
         // `Directory` shows a guest only the users within the guest's scope.
@@ -27,23 +33,37 @@ export const profileMethods = {
     }
   },
   getProfilePicture: {
-    names: ({ uid }) => [uid],
+    callers: ['page', 'guest'],
+    reveals: 'profiles',
+    names: { uid: 'user' },
+    retry: 'safe',
+    paging: 'none',
+    example: userExample,
     async run({ uid }, { caller, directory }) {
       const picture = await directory.picture(uid, caller.actsAs)
       return { type: picture?.type, data: picture?.bytes }
     }
   },
   updateProfile: {
+    callers: ['page', 'guest'],
+    reveals: 'own',
+    names: { uid: 'actor', handle: 'text', status: 'text' },
+    retry: 'stored',
+    paging: 'none',
+    example: { request: ({ name }) => ({ uid: name, name }) },
     audit: { of: 'people', title: ({ uid }) => `Change the profile of ${uid}` },
-    names: ({ uid }) => [uid],
-    authors: ({ uid }) => [uid],
     async run({ uid, ...change }, call) {
       await refuseRetired(call, uid)
       return { profile: await call.directory.update(uid, change) }
     }
   },
   findProfiles: {
-    names: ({ uid }) => [uid],
+    callers: ['page', 'guest'],
+    reveals: 'directory',
+    names: { uid: 'actor', handle: 'text' },
+    retry: 'safe',
+    paging: { items: 'profiles' },
+    example: { after: 'updateProfile', request: ({ uid, name }) => ({ uid, text: name }) },
     async run({ uid, text, handle, pageToken, limit = directoryLimits.searchResults }, call) {
       const { caller, directory } = call
       if (uid !== '') checkUid(uid)

@@ -3,15 +3,25 @@ import { some } from './group-methods.ts'
 
 export const roomMethods = {
   sendRoomMessage: {
+    callers: [],
+    reveals: 'anything',
+    names: { room: 'name', from: 'actor' },
+    retry: 'routers',
+    paging: 'none',
+    example: { request: ({ group, uid, text }) => ({ room: group, from: uid, text }) },
     audit: { of: 'people', title: ({ from, room }) => `Send to room ${room} as ${from}` },
-    names: ({ room, from }) => [room, from],
     async run({ room, from, text, data }, { asBackend, idempotency }) {
       const body = oneOf<string | Uint8Array>({ text, data })
       return await asBackend().publish({ room, uid: from, body, key: idempotency?.contentId })
     }
   },
   getRoom: {
-    names: ({ room }) => [room],
+    callers: [],
+    reveals: 'anything',
+    names: { room: 'name' },
+    retry: 'safe',
+    paging: 'whole',
+    example: { request: ({ group }) => ({ room: group }) },
     async run({ room }, { asBackend }) {
       const info = await asBackend().roomInfo(room)
       const messages = info.messages.map(({ id, from, atMs, type, text, body }) => {
@@ -28,15 +38,20 @@ export const roomMethods = {
     }
   },
   updateRoom: {
+    callers: [],
+    reveals: 'anything',
+    names: { room: 'name', ban: 'restricted', unban: 'text' },
+    retry: 'stored',
+    paging: 'whole',
+    example: {
+      after: 'inviteAccount',
+      request: ({ group, name }) => ({ room: group, ban: [name] })
+    },
     audit: {
       of: 'all',
       title: ({ room, ban, unban }) =>
         `Change room ${room}${ban.length > 0 ? `, ban ${some(ban)}` : ''}${unban.length > 0 ? `, unban ${some(unban)}` : ''}`
     },
-    // Check ownership only of the room, because a tenant may ban any user from its own rooms.
-    names: ({ room }) => [room],
-    // A longer list is refused anyway.
-    targets: ({ ban }) => ban,
     run: ({ room, exact: _, ...change }, { asBackend }) => asBackend().configureRoom(room, change)
   }
 } satisfies Partial<Methods>

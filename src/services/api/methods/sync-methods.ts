@@ -5,7 +5,7 @@ import { handlerLimits } from '@ringset/protocol/features'
 import { type Attempt, requestHandler } from '@ringset/sdk/internal/client'
 import { httpPrefix } from '../../foundation/devices/stored-session.ts'
 import { isToken } from '../callers.ts'
-import { type Call, inRange, type Methods, requireIsolation } from '../method.ts'
+import { type Call, inRange, type Methods, participants, requireIsolation } from '../method.ts'
 import { subscriptionOf } from '../sync/subscription.ts'
 
 const waitSecondsDefault = 50
@@ -40,7 +40,21 @@ async function requireHandlerAccess({ asBackend }: Call, uid: string): Promise<v
 /** Methods that HTTP clients use instead of a persistent connection. */
 export const syncMethods = {
   sync: {
-    names: ({ uid }) => [uid],
+    callers: participants,
+    reveals: 'own',
+    names: {
+      uid: 'actor',
+      since: 'text',
+      include: 'text',
+      deviceClass: 'text',
+      poller: 'text',
+      watch: 'text',
+      shown: 'text',
+      watchGroups: 'text'
+    },
+    retry: 'safe',
+    paging: 'whole',
+    example: { request: ({ name }) => ({ uid: name, device: 'laptop', waitSeconds: 0 }) },
     async run(request, call) {
       const { uid, device, since, waitSeconds = waitSecondsDefault, limit = eventsMax } = request
       const { origin, clock } = call
@@ -70,7 +84,15 @@ export const syncMethods = {
   },
 
   request: {
-    names: ({ uid }) => [uid],
+    callers: ['user', 'bot'],
+    reveals: 'own',
+    names: { uid: 'actor' },
+    retry: 'stored',
+    paging: 'none',
+    example: {
+      needs: 'a handler',
+      request: ({ uid }) => ({ uid, device: 'laptop', name: 'whoami', timeoutMs: 100 })
+    },
     audit: { of: 'people', title: ({ uid, name }) => `Request ${name} as ${uid}` },
     async run({ uid, device, name, data, timeoutMs = requestTimeoutMs }, call) {
       checkUid(uid)

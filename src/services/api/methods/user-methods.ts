@@ -11,8 +11,16 @@ import { Guests } from '../../foundation/users/guests.ts'
 import { isRetired, refuseRetired } from '../../foundation/users/retired-uids.ts'
 import { byTenant } from '../../foundation/users/tenant-bans.ts'
 import { KeyCaller, newKeyStamp } from '../callers.ts'
+import { emptyExample, newUserAfter, userExample } from '../example.ts'
 import { keepAnAdministrator } from '../lock-out.ts'
-import { type Call, inRange, type Methods, ownsItem, requireIsolation } from '../method.ts'
+import {
+  type Call,
+  inRange,
+  type Methods,
+  ownsItem,
+  participants,
+  requireIsolation
+} from '../method.ts'
 import { checkUser } from '../mistaken-uids.ts'
 import { namePage } from '../name-pages.ts'
 import { pageCursorOf, pageTokenOf } from '../page-token.ts'
@@ -24,8 +32,6 @@ const ttlSecondsMax = 31_536_000
 const routineTtlSeconds = 86_400
 /** `IssueToken` waits this long for the user's set. */
 const retirementCheckMs = 1_000
-
-const names = ({ uid }: { readonly uid: string }): string[] => [uid]
 
 /** Prevents a tenant's key from changing the access of a cluster-wide operator. */
 async function protectOperator(call: Call, uid: string): Promise<void> {
@@ -55,8 +61,19 @@ async function revokeBotKey(call: Call, uid: string): Promise<void> {
 const botSignOutEffect =
   "Revokes the bot's key. `ringset app bot update --new-key` creates a new one."
 
+/** The rules of the methods that end or restore a user's access. */
+const onUser = {
+  callers: [],
+  reveals: 'anything',
+  names: { uid: 'target' },
+  retry: 'stored',
+  paging: 'none'
+} as const
+
 function changing(change: UserChange, verb: string, effect: string): Methods['banUser'] {
   return {
+    ...onUser,
+    example: newUserAfter(change === 'unban' ? 'banUser' : 'inviteAccount'),
     audit: { of: 'all', title: ({ uid }) => `${verb} ${uid}` },
     confirmation: {
       effects: ({ uid }) => [change === 'sign-out' && isBotUid(uid) ? botSignOutEffect : effect],
@@ -64,8 +81,6 @@ function changing(change: UserChange, verb: string, effect: string): Methods['ba
         change === 'unban' ? effect : `${counted(connections, 'connection')} closed.`
     },
     locksOut: change === 'ban',
-    names,
-    targets: names,
     async run({ uid }, call) {
       await protectOperator(call, uid)
       if (change === 'ban') await keepAnAdministrator(call, uid)
@@ -113,6 +128,9 @@ function activationText(
 
 function activating(change: 'deactivate' | 'reactivate', verb: string): Methods['deactivateUser'] {
   return {
+    ...onUser,
+    paging: 'whole',
+    example: newUserAfter(change === 'reactivate' ? 'deactivateUser' : 'inviteAccount'),
     audit: { of: 'all', title: ({ uid }) => `${verb} ${uid}` },
     confirmation: {
       effects: () => activationEffects[change],
@@ -122,8 +140,6 @@ function activating(change: 'deactivate' | 'reactivate', verb: string): Methods[
       }
     },
     locksOut: change === 'deactivate',
-    names,
-    targets: names,
     async run({ uid }, call) {
       await protectOperator(call, uid)
       if (change === 'reactivate') await refuseRetired(call, uid)
@@ -172,7 +188,12 @@ function withoutForeignItems(call: Call, user: object): object {
 
 export const userMethods = {
   getKey: {
-    names: () => [],
+    callers: participants,
+    reveals: 'own',
+    names: {},
+    retry: 'safe',
+    paging: 'whole',
+    example: emptyExample,
     async run(_, { caller, enabledFeatures }) {
       if (!(caller instanceof KeyCaller))
         throw new RingsetError('BAD_REQUEST', 'the call was made without credentials')
@@ -189,12 +210,17 @@ export const userMethods = {
     }
   },
   issueToken: {
+    callers: [],
+    reveals: 'anything',
+    names: { uid: 'user' },
+    retry: 'safe',
+    paging: 'none',
+    example: userExample,
     audit: {
       of: ({ ttlSeconds = 0 }) => ttlSeconds > routineTtlSeconds,
       title: ({ uid, ttlSeconds = 0 }) =>
         `Issue a token for ${uid}${ttlSeconds > routineTtlSeconds ? `, valid for ${Math.ceil(ttlSeconds / 3_600)} hours` : ''}`
     },
-    names,
     async run({ uid, ttlSeconds = 3_600 }, call) {
       const { caller, clock } = call
       requireIsolation(call)
@@ -225,19 +251,37 @@ export const userMethods = {
     }
   },
   getUsers: {
-    names: ({ uids }) => uids,
+    callers: [],
+    reveals: 'anything',
+    names: { uids: 'user' },
+    retry: 'safe',
+    paging: 'whole',
+    example: { request: ({ uid, peer }) => ({ uids: [uid, peer] }) },
     run: async ({ uids, allowPartial }, call) => ({
       users: await usersOf(call, uids, allowPartial)
     })
   },
   listUsers: {
-    names: () => [],
+    callers: [],
+    reveals: 'anything',
+    names: {},
+    retry: 'safe',
+    paging: { items: 'users' },
+    example: emptyExample,
     async run({ pageToken }, call) {
       const { names, ...page } = await namePage(call, 'users', pageToken)
       return { users: await usersOf(call, names), ...page }
     }
   },
-  checkUser: { names, run: ({ uid }, call) => checkUser(call, uid) },
+  checkUser: {
+    callers: [],
+    reveals: 'anything',
+    names: { uid: 'user' },
+    retry: 'safe',
+    paging: 'none',
+    example: userExample,
+    run: ({ uid }, call) => checkUser(call, uid)
+  },
   kickUser: changing(
     'kick',
     'Kick',
@@ -257,12 +301,16 @@ export const userMethods = {
   deactivateUser: activating('deactivate', 'Deactivate'),
   reactivateUser: activating('reactivate', 'Reactivate'),
   exportUser: {
+    callers: ['page'],
+    reveals: 'own',
+    names: { uid: 'subject' },
+    retry: 'safe',
+    paging: { items: 'messages' },
+    example: newUserAfter('inviteAccount'),
     audit: {
       of: 'all',
       title: ({ uid, pageToken }) => (pageToken ? undefined : `Export the data of ${uid}`)
     },
-    names,
-    targets: ({ uid, pageToken }) => (pageToken ? [] : [uid]),
     async run({ uid, pageToken }, call) {
       const owns = (name: string): boolean => call.caller.owns(name)
       const inTenant = (item: { session: string }): boolean => ownsItem(call, item)
@@ -286,10 +334,14 @@ export const userMethods = {
     }
   },
   eraseUser: {
+    callers: [],
+    reveals: 'anything',
+    names: { uid: 'target' },
+    retry: 'stored',
+    paging: 'none',
+    example: newUserAfter('inviteAccount'),
     audit: { of: 'all', title: ({ uid }) => `Erase ${uid}` },
     locksOut: true,
-    names,
-    targets: names,
     async run({ uid }, call) {
       await protectOperator(call, uid)
       await protectOperatorBan(call, uid)
@@ -297,5 +349,13 @@ export const userMethods = {
       return await call.asBackend().eraseUser(uid)
     }
   },
-  getErasure: { names, run: ({ uid }, { asBackend }) => asBackend().erasure(uid) }
+  getErasure: {
+    callers: [],
+    reveals: 'anything',
+    names: { uid: 'user' },
+    retry: 'safe',
+    paging: 'none',
+    example: userExample,
+    run: ({ uid }, { asBackend }) => asBackend().erasure(uid)
+  }
 } satisfies Partial<Methods>

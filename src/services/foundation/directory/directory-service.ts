@@ -83,7 +83,7 @@ export function directoryService(options: DirectoryServiceOptions): EntryService
   return context => {
     addOwnProfile(context, options)
     const limits = { bodyLimit: 32 * 1024 }
-    serveMethods(context, { access: 'guest', options: limits }, profileReads(context, options))
+    serveMethods(context, profileReads(context, options), limits)
     const signIns = new SignInProfiles(context, options)
     context.signIns.onBegin(user => signIns.begin(user))
     context.routes.app.addHook('onClose', async () => options.http.close())
@@ -135,7 +135,7 @@ function addOwnProfile(context: EntryContext, options: DirectoryServiceOptions):
     }
   }
   const limits = { bodyLimit: 2 * pictureLimits.bytes }
-  serveMethods(context, { access: 'guest', options: limits }, { updateProfile })
+  serveMethods(context, { updateProfile }, limits)
 }
 
 /** Passes the changed fields through the hook, in the form in which they would be stored. */
@@ -173,10 +173,10 @@ function profileReads(
       fields: ['text', 'handle', 'limit', 'pageToken'],
       async complete(request, caller) {
         // Guests may look up an exact handle too. `Directory` confines that to their scope.
-        if (typeof request.handle === 'string') requireAction(config, 'find', '')
-        else if (await callers.isGuest(caller))
+        if (typeof request.handle === 'string') return request
+        if (await callers.isGuest(caller))
           throw new RingsetError('FORBIDDEN', 'a guest cannot search the directory')
-        else requireDirectorySearch(config)
+        requireDirectorySearch(config)
         return request
       }
     }

@@ -5,7 +5,7 @@
  */
 
 import { readFileSync } from 'node:fs'
-import { RingsetError } from '@ringset/base'
+import { assert, RingsetError } from '@ringset/base'
 import { packagePath } from '@ringset/control/machine'
 import { idempotencyHeader, type MethodName } from '@ringset/net/rpc'
 import type { FastifyRequest } from 'fastify'
@@ -24,14 +24,17 @@ export interface ServedMethod {
 
 export type ServedMethods = Partial<Record<MethodName, ServedMethod>>
 
-/** Admin methods are served under `/admin`, so that a proxy can restrict them. */
+/**
+ * The `callers` of a method decide who may use its route. Administrators' methods are served under
+ * `/admin`, so that a proxy can restrict them.
+ */
 export function serveMethods(
   { routes, callMethod }: EntryContext,
-  shared: { access: 'guest' | 'user' | 'administrator'; options?: { bodyLimit: number } },
-  methods: ServedMethods
+  methods: ServedMethods,
+  options?: { bodyLimit: number }
 ): void {
-  const asAdministrator = shared.access === 'administrator'
-  for (const { name, path, summary, input, output } of describe(methods)) {
+  for (const { name, path, summary, access, input, output } of describe(methods)) {
+    const asAdministrator = access === 'administrator'
     const { fields, complete } = methods[name]!
     const run = async (caller: Caller, given: Json, http: FastifyRequest) => {
       if (Object.keys(given).some(field => !fields.includes(field)))
@@ -47,7 +50,8 @@ export function serveMethods(
     const required = input.required?.filter(field => fields.includes(field)) ?? []
     routes.add(
       {
-        ...shared,
+        access,
+        ...(options && { options }),
         method: 'POST',
         path: path.replace('/v1', asAdministrator ? '/admin' : ''),
         summary,
@@ -71,7 +75,10 @@ function* describe(methods: ServedMethods) {
   for (const path of Object.keys(paths)) {
     const { operationId, summary, requestBody, responses } = paths[path].post ?? {}
     const name: MethodName = operationId
-    if (name in methods)
-      yield { name, path, summary, input: schemaOf(requestBody), output: schemaOf(responses[200]) }
+    if (!(name in methods)) continue
+    const access: 'guest' | 'user' | 'administrator' = paths[path].post['x-entry-access']
+    assert(access !== undefined, `${name} has a caller at the entry point`)
+    const [input, output] = [schemaOf(requestBody), schemaOf(responses[200])]
+    yield { name, path, summary, access, input, output }
   }
 }
