@@ -9,6 +9,7 @@ export type { ProposeOutcome, ReplicaApi, ReplicaOptions } from './replica/repli
 
 /** The state machine, which the host provides, and helpers to version and prefetch its rows. */
 
+export { asDamage, DamageGuard } from './damage/guard.ts'
 export { type Readiness, ready } from './replica/read-ahead.ts'
 export {
   damagedKey,

@@ -3,6 +3,7 @@ import { cpSync, readdirSync, rmSync, statSync, truncateSync, writeFileSync } fr
 import { join } from 'node:path'
 import type { RingsetError } from '@ringset/base'
 import type { RowPage } from '@ringset/raft'
+import { readChunk } from '@ringset/raft/storage'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { bundledScript } from '../support/bundled-script.ts'
 import {
@@ -262,6 +263,10 @@ describe('damaged table files', () => {
     const range = { after: 'mark', before: 'marl', maxBytes: 1_000 }
     const page = await runAsync<RowPage>(done => damaged.readRange(range, done))
     expect(page.rows.map(String)).toEqual(['marked,', 'marker,intact'])
+    const snapshot = damaged.openSnapshot()
+    const chunk = await runAsync<{ data: Buffer }>(done => snapshot.next(1_000_000, done))
+    snapshot.close()
+    expect([...readChunk(chunk.data)].map(String)).toContain('marked,')
     expect(fatal).toEqual([])
     await database.close()
     database = await openAt(directory)

@@ -148,6 +148,10 @@ export class FakeReplica implements ReplicaApi {
     this.damaged.push(error)
   }
 
+  awaitsRepair(): boolean {
+    return false
+  }
+
   leading(): boolean {
     return this.#group.leader === this.#id
   }

@@ -40,6 +40,7 @@ export const clientErrorCodes: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'SET_OVERLOADED',
   'NO_TABLE',
   'DISK_NEARLY_FULL',
+  'DATA_DAMAGED',
   'BODY_TOO_LARGE',
   'UNSUPPORTED_MESSAGE',
   'BAD_UID',

@@ -26,11 +26,12 @@
  *   through the quarantine. So the group keeps its majority and every committed entry.
  */
 
+import type { RingsetError } from '@ringset/base'
 import { fittest } from '../operator-rules.ts'
 import type { Raft } from '../raft.ts'
 import type { HeldRows } from '../replica/held-rows.ts'
 import type { ReplicaOptions } from '../replica/replica-api.ts'
-import { decodeRow, encodeRow } from '../replica/row-format.ts'
+import { decodeRow, encodeRow, tryStored } from '../replica/row-format.ts'
 import type { Vouching } from '../replica/vouching.ts'
 import {
   entryKinds,
@@ -97,6 +98,8 @@ export class Comparison {
   #chosenInTerm = 0
   /** Only later entries are answered: see `skipLog`. */
   #answersAfter = 0
+  /** Set while the stored passes are unreadable, so that their verdicts are unknown. */
+  damage: RingsetError | undefined
   #views = 0
   /** Whether this replica has entered quarantine in order to discard its rows. */
   #isLeaving = false
@@ -115,8 +118,9 @@ export class Comparison {
 
   /** Reads the passes from the store, at startup and whenever its rows are replaced. */
   load(): void {
-    const row = this.#ports.store.getState(passesKey)
-    this.#passes = row === undefined ? {} : decodeRow(passesFormat, row)
+    const { value = {}, damage } = tryStored(passesFormat, passesKey, this.#ports.store)
+    this.#passes = value
+    this.damage = damage
   }
 
   /**
@@ -257,6 +261,7 @@ export class Comparison {
     const { passes, question } = decodeRow(entryFormat, data)
     const wasOutvoted = this.isOutvoted
     this.#passes = passes
+    this.damage = undefined
     this.#ports.rows.put(passesKey, encodeRow(passesFormat, passes))
     if (this.isOutvoted && !wasOutvoted) this.#ports.log.error('replica_outvoted', { index })
     if (this.#outvoted().length > 0 && this.#ports.store.firstIndex() === 1) this.#dropFirstEntry()

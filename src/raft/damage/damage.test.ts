@@ -1,7 +1,8 @@
 import { Prng } from '@ringset/base'
 import { uint } from '@ringset/base/encoding'
 import { describe, expect, it } from 'vitest'
-import { damagedKey, decodeStored, encodeRow } from '../replica/row-format.ts'
+import { passesKey } from '../comparison/comparison-codec.ts'
+import { damagedKey, decodeStored, encodeRow, rowDamage } from '../replica/row-format.ts'
 import type { LiveRow, Rows, StateMachine } from '../replica/state-machine.ts'
 import { MemoryDisk } from '../storage/memory/memory-store.ts'
 import { groupRaftConfig, ReplicaGroup } from '../testing/replica-group.ts'
@@ -182,6 +183,23 @@ describe('a row that is damaged on a majority', () => {
     expect(world.count('a')).toBe('refused')
   })
 
+  it('is marked after a restart of all replicas, with a change of the members behind it', () => {
+    const world = new World([1, 2, 3])
+    world.settlesDamage = false
+    world.lose = ({ to }) => to === 4
+    const { id, replica } = world.leader()
+    world.propose(id, 'a', () => {})
+    expect(replica!.changeMembers({ voters: [1, 2, 3], learners: [4] })).toBeUndefined()
+    world.passUntil(() => [1, 2, 3].every(id => world.isStalled(id)))
+    world.pass(1_000)
+    for (const id of [1, 2, 3]) world.crash(id, 1_000)
+    world.settlesDamage = true
+    for (const id of [1, 2, 3]) world.start(id)
+    world.passUntil(() => [1, 2, 3].every(id => world.isMarked(id)))
+    expect([world.count('a'), world.count('b')]).toEqual(['refused', 'counted'])
+    expect(world.leader().replica!.status().membership.learners).toEqual([4])
+  })
+
   it.each([1, 3])('is served by the replica that has it, if replica %i leads at first', leader => {
     const world = new World([1, 2])
     world.lead(leader)
@@ -246,6 +264,71 @@ describe('a row that is damaged on a majority', () => {
     expect(new Set([1, 2, 3].map(id => `${world.replica(id).getRow(marksKey)}`)).size).toBe(1)
     expect(world.kept).toEqual([])
   })
+})
+
+describe.each(['group/lineage', passesKey])("the library's own row %s", key => {
+  it('stalls a replica that cannot decode it, which is rebuilt', () => {
+    const world = new World([])
+    world.garble(3, key)
+    world.write(['b'])
+    world.passUntil(() => world.isStalled(3))
+    world.passUntil(() => !world.isStalled(3), 3 * turnMs)
+    world.expectCounts([1, 2, 4])
+    expect(world.replica(3).getRow(key)).not.toEqual(garbage)
+  })
+
+  it.each([[[1]], [[1, 2, 3]]])('begins anew if the replicas %j all have the damage', ids => {
+    const world = new World([], { founders: ids })
+    for (const id of ids) world.tamper(id, new Map([[key, garbage]]))
+    world.passUntil(() => ids.every(id => world.isMarked(id)))
+    expect(world.count('b')).toBe('counted')
+    world.expectCounts([1, 2, 4], ids)
+  })
+})
+
+describe('a stalled replica that is the last of its group', () => {
+  function survivor() {
+    const world = new World([3])
+    world.lead(1)
+    world.write(['a', 'b'])
+    world.passUntil(() => world.isStalled(3))
+    world.pass(200)
+    for (const id of [1, 2]) world.crash(id)
+    return world
+  }
+
+  it('applies the rest of its log when it is abandoned', () => {
+    const world = survivor()
+    world.passUntil(() => world.replica(3).abandon())
+    expect(world.counts(3)).toEqual(['garbled', 2, 4])
+  })
+
+  it('founds the group anew', () => {
+    const world = survivor()
+    const { term, lastIndex } = world.replica(3).status()
+    const request = { learners: [], term: term + 1, index: lastIndex + 10, keepsTail: true }
+    expect(world.replica(3).refound({ ...request, data: () => Buffer.from('c') }, () => {})).toBe(
+      true
+    )
+    world.passUntil(() => world.replica(3).leading())
+    expect([world.count('a'), world.count('b')]).toEqual(['refused', 'counted'])
+    expect(world.counts(3)).toEqual(['garbled', 3, 6])
+  })
+})
+
+it.each([
+  [[1, 2, 3], true],
+  [[1], false]
+])('a damaged row that was just read on the replicas %j awaits a repair: %s', (ids, awaits) => {
+  const world = new World(ids, { founders: ids })
+  const replica = world.leader().replica!
+  const read = (): boolean => {
+    replica.reportDamage(rowDamage('a', 'garbled'))
+    return replica.awaitsRepair()
+  }
+  expect(read()).toBe(awaits)
+  world.pass(3_000)
+  expect(read()).toBe(false)
 })
 
 it('a leader that reads a damaged row has the replicas compared, and is replaced', () => {

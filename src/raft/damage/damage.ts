@@ -23,6 +23,7 @@
  */
 
 import { type RingsetError, reasonOf, timeUnits } from '@ringset/base'
+import { decodeMembership } from '../membership-codec.ts'
 import { handOverTarget } from '../operator-rules.ts'
 import { jointVote } from '../quorum.ts'
 import type { Raft } from '../raft.ts'
@@ -75,6 +76,8 @@ const askEveryMs = 100
 const retryMs = 1_000
 /** How long a leader waits for a voter that may yet apply the entry, before it marks the row. */
 const patienceMs = 5_000
+/** How long a comparison of small replicas and a hand-over may take. */
+const repairMs = 3_000
 const searchBytes = 1024 * 1024
 /** The most keys that are remembered. At the limit: the oldest is forgotten. */
 const reportsMax = 256
@@ -93,6 +96,7 @@ export class Damage {
   /** When each damaged row was last logged. */
   readonly #reports = new Map<string, number>()
   #compared = { term: 0, atMs: 0 }
+  #repairByMs = 0
 
   constructor(ports: DamagePorts) {
     this.#ports = ports
@@ -105,6 +109,11 @@ export class Damage {
   /** The index of the last entry that may be applied. */
   get lastApplicable(): number {
     return (this.#stall?.index ?? Number.POSITIVE_INFINITY) - 1
+  }
+
+  /** See `ReplicaApi.awaitsRepair`. */
+  get awaitsRepair(): boolean {
+    return this.#ports.clock.nowMs() < this.#repairByMs
   }
 
   status(): DamageStatus {
@@ -123,9 +132,11 @@ export class Damage {
   /** See `ReplicaApi.reportDamage`. */
   report(error: RingsetError): void {
     const { clock, raft, compare } = this.#ports
+    const isNew = !this.#reports.has(damagedKey(error)!)
     if (!this.#note('row_damaged', error)) return
     const nowMs = clock.nowMs()
     const { term, progress } = raft().status()
+    if (isNew && progress.length > 1) this.#repairByMs = nowMs + repairMs
     const isDue = term !== this.#compared.term || nowMs - this.#compared.atMs >= compareEveryMs
     if (isDue && progress.length > 1 && compare()) this.#compared = { term, atMs: nowMs }
   }
@@ -167,6 +178,14 @@ export class Damage {
     return keys !== undefined
   }
 
+  /**
+   * Fails the next entry on a damaged row of this library, which is read at startup instead of by
+   * an entry. Once the row is marked, it begins anew.
+   */
+  mustBeMarked(damage: RingsetError | undefined): void {
+    if (damage && !markedKeys(this.#ports.rows).includes(damagedKey(damage)!)) throw damage
+  }
+
   /** Applies a `damage` entry. Throws DATA_DAMAGED if this replica has not needed its marks. */
   apply({ data }: LogEntry): void {
     const marked = markedKeys(this.#ports.rows)
@@ -176,23 +195,40 @@ export class Damage {
 
   /** Searches a part of the entries up to `committed` for the mark that ends the stall. */
   search(committed: number): void {
-    const { store, raft, log, wake } = this.#ports
+    const { store, raft, wake } = this.#ports
     const stall = this.#stall
     if (stall === undefined || stall.isMarked || stall.searched >= committed) return
     const entries = store.entries(stall.searched + 1, committed + 1, searchBytes)
     stall.searched = entries.at(-1)!.index
     if (stall.searched < committed) wake()
-    for (const { kind, data } of entries) {
+    for (const { index, kind, data } of entries) {
+      // The core does not campaign while a change of the members is committed but not applied.
+      if (kind === entryKinds.config && index > raft().status().applied) {
+        raft().applied(index, decodeMembership(data))
+      }
       const mark = kind === entryKinds.damage ? decodeRow(entryFormat, data) : undefined
       if (mark?.index !== stall.index || !mark.keys.includes(stall.key)) continue
-      this.#marks.set(mark.index, [...(this.#marks.get(mark.index) ?? []), ...mark.keys])
-      this.#stall = undefined
-      log.error('row_marked_damaged', { index: stall.index, key: stall.key })
+      this.#resume(stall, mark.keys)
       // The host's leader has lost track of its proposals, so it must begin a new term.
       if (raft().status().term === this.stalledTerm) raft().resign()
-      wake()
       return
     }
+  }
+
+  /**
+   * Marks the row without a log entry. Only for a replica that an operator has taken out of its
+   * group, to read what is left or to found the group anew: no other replica continues its log.
+   */
+  markAlone(): void {
+    if (this.#stall?.isMarked === false) this.#resume(this.#stall, [this.#stall.key])
+  }
+
+  /** Ends the stall, so that the entry is tried again with these marks. */
+  #resume({ index, key }: Stall, keys: readonly string[]): void {
+    this.#marks.set(index, [...(this.#marks.get(index) ?? []), ...keys])
+    this.#stall = undefined
+    this.#ports.log.error('row_marked_damaged', { index, key })
+    this.#ports.wake()
   }
 
   /** Handles a message if it belongs to a stall, and returns whether it did. */

@@ -91,6 +91,7 @@ export class LineageGuard {
     const { own } = this.#ports
     const { from, branch = 0 } = message
     this.#peerBranches[from] = branch
+    if (own.damage !== undefined) return this.#admitsUncompared(message)
     const isRoutine = this.rivals.length === 0 && this.#differing.size === 0
     if (isRoutine && branch === own.branch && message.type !== 'lineage') return true
     const other = branch === own.branch ? own : message.lineage
@@ -111,6 +112,17 @@ export class LineageGuard {
       this.rivals.length === 0 && !this.#diverged.has(from) && this.#isSafe(message, other)
     if (!isSafe) this.#sendLineage(from, false)
     return isSafe
+  }
+
+  /**
+   * A replica whose lineage is unreadable cannot compare logs. It applies nothing and waits to be
+   * rebuilt (../damage/damage.ts), so it takes part without halting the others.
+   */
+  #admitsUncompared(message: RaftMessage): boolean {
+    const { own } = this.#ports
+    own.refoundedAt = Math.max(own.refoundedAt, message.lineage?.refoundedAt ?? 0)
+    if (message.type === 'lineage' && message.wantsAnswer) this.#sendLineage(message.from, false)
+    return message.type !== 'lineage' && this.rivals.length === 0
   }
 
   /**

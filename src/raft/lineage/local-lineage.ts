@@ -1,5 +1,6 @@
+import type { RingsetError } from '@ringset/base'
 import { id48, struct, uint } from '@ringset/base/encoding'
-import { decodeRow, encodeRow } from '../replica/row-format.ts'
+import { decodeRow, encodeRow, tryStored } from '../replica/row-format.ts'
 import type { Rows, StateMachine } from '../replica/state-machine.ts'
 import type { ReplicaStore } from '../replica/store.ts'
 import { entryKinds, type LogEntry } from '../types.ts'
@@ -51,6 +52,8 @@ export class LocalLineage implements LogLineage {
   branch = 0
   /** An upper bound on the last change's index. Entries compacted before startup are unknown. */
   lastChangeIndex = 0
+  /** Set while the stored lineage is unreadable. Only the branches in the log are known then. */
+  damage: RingsetError | undefined
   readonly #machine: Pick<StateMachine, 'isHousekeeping'>
 
   constructor(machine: Pick<StateMachine, 'isHousekeeping'>) {
@@ -59,8 +62,8 @@ export class LocalLineage implements LogLineage {
 
   /** Reads the lineage from a store, at startup and whenever its log is replaced. */
   load(store: ReplicaStore, { applied, commit }: { applied: number; commit: number }): void {
-    const row = store.getState(rowKey)
-    const stored = row && decodeRow(rowFormat, row)
+    const { value: stored, damage } = tryStored(rowFormat, rowKey, store)
+    this.damage = damage
     this.#setBranches(stored?.branches ?? [])
     this.refoundedAt = stored?.refoundedAt ?? 0
     this.commit = commit
@@ -93,13 +96,15 @@ export class LocalLineage implements LogLineage {
     const applied = this.branches.filter(({ firstIndex }) => firstIndex <= index)
     const branches = applied.slice(-branchesKept)
     this.#setBranches(this.branches.slice(applied.length - branches.length))
+    this.damage = undefined
     rows.put(rowKey, encodeRow(rowFormat, { branches, refoundedAt: this.refoundedAt }))
   }
 
   /** Returns a copy that is unaffected by later log changes. */
   copy(): LogLineage & { lastChangeIndex: number } {
     const { branches, commit, lastIndex, refoundedAt, lastChangeIndex } = this
-    return { branches, commit, lastIndex, refoundedAt, lastChangeIndex }
+    // Without its earlier branches, a log with committed entries would look like another history.
+    return { branches, commit: this.damage ? 0 : commit, lastIndex, refoundedAt, lastChangeIndex }
   }
 
   #findLastChange(store: ReplicaStore, lastIndex: number): number {

@@ -143,6 +143,8 @@ export interface ReplicaApi {
    * @param error an error of `rowDamage`.
    */
   reportDamage(error: RingsetError): void
+  /** Whether a damaged row was met a moment ago, so that another replica may be about to lead. */
+  awaitsRepair(): boolean
   /** Reads a row, reflecting all entries applied so far. */
   getRow(key: string): Buffer | undefined
   /**

@@ -338,6 +338,10 @@ class Replica implements ReplicaApi {
     this.#damage.report(error)
   }
 
+  awaitsRepair(): boolean {
+    return this.#damage.awaitsRepair
+  }
+
   getRow(key: string): Buffer | undefined {
     return this.#rows.get(key)
   }
@@ -404,7 +408,7 @@ class Replica implements ReplicaApi {
   }
 
   changeMembers(target: MembershipTarget): Refusal | undefined {
-    // Stalled replicas could not apply the change, and so could never campaign again.
+    // A new replica would get no snapshot from a stalled leader.
     return this.#damage.isStalled ? 'unsafe' : this.#raft.proposeMembership(target)
   }
 
@@ -588,6 +592,7 @@ class Replica implements ReplicaApi {
       this.#raft.sendToAll()
       this.#drainReady()
     }
+    if (this.#abandoned || this.#refounding !== undefined) this.#damage.markAlone()
     if (this.#rereadTo !== undefined) this.#damage.search(this.#rereadTo)
     if (this.#mayApply()) this.#applySlice()
     if (this.#refounding !== undefined) this.#advanceRefounding(this.#refounding)
@@ -710,6 +715,8 @@ class Replica implements ReplicaApi {
     let results = noResults
     try {
       if (this.#damage.takeMarks(entry.index)) this.#machine.reset()
+      this.#damage.mustBeMarked(this.#lineage.damage)
+      this.#damage.mustBeMarked(this.#comparison.damage)
       if (entry.kind !== entryKinds.normal) this.#applyOwn(entry)
       else results = this.#machine.apply(entry.index, entry.data, this.#rows)
     } catch (error) {

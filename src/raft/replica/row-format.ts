@@ -91,3 +91,18 @@ export function readStored<T>(
 export function decodeStored<T>(format: ValueFormat<T>, key: string, row: Buffer): T {
   return readStored(format, key, row, reader => format.codec.read(reader))
 }
+
+/** Like `decodeStored`, but reads the row too, and returns the damage instead of throwing it. */
+export function tryStored<T>(
+  format: ValueFormat<T>,
+  key: string,
+  store: { getState(key: string): Buffer | undefined }
+): { readonly value?: T | undefined; readonly damage?: RingsetError } {
+  try {
+    const row = store.getState(key)
+    return { value: row && decodeStored(format, key, row) }
+  } catch (error) {
+    if (damagedKey(error) === undefined) throw error
+    return { damage: error as RingsetError }
+  }
+}

@@ -250,6 +250,7 @@ export class LevelReplicaStore implements ReplicaStore, BatchSource {
       meta: { index: applied, term, membership },
       range: keys.rowRange(generation, generation + 1),
       prefixBytes: keys.rowPrefix(generation).length,
+      emptiesDamaged: this.#isOnlyCopy,
       unreadable: error => void this.#unreadable(error),
       closed: () => this.#snapshots.delete(source)
     })

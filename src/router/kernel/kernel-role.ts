@@ -23,11 +23,16 @@ import {
   priorities
 } from '@ringset/protocol/packets'
 import type { RaftMessage, ReplicaApi, StateMachine } from '@ringset/raft'
-import { damagedKey, decodeRaftMessage, encodeRaftMessage, mayOvertake } from '@ringset/raft'
+import {
+  DamageGuard,
+  damagedKey,
+  decodeRaftMessage,
+  encodeRaftMessage,
+  mayOvertake
+} from '@ringset/raft'
 import type { KernelPorts, KernelShares } from './kernel.ts'
 import { kernel } from './kernel.ts'
 import { Admission } from './leader/admission.ts'
-import { DamageGuard } from './leader/damage-guard.ts'
 import type { Fence } from './leader/fence/fence.ts'
 import { WarmUp } from './leader/fence/warm-up.ts'
 import type { KernelHost } from './leader/host.ts'
@@ -115,7 +120,7 @@ export class KernelRole<Term extends KernelPorts & KernelShares> implements Role
     this.#host = {
       ...host,
       admission,
-      replies: new Replies(env, () => replica.term(), host.work),
+      replies: new Replies(env, replica, host.work),
       routes: new SessionRoutes(host),
       warmUp: new WarmUp(host.limits.witnessWaitMs),
       balance: options.balance,

@@ -14,6 +14,8 @@ export interface LevelSnapshotParts {
   readonly meta: SnapshotMeta
   readonly range: KeyRange
   readonly prefixBytes: number
+  /** Whether a row that fails its checksum is returned empty, which no format can decode. */
+  readonly emptiesDamaged: boolean
   /** Called when rows cannot be read back; stops the process. */
   unreadable(error: Error): void
   closed(): void
@@ -87,8 +89,8 @@ export class LevelSnapshotSource implements SnapshotSource {
     this.#rows = stored.map(([rowKey, sealed]) => {
       const key = rowKey.subarray(this.#parts.prefixBytes)
       const value = unseal(rowKey, sealed)
-      if (value === undefined) throw rowDamaged(key.toString('utf8'))
-      return [key, value]
+      if (value === undefined && !this.#parts.emptiesDamaged) throw rowDamaged(key.toString('utf8'))
+      return [key, value ?? Buffer.alloc(0)]
     })
     this.#at = 0
     return stored.length > 0

@@ -1,10 +1,9 @@
 import type { RoleEnv } from '@ringset/protocol'
-import type { ReplicaApi, RowPage, RowRange } from '@ringset/raft'
+import type { DamageGuard, ReplicaApi, RowPage, RowRange } from '@ringset/raft'
 import type { RouterLimits } from '../limits.ts'
 import type { KernelState } from '../state/kernel-state.ts'
 import type { RowReader } from '../state/rows/row-table.ts'
 import type { RowWork } from '../state/rows/row-work.ts'
-import type { DamageGuard } from './damage-guard.ts'
 import type { LeaderHints } from './leader-hints.ts'
 
 /** What a router replica has whether it leads or not. It outlives each term. */

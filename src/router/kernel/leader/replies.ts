@@ -8,6 +8,7 @@ import {
   type PacketHeader,
   type PayloadOf
 } from '@ringset/protocol/packets'
+import type { ReplicaApi } from '@ringset/raft'
 import type { RowWork } from '../state/rows/row-work.ts'
 
 /** The retry delay that each error suggests, in ms. Errors that are not listed suggest no delay. */
@@ -29,13 +30,13 @@ const retryAfterMs: Partial<Record<ErrorCode, number>> = {
  */
 export class Replies {
   readonly #env: RoleEnv
-  readonly #term: () => number
+  readonly #replica: ReplicaApi
   readonly #work: RowWork
 
-  constructor(env: RoleEnv, term: () => number, work: RowWork) {
+  constructor(env: RoleEnv, replica: ReplicaApi, work: RowWork) {
     this.#work = work
     this.#env = env
-    this.#term = term
+    this.#replica = replica
   }
 
   ok<K extends KindName>(
@@ -45,16 +46,19 @@ export class Replies {
     payload: PayloadOf<K>
   ): void {
     if (request.sequence === 0) return
-    this.#env.send(to, answer(request, kind, payload, this.#term(), this.#work.ofRequest) as Packet)
+    const term = this.#replica.term()
+    this.#env.send(to, answer(request, kind, payload, term, this.#work.ofRequest) as Packet)
   }
 
   error(
     to: EndpointId,
     request: PacketHeader,
-    code: ErrorCode,
+    cause: ErrorCode,
     hint?: LeaderHint,
     text = ''
   ): void {
+    // DATA_DAMAGED is final, so the caller first retries while a sound replica may take over.
+    const code = cause === 'DATA_DAMAGED' && this.#replica.awaitsRepair() ? 'ROUTER_BEHIND' : cause
     this.#env.metrics.count(`router_refused_${code.toLowerCase()}_total`)
     this.ok(to, request, 'ERROR', {
       code: errorCodes[code].number,

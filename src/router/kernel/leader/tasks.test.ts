@@ -1,7 +1,6 @@
 import { atOnce } from '@ringset/base/collections'
-import { rowDamage } from '@ringset/raft'
+import { asDamage, rowDamage } from '@ringset/raft'
 import { describe, expect, it } from 'vitest'
-import { asDamage } from '../state/rows/row-damage.ts'
 import { concurrently, eachPage, eachSlot, resultOf, retry } from './steps.ts'
 import { damagedRetryMs, idle, Signal, type Steps, Tasks, untilNewTable } from './tasks.ts'
 

@@ -70,6 +70,7 @@ const statuses = {
   ...featureRouteStatuses,
   UNSUPPORTED: 404,
   INTERNAL: 500,
+  DATA_DAMAGED: 500,
   DISK_NEARLY_FULL: 503,
   NO_TABLE: 503,
   OVERLOADED: 503,

@@ -15,6 +15,7 @@ export const chineseErrors: Texts['errors'] = {
   BODY_TOO_LARGE: '消息太长。请缩短内容，或以文件发送。',
   CALL_OVER: '通话已结束或已转到其他设备。请重新发起通话。',
   CONVERSATION_EMPTY: '此会话还没有消息。请先发送一条消息。',
+  DATA_DAMAGED: '服务器上的部分数据已损坏。请联系管理员。',
   DEVICE_REPLACED: '你已在另一台设备上登录。请在那台设备上继续，或在此重新连接。',
   DIRECTORY_SEARCH_OFF: '用户搜索已关闭。请输入完整的用户名。',
   DISK_NEARLY_FULL: '服务器的存储空间不足。请联系管理员。',

@@ -23,6 +23,7 @@ export const englishErrors = {
   BODY_TOO_LARGE: 'The message is too long. Shorten it, or send it as a file.',
   CALL_OVER: 'This call has ended, or moved to another device. Start a new call.',
   CONVERSATION_EMPTY: 'This conversation has no messages yet. Send one first.',
+  DATA_DAMAGED: 'Some of this data is damaged on the server. Contact an administrator.',
   DEVICE_REPLACED: 'You are now connected on another device. Continue there, or reconnect here.',
   DIRECTORY_SEARCH_OFF: 'Searching for people is turned off. Enter the exact handle.',
   DISK_NEARLY_FULL: 'The server has run out of space. Contact an administrator.',
