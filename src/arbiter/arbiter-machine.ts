@@ -13,12 +13,25 @@
  *   epochs.
  * - An entry that leaves the table as it was creates no epoch.
  * - A replica throws rather than encode a table with a feature level that it does not know.
+ * - A command that needs a damaged row fails the entry, until the replicas have marked that row
+ *   (raft/damage/damage.ts). The rows beside the table are then dropped, and begin anew as after a
+ *   recovery without arbiters. A damaged table refuses all commands but a recovery.
  */
 
 import { assert } from '@ringset/base'
 import { id48, list, u8 } from '@ringset/base/encoding'
 import type { Rows, StateMachine } from '@ringset/raft'
-import { decodeRow, encodeRow, type RowFormat, rowContent, storedRow } from '@ringset/raft'
+import {
+  asDamage,
+  damagedKey,
+  decodeStored,
+  encodeRow,
+  markedKeys,
+  type RowFormat,
+  readStored,
+  rowContent,
+  storedRow
+} from '@ringset/raft'
 import {
   featureLevels,
   hasLevel,
@@ -61,6 +74,7 @@ export type ArbiterResult =
   | 'done'
   | 'noTable'
   | 'replaced'
+  | 'damaged'
   | AnnounceRefusal
   | PlaceRefusal
   | MoveRefusal
@@ -73,10 +87,10 @@ export type ArbiterResult =
 export const tableRow = 'table'
 export const tableFormat: RowFormat = { name: tableRow, version: 1 }
 
-/** The encoded routing table; undefined while there is none. */
+/** The encoded routing table; undefined while there is none. @throws DATA_DAMAGED */
 export function storedTable(getRow: GetRow): Buffer | undefined {
   const row = getRow(tableRow)
-  return row && rowContent(tableFormat, row)
+  return row && readStored(tableFormat, tableRow, row, () => rowContent(tableFormat, row))
 }
 
 /**
@@ -128,11 +142,15 @@ export class ArbiterMachine implements StateMachine {
   /**
    * Returns the table as of the last applied entry.
    * @param getRow reads a row, and must reflect at least that entry.
+   * @throws DATA_DAMAGED
    */
   table(getRow: GetRow): RoutingTable | undefined {
     if (this.#table === undefined) {
-      const encoded = storedTable(getRow)
-      this.#table = encoded === undefined ? null : this.#checked(decodeTable(encoded))
+      const row = getRow(tableRow)
+      const table =
+        row &&
+        readStored(tableFormat, tableRow, row, () => decodeTable(rowContent(tableFormat, row)))
+      this.#table = table === undefined ? null : this.#checked(table)
     }
     return this.#table ?? undefined
   }
@@ -156,16 +174,22 @@ export class ArbiterMachine implements StateMachine {
   }
 
   apply(_index: number, data: Buffer, rows: Rows): ArbiterResult[] {
-    const before = this.table(key => rows.get(key))
+    const stored = unlessMarked(rows, () => this.table(key => rows.get(key)))
+    const before = stored === 'damaged' ? undefined : stored
     let table = before
     const epoch = (before?.epoch ?? 0) + 1
     const results: ArbiterResult[] = []
     for (const command of decodeCommands(data)) {
       if (command.type === 'logRevocations') {
-        if (results.at(-1) === 'done') appendRevocations(command.logged, rows)
+        if (results.at(-1) === 'done')
+          unlessMarked(rows, () => appendRevocations(command.logged, rows))
         continue
       }
-      const outcome = applyCommand(table, command, rows, epoch)
+      // Only a recovery can replace a damaged table, with the one that the nodes hold.
+      const isLost = table === undefined && stored === 'damaged' && command.type !== 'recover'
+      const outcome: RoutingTable | ArbiterResult = isLost
+        ? 'damaged'
+        : unlessMarked(rows, () => applyCommand(table, command, rows, epoch))
       if (typeof outcome === 'string') {
         results.push(outcome)
       } else {
@@ -187,6 +211,20 @@ export class ArbiterMachine implements StateMachine {
     this.#table = next
     rows.put(tableRow, storedRow(tableFormat, encoded))
     return results
+  }
+}
+
+/** Runs `work` without the marked rows on which it fails; `damaged` if that is the table. */
+function unlessMarked<T>(rows: Rows, work: () => T): T | 'damaged' {
+  try {
+    return work()
+  } catch (error) {
+    const damage = asDamage(error, tableRow)
+    const key = damagedKey(damage)!
+    if (!markedKeys(rows).includes(key)) throw damage
+    if (key === tableRow || rows.get(key) === undefined) return 'damaged'
+    rows.delete(key)
+    return unlessMarked(rows, work)
   }
 }
 
@@ -272,7 +310,7 @@ export function judgePlace(
 
 function highestEver(setId: string, getRow: GetRow): number {
   const row = getRow(highestRow(setId))
-  return row === undefined ? 0 : decodeRow(highestFormat, row)
+  return row === undefined ? 0 : decodeStored(highestFormat, highestRow(setId), row)
 }
 
 /**
@@ -322,5 +360,5 @@ function rememberBoot(table: RoutingTable, process: AnnouncedProcess, rows: Rows
 
 function replacedBoots(process: AnnouncedProcess, getRow: GetRow): number[] {
   const row = getRow(bootsRow(process))
-  return row === undefined ? [] : decodeRow(bootsFormat, row)
+  return row === undefined ? [] : decodeStored(bootsFormat, bootsRow(process), row)
 }

@@ -41,7 +41,13 @@ import {
   priorities
 } from '@ringset/protocol/packets'
 import type { ProposeOutcome, RaftMessage, ReplicaApi, StateMachine } from '@ringset/raft'
-import { decodeRaftMessage, encodeRaftMessage, mayOvertake, refoundingIndex } from '@ringset/raft'
+import {
+  DamageGuard,
+  decodeRaftMessage,
+  encodeRaftMessage,
+  mayOvertake,
+  refoundingIndex
+} from '@ringset/raft'
 import {
   clusterVersionOf,
   hasLevel,
@@ -64,7 +70,8 @@ import {
   ArbiterMachine,
   type ArbiterResult,
   judgeAnnounce,
-  storedTable
+  storedTable,
+  tableRow
 } from './arbiter-machine.ts'
 import {
   type Caller,
@@ -80,6 +87,7 @@ import { LevelPoll } from './level-poll.ts'
 import { Listing } from './listing.ts'
 import { Liveness } from './liveness.ts'
 import { LostState } from './lost-state.ts'
+import { leaseHolder } from './maintenance-lease.ts'
 import { OperatorChanges } from './operator-changes.ts'
 import { endpointOf, knownProcesses } from './processes.ts'
 import { chosenTable, decisionsHash, hasLeader, judgeRecovery, type Recovery } from './recovery.ts'
@@ -142,6 +150,7 @@ export class Arbiter implements Role {
   readonly #options: ArbiterOptions
   readonly #machine: ArbiterMachine
   readonly #replica: ReplicaApi
+  readonly #damage: DamageGuard
   readonly #callers: Callers
   readonly #listing: Listing
   readonly #liveness: Liveness
@@ -193,7 +202,10 @@ export class Arbiter implements Role {
     this.#announcer = new Announcer(env, () => this.#arbiters(), announcement, options.announceMs)
     this.#callers = new Callers(env, replicaId, () => this.#replica)
     this.#lostState = new LostState(env, downAfterMs)
+    const reportDamage = (error: RingsetError): void => this.#replica.reportDamage(error)
+    this.#damage = new DamageGuard({ reportDamage }, { lastKey: tableRow })
     this.changes = new OperatorChanges({
+      damage: this.#damage,
       callers: this.#callers,
       nowMs: () => env.nowMs(),
       wallMs: () => env.wallMs(),
@@ -248,7 +260,7 @@ export class Arbiter implements Role {
     this.#proposeFirstTable()
     this.#markDownOverdue(nowMs)
     this.#raiseLevel(nowMs)
-    this.changes.expireLease()
+    this.#damage.run(() => this.changes.expireLease())
   }
 
   ticksToNext(): number {
@@ -338,7 +350,13 @@ export class Arbiter implements Role {
 
   /** The newest table that the group has committed, encoded; undefined while there is none. */
   issuedTable(): Buffer | undefined {
-    return storedTable(this.#getRow)
+    return this.#table() && this.#damage.run(() => storedTable(this.#getRow))
+  }
+
+  /** What the holder of the maintenance lease does; undefined if this arbiter cannot tell. */
+  maintenance(): string | undefined {
+    if (!this.#replica.leading()) return undefined
+    return this.#damage.run(() => leaseHolder(this.#getRow))?.description
   }
 
   /** Returns the facts needed to choose between histories; see `ArbiterStatus` in control.proto. */
@@ -346,7 +364,8 @@ export class Arbiter implements Role {
     const table = this.#table()
     const witnessed = (table?.sets ?? []).map(({ id }) => {
       const from = resumptionOf(table, id)?.index ?? 0
-      const marks = marksOfSet(table!, id, this.#getRow).filter(({ index }) => index > from)
+      const all = this.#damage.run(() => marksOfSet(table!, id, this.#getRow)) ?? []
+      const marks = all.filter(({ index }) => index > from)
       return { set: id, messages: Math.max(0, ...marks.map(({ messages }) => messages)) }
     })
     const isHalted = table !== undefined && this.#replica.lineage().rivals.length > 0
@@ -416,8 +435,9 @@ export class Arbiter implements Role {
     if ((this.#table()?.epoch ?? 0) < this.#env.table().epoch) this.#replica.resign()
   }
 
+  /** A leader whose table is damaged has none, and so behaves like one that has lost its state. */
   #table(): RoutingTable | undefined {
-    return this.#machine.table(this.#getRow)
+    return this.#damage.run(() => this.#machine.table(this.#getRow))
   }
 
   readonly #getRow = (key: string): Buffer | undefined => this.#replica.getRow(key)
@@ -475,10 +495,11 @@ export class Arbiter implements Role {
     const [role, setId = ''] = from.split('/')
     const table = this.#replica.leading() ? this.#table() : undefined
     if (role !== 'router' || !table?.sets.some(({ id }) => id === setId)) return
-    const marks = [...marksOfSet(table, setId, this.#getRow)]
-    this.#env.send(from, answer(request, 'WITNESS_OK', { marks }))
+    // An empty answer would vouch for the set, so damaged marks give none.
+    const marks = this.#damage.run(() => [...marksOfSet(table, setId, this.#getRow)])
+    if (marks !== undefined) this.#env.send(from, answer(request, 'WITNESS_OK', { marks }))
     const { mark } = request.payload
-    if (mark === undefined || covers(marks, mark) || this.#lostState.lost) return
+    if (mark === undefined || covers(marks ?? [], mark) || this.#lostState.lost) return
     const command = { type: 'mark', setId, mark } as const
     this.#enqueue({ subject: `mark/${setId}`, command, caller: undefined })
   }
@@ -496,7 +517,7 @@ export class Arbiter implements Role {
     if (!this.#replica.leading()) return refused('NOT_LEADER')
     const table = this.#table()
     if (table === undefined) return refused('NO_TABLE', soonMs)
-    const next = judgeAnnounce(table, process, this.#getRow)
+    const next = this.#judgeAnnounce(table, process)
     if (typeof next === 'string') return refused(codeOfRefusal[next], soonMs)
     const nowMs = this.#env.nowMs()
     const endpoint = endpointOf(process)
@@ -514,6 +535,14 @@ export class Arbiter implements Role {
       return refused('RATE_LIMITED', waitMs)
     }
     return this.#enqueue({ subject: endpoint, command: { type: 'announce', process }, caller })
+  }
+
+  /** The result of a dry run; undefined if it meets a damaged row, so that the log must decide. */
+  #judgeAnnounce(
+    table: RoutingTable,
+    process: AnnouncedProcess
+  ): ReturnType<typeof judgeAnnounce> | undefined {
+    return this.#damage.run(() => judgeAnnounce(table, process, this.#getRow))
   }
 
   #enqueue(change: Change): Refused | undefined {
@@ -544,7 +573,7 @@ export class Arbiter implements Role {
       this.#waiting.delete(subject)
       const { command } = change
       const settled =
-        command.type === 'announce' && judgeAnnounce(table, command.process, this.#getRow) === table
+        command.type === 'announce' && this.#judgeAnnounce(table, command.process) === table
       if (settled) this.#callers.accept(change.caller)
       else batch.push(change)
     }
@@ -579,7 +608,12 @@ export class Arbiter implements Role {
     const changes = accessChanges?.(table) ?? []
     if (changes.length === 0) return [command]
     const stamp = { atMs: Math.floor(this.#env.wallMs()), branch: this.#env.random.id48() }
-    return [command, { type: 'logRevocations', logged: stamped(changes, stamp, this.#getRow) }]
+    const logged = this.#damage.run(() => stamped(changes, stamp, this.#getRow))
+    // No damage may hold up a revocation.
+    return [
+      command,
+      { type: 'logRevocations', logged: logged ?? stamped(changes, stamp, () => undefined) }
+    ]
   }
 
   #onOutcome(batch: readonly Change[], outcome: ProposeOutcome): void {

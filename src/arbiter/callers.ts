@@ -36,6 +36,7 @@ export const refused = (code: ErrorCode, retryAfterMs = 0): Refused => ({ code, 
 export const codeOfRefusal = {
   noTable: 'NO_TABLE',
   replaced: 'REPLACED',
+  damaged: 'DATA_DAMAGED',
   malformed: 'BAD_PACKET',
   unknownSet: 'SET_UNKNOWN',
   unknownReplica: 'REPLICA_UNKNOWN',

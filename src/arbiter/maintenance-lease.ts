@@ -10,7 +10,7 @@
 
 import { bool, struct, text, type ValueOf } from '@ringset/base/encoding'
 import type { Rows } from '@ringset/raft'
-import { decodeRow, encodeRow } from '@ringset/raft'
+import { decodeStored, encodeRow } from '@ringset/raft'
 import { maintenanceLeaseMs } from '@ringset/routing-table'
 
 export const leaseTextBytesMax = 512
@@ -35,7 +35,7 @@ export const leaseBarrier: LeaseChange = {
 /** Returns the lease holder, or undefined if the lease is free. */
 export function leaseHolder(getRow: Rows['get']): LeaseHolder | undefined {
   const row = getRow(leaseFormat.name)
-  return row && decodeRow(leaseFormat, row)
+  return row && decodeStored(leaseFormat, leaseFormat.name, row)
 }
 
 export function applyLease({ holder, isRelease }: LeaseChange, rows: Rows): void {

@@ -2,6 +2,7 @@ import type { ErrorCode } from '@ringset/base'
 import { type EndpointId, isFrom } from '@ringset/protocol'
 import type { Packet } from '@ringset/protocol/packets'
 import type { AccessChange, RevocationRecord } from '@ringset/protocol/records'
+import type { DamageGuard } from '@ringset/raft'
 import {
   noSettings,
   ownersOf,
@@ -52,6 +53,7 @@ import { withZoneChange, type ZoneChange } from './zone-drains.ts'
 interface ChangePorts {
   readonly callers: Callers
   readonly getRow: GetRow
+  readonly damage: DamageGuard
   nowMs(): number
   wallMs(): number
   leading(): boolean
@@ -99,9 +101,9 @@ export class OperatorChanges {
   changeLease(change: LeaseChange, done: Done): void {
     const { id } = change.holder
     // Restart the timer now, so that no expiry is logged right after this renewal.
-    if (!change.isRelease) this.#leaseExpiry.renew(id)
+    if (!change.isRelease) this.#renew(id)
     const caller: Done = refusal => {
-      if (refusal === undefined) this.#leaseExpiry.renew(id)
+      if (refusal === undefined) this.#renew(id)
       done(refusal)
     }
     const command = { type: 'lease', ...change } as const
@@ -111,15 +113,24 @@ export class OperatorChanges {
   /** Renews the lease if `id` holds it and it has not expired; `leaseHolder` shows the result. */
   renewLease(id: string, done: Done): void {
     // An expiry that is already queued enters the log first, and so wins.
-    this.#leaseExpiry.renew(id)
+    this.#renew(id)
     // The holder and the nodes that it calls renew concurrently, and must not cancel each other.
     const subject = `renewal/${++this.#renewals}`
     const command = { type: 'lease', ...leaseBarrier } as const
     this.#request(done, () => ({ subject, command, caller: done }))
   }
 
+  #renew(id: string): void {
+    this.#ports.damage.run(() => this.#leaseExpiry.renew(id))
+  }
+
+  /** @throws DATA_DAMAGED, so that a damaged lease does not count as free. */
   leaseHolder(): LeaseHolder | undefined {
-    return leaseHolder(this.#ports.getRow)
+    try {
+      return leaseHolder(this.#ports.getRow)
+    } catch (error) {
+      throw this.#ports.damage.report(error)
+    }
   }
 
   /** Releases the maintenance lease if its holder has stopped renewing it. */
@@ -300,7 +311,8 @@ export class OperatorChanges {
     if (!this.#ports.leading()) return 'NOT_LEADER'
     if (table === undefined) return 'NO_TABLE'
     const { settings = noSettings } = table
-    return { settings, history: settingsHistory(table, this.#ports.getRow) }
+    const history = this.#ports.damage.run(() => settingsHistory(table, this.#ports.getRow))
+    return { settings, history: history ?? [] }
   }
 
   /** Cancels the unfinished moves of these slots. The table shows the result. */
@@ -325,9 +337,10 @@ export class OperatorChanges {
   /** Adds, drains or removes a set. */
   changeSet(change: SetChange, caller: Caller): void {
     this.#request(caller, table => {
-      const judged = judgeSet(table, change, table.epoch + 1, this.#ports.getRow)
+      const { damage, getRow } = this.#ports
+      const judged = damage.run(() => judgeSet(table, change, table.epoch + 1, getRow))
       if (typeof judged === 'string') return refused(codeOfRefusal[judged])
-      if (judged.table === table && judged.note === undefined) return undefined
+      if (judged?.table === table && judged.note === undefined) return undefined
       const subject = `set/${change.setId}/${change.step}`
       return { subject, command: { type: 'set', change }, caller }
     })
@@ -360,7 +373,8 @@ export class OperatorChanges {
   }
 
   /**
-   * Queues a change, unless a dry run shows that it is invalid or has no effect.
+   * Queues a change, unless a dry run shows that it is invalid or has no effect. If the dry run
+   * meets a damaged row, the log decides.
    * @param next returns the table with the change, or the same object if nothing changes.
    */
   #submit(
@@ -368,7 +382,7 @@ export class OperatorChanges {
     next: (table: RoutingTable) => RoutingTable | keyof typeof codeOfRefusal
   ): void {
     this.#request(change.caller, table => {
-      const changed = next(table)
+      const changed = this.#ports.damage.run(() => next(table))
       if (typeof changed === 'string') return refused(codeOfRefusal[changed])
       return changed === table ? undefined : change
     })

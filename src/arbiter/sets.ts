@@ -16,7 +16,7 @@
 
 import { assert } from '@ringset/base'
 import type { Rows } from '@ringset/raft'
-import { type RowFormat, rowContent, storedRow } from '@ringset/raft'
+import { type RowFormat, readStored, storedRow } from '@ringset/raft'
 import {
   featureLevels,
   hasLevel,
@@ -79,7 +79,7 @@ export function judgeSet(
 ): JudgedSet | SetRefusal {
   const { setId, step } = change
   const set = table.sets.find(({ id }) => id === setId)
-  const note = readNote(getRow(noteRow(setId)))
+  const note = readNote(noteRow(setId), getRow)
   if (step === 'add') return added(table, change, epoch, note)
   if (set === undefined) {
     return step === 'remove' && note?.state === 'gone' ? unchanged(table) : 'unknownSet'
@@ -267,12 +267,14 @@ function writeNote(note: SetNote): Buffer {
   return storedRow(noteFormat, row)
 }
 
-function readNote(stored: Buffer | undefined): SetNote | undefined {
-  if (stored === undefined) return undefined
-  const row = rowContent(noteFormat, stored)
-  const state = row.readUInt8()
-  if (state === noteStates.gone) return { state: 'gone' }
-  const clean = state === noteStates.clean
-  assert(clean || state === noteStates.leaving, 'a note about a set is known', { state })
-  return { state: 'leaving', epoch: row.readUIntBE(1, 6), clean }
+function readNote(key: string, getRow: GetRow): SetNote | undefined {
+  const row = getRow(key)
+  if (row === undefined) return undefined
+  return readStored(noteFormat, key, row, (reader): SetNote => {
+    const state = reader.u8()
+    if (state === noteStates.gone) return { state: 'gone' }
+    const clean = state === noteStates.clean
+    assert(clean || state === noteStates.leaving, 'a note about a set is known', { state })
+    return { state: 'leaving', epoch: reader.u48(), clean }
+  })
 }

@@ -1,6 +1,6 @@
 import { struct, text, uint, type ValueOf } from '@ringset/base/encoding'
 import type { Rows } from '@ringset/raft'
-import { decodeRow, encodeRow } from '@ringset/raft'
+import { decodeStored, encodeRow } from '@ringset/raft'
 import { type RoutingTable, validSettings } from '@ringset/routing-table'
 import { settingsField } from '@ringset/routing-table/codec'
 
@@ -64,8 +64,9 @@ export function settingsHistory(
 ): SettingsRevision[] {
   const history: SettingsRevision[] = []
   for (let version = settings?.version ?? 0; version > 0; version--) {
-    const row = getRow(revisionRow(version))
-    const revision = row && decodeRow(revisionFormat, row)
+    const key = revisionRow(version)
+    const row = getRow(key)
+    const revision = row && decodeStored(revisionFormat, key, row)
     if (revision?.version !== version) break
     history.push(revision)
   }

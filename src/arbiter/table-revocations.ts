@@ -11,7 +11,7 @@ import {
   revoked
 } from '@ringset/protocol/records'
 import type { Rows } from '@ringset/raft'
-import { decodeRow, encodeRow } from '@ringset/raft'
+import { decodeRow, decodeStored, encodeRow } from '@ringset/raft'
 import type { RoutingTable } from '@ringset/routing-table'
 import { keyIdOf, type LeakedKey } from '@ringset/routing-table/access'
 import type { AccessCommand, Suspension } from './access-commands.ts'
@@ -38,15 +38,17 @@ const rowKey = (number: number): string => `${revocationRows.name}/${number}`
 
 function queueIn(getRow: Rows['get']): ValueOf<typeof queueRow.codec> {
   const row = getRow(queueRow.name)
-  return row === undefined ? { first: 0, next: 0, sequence: 0 } : decodeRow(queueRow, row)
+  return row ? decodeStored(queueRow, queueRow.name, row) : { first: 0, next: 0, sequence: 0 }
 }
 
 /** Appends records, and deletes the expired ones. */
 export function appendRevocations(logged: LoggedRevocations, rows: Rows): void {
   let { first, next, sequence } = queueIn(key => rows.get(key))
-  const hasExpired = (row: Buffer | undefined): boolean =>
-    row === undefined || decodeRow(revocationRows, row).atMs + revocationKeepMs < logged.atMs
-  while (first < next && hasExpired(rows.get(rowKey(first)))) rows.delete(rowKey(first++))
+  const hasExpired = (key: string): boolean => {
+    const row = rows.get(key)
+    return !row || decodeStored(revocationRows, key, row).atMs + revocationKeepMs < logged.atMs
+  }
+  while (first < next && hasExpired(rowKey(first))) rows.delete(rowKey(first++))
   rows.put(rowKey(next), encodeRow(revocationRows, logged))
   sequence = Math.max(logged.atMs, sequence + 1)
   rows.put(queueRow.name, encodeRow(queueRow, { first, next: next + 1, sequence }))

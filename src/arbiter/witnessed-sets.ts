@@ -1,6 +1,6 @@
 import { markScope, marksIn, type SetMark, withMark, witnessedMarks } from '@ringset/protocol'
 import type { Rows } from '@ringset/raft'
-import { decodeRow, encodeRow } from '@ringset/raft'
+import { decodeStored, encodeRow } from '@ringset/raft'
 import type { RoutingTable } from '@ringset/routing-table'
 
 /*
@@ -18,7 +18,7 @@ type GetRow = (key: string) => Buffer | undefined
 
 function storedMarks(setId: string, getRow: GetRow) {
   const row = getRow(keyOf(setId))
-  return row && decodeRow(format, row)
+  return row && decodeStored(format, keyOf(setId), row)
 }
 
 /** The commit positions (marks) that a set has reported. */

@@ -36,21 +36,24 @@ export interface RecordedEntry {
   readonly written: Map<string, Buffer>
 }
 
-/** The logs in stored-formats/, which together have every command, and write every kind of row. */
+/** Reads a log in stored-formats/. */
+export function logIn(path: string): RecordedEntry[] {
+  const entries: RecordedEntry[] = []
+  for (const line of readText(path).trimEnd().split('\n')) {
+    const at = line.lastIndexOf(' ')
+    const [name, hex] = [line.slice(0, at), line.slice(at + 1)]
+    const bytes = Buffer.from(hex, 'hex')
+    if (!name.startsWith(' ')) entries.push({ data: bytes, written: new Map() })
+    else if (hex !== 'deleted') entries.at(-1)!.written.set(JSON.parse(name), bytes)
+  }
+  return entries
+}
+
+/** The routers' logs, which together have every command, and write every kind of row. */
 export const recordedLogs: RecordedEntry[][] = globSync(
   'test/contract/stored-formats/{router,examples/*}.txt',
   { cwd: root }
 )
   .sort()
   .reverse()
-  .map(path => {
-    const entries: RecordedEntry[] = []
-    for (const line of readText(path).trimEnd().split('\n')) {
-      const at = line.lastIndexOf(' ')
-      const [name, hex] = [line.slice(0, at), line.slice(at + 1)]
-      const bytes = Buffer.from(hex, 'hex')
-      if (!name.startsWith(' ')) entries.push({ data: bytes, written: new Map() })
-      else if (hex !== 'deleted') entries.at(-1)!.written.set(JSON.parse(name), bytes)
-    }
-    return entries
-  })
+  .map(logIn)

@@ -77,7 +77,7 @@ export class NodeReport {
           epoch,
           tableHash: contentHash,
           stateLost: role.stateLost,
-          maintenance: replica.leading() ? role.changes.leaseHolder()?.description : undefined,
+          maintenance: role.maintenance(),
           history: role.history()
         }
       }),

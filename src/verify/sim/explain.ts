@@ -21,7 +21,7 @@ const faultTexts: Readonly<Record<FaultKind, string>> = {
   fullDisk: 'for some time, each write kills the process',
   syncError: 'the next write fails, with an undefined result on the disk',
   logDamage: "a router's log loses its tail",
-  rowDamage: 'a row of a router becomes unreadable, although its checksum is valid',
+  rowDamage: 'a row of a router or an arbiter becomes unreadable, although its checksum is valid',
   wipe: 'the database of a router is deleted',
   newDisk: 'all data of a machine is deleted, leaving no trace of it',
   clientReset: "a device's connection drops",

@@ -1,5 +1,4 @@
 import type { Prng } from '@ringset/base'
-import { groupPrefix } from '@ringset/router/rows'
 import type { ClusterContext, SimProcess } from '../cluster/sim-process.ts'
 import { pick } from '../swarm.ts'
 import { arbiterGroup } from '../topology.ts'
@@ -11,7 +10,7 @@ interface DamagedRow {
   readonly value: Buffer
 }
 
-/** Damages rows of users and conversations, on one replica of each group at a time. */
+/** Damages rows of routers and arbiters, on one replica of each group at a time. */
 export class RowDamage {
   readonly #world: ClusterContext
   #rows: DamagedRow[] = []
@@ -25,10 +24,13 @@ export class RowDamage {
    * @returns false if the other replicas could not repair that now.
    */
   strike(node: SimProcess, random: Prng): boolean {
-    const groups = node.replicas.map(({ group }) => group).filter(group => group !== arbiterGroup)
+    // The replicas of a spare set do nothing until the routing table lists it.
+    const isListed = (group: string): boolean =>
+      group === arbiterGroup || node.keeper.view().set(group) !== undefined
+    const groups = node.replicas.map(({ group }) => group).filter(isListed)
     if (groups.length === 0) return false
     const group = pick(random, groups)
-    const keys = [...(node.disk.durable(group)?.rows.keys() ?? [])].filter(key => key < groupPrefix)
+    const keys = [...(node.disk.durable(group)?.rows.keys() ?? [])]
     if (keys.length === 0 || !this.#isRepairable(node, group)) return false
     const key = pick(random, keys)
     const value = Buffer.from([0xff, random.below(256)])
