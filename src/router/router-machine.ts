@@ -9,6 +9,7 @@ import { mergeListeners } from './kernel/module.ts'
 import type { FieldsOf } from './kernel/state/commands/command.ts'
 import { CommandTable } from './kernel/state/commands/command-table.ts'
 import { Machine } from './kernel/state/machine.ts'
+import { RowAudit } from './kernel/state/row-audit.ts'
 import type { RowReader } from './kernel/state/rows/row-table.ts'
 import type { ConversationRules } from './kernel/state/rules.ts'
 import type { FullState } from './modules.ts'
@@ -74,3 +75,6 @@ export function writeCommand<K extends CommandName>(
 ): void {
   commands[name].write(writer, fields as never)
 }
+
+/** Creates an audit of one set's rows that knows the kinds of all modules. */
+export const createRowAudit = (): RowAudit => new RowAudit(new RouterMachine().catalog.kinds())

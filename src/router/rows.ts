@@ -14,6 +14,7 @@ export { sameConnection } from './conversation/users/state/presence.ts'
 export { beginEntry, finishEntry } from './kernel/state/entries.ts'
 export { decodeEra, encodeEra, eraKey, isEraKey } from './kernel/state/eras.ts'
 export type { SlotState } from './kernel/state/ownership.ts'
+export type { BrokenRow } from './kernel/state/row-audit.ts'
 export {
   groupPrefix,
   type SlotRowName,
@@ -26,7 +27,6 @@ export type { RowReader } from './kernel/state/rows/row-table.ts'
 export { membersIn } from './kernel/state/sessions/members.ts'
 export { isContact } from './kernel/state/sessions/read-cursors.ts'
 export type { SessionRow } from './kernel/state/sessions/sessions.ts'
-export { type BrokenRow, TimelineAudit } from './kernel/state/sessions/timeline-audit.ts'
 export {
   getMessage,
   messageIn,
@@ -38,4 +38,4 @@ export {
   timelineRows
 } from './kernel/state/sessions/timelines.ts'
 export { erasuresIn } from './modules/erasure/state/erasures.ts'
-export { RouterMachine, writeCommand } from './router-machine.ts'
+export { createRowAudit, RouterMachine, writeCommand } from './router-machine.ts'

@@ -5,7 +5,7 @@
 
 import { marksKey } from '@ringset/raft'
 import { ReplicaGroup } from '@ringset/raft/testing'
-import { RouterMachine } from '@ringset/router/rows'
+import { createRowAudit, RouterMachine } from '@ringset/router/rows'
 import { describe, expect, it } from 'vitest'
 import {
   type Damage,
@@ -55,6 +55,13 @@ function differingKeys(a: Map<string, Buffer>, b: Map<string, Buffer>): string[]
   return keys.filter(key => !(a.has(key) && b.get(key)?.equals(a.get(key)!)))
 }
 
+/** The keys that a backup of these rows would report. */
+function brokenIn(rows: Map<string, Buffer>): string[] {
+  const audit = createRowAudit()
+  for (const [key, row] of rows) audit.addRow(key, row)
+  return audit.finish().examples.map(({ key }) => key)
+}
+
 /** Applies the log with the damage on some replicas, of which replica 1 leads. */
 function run(kind: string, damage: Damage, ids: readonly number[]) {
   const { key, before, after } = busiestRow(kind)
@@ -65,7 +72,8 @@ function run(kind: string, damage: Damage, ids: readonly number[]) {
     group.pass(60)
   }
   propose(before)
-  const changes = damages[damage](key, rowsOf(group, group.leader().id))
+  const sound = rowsOf(group, group.leader().id)
+  const changes = damages[damage](key, sound)
   for (const id of [1, 2, 3]) {
     rowsOf(group, id)
     group.tamper(id, ids.includes(id) ? changes : new Map())
@@ -75,6 +83,8 @@ function run(kind: string, damage: Damage, ids: readonly number[]) {
     group.leader().replica!.handOverLeadership(1)
     return group.replica(1).leading()
   })
+  const backup = rowsOf(group, 1)
+  const reported = brokenIn(backup).filter(key => !brokenIn(sound).includes(key))
   propose(after)
   const { lastIndex } = group.leader().replica!.status()
   const isStalled = (id: number): boolean => group.replica(id).damage().stalledAt > 0
@@ -82,7 +92,7 @@ function run(kind: string, damage: Damage, ids: readonly number[]) {
     isStalled(id) ? ids.length === 1 : group.replica(id).status().applied >= lastIndex
   group.passUntil(() => [1, 2, 3].every(hasEnded))
   group.pass(60)
-  return { group, isStalled }
+  return { group, isStalled, key, reported }
 }
 
 const cases = rowKinds.flatMap(kind =>
@@ -106,8 +116,10 @@ describe.each(sample(cases, 37))('a row of the kind %s is %s', (kind, damage) =>
     }
   })
 
-  it('on all replicas: they reach the end of the log, with equal rows', () => {
-    const { group } = run(kind, damage, [1, 2, 3])
+  it('in a backup, and so on all restored replicas: they reach the end with equal rows', () => {
+    const { group, key, reported } = run(kind, damage, [1, 2, 3])
+    if (damage === 'garbled') expect(reported).toContain(key)
+    else if (kind === 'timeline' && damage !== 'changed') expect(reported).not.toEqual([])
     const rows = rowsOf(group, 1)
     expect([2, 3].flatMap(id => differingKeys(rows, rowsOf(group, id)))).toEqual([])
   })

@@ -11,7 +11,7 @@ import type { Manifest } from './backup-folder.ts'
 
 type Dispute = NonNullable<Manifest['disputes']>[number]
 
-/** What `TimelineAudit` has found in one set. */
+/** What `RowAudit` has found in one set. */
 export interface Damage {
   readonly set: string
   readonly count: number

@@ -4,7 +4,7 @@ import { RingsetError, version } from '@ringset/base'
 import type { ClusterControl } from '@ringset/control/interface'
 import { clusterStatus } from '@ringset/control/status'
 import { readChunk } from '@ringset/raft/storage'
-import { TimelineAudit } from '@ringset/router/rows'
+import { createRowAudit } from '@ringset/router/rows'
 import { type ArchiveCopyOptions, ArchiveOperator } from './archive-operator.ts'
 import { ArchivedRanges, archiveName } from './backup-archive.ts'
 import { type Damage, mustBeIntact, openDisputes } from './backup-doubts.ts'
@@ -94,7 +94,7 @@ async function write(
   let readBytes = 0
   const copy = async (snapshot: Snapshot): Promise<RaftGroupEntry> => {
     const { set, index, term } = snapshot
-    const audit = new TimelineAudit()
+    const audit = createRowAudit()
     let rows = 0
     const chunks = download(snapshot, bytesPerSecond, stop, chunk => {
       readBytes += chunk.length

@@ -1,6 +1,6 @@
 import { storedTable } from '@ringset/arbiter'
 import { counted, RingsetError } from '@ringset/base'
-import { decodeEra, isEraKey, TimelineAudit } from '@ringset/router/rows'
+import { createRowAudit, decodeEra, isEraKey } from '@ringset/router/rows'
 import { highestLevel, levelFault, type RoutingTable } from '@ringset/routing-table'
 import { decodeTable } from '@ringset/routing-table/codec'
 import { archivedMessages } from './backup-archive.ts'
@@ -29,7 +29,7 @@ export async function verifyBackup(directory: string): Promise<VerifiedBackup> {
   const eraRows: Buffer[] = []
   const damage: Damage[] = []
   for (const group of groups) {
-    const audit = new TimelineAudit()
+    const audit = createRowAudit()
     await readRows(reader, group, (key, value) => {
       if (group.set !== '') audit.addRow(key, value)
       if (group.set === '') arbiterRows.set(key, value)

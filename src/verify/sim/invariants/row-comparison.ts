@@ -1,6 +1,6 @@
 import type { ReplicaApi } from '@ringset/raft'
 import { readChunk } from '@ringset/raft/storage'
-import { TimelineAudit } from '@ringset/router/rows'
+import { createRowAudit } from '@ringset/router/rows'
 import { arbiterGroup } from '../topology.ts'
 import type { World } from '../world.ts'
 import { SimFailure } from './invariants.ts'
@@ -51,7 +51,7 @@ export function compareRows(world: World, group: string): boolean {
 
 /** Checks that a backup of these rows would not be reported as damaged. */
 function auditTimelines(group: string, { rows }: StoredRows): void {
-  const audit = new TimelineAudit()
+  const audit = createRowAudit()
   for (const key of [...rows.keys()].sort()) audit.addRow(key, rows.get(key)!)
   const [broken] = audit.finish().examples
   if (broken !== undefined)

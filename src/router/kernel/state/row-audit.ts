@@ -1,10 +1,12 @@
-import { ByteReader } from '@ringset/base/encoding'
+import { assert } from '@ringset/base'
+import { ByteReader, type Codec } from '@ringset/base/encoding'
 import { isNext } from '@ringset/protocol'
 import { decodeMessage } from '@ringset/protocol/content'
 import { rowContent } from '@ringset/raft'
-import { slotRowName } from '../rows/row-keys.ts'
-import { sessionRows } from './sessions.ts'
-import { timelineKey, timelineKeyParts, timelineRows } from './timelines.ts'
+import { slotRowName } from './rows/row-keys.ts'
+import type { CachedRowKind, Row, RowKind } from './rows/row-kind.ts'
+import { sessionRows } from './sessions/sessions.ts'
+import { timelineKey, timelineKeyParts, timelineRows } from './sessions/timelines.ts'
 
 /** A row that contradicts the rows around it, or is absent although they refer to it. */
 export interface BrokenRow {
@@ -22,16 +24,26 @@ interface Timeline {
 /** The broken rows that are named. Further ones are only counted. */
 const examplesMax = 5
 
+/** A kind of row, with the decoder that it declares, if any. */
+type AuditedKind = RowKind &
+  Partial<Pick<CachedRowKind<Row>, 'blank' | 'read'> & { readonly codec: Codec<unknown> }>
+
 /**
- * Checks the sessions of one set against their messages (I-2): each message from `first` to
- * `latest` is stored, can be decoded, and has the msgid of its key. Messages outside that range
- * are legitimate while a slot arrives or is deleted. Its memory holds the sessions of one slot.
+ * Checks a copy of one set's rows. Each row must be decodable as its kind declares. Each session
+ * must match its messages (I-2): every message from `first` to `latest` is stored, and has the
+ * msgid of its key. Messages outside that range are legitimate while a slot arrives or is deleted.
+ * Its memory holds the sessions of one slot.
  */
-export class TimelineAudit {
+export class RowAudit {
+  readonly #kinds: ReadonlyMap<string, AuditedKind>
   #count = 0
   readonly #examples: BrokenRow[] = []
   #prefix = ''
   readonly #timelines = new Map<string, Timeline>()
+
+  constructor(kinds: readonly AuditedKind[]) {
+    this.#kinds = new Map(kinds.map(kind => [kind.name, kind]))
+  }
 
   /** Takes all rows of a set, in key order. A slot's sessions then precede its messages. */
   addRow(key: string, row: Buffer): void {
@@ -39,6 +51,7 @@ export class TimelineAudit {
     try {
       if (key.startsWith(`/${sessionRows.name}/`, 4)) this.#addSession(key, row)
       else this.#addMessage(key, row)
+      this.#decode(key, row)
     } catch {
       this.#report(key, 'unreadable')
     }
@@ -48,6 +61,16 @@ export class TimelineAudit {
   finish(): { readonly count: number; readonly examples: readonly BrokenRow[] } {
     this.#endSlot('')
     return { count: this.#count, examples: this.#examples }
+  }
+
+  #decode(key: string, row: Buffer): void {
+    // A store returns a row empty if it fails its checksum, and has no other replica.
+    assert(row.length > 0, 'a row has a version')
+    const kind = this.#kinds.get(key.split('/', 2)[1]!)
+    if (kind === undefined) return
+    const reader = new ByteReader(rowContent(kind, row))
+    if (kind.blank !== undefined) kind.read?.(kind.blank(key), reader)
+    else kind.codec?.read(reader)
   }
 
   #addSession(key: string, row: Buffer): void {

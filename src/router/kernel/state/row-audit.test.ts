@@ -3,9 +3,9 @@ import { breakMessage, eraMessages } from '@ringset/protocol'
 import { encodeMessage } from '@ringset/protocol/content'
 import type { Message } from '@ringset/protocol/packets'
 import { expect, it } from 'vitest'
-import { sessionKey } from './sessions.ts'
-import { TimelineAudit } from './timeline-audit.ts'
-import { timelineKey, timelineRow } from './timelines.ts'
+import { RowAudit } from './row-audit.ts'
+import { sessionKey } from './sessions/sessions.ts'
+import { timelineKey, timelineRow } from './sessions/timelines.ts'
 
 const session = 'p/ann/bob'
 const keyOf = (msgid: number): string => timelineKey(1, session, msgid)
@@ -22,7 +22,7 @@ function audit(changes: readonly [msgid: number, row: Buffer | undefined][]) {
     [eraMessages, rowOf(breakMessage(1, 4, 1))],
     ...changes
   ])
-  const audit = new TimelineAudit()
+  const audit = new RowAudit([])
   audit.addRow(sessionKey(1, session), head.copy())
   for (const [msgid, row] of [...messages].sort(([a], [b]) => a - b))
     if (row !== undefined) audit.addRow(keyOf(msgid), row)
