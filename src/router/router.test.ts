@@ -348,12 +348,13 @@ it('takes the slots of the first table once, and only its own', () => {
   const group = world.groups.get('s1')!
   // The first entry records the slots and the branch. This world does not wait for witnesses, so
   // the leader then logs the start and the end of its unchecked period, along with its clock.
-  expect(group.proposals()).toHaveLength(3)
+  // One more entry says that all sets have its lock-out notices.
+  expect(group.proposals()).toHaveLength(4)
   world.lead('s1', 2)
   world.adopt(table)
   world.pass(100)
   // The only additions are the new leader's branch and the same two entries.
-  expect(group.proposals()).toHaveLength(6)
+  expect(group.proposals()).toHaveLength(7)
   const [mine] = uidsOf(table, 's1', 1) as [string]
   const asked = world.ask('router/s1/2', 'LOOKUP', { uids: [mine] }, world.routedBy(mine))
   expect(asked.kind).toBe('LOOKUP_OK')

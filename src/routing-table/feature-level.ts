@@ -57,6 +57,8 @@ export const featureLevels = {
   loggedEdits: 11,
 
   // Version 6.0.0.
+  /** Every set stores a notice of each ban and erasure. */
+  lockOutNotices: 12,
   /** A replica that cannot apply an entry asks the others, and a log entry marks a damaged row. */
   damageMarks: 12,
   /** A comparison records its replicas and disputes, and a leader can compare single key ranges. */

@@ -983,6 +983,11 @@ routerScript.push(
   })
 )
 routerScript.push(step('raiseTimeFloor', { floorMs: 78, limitMs: 60_077 }))
+routerScript.push(
+  step('setInformed', { audience: 5, slotEpoch: 6 }),
+  step('userChange', { ...ofRevoked, change: 'unban', after: 4 }),
+  step('confirmNotice', { ...ofRevoked, changes: 5 })
+)
 
 describe('the bytes of all commands and rows are fixed', () => {
   it('for routers', () => {

@@ -107,9 +107,8 @@ test('the messages of an erased user are not unread in any set', () => {
   for (const setId of ['s1', 's2']) world.lead(setId, 2)
   const read = { uid: dan, session: world.session, msgid: sent[1]! }
   expect(world.get(dan, 'READ', read)).toMatchObject({ unread: 1 })
-  // A back end may still write on behalf of the user.
-  write(bob)
-  expect(counts()).toEqual([[1, 1], [1, 1], 1])
+  expect(() => write(bob)).toThrow('UID_RETIRED')
+  expect(counts()).toEqual([[1, 1], [1, 1], 0])
 })
 
 test('a sink gets the event of an erasure when it has finished', () => {
@@ -154,7 +153,8 @@ test('a leader looks for rooms once, and notices each room that keeps a message 
   for (const { replica } of world.nodes.values()) {
     const readRows = replica.readRows.bind(replica)
     replica.readRows = (range, done) => {
-      if (range.after.includes('/room-range/') || range.maxBytes > 1_024) reads++
+      const isOfNotices = range.after.includes('pending-notice')
+      if (range.after.includes('/room-range/') || (range.maxBytes > 1_024 && !isOfNotices)) reads++
       readRows(range, done)
     }
   }

@@ -292,7 +292,10 @@ export class RouterWorld {
     from: EndpointId = 'logic/l1'
   ): Packet {
     const sequence = this.post(to, kind, payload, header, from)
+    // A request may need several log entries, between which no packet is sent.
+    const isAnswered = () => this.outside.some(sent => sent.packet.sequence === sequence)
     this.settle()
+    for (let turns = 0; turns < 20 && !isAnswered(); turns++) this.settle()
     return this.answer(sequence)
   }
 

@@ -139,6 +139,12 @@ export {
   type WriteLogCursor
 } from '../packets/layouts.ts'
 export {
+  type LockOutNotice,
+  lockOutNotice,
+  lockOutStates,
+  noticesPerPacket
+} from '../packets/lock-out-kinds.ts'
+export {
   editTimeOf,
   headerLimits,
   isAmendment,

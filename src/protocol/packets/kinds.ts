@@ -67,6 +67,7 @@ import {
   writeLogCursor
 } from './layouts.ts'
 import { errorPayload } from './link-payloads.ts'
+import { lockOutKinds } from './lock-out-kinds.ts'
 import { ackCodec, sendCodec } from './message-codecs.ts'
 import { recordKinds } from './record-kinds.ts'
 import { requestKinds, rewritten } from './request-kinds.ts'
@@ -469,6 +470,7 @@ export const kinds = {
   TIME_FLOOR: kind(200, struct({ floorMs: uint() })),
   TIME_FLOOR_OK: kind(201, struct({ timeMs: uint() })),
   ...witnessKinds,
+  ...lockOutKinds,
 
   // Any process and the arbiter
   ANNOUNCE: kind(

@@ -310,13 +310,14 @@ export const requestKinds = {
   ),
   /**
    * Changes a user's access. `changed` is false if it was already as requested. `connections` is
-   * the number of connections that were closed.
+   * the number of connections that were closed. `isPartial` means that a set has yet to confirm the
+   * user's ban or its end.
    */
   ...request(
     'USER_CHANGE',
     82,
     struct({ uid, change: oneOf(allUserChanges), after: uint() }),
-    struct({ changed: bool(), connections: uint() }),
+    struct({ changed: bool(), connections: uint(), isPartial: added(optional(bool()), undefined) }),
     { ...fromClients, effect: 'data', routing: 'user' }
   ),
   /** Revokes these sign-ins and all before `beforeMs`, and closes their connections. */

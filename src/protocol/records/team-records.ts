@@ -106,6 +106,15 @@ export const teamRecords = {
     erasure: 'kept',
     export: 'operational'
   }),
+  /** Exists until all sets have confirmed the notice of a ban or its end. Its key is its owner. */
+  pendingNotice: collection({
+    name: 'local-pending-notice',
+    schema: z.object({}),
+    holds: 'numbers',
+    grantsAccess: false,
+    erasure: 'service',
+    export: 'derived'
+  }),
   /** A task to reconcile the ban, profile, sets and groups with `deactivation`. */
   deactivationChange: collection({
     name: 'deactivation-change',

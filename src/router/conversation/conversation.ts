@@ -44,6 +44,7 @@ export const subjects = [
 /** The term that a module gets. */
 export type ModuleTerm = SubjectTerm<
   SharesOf<typeof quotasSubject> &
+    SharesOf<typeof usersSubject> &
     SharesOf<typeof groupsSubject> &
     SharesOf<typeof syncSubject> &
     SharesOf<typeof messagesSubject>

@@ -62,6 +62,7 @@ export function moveRules(state: RouterState): MoveRules {
     },
 
     divided: (rows, source, slot) => state.hooks.slotDivided?.(rows, source, slot),
-    isLockedOut: (rows, { slot, uid }, wallMs) => state.access.isLockedOut(rows, slot, uid, wallMs)
+    isLockedOut: (rows, { slot, uid }, wallMs) => state.access.isLockedOut(rows, slot, uid, wallMs),
+    hasLockOutNotice: (rows, uid, table) => state.lockOuts.stateOf(rows, uid, table) !== 'admitted'
   }
 }

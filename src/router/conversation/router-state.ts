@@ -20,6 +20,7 @@ import { StoredBytes } from './retention/state/stored-bytes.ts'
 import { TenantBytes } from './retention/state/tenant-bytes.ts'
 import { RevocationLog } from './revocations/state/revocation-log.ts'
 import { Access } from './users/state/access.ts'
+import { LockOuts } from './users/state/lock-outs.ts'
 import { Presence } from './users/state/presence.ts'
 import { Transfers } from './users/state/transfers.ts'
 
@@ -35,6 +36,8 @@ export interface MachineListener extends KernelListener, RecordListener {
     routes: readonly Route[],
     reason: 'kicked' | 'banned' | 'signed-out' | 'role-changed'
   ) => void
+  /** Called when the other sets must be told of a ban or its end. */
+  readonly noticeQueued?: () => void
   /** Called when a connection closes, whether or not it still had a route. */
   readonly unregistered?: (route: Route) => void
   /** Called when a user gains or loses a connection. */
@@ -70,6 +73,7 @@ export abstract class RouterState extends KernelState {
     this.listener.connectionsChanged?.(slot, uid)
   )
   readonly access: Access = new Access(this.catalog)
+  readonly lockOuts: LockOuts = new LockOuts(this.catalog)
   readonly settings: UserSettings = new UserSettings(this.catalog)
 
   // What is derived from messages.

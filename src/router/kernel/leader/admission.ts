@@ -62,17 +62,19 @@ export class Admission {
   /**
    * Whether a client request comes from a banned user or an expired guest. That can happen because
    * the connection may still be open, and a gateway may retry an earlier request. Back ends may act
-   * for the user. Only the user's own set has this information; elsewhere the result is false.
+   * for the user.
    */
   isBanned(from: EndpointId, uid: string): boolean {
     return actorOf(from) === 'user' && this.hasBan(uid)
   }
 
-  /** Whether this set owns the user's slot, and has banned that user. */
+  /** Whether a user is banned. For the users of other sets, this set goes by their notices. */
   hasBan(uid: string): boolean {
     const { env, machine, rows } = this.#host
     const slot = env.table().slotOf(uid)
-    if (machine.ownership.state(rows, slot) !== 'owned') return false
+    if (machine.ownership.state(rows, slot) !== 'owned') {
+      return machine.rules.moves.hasLockOutNotice(rows, uid, env.table().table!)
+    }
     return machine.rules.moves.isLockedOut(rows, { slot, uid }, env.wallMs())
   }
 

@@ -15,6 +15,7 @@ export type CallKind =
   | 'CHANNEL'
   | 'CHANNEL_END'
   | 'TIME_FLOOR'
+  | 'LOCK_OUTS'
   | 'HISTORY_READ'
   | 'SLOT_READ'
   | 'SYNC'

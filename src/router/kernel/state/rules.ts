@@ -9,6 +9,7 @@
 import type { ErrorCode } from '@ringset/base'
 import type { Message } from '@ringset/protocol/packets'
 import type { Rows } from '@ringset/raft'
+import type { RoutingTable } from '@ringset/routing-table'
 import type { Append, ArchivedTarget } from './commands/append-layout.ts'
 import type { AppliedEntry, PlannedMessage, Planning } from './commands/command.ts'
 import type { RowReader } from './rows/row-table.ts'
@@ -120,6 +121,8 @@ export interface MoveRules {
   divided(rows: RowReader, source: number, slot: number): void
   /** Whether a user of this set is banned, or is a guest whose time is over. */
   isLockedOut(rows: RowReader, user: UserRef, wallMs: number): boolean
+  /** Whether this set has a notice that a user of any set is banned or erased. */
+  hasLockOutNotice(rows: RowReader, uid: string, table: RoutingTable): boolean
 }
 
 export interface ConversationRules {

@@ -4,6 +4,7 @@ import type { Packet } from '@ringset/protocol/packets'
 import type { StorageQuota } from '#conversation/retention/leader/storage-quota.ts'
 import type { TenantQuota } from '#conversation/retention/leader/tenant-quota.ts'
 import type { Term } from '#conversation/term.ts'
+import { isErased } from '#conversation/users/leader/retired-uids.ts'
 import { atAllKeys, atHome, slotOf } from '#kernel/leader/requests/admit.ts'
 import type { HandlerTable, Verdict } from '#kernel/leader/requests/handler.ts'
 import { isCreatedByUser } from '../state/group-records.ts'
@@ -100,6 +101,8 @@ function changeGroup(
   const { payload } = request
   const isUser = !isBackEnd(from)
   checkSettings(payload.change.settings, isUser)
+  if (!isUser && payload.change.action !== 'leave' && isErased(term, payload.uid))
+    throw new RingsetError('UID_RETIRED')
   const refusal = admission.isBanned(from, payload.uid) ? 'BANNED' : admission.room()
   checkDeactivated(term, payload.change, isUser)
   const charge =

@@ -31,6 +31,7 @@ import {
   checkGroupFields,
   withIndexedMentions
 } from '#conversation/threads/leader/thread-requests.ts'
+import { isErased } from '#conversation/users/leader/retired-uids.ts'
 import { slotOf } from '#kernel/leader/requests/admit.ts'
 import type { Writes } from '#kernel/leader/requests/writes.ts'
 import type { SessionRoute } from '#kernel/leader/session-routes.ts'
@@ -202,9 +203,11 @@ export class Appends {
     const isBanned = payload.header?.reminder
       ? admission.hasBan(payload.uid)
       : admission.isBanned(from, payload.uid)
+    const isRecall = payload.header?.kind === messageKinds.recall
     let refusal: ErrorCode | undefined
     if (isBanned) refusal = 'BANNED'
     else if (!isExempt) refusal = this.#takeQuota(payload, route)
+    else if (!isRecall && isErased(this.#term, payload.uid)) refusal = 'UID_RETIRED'
     if (refusal !== undefined) {
       this.#term.replies.error(from, request, refusal)
       return
@@ -217,7 +220,6 @@ export class Appends {
       routing = { localMembers: 0, targetSets }
     }
     const { 0: blocksPeer, 1: withheld } = blocksAtHome(this.#term, route, payload)
-    const isRecall = payload.header?.kind === messageKinds.recall
     const isFree = isExempt || isRecall
     const { length } = payload.body
     const { storage, tenantQuota } = this.#term

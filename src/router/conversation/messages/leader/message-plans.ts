@@ -1,8 +1,9 @@
-import { type EndpointId, firstKeyId, isGroup } from '@ringset/protocol'
+import { type EndpointId, firstKeyId, isBackEnd, isGroup } from '@ringset/protocol'
 import type { PayloadOf } from '@ringset/protocol/packets'
 import type { Attempt, ReadPlan } from '@ringset/raft'
 import { type Readiness, ready } from '@ringset/raft'
 import type { Term } from '#conversation/term.ts'
+import { isErased } from '#conversation/users/leader/retired-uids.ts'
 import type { SessionRoute } from '#kernel/leader/session-routes.ts'
 import type { PlannedMessage } from '#kernel/state/commands/command.ts'
 import { planMessage } from '#kernel/state/commands/message-rows.ts'
@@ -67,7 +68,7 @@ export class MessagePlans {
       if (isGroup(session))
         attempt(() => this.#term.machine.groups.home(this.#term.rows, { slot, session }))
       else attempt(() => blocksAtHome(this.#term, route, payload))
-      attempt(() => admission.isBanned(from, uid))
+      attempt(() => (isBackEnd(from) ? isErased(this.#term, uid) : admission.hasBan(uid)))
       attempt(() => hasDeactivated(this.#term, route.members))
     }
   }

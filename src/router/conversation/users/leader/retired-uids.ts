@@ -22,6 +22,14 @@ export function isRetired(host: Host, uid: string): boolean {
 }
 
 /**
+ * Whether this set has a notice that a user of any set was erased. Not even a back end may then
+ * write as that user, because the erasure has already passed.
+ */
+export function isErased({ env, machine, rows }: Host, uid: string): boolean {
+  return machine.lockOuts.stateOf(rows, uid, env.table().table!) === 'erased'
+}
+
+/**
  * Returns the reason to refuse an unban, if any. Retiring a uid counts as a user change. So a
  * retirement that is logged but not yet applied makes the command fail, unless `after` already
  * counts it.

@@ -11,11 +11,13 @@ import type { Registration } from '../state/presence.ts'
 import { userCommands } from '../state/user-commands.ts'
 import { Contacts } from './contacts.ts'
 import type { Leases } from './leases.ts'
+import type { LockOutNotices } from './lock-out-notices.ts'
 import { unbanRefusal } from './retired-uids.ts'
 import { slotNames } from './slot-names.ts'
 
 interface Ports extends Term {
   readonly leases: Leases
+  readonly notices: LockOutNotices
 }
 
 /** The requests about users: their connections, their access and their presence. */
@@ -41,7 +43,16 @@ export function userHandlers(term: Ports) {
     USER_CHANGE: {
       admit: request => atUser(term, request),
       skipsBanCheck: true,
-      command: request => changeUser(term, request)
+      execute(request, from, settle) {
+        const { uid, change } = request.payload
+        const write = changeUser(term, request)
+        term.proposer.propose<PayloadOf<'USER_CHANGE_OK'>>(from, request, write, answer => {
+          if (change === 'kick' || change === 'sign-out') return settle(answer)
+          term.notices.announce({ slot: request.slot, uid }, isPartial =>
+            settle({ ...answer, isPartial: isPartial || undefined })
+          )
+        })
+      }
     },
     END_SIGN_INS: {
       admit: request => atUser(term, request),

@@ -15,6 +15,7 @@ import { type AppliedEntry, commandError, namesIn, owned } from '#kernel/state/c
 import type { UserRef } from '#kernel/state/sessions/sessions.ts'
 import { isBan } from './access.ts'
 import { accountIdOf } from './account-id.ts'
+import { queueNotice } from './lock-outs.ts'
 
 const registrationFields = { ...owned, uid, route, issuedAtMs: uint(), devicesMax: u8() }
 const registration = struct(registrationFields)
@@ -182,11 +183,14 @@ function changeUser(
   const { slot, uid, change, after } = fields
   const { rows, wallMs } = entry
   const reason = isBan(change) ? 'banned' : change === 'kick' ? 'kicked' : 'signed-out'
+  const wasBanned = state.access.bannedSinceMs(rows, slot, uid) > 0
   const answer = withRevocationLog(state, entry, fields, () =>
     state.access.change(rows, slot, uid, { change, after, wallMs }, () =>
       disconnect(state, entry, { slot, uid }, reason)
     )
   )
+  if (wasBanned !== state.access.bannedSinceMs(rows, slot, uid) > 0)
+    queueNotice(state, entry, fields)
   return typeof answer === 'string' ? commandError(answer) : answer
 }
 

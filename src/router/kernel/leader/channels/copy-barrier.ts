@@ -125,6 +125,13 @@ export class CopyBarrier {
     }
   }
 
+  /** Like `channels`, for the items of one set. */
+  *ofSet(setId: string, uid: string): Generator<Wait, boolean> {
+    const view = this.#term.env.table()
+    const { slotEpoch } = view.owner(view.slotOf(uid))!
+    return yield* this.#awaitSets([setId], slotEpoch > this.#flushedEpoch ? slotEpoch : 0)
+  }
+
   /**
    * Waits until a user's copies were compared with their homes, once for each arrival of the slot.
    * @param key names the arrival and the sessions.

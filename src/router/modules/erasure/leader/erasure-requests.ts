@@ -104,7 +104,9 @@ export class ErasureRequests {
     const write = (writer: ByteWriter): void => erasureCommands.beginErasure.write(writer, command)
     this.#term.proposer.propose(from, request, write, () => {
       this.#term.eraser.examine(slot)
-      this.#term.replies.ok(from, request, 'ERASE_OK', { next: 0, latest: 0 })
+      this.#term.lockOutNotices.announce({ slot, uid: payload.uid }, () =>
+        this.#term.replies.ok(from, request, 'ERASE_OK', { next: 0, latest: 0 })
+      )
     })
   }
 

@@ -2,6 +2,7 @@ import { p2pSession, parseSession, peerOf } from '@ringset/protocol'
 import { EmptySlots, type PayloadOf } from '@ringset/protocol/packets'
 import { isProduction, lacksMajority } from '@ringset/routing-table'
 import { nextVersion } from '#conversation/inbox/state/user-settings.ts'
+import { noticeOf } from '#conversation/users/state/lock-outs.ts'
 import type { CallKind } from '#kernel/leader/set-calls.ts'
 import { callSlotOnce, commit, resultOf } from '#kernel/leader/steps.ts'
 import type { Job, Steps } from '#kernel/leader/tasks.ts'
@@ -26,7 +27,7 @@ export function isDown({ env, setId: ownSet }: ErasureTerm, slot: number): boole
  */
 export class ErasureRun {
   readonly user: UserRef
-  /** The erasure's `beginsAtMs`, or 0 for the postponed rooms of a finished erasure. */
+  /** The erasure's `beginsAtMs`, or 0 for the postponed part of a finished erasure. */
   readonly beginsAtMs: number
   /** The job that runs the steps. */
   job: Job | undefined
@@ -50,6 +51,7 @@ export class ErasureRun {
     const { slot, uid } = user
     yield Math.max(beginsAtMs - env.wallMs(), 0)
     yield* this.#endIfObsolete()
+    const unconfirmed = yield* this.#closeSets()
     for (const session of machine.users.sessions(rows, slot, uid, position)) {
       yield* this.#eraseSession(session, ++position)
     }
@@ -58,18 +60,59 @@ export class ErasureRun {
       yield* this.#eraseSession(p2pSession(uid, peer), position)
     }
     // There is no user-to-room index, so every slot in the cluster is queried.
-    yield* this.#eraseRooms(this.#allSlots())
+    yield* this.#eraseRooms(this.#allSlots(), unconfirmed)
     yield* this.#awaitArchive()
     yield* this.#commit(erasureCommands.finishErasure, at => at)
   }
 
-  /** Erases the user's messages in the rooms of slots that were postponed. */
+  /** Erases the user's messages in the conversations and rooms of slots that were postponed. */
   *erasePostponed(slots: readonly number[]): Steps {
+    const { env, lockOutNotices, machine, rows } = this.#term
+    const { slot, uid } = this.user
     yield 0
-    yield* this.#eraseRooms(this.#allSlots(slots))
+    const unconfirmed = yield* this.#closeSets()
+    const postponed = new Set(this.#allSlots(slots))
+    const sessions = lockOutNotices.isEnabled ? machine.users.sessions(rows, slot, uid) : []
+    for (const session of sessions) {
+      const homeSlot = env.table().slotOf(parseSession(session).routingKey)
+      if (postponed.has(homeSlot) && !unconfirmed.has(homeSlot)) yield* this.#eraseSession(session)
+      else yield
+    }
+    yield* this.#eraseRooms(this.#allSlots(slots), unconfirmed)
   }
 
-  *#eraseSession(session: string, position: number): Steps {
+  /**
+   * Makes each set refuse further writes as the user, and waits for what it has already queued for
+   * this set. Only then is the user's list of sessions complete.
+   * @returns the slots of the sets that are down.
+   */
+  *#closeSets(): Steps<Set<number>> {
+    const { barrier, env, lockOutNotices: notices, machine, rows } = this.#term
+    const { user } = this
+    const slots = new Set<number>()
+    if (!notices.isEnabled) return slots
+    const mayPostpone = this.#mayPostpone()
+    function* close(setId: string): Steps<boolean | 'down'> {
+      if (env.table().set(setId) === undefined) return true
+      if (!(yield* notices.send(setId, [noticeOf(machine, rows, user)])))
+        return mayPostpone && notices.isDown(setId) && 'down'
+      return yield* barrier.ofSet(setId, user.uid)
+    }
+    for (const { id } of env.table().table!.sets) {
+      const own = [...this.#allSlots()].filter(slot => env.table().owner(slot)!.setId === id)
+      if (own.length === 0 && notices.isDown(id)) continue
+      if ((yield* this.#step(() => close(id))) === 'down') for (const slot of own) slots.add(slot)
+    }
+    return slots
+  }
+
+  #mayPostpone(): boolean {
+    const { machine, rows } = this.#term
+    return machine.erasures.postponedIn(rows, this.user.slot).length < erasuresPerSlot
+  }
+
+  /** @param position the progress to store; omitted once the erasure has finished. */
+  *#eraseSession(session: string, position?: number): Steps {
     const { env, machine, rows } = this.#term
     const { slot, uid } = this.user
     const id = parseSession(session)
@@ -89,8 +132,10 @@ export class ErasureRun {
     const version = nextVersion(before, machine.eras.get(rows, slot))
     const otherSlot = env.table().slotOf(peerOf(id, uid) ?? id.routingKey)
     yield* this.#call(otherSlot, 'RESTRICT', { uid, session, version, blocked: false, clearedTo })
-    const fields = { position, homeSlot, session, clearedTo }
-    yield* this.#commit(erasureCommands.eraseSettings, at => ({ ...at, ...fields }))
+    const fields = { homeSlot, session, clearedTo }
+    yield* position === undefined
+      ? this.#commit(erasureCommands.eraseLateSettings, at => ({ ...at, ...fields }))
+      : this.#commit(erasureCommands.eraseSettings, at => ({ ...at, ...fields, position }))
   }
 
   /**
@@ -110,12 +155,13 @@ export class ErasureRun {
   /**
    * Erases the user's messages in the rooms of some slots. Most users have no message in any room,
    * so the slots of a set that is down are postponed.
+   * @param unconfirmed slots that are postponed in any case: see `#closeSets`.
    */
-  *#eraseRooms(all: Iterable<number>): Steps {
+  *#eraseRooms(all: Iterable<number>, unconfirmed: ReadonlySet<number>): Steps {
     const term = this.#term
     const { env, machine, rows } = term
     const { user } = this
-    const mayPostpone = machine.erasures.postponedIn(rows, user.slot).length < erasuresPerSlot
+    const mayPostpone = this.#mayPostpone()
     const slots: number[] = []
     const silentSets = new Set<string>()
     const setOf = (slot: number): string => env.table().owner(slot)!.setId
@@ -128,7 +174,8 @@ export class ErasureRun {
       return answer ?? (mayPostpone && isDown(term, request.slot) && 'down')
     }
     for (const slot of all) {
-      if (empty.has(slot)) continue
+      if (unconfirmed.has(slot)) slots.push(slot)
+      if (unconfirmed.has(slot) || empty.has(slot)) continue
       let after = ''
       do {
         const request = {

@@ -5,6 +5,7 @@ import {
   shownState,
   userOf
 } from '#conversation/messages/leader/user-views.ts'
+import { isNoticePending } from '#conversation/users/state/lock-outs.ts'
 import type { ErasureTerm } from './erasure-term.ts'
 
 /** Builds the response to USER_DATA. Runs in the user's set. */
@@ -26,7 +27,9 @@ export function userDataOf(
     isRunning: running !== undefined,
     conversations: running?.position ?? 0,
     finishedAtMs: machine.erasures.finishedAtMs(rows, user),
-    isPartial: machine.erasures.isPostponed(rows, user)
+    isPartial:
+      machine.erasures.isPostponed(rows, user) ||
+      (running !== undefined && isNoticePending(machine, rows, user))
   }
   const { visible } = machine.access.visibility(rows, user.slot, uid)
   return { privacy: privacyOf(term, uid), visible, erasure, conversations }

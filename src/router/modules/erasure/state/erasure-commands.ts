@@ -11,10 +11,13 @@ import {
   session,
   uid
 } from '@ringset/protocol/packets'
+import { keyIn, teamRecords } from '@ringset/protocol/records'
+import { featureLevels } from '@ringset/routing-table'
 import { noBody } from '#conversation/messages/state/amendments.ts'
 import { logRecall } from '#conversation/revocations/state/session-revocations.ts'
 import { logErasure, withRevocationLog } from '#conversation/revocations/state/user-revocations.ts'
 import type { RouterState } from '#conversation/router-state.ts'
+import { queueNotice } from '#conversation/users/state/lock-outs.ts'
 import { appendOwnMessage, beginEra } from '#kernel/state/commands/append.ts'
 import {
   type AppliedEntry,
@@ -23,7 +26,7 @@ import {
   namesIn,
   owned
 } from '#kernel/state/commands/command.ts'
-import type { SessionRow } from '#kernel/state/sessions/sessions.ts'
+import type { SessionRow, UserRef } from '#kernel/state/sessions/sessions.ts'
 import { firstMessage } from '#kernel/state/sessions/timelines.ts'
 import type { ErasureState } from './erasures.ts'
 import { erasuresPerSlot } from './erasures.ts'
@@ -41,6 +44,7 @@ const stepBytes = 1024 * 1024
 const delayMs = { connected: 7_000, offline: 1_000 } as const
 
 const done = { done: true }
+const taskAt = (dueAtMs: number) => ({ value: Buffer.from('{}'), dueAtMs, isTask: true })
 const ofErasure = { ...owned, uid, beginsAtMs: uint() }
 
 /** The commands that erase a user: see docs/operate/user-data.md. */
@@ -70,6 +74,12 @@ export const erasureCommands = {
       logErasure(state, entry, { slot, uid })
       const beginsAtMs = wallMs + delayMs[ended.length > 0 ? 'connected' : 'offline']
       erasures.put(rows, slot, { uid, beginsAtMs, position: 0 })
+      queueNotice(state, entry, { slot, uid })
+      // The entry points suspend what the user has created, without waiting for the erasure.
+      if (state.lockOuts.isQueueing(rows)) {
+        const key = keyIn(teamRecords.deactivationChange)
+        state.records.put(entry, { slot, owner: uid }, key, taskAt(wallMs))
+      }
       return done
     }
   }),
@@ -110,15 +120,30 @@ export const erasureCommands = {
     names: namesIn.uid,
     layout: struct({ ...ofErasure, homeSlot: u16(), session, clearedTo: uint(), position: uint() }),
     apply(state, { slot, uid, beginsAtMs, homeSlot, session, clearedTo, position }, { rows }) {
-      const { erasures, eras, sessions, settings } = state
-      const user = { slot, uid }
-      if (erasures.of(rows, user)?.beginsAtMs !== beginsAtMs) return done
-      const version = settings.of(rows, user, session)?.version ?? 0
-      const patch = { ...defaultConversationSettings, clearedTo }
-      settings.change(rows, user, session, { version, patch }, eras.get(rows, slot))
-      state.groups.threads.marks.update(rows, { slot, session }, uid, () => [])
-      state.ownChanged(sessions.get(rows, homeSlot, session), uid)
-      erasures.put(rows, slot, { uid, beginsAtMs, position })
+      if (state.erasures.of(rows, { slot, uid })?.beginsAtMs !== beginsAtMs) return done
+      resetSettings(state, rows, { slot, uid, homeSlot, session, clearedTo })
+      state.erasures.put(rows, slot, { uid, beginsAtMs, position })
+      return done
+    }
+  }),
+
+  /** Like `eraseSettings`, for the postponed part of a finished erasure. */
+  eraseLateSettings: ownerCommand({
+    number: 184,
+    level: featureLevels.lockOutNotices,
+    isHousekeeping: false,
+    names: namesIn.uid,
+    layout: struct({ ...owned, uid, homeSlot: u16(), session, clearedTo: uint() }),
+    example: {
+      slot: 0,
+      slotEpoch: 1,
+      uid: 'ann',
+      homeSlot: 0,
+      session: 'p2p/ann/bob',
+      clearedTo: 2
+    },
+    apply(state, fields, { rows }) {
+      resetSettings(state, rows, fields)
       return done
     }
   }),
@@ -140,7 +165,7 @@ export const erasureCommands = {
     }
   }),
 
-  /** Stores the slots whose rooms remain to be erased. `beginsAtMs` is 0 for a finished erasure. */
+  /** Stores the slots that an erasure has yet to reach. `beginsAtMs` is 0 for a finished erasure. */
   postponeRooms: ownerCommand({
     number: 191,
     isHousekeeping: false,
@@ -175,11 +200,25 @@ export const erasureCommands = {
       access.setVisibility(rows, slot, uid, { visible: true, changes })
       erasures.finish(rows, user, wallMs)
       journal.add(entry, slot, { type: 'erased', uid })
-      const task = { value: Buffer.from('{}'), dueAtMs: wallMs, isTask: true }
-      records.put(entry, { slot, owner: uid }, recordKey('shared', erasureTask, ''), task)
+      records.put(entry, { slot, owner: uid }, recordKey('shared', erasureTask, ''), taskAt(wallMs))
       return done
     }
   })
+}
+
+function resetSettings(
+  state: RouterState,
+  rows: AppliedEntry['rows'],
+  at: UserRef & { homeSlot: number; session: string; clearedTo: number }
+): void {
+  const { eras, sessions, settings } = state
+  const { slot, uid, homeSlot, session, clearedTo } = at
+  const user = { slot, uid }
+  const version = settings.of(rows, user, session)?.version ?? 0
+  const patch = { ...defaultConversationSettings, clearedTo }
+  settings.change(rows, user, session, { version, patch }, eras.get(rows, slot))
+  state.groups.threads.marks.update(rows, { slot, session }, uid, () => [])
+  state.ownChanged(sessions.get(rows, homeSlot, session), uid)
 }
 
 /** Whether a message is of a kind that an erasure withdraws. */

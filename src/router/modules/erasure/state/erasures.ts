@@ -23,7 +23,7 @@ const erasure = struct({ uid, beginsAtMs: uint(), position: uint() })
 export type Erasure = ValueOf<typeof erasure>
 
 const erasureList = list(erasure)
-/** The slots whose rooms a finished erasure has not examined yet, because their set was down. */
+/** The slots that a finished erasure has not reached yet, because their set was down. */
 const postponed = struct({ uid, slots: list(u16()) })
 type Postponed = ValueOf<typeof postponed>
 const postponedList = list(postponed)

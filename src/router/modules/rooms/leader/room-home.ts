@@ -20,6 +20,7 @@ import {
 import type { Host } from '#conversation/host.ts'
 import type { TenantQuota } from '#conversation/retention/leader/tenant-quota.ts'
 import type { Term } from '#conversation/term.ts'
+import { isErased } from '#conversation/users/leader/retired-uids.ts'
 import { type Published, roomCommands, senderRefusal } from '../state/room-commands.ts'
 import type { RoomState } from '../state/rooms.ts'
 import { type Audience, Subscriptions } from './subscriptions.ts'
@@ -141,6 +142,7 @@ export class RoomHome {
     const { admission } = this.#term
     const { room, uid, body } = request.payload
     if (admission.isBanned(from, uid)) return 'BANNED'
+    if (isBackEnd(from) && isErased(this.#term, uid)) return 'UID_RETIRED'
     const settings = this.#term.machine.rooms.settings(this.#term.rows, request.slot, room)
     const isUser = !isBackEnd(from)
     const refusal = (isUser ? senderRefusal(settings, uid) : undefined) ?? admission.room()
