@@ -67,6 +67,7 @@ export function operatorGroup(
     },
     revokeInvitation: () => api.revokeGroupInvitation({ group }),
     dissolve: () => api.dissolveGroup({ group }),
+    delete: () => api.deleteGroup({ group }),
     join: needsUser,
     leave: needsUser
   }

@@ -103,6 +103,7 @@ describe('conventions', () => {
     'app key revoke k',
     'app webhook remove g 1 --as ann',
     'api erase-user uid=ann',
+    'group delete g',
     'group dissolve g',
     'node arbiter remove 1',
     'set replica remove s1 1',

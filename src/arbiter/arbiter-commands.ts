@@ -17,6 +17,7 @@ import {
 import { setMark } from '@ringset/protocol'
 import { featureLevels, tableLimits } from '@ringset/routing-table'
 import { apiKeyField, apiKeyLimits, leakedKeyField } from '@ringset/routing-table/access'
+import { namespacesField } from '@ringset/routing-table/codec'
 import { stableChanges } from '@ringset/routing-table/handlers'
 import { accessCommand, suspension } from './access-commands.ts'
 import { leaseChange } from './maintenance-lease.ts'
@@ -131,7 +132,9 @@ const layouts = {
   /** Stores the records of another history, which a recovery has replayed or declined. */
   copyRevocations: struct({ logged: loggedRevocations }),
   lease: leaseChange,
-  leak: leakedKeyField
+  leak: leakedKeyField,
+  /** Like `level`, for the step to `featureLevels.formerMembers`: see `olderNamespaces`. */
+  levelWithNamespaces: struct({ level: uint(), namespaces: namespacesField })
 }
 const numbers = {
   settings: 40,
@@ -153,7 +156,8 @@ const numbers = {
   copyRevocations: 101,
   suspend: 102,
   lease: 103,
-  leak: 120
+  leak: 120,
+  levelWithNamespaces: 130
 }
 export const arbiterCommand = variant(layouts, numbers)
 const commands = list(arbiterCommand)

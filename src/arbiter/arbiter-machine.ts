@@ -293,6 +293,10 @@ function applyCommand(
   if (command.type === 'level') {
     return command.level > table.level ? { ...table, level: command.level } : table
   }
+  if (command.type === 'levelWithNamespaces') {
+    const { level, namespaces: olderNamespaces } = command
+    return level > table.level ? { ...table, level, olderNamespaces } : table
+  }
   const { process } = command
   const next = judgeAnnounce(table, process, key => rows.get(key))
   if (typeof next !== 'string' && next !== table) rememberBoot(table, process, rows)

@@ -50,6 +50,7 @@ import {
 } from '@ringset/raft'
 import {
   clusterVersionOf,
+  featureLevels,
   hasLevel,
   highestLevel,
   oldestLevel,
@@ -62,6 +63,7 @@ import {
 import { encodeTable } from '@ringset/routing-table/codec'
 import {
   type AnnouncedProcess,
+  type ArbiterCommand,
   commandLevels,
   encodeCommands,
   fitsEntry
@@ -135,6 +137,8 @@ export interface ArbiterOptions {
   readonly holdsLevel?: boolean | undefined
   /** Nodes outside the table that must also support a level before the cluster adopts it. */
   readonly nodes?: readonly string[] | undefined
+  /** Returns the prefixes of the namespaces that are declared now. */
+  readonly namespaces?: (() => string[]) | undefined
 }
 
 const changesPerEntry = 1_024
@@ -693,7 +697,14 @@ export class Arbiter implements Role {
     const level = this.#levelPoll.poll(table, nowMs)
     if (level === undefined) return
     this.#env.log.info('arbiter.finalizing_upgrade', { clusterVersion: clusterVersionOf(level) })
-    this.#enqueue({ subject: 'level', command: { type: 'level', level }, caller: undefined })
+    const { formerMembers } = featureLevels
+    const isCrossing = !hasLevel(table, formerMembers) && level >= formerMembers
+    const namespaces = (isCrossing && this.#options.namespaces?.()) || []
+    const command: ArbiterCommand =
+      namespaces.length > 0
+        ? { type: 'levelWithNamespaces', level, namespaces }
+        : { type: 'level', level }
+    this.#enqueue({ subject: 'level', command, caller: undefined })
   }
 
   #markDownOverdue(nowMs: number): void {

@@ -34,6 +34,11 @@ export interface GroupSettings {
   /** An archived group can be read, but accepts no new messages or members. Default: `active`. */
   readonly status: 'active' | 'archived'
   /**
+   * What a user may read after leaving or being removed: what was readable before, or nothing. With
+   * `auto` (the default), the group's namespace decides, and guests keep nothing.
+   */
+  readonly formerMembers: 'auto' | 'keep' | 'nothing'
+  /**
    * The application's data, such as the state of an order: a JSON object of at most 1,024 bytes.
    * Only a back end can set it, and a new value replaces the whole object. Erasing a user does not
    * change it, so keep personal data out of it.
@@ -56,7 +61,8 @@ export const groupChoices: { readonly [K in GroupChoice]: readonly GroupSettings
   adding: ['admins', 'members'],
   alerting: ['admins', 'members'],
   slowMode: ['off', '10s', '30s', '1m', '5m', '15m', '1h'],
-  status: ['active', 'archived']
+  status: ['active', 'archived'],
+  formerMembers: ['auto', 'keep', 'nothing']
 }
 
 /** The interval for each `slowMode` value. */
@@ -79,7 +85,8 @@ export const groupChoiceFacts: Record<GroupChoice, { help: string }> = {
   adding: { help: 'who may add users' },
   alerting: { help: 'who may mention all' },
   slowMode: { help: "minimum interval between a member's messages" },
-  status: { help: 'archived: read-only' }
+  status: { help: 'archived: read-only' },
+  formerMembers: { help: 'what users may still read after they have left' }
 }
 
 /** An object with one property for each choice. */
@@ -107,6 +114,21 @@ export function readersOf(
 ): 'members' | 'anyone who joins' | 'anyone' {
   if (joining !== 'open' || status !== 'active' || isDissolved) return 'members'
   return history === 'all' && reading === 'anyone' ? 'anyone' : 'anyone who joins'
+}
+
+/**
+ * The settings of a deleted group, and of the `dissolve` event that deletes it. No request can set
+ * this status, and no response shows it.
+ */
+export const deletedSettings = {
+  title: '',
+  description: '',
+  status: 'deleted' as GroupSettings['status']
+} as const
+
+/** Whether these are the settings of a deleted group, or of the event that deletes one. */
+export function isDeleted({ status }: { readonly status?: string | undefined }): boolean {
+  return status === deletedSettings.status
 }
 
 export function isKnownSetting(name: string, value: string): boolean {

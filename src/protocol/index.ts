@@ -40,10 +40,12 @@ export {
 export { checkedFilesMax, fileIdPattern, fileLimits, isFileId } from './files.ts'
 export {
   defaultGroupSettings,
+  deletedSettings,
   type GroupChoice,
   type GroupData,
   type GroupSettings,
   groupChoiceFacts,
+  isDeleted,
   isKnownSetting,
   mapChoices,
   readersOf,

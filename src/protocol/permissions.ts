@@ -88,7 +88,9 @@ export const uses: { readonly [K in UserKind]: Use | ((payload: PayloadOf<K>) =>
   APPEND_CHECK: ofMessage,
   SIGNAL: 'send',
   GROUP_CHANGE: ({ change: { action } }) =>
-    action === 'create' || action === 'join' || action === 'leave' ? action : 'manage',
+    action === 'create' || action === 'join' || action === 'leave' || action === 'delete'
+      ? action
+      : 'manage',
   ROOM_JOIN: 'join',
   ROOM_SEND: 'send',
   ROOM_PUBLISH: 'send',

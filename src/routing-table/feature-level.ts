@@ -62,7 +62,11 @@ export const featureLevels = {
   /** A replica that cannot apply an entry asks the others, and a log entry marks a damaged row. */
   damageMarks: 12,
   /** A comparison records its replicas and disputes, and a leader can compare single key ranges. */
-  disputes: 12
+  disputes: 12,
+  /** Groups and namespaces decide what former members keep. The table lists older namespaces. */
+  formerMembers: 12,
+  /** A group can be deleted. */
+  groupDeletion: 12
 } as const
 
 /**

@@ -237,6 +237,9 @@ export const drainedZoneField = struct({
   nodes: list(text(tableLimits.nodeIdBytes), tableLimits.drainedNodes)
 })
 
+/** Case folding can triple the 64 bytes of a prefix. */
+export const namespacesField = list(text(192), 100)
+
 const recoveryField = optional(struct({ era: uint(), epoch: uint() }))
 
 const rejectedVersionsField = optional(
@@ -413,6 +416,9 @@ function write(table: RoutingTable, pool = new StringPool()): ByteWriter {
   if (table.level >= featureLevels.leakedKeys) {
     leakedKeysField.write(writer, table.leakedKeys && [...table.leakedKeys])
   }
+  if (table.level >= featureLevels.formerMembers) {
+    namespacesField.write(writer, [...(table.olderNamespaces ?? [])])
+  }
   return writer
 }
 
@@ -445,6 +451,7 @@ function read(reader: ByteReader, pool: StringPool): RoutingTable {
     level >= featureLevels.setIncarnations ? incarnationsField.read(reader) : undefined
   const suspended = level >= featureLevels.tenantControl ? suspendedField.read(reader) : undefined
   const leakedKeys = level >= featureLevels.leakedKeys ? leakedKeysField.read(reader) : undefined
+  const olderNamespaces = level >= featureLevels.formerMembers ? namespacesField.read(reader) : []
   const moves = [...table.moves, ...further]
   return {
     ...table,
@@ -457,6 +464,7 @@ function read(reader: ByteReader, pool: StringPool): RoutingTable {
     ...(closure && { closure }),
     ...(suspended && { suspended }),
     ...(leakedKeys && { leakedKeys }),
+    ...(olderNamespaces.length > 0 && { olderNamespaces }),
     ...(cutoffs && { cutoffs }),
     ...(resumptions && { resumptions })
   }

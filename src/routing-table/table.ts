@@ -93,6 +93,11 @@ export interface RoutingTable {
   readonly rejectedVersions?: readonly RejectedVersion[] | undefined
   /** The stable versions of handlers, sorted by tenant and name; missing if there are none. */
   readonly stableVersions?: readonly StableVersion[] | undefined
+  /**
+   * The prefixes of the namespaces that were declared before cluster version 6.0; missing if there
+   * were none. Their former members keep their history by default: see `formerAccess`.
+   */
+  readonly olderNamespaces?: readonly string[] | undefined
 }
 
 /**

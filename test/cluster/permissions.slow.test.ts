@@ -40,6 +40,7 @@ const needs: Partial<Record<Action, string[]>> = {
     ...['update-group', 'dissolve-group', 'decline-group-requests', 'set-group-role'],
     ...['create-webhook', 'list-webhooks', 'remove-webhook']
   ],
+  delete: ['delete-group'],
   find: ['find-groups', 'find-profiles'],
   profile: ['update-profile']
 }

@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs'
+import { SettingsOperator } from '@ringset/operations/operators'
 import { finalizeUpgrade } from '@ringset/operations/roll'
 import { decodeFrame } from '@ringset/protocol/packets'
 import { clusterVersionOf, highestLevel, servingLevel } from '@ringset/routing-table'
@@ -59,6 +60,16 @@ describe.each(upgradable)('version %s', version => {
     bob!.on('message', ({ text }) => texts.push(text))
     await ann!.send({ group: 'team' }, 'after the upgrade')
     await eventually('bob has the new message', 10_000, () => texts.includes('after the upgrade'))
-    expect(await finalizeUpgrade(cluster.cluster.control, async () => {})).toBe(highestLevel)
+    const { control } = cluster.cluster
+    const namespace = { prefix: 'Order-', allow: ['send'] }
+    const declare = (one: object) =>
+      new SettingsOperator(control).set({ 'permissions.namespaces': [one] })
+    if (!isCurrent)
+      await expect(declare({ ...namespace, formerMembers: 'keep' })).rejects.toThrow('finalize')
+    await declare(namespace)
+    expect(await finalizeUpgrade(control, async () => {})).toBe(highestLevel)
+    // The former members of this namespace keep their history.
+    const olderNamespaces = (await control.sample()).table?.olderNamespaces
+    expect(olderNamespaces).toEqual(isCurrent ? undefined : ['order-'])
   })
 })

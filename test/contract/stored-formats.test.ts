@@ -939,7 +939,8 @@ const arbiterScript: readonly ArbiterCommand[] = [
   { type: 'suspend', tenant: { id: 'acme', prefix: 'acme-' }, isSuspended: true },
   { type: 'lease', holder: { id: 'a', description: 'b', process: 'c' }, isRelease: false },
   { type: 'level', level: 10 },
-  { type: 'leak', id: 'abcdef012345', sinceMs: 9_000 }
+  { type: 'leak', id: 'abcdef012345', sinceMs: 9_000 },
+  { type: 'levelWithNamespaces', level: 12, namespaces: ['order-'] }
 ]
 
 /**

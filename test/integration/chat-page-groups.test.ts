@@ -281,8 +281,8 @@ describe('four people on the chat page', () => {
     await bob.sees('ann made you the owner')
     await ann.choose('Leave group', 'Leave')
     await ann.sees('You are no longer in this group')
-    await bob.choose('Members and settings', 'Delete group', 'Delete')
-    await cleo.sees('This group was deleted')
+    await bob.choose('Members and settings', 'Dissolve group', 'Dissolve')
+    await cleo.sees('This group was dissolved')
   })
 
   it('talk in a room', async () => {

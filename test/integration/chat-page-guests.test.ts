@@ -290,8 +290,8 @@ it('an owner is told that a group with only a guest left will be deleted', async
   await ann.choose('Members and settings', 'Leave group')
   await ann.dialog.getByText('The group will be deleted for everyone').waitFor()
   await ann.choose('Leave')
-  await ann.sees('You left, and the group was deleted')
-  await ann.sees('This group was deleted.')
+  await ann.sees('You left, and the group was dissolved')
+  await ann.sees('This group was dissolved.')
 })
 
 it('a member downloads the same data as the operator exports', async () => {

@@ -174,5 +174,6 @@ export const isolationCalls: Record<string, (survivors: Survivors) => Promise<vo
     await api('list-groups')
     await atBothPorts({ api, atEntry }, owner, token)('find-groups', { text: 'club' })
     await api('dissolve-group', { group })
+    await api('delete-group', { group })
   }
 }

@@ -66,7 +66,7 @@ const linksHeader = 'user,link,expires\n'
 export function withReplayOptions(command: Command): Command {
   const deletions = new Option(
     '--deletions <what>',
-    'whether to replay later recalls, edits, dissolutions and erasures (default: ask)'
+    'whether to replay later recalls, edits, erasures, and dissolved or deleted groups (default: ask)'
   )
   const reset = new Option('--reset-passwords <whose>', 'also delete these passwords')
   return command

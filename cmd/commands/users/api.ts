@@ -24,6 +24,7 @@ type Body = Record<string, unknown>
 
 const destructiveMethods: readonly string[] = [
   'deleteBot',
+  'deleteGroup',
   'dissolveGroup',
   'eraseUser',
   'recallMessage'

@@ -95,6 +95,12 @@ export function configureGroup(command: Command): void {
     name => `This dissolves the group ${name} permanently, for all its members.`
   )
   onChange(dissolving, group => group.dissolve())
+  const deleting = subcommand(command, 'delete <name>', 'delete a group and its messages', 'team')
+  destructive(
+    deleting,
+    name => `This deletes the group ${name} permanently, with all its messages and files.`
+  )
+  onChange(deleting, group => group.delete())
 }
 
 function configureReads(command: Command): void {

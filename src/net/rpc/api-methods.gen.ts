@@ -83,6 +83,7 @@ export const apiMethodPaths = {
   createGroupInvitation: '/ringset.api.v1.ServerApi/CreateGroupInvitation',
   revokeGroupInvitation: '/ringset.api.v1.ServerApi/RevokeGroupInvitation',
   dissolveGroup: '/ringset.api.v1.ServerApi/DissolveGroup',
+  deleteGroup: '/ringset.api.v1.ServerApi/DeleteGroup',
   listCalls: '/ringset.api.v1.ServerApi/ListCalls',
   getCallServers: '/ringset.api.v1.ServerApi/GetCallServers',
   endCall: '/ringset.api.v1.ServerApi/EndCall',

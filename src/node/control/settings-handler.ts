@@ -7,6 +7,7 @@ import {
   checkSettable,
   idleChanges,
   isDeployment,
+  policyOf,
   settableFields,
   settingOf,
   valueIn,
@@ -20,7 +21,15 @@ import {
   listChanges,
   subjectOfItem
 } from '@ringset/protocol/records'
-import { type Setting, type Settings, tableLimits, validSettings } from '@ringset/routing-table'
+import {
+  featureLevels,
+  hasLevel,
+  type Setting,
+  type Settings,
+  tableLimits,
+  validSettings
+} from '@ringset/routing-table'
+import type { Policy } from '@ringset/routing-table/access'
 import type { NodeParts } from '../node-parts.ts'
 import { refuseDeletion } from './deleting-settings.ts'
 
@@ -123,6 +132,12 @@ function mustTakeEffect({ settings, keeper }: NodeParts, next: ClusterConfig): v
   const faults = idleChanges(config, next, keeper.view().table)
   const lockout = isDeployment(file) && proxyLockout(config, next)
   if (lockout) faults.push(lockout)
+  // A node of the previous release would ignore the whole setting, and so allow everything.
+  const isNew = ({ allow, formerMembers }: Policy[number]) =>
+    formerMembers || allow.includes('delete')
+  if (!hasLevel(keeper.view().table, featureLevels.formerMembers) && policyOf(next).some(isNew)) {
+    faults.push('`formerMembers` and the action `delete` need `ringset upgrade --finalize`')
+  }
   for (const name of isDeployment(file) ? changedFields(config, next) : []) {
     if (name === 'entry.publicUrl' && next.entry.publicUrl !== file.entry.publicUrl) {
       faults.push(

@@ -221,11 +221,13 @@ export const settingsPatch = settingsRecord<SettingsPatch>(
  * | `remove` of a back end | also `untilMs` | keeps even users out who never were members |
  * | `mute` | `uids`, `untilMs` | 0 ends it |
  * | `dissolve` | | |
+ * | `delete` | | its event is a `dissolve` with `deletedSettings` |
+ * | `delete` of a back end | also `untilMs` | if the group does not exist, retires its name |
  * | `decline` | `uids` | refuses their requests |
  * | `invite` | `invite`, `untilMs` | replaces the invitation; an empty code revokes it. No event |
  * | `request` | | only in events |
  */
-export const groupActions = [
+const eventActions = [
   'create',
   'update',
   'add',
@@ -239,6 +241,7 @@ export const groupActions = [
   'invite',
   'request'
 ] as const
+export const groupActions = [...eventActions, 'delete'] as const
 
 const changeFields = {
   uids: list(uid, groupLimits.changeUsers + 1),
@@ -253,7 +256,7 @@ const changeFields = {
  */
 const sentChange = record(
   {
-    action: oneOf<string[]>([...groupActions, 'create+', 'update+']),
+    action: oneOf<string[]>([...eventActions, 'create+', 'update+', 'delete']),
     ...changeFields,
     invite: inviteCode
   },
@@ -285,7 +288,7 @@ export const blankChange: Omit<GroupChange, 'action'> = {
  * is dissolved.
  */
 export const groupEvent = record(
-  { action: oneOf(groupActions, 'update'), ...changeFields, owner: uid, title },
+  { action: oneOf(eventActions, 'update'), ...changeFields, owner: uid, title },
   'groupEvent'
 )
 export type GroupEvent = ValueOf<typeof groupEvent>

@@ -134,7 +134,8 @@ const appended = struct({
 })
 /**
  * With `copy`, reads the copy in `uid`'s set instead of the session's home. With `received`, reads
- * only the periods in which the user was a member, as SYNC does.
+ * only the periods in which the user was a member, as SYNC does. `withOwn` is for exports: it adds
+ * the user's own messages from memberships whose history the user has lost.
  */
 const historyRange = struct({
   uid,
@@ -143,7 +144,8 @@ const historyRange = struct({
   limit: uint(),
   copy: bool(),
   received: added(optional(bool()), undefined),
-  staged: stagedBase
+  staged: stagedBase,
+  withOwn: added(optional(bool()), undefined)
 })
 /**
  * Asks what a device has missed since its cursors. The fields shared with the client's PING are

@@ -71,6 +71,7 @@ export const slotKinds = [
   'invitation',
   'membership',
   'dissolution',
+  'groupDeletion',
   'roomBan',
   'credential',
   'linkUses',

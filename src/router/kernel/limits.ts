@@ -1,5 +1,6 @@
 import type { DeviceClass, Policies } from '@ringset/protocol'
 import { groupLimits } from '@ringset/protocol/packets'
+import { openPolicy, type Policy } from '@ringset/routing-table/access'
 
 /** The `retention` section of the configuration. */
 export interface RetentionSettings extends Policies {
@@ -32,6 +33,8 @@ export interface RouterLimits {
   readonly hasTeamPresence: boolean
   /** Whether users can reach only the users, groups and rooms of their own tenant. */
   readonly isolatesTenants: boolean
+  /** The namespaces, which decide what former members may read. */
+  readonly policy: Policy
   /** The maximum total size of one user's stored messages. 0 means no limit. */
   readonly storedBytesPerUser: number
   readonly retention: RetentionSettings
@@ -108,6 +111,7 @@ export const defaultRouterLimits: RouterLimits = {
   refusesUnknownUsers: false,
   hasTeamPresence: false,
   isolatesTenants: false,
+  policy: openPolicy,
   storedBytesPerUser: 0,
   retention: {
     maxAgeMs: 0,

@@ -2,6 +2,8 @@
 
 import { RingsetError } from '@ringset/base'
 import { foldName } from '@ringset/base/input'
+import { featureLevels, hasLevel } from '../feature-level.ts'
+import type { RoutingTable } from '../table.ts'
 
 /** See docs/build/marketplace.md. */
 export const actions = [
@@ -16,7 +18,8 @@ export const actions = [
   'manage',
   'presence',
   'find',
-  'profile'
+  'profile',
+  'delete'
 ] as const
 export type Action = (typeof actions)[number]
 
@@ -27,6 +30,8 @@ export interface Rule {
   readonly allow: readonly Action[]
   /** How a refusal names the rule. */
   readonly name: string
+  /** What the former members of these groups may read, if the rule says so. */
+  readonly formerMembers?: 'keep' | 'nothing' | undefined
 }
 
 /**
@@ -34,8 +39,13 @@ export interface Rule {
  */
 export type Policy = readonly Rule[]
 
-/** Every action except `presence`, which is unsafe where users can add each other to groups. */
-export const allActions: readonly Action[] = actions.filter(action => action !== 'presence')
+/**
+ * Every action except `presence`, which is unsafe where users can add each other to groups, and
+ * `delete`, which destroys the messages of other users.
+ */
+export const allActions: readonly Action[] = actions.filter(
+  action => action !== 'presence' && action !== 'delete'
+)
 
 export const openPolicy: Policy = [{ prefix: '', allow: allActions, name: 'permissions.default' }]
 
@@ -53,6 +63,21 @@ function ruleFor(policy: Policy, name: string): Rule {
 
 export function allows(policy: Policy, action: Action, name: string): boolean {
   return ruleFor(policy, name).allow.includes(action)
+}
+
+/**
+ * Returns what the former members of a group may read, unless the group decides that itself.
+ * `auto` means that guests keep nothing, and other users keep what they could read.
+ */
+export function formerAccess(
+  policy: Policy,
+  table: Pick<RoutingTable, 'level' | 'olderNamespaces'>,
+  name: string
+): 'keep' | 'nothing' | 'auto' {
+  const { prefix, formerMembers } = ruleFor(policy, name)
+  if (formerMembers !== undefined) return formerMembers
+  if (prefix === '' || !hasLevel(table, featureLevels.formerMembers)) return 'auto'
+  return table.olderNamespaces?.includes(prefix) ? 'auto' : 'nothing'
 }
 
 /** Returns an error that names the action and the rule, unless the policy allows the action. */

@@ -43,6 +43,7 @@ export {
   allActions,
   allows,
   foldPrefix,
+  formerAccess,
   openPolicy,
   type Policy
 } from '../access/policy.ts'

@@ -8,6 +8,7 @@ export {
   drainedZoneField,
   encodeTable,
   hasSameContent,
+  namespacesField,
   peekTable,
   settingsField
 } from '../table-codec.ts'

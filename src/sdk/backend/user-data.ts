@@ -138,7 +138,7 @@ async function readMessages(
       if (count >= pageMessages || bytes >= pageBytes) {
         return { messages, isPartial, place: `${index + i}/${from}` }
       }
-      const range = { uid, session, from, limit: pageMessages, copy: false }
+      const range = { uid, session, from, limit: pageMessages, copy: false, withOwn: true }
       const atHome = await calls.call(routingKey, 'HISTORY_READ', range).catch(ignoreOutage)
       const page = atHome ?? (await calls.call(uid, 'HISTORY_READ', { ...range, copy: true }))
       isPartial ||= atHome === undefined

@@ -197,6 +197,11 @@ export interface ClientEvents {
    * Changes during an outage or without a connection are reported afterwards.
    */
   conversation: Conversation
+  /**
+   * Emitted when a listed conversation leaves the list: its group was deleted, or the user has left
+   * the group and keeps nothing of it. Remove whatever the application shows or stores of it.
+   */
+  unlisted: { readonly session: string }
 }
 
 /** A message for `sendAll`. */

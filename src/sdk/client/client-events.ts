@@ -52,7 +52,8 @@ const names: Readonly<Record<keyof ClientEvents, true>> = {
   signal: true,
   presence: true,
   visibility: true,
-  conversation: true
+  conversation: true,
+  unlisted: true
 }
 /** Listeners for these events consume messages even if `message` has no listener. */
 const eventsOfMessages = [
@@ -64,7 +65,8 @@ const eventsOfMessages = [
   'disappearance',
   'skip',
   'gap',
-  'conversation'
+  'conversation',
+  'unlisted'
 ]
 /** The maximum notifications per thread that a summary triggers. The newest replies are used. */
 const notifiedReplies = 20

@@ -39,7 +39,8 @@ const needs: Record<string, Action> = {
   ...Object.fromEntries(groupActions.map(action => [`GROUP_CHANGE ${action}`, 'manage'])),
   'GROUP_CHANGE create': 'create',
   'GROUP_CHANGE join': 'join',
-  'GROUP_CHANGE leave': 'leave'
+  'GROUP_CHANGE leave': 'leave',
+  'GROUP_CHANGE delete': 'delete'
 }
 
 /** Every variant of every packet that a client can send after CONNECTED, by name. */

@@ -507,7 +507,8 @@ describe('a call with a token', () => {
       'unmute-group-members': { uids },
       'create-group-invitation': {},
       'revoke-group-invitation': {},
-      'dissolve-group': {}
+      'dissolve-group': {},
+      'delete-group': {}
     })) {
       for (const user of [jon, kim])
         expect((await user.call(method, { group, ...request })).code, method).toMatch(refused)

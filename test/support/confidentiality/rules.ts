@@ -80,7 +80,8 @@ export const decidesAccess: Record<GroupChoice, boolean> = {
   posting: false,
   adding: false,
   alerting: false,
-  slowMode: false
+  slowMode: false,
+  formerMembers: false
 }
 
 const isOpen = ({ settings, isDissolved }: Place): boolean =>

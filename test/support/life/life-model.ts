@@ -1,5 +1,6 @@
 import { type BasicClient, Files, type Message } from '@ringset/sdk/internal/client'
 import { expect } from 'vitest'
+import type { CaseGroup } from './life-groups.ts'
 import { expectImported, type Imported } from './life-imports.ts'
 
 /** An acknowledged message. Its attachment contains its original text. */
@@ -20,6 +21,8 @@ export interface Model {
   gaps: readonly { readonly session: string; readonly from: number; readonly to: number }[]
   /** A member of the group who can be erased. */
   guest: string
+  /** The last of these groups has not ended yet. */
+  readonly cases: CaseGroup[]
   sets: string[]
   readonly imported: Imported
   /** See `LifeOfBots`. */

@@ -8,6 +8,7 @@ import { Files } from '@ringset/sdk/internal/client'
 import { expect } from 'vitest'
 import { PgBouncer, Postgres, WebhookReceiver } from '../receivers.ts'
 import { LifeOfBots } from './life-bots.ts'
+import { createCase, endCase, expectEnded } from './life-groups.ts'
 import { importNext } from './life-imports.ts'
 import { expectModel, isLost, type Model, type Sent, wholeHistory } from './life-model.ts'
 import { Site, withinMs } from './site.ts'
@@ -26,6 +27,8 @@ export const lifeEvents = [
   'tryTenant',
   'importExport',
   'eraseGuest',
+  'deleteGroup',
+  'removeMember',
   'kill'
 ] as const
 
@@ -47,6 +50,7 @@ export class Life {
   #model: Model = {
     sent: [],
     gaps: [],
+    cases: [],
     guest: 'guest',
     sets: ['s1', 's2'],
     imported: { exports: 0, messages: [] },
@@ -76,6 +80,7 @@ export class Life {
     const atMs = Date.now() + 86_400_000
     await new Schedule(await this.#site.client('ann')).send(team, 'tomorrow', { atMs })
     this.#scheduledAt = this.#site
+    await this.#addCase()
     await this.chat()
     await this.importExport()
     await this.check()
@@ -142,6 +147,8 @@ export class Life {
     }
     await expectModel(this.#model, await this.#site.client('ann'))
     await this.#bots.check()
+    for (const group of this.#model.cases)
+      await expectEnded(this.#site, group, () => this.#stored())
     await this.#checkSchedule(this.#site)
     expect(JSON.stringify(this.#webhook.events)).not.toContain('stray')
     expect(
@@ -245,6 +252,18 @@ export class Life {
     await (await this.#site.client('ann')).group('team').add([model.guest])
   }
 
+  /** Deletes a group, which the last backup and the copy of the archive may still have. */
+  async deleteGroup(): Promise<void> {
+    await endCase(this.#site, this.#model.cases.at(-1)!, 'deleted')
+    await this.#addCase()
+  }
+
+  /** Removes a member from a group whose former members keep nothing. */
+  async removeMember(): Promise<void> {
+    await endCase(this.#site, this.#model.cases.at(-1)!, 'removed')
+    await this.#addCase()
+  }
+
   /** Kills nodes while the last messages are in flight to the sinks. */
   async kill(): Promise<void> {
     await this.chat()
@@ -267,6 +286,20 @@ export class Life {
     expect(items.map(({ content, error }) => [content.text, error])).toEqual([
       ['tomorrow', site === this.#scheduledAt ? undefined : 'SCHEDULE_RESTORED']
     ])
+  }
+
+  async #addCase(): Promise<void> {
+    this.#model.cases.push(await createCase(this.#site, `case${this.#names++}x`))
+  }
+
+  /** The rows of the archive, and the names of the stored files. */
+  async #stored(): Promise<string> {
+    const rows = await this.#postgres.query(
+      ['messages', 'abandoned_messages']
+        .map(table => `SELECT encode(encoded, 'escape') FROM ringset.${table}`)
+        .join(' UNION ')
+    )
+    return JSON.stringify([rows, readdirSync(this.#filesFolder, { recursive: true })])
   }
 
   #pick<T>(items: readonly T[]): T {

@@ -414,6 +414,14 @@ const groupKinds: Record<string, GrantKind> = {
     end: ({ api }) => api.dissolveGroup({ group }),
     isIntact: async ({ api }) => (await api.getGroup({ group })).memberCount === 2
   })),
+  'group-deletion': inGroup(ofRoster, async (site, group) => {
+    await site.api.updateGroup({ group, settings: { title: 'a secret' } })
+    return {
+      use: ({ api }) => api.getGroup({ group }),
+      end: ({ api }) => api.deleteGroup({ group }),
+      isIntact: async () => true
+    }
+  }),
   ownership: inGroup(ofRoster, async (_, group) => ({
     use: async ({ api }) => (await api.getGroup({ group })).owner === 'owner',
     async end({ api }) {

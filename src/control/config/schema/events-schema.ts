@@ -175,6 +175,7 @@ export const eventTypes = [
   'reaction.added',
   'reaction.removed',
   'group.changed',
+  'group.deleted',
   'conversation.read',
   'conversation.interrupted',
   'conversation.expired',

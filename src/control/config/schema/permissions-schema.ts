@@ -23,7 +23,12 @@ const namespace = z.strictObject({
   }),
   allow: z
     .array(withNote(z.enum(actions).exclude(['find', 'profile']), allowed))
-    .max(actions.length)
+    .max(actions.length),
+  formerMembers: withNote(z.enum(['keep', 'nothing']).optional(), {
+    about:
+      "What users may read of the namespace's groups [after they have left](../reference/rules.md#former-members), unless the group decides. The default is `nothing`. In a namespace that was declared before cluster version 6.0, it is `keep`, except for guests.",
+    tradeOff: 'A change also applies to those who have left earlier.'
+  })
 })
 
 export const permissions = z.strictObject({
@@ -34,7 +39,7 @@ export const permissions = z.strictObject({
     {
       about:
         'The [actions](../build/marketplace.md#permissions) that users may take outside the namespaces, and in direct conversations: a list, or `all`. `auto` allows nothing once a namespace is declared. Until then it acts as `all`, but without `find` under `entry.signIn: none`.',
-      tradeOff: '`all` does not include `presence`.'
+      tradeOff: '`all` does not include `presence` and `delete`.'
     }
   ),
   namespaces: z.array(namespace).max(100).default([])
@@ -60,9 +65,9 @@ function defaultOf({ permissions, entry }: PolicyConfig): [readonly Action[], st
 export function policyOf(config: PolicyConfig): Policy {
   const [allow, reason] = defaultOf(config)
   const found: Action[] = config.directory.search === true ? ['find'] : []
-  const namespaces = config.permissions.namespaces.map(({ prefix, allow }) => ({
+  const namespaces = config.permissions.namespaces.map(({ prefix, ...rule }) => ({
     prefix: foldPrefix(prefix),
-    allow,
+    ...rule,
     name: `the namespace "${prefix}"`
   }))
   return [

@@ -61,6 +61,7 @@ const conversationRefusals = [
   'USER_BLOCKED',
   'USER_UNKNOWN',
   'GROUP_DISSOLVED',
+  'GROUP_NOT_FOUND',
   'GROUP_ARCHIVED',
   'GROUP_FULL',
   'GROUP_EXISTS'

@@ -44,7 +44,13 @@ export interface MissedRevocations {
   readonly copies: Log
 }
 
-const deletionKinds: readonly RevocationKind[] = ['recall', 'edit', 'dissolution', 'erasure']
+const deletionKinds: readonly RevocationKind[] = [
+  'recall',
+  'edit',
+  'dissolution',
+  'groupDeletion',
+  'erasure'
+]
 
 /** Whether a replay deletes data, and so needs separate confirmation. */
 export const isDeletion = ({ kind }: { kind: RevocationKind }): boolean =>

@@ -31,7 +31,7 @@ import { type Held, itemsOf, remainingAccess, ruleOf } from './remaining-access.
 export interface ReplayChoices {
   /** The wall-clock cut-off time. Later records are not replayed. */
   readonly untilMs?: number | undefined
-  /** Whether recalls, dissolutions and erasures are replayed. */
+  /** Whether the changes for which `isDeletion` holds are replayed. */
   readonly deletions?: 'replay' | 'skip' | undefined
   /**
    * If true, the sources may have been forged, so they are not trusted to be complete for any

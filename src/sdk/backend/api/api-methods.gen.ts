@@ -82,6 +82,7 @@ export const apiMethods = {
   createGroupInvitation: { path: '/v1/create-group-invitation', hasKey: true, isRepeatable: false },
   revokeGroupInvitation: { path: '/v1/revoke-group-invitation', hasKey: true, isRepeatable: true },
   dissolveGroup: { path: '/v1/dissolve-group', hasKey: true, isRepeatable: true },
+  deleteGroup: { path: '/v1/delete-group', hasKey: true, isRepeatable: true },
   listCalls: { path: '/v1/list-calls', hasKey: false, isRepeatable: true },
   getCallServers: { path: '/v1/get-call-servers', hasKey: false, isRepeatable: true },
   endCall: { path: '/v1/end-call', hasKey: true, isRepeatable: false },

@@ -1771,6 +1771,8 @@ export interface GroupSettings {
   readonly reading?: 'members' | 'anyone' | undefined
   /** The application's data, at most 1,024 bytes of JSON. Only a back end can set it, and a new value replaces the whole object. Members see it. Erasing a user does not change it. */
   readonly data?: Readonly<Record<string, unknown>> | undefined
+  /** What a user may read after leaving or being removed: what was readable before, or nothing. With `auto` (default), the group's namespace decides, and guests keep nothing. */
+  readonly formerMembers?: 'auto' | 'keep' | 'nothing' | undefined
 }
 
 /** A new group. */
@@ -2631,6 +2633,8 @@ export interface Methods<Options> {
   readonly revokeGroupInvitation: (request: GroupRequest, options?: Options) => Promise<GroupChange>
   /** Dissolves a group. Its members can still read their history. Needs the scope `groups:write`. A user can call it. */
   readonly dissolveGroup: (request: GroupRequest, options?: Options) => Promise<GroupChange>
+  /** Deletes a group with its messages, files, title and data, also from the archive and from devices. This cannot be undone, and the name is never reused. A user must own the group, and needs the action `delete`. Needs the scope `groups:write`. A user can call it. */
+  readonly deleteGroup: (request: GroupRequest, options?: Options) => Promise<GroupChange>
   /** Lists the running calls, conferences and live streams. Needs the scope `calls:read`. */
   readonly listCalls: (request?: ListCallsRequest, options?: Options) => Promise<ListCallsResponse>
   /** Returns the state of the media servers, and a credential with which to test TURN. Not for a key with a tenant. Needs the scope `calls:write`. */

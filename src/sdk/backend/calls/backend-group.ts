@@ -48,6 +48,7 @@ const optionsAt: {
   invite: 0,
   revokeInvitation: 0,
   dissolve: 0,
+  delete: 0,
   readBy: 1,
   receipts: 0
 }

@@ -26,7 +26,7 @@ import type { Call } from '../calls.ts'
 import { conversationRange } from '../client-arguments.ts'
 import type { Emitter } from '../emitter.ts'
 import type { GroupEvent } from '../groups/group-api.ts'
-import { groupEventOf, summaryAfter } from '../groups/group-state.ts'
+import { endsMembership, groupEventOf, summaryAfter } from '../groups/group-state.ts'
 import type { ShownGroups } from '../groups/shown-groups.ts'
 import type { SavedState } from '../store/saved-state.ts'
 import type { StoredValues } from '../store/store.ts'
@@ -366,6 +366,14 @@ export class Conversations {
       return
     }
     const entry = this.#entry(session)
+    const event = groupEventOf(session, message)
+    if (event?.isDeleted) {
+      entry.isDeleted = true
+      this.#unlist(session)
+    }
+    if (entry.isDeleted) return
+    if (entry.reported !== '' && event && endsMembership(event, this.#options.uid()))
+      void this.#unlistIfGone(session, message.msgid)
     const isNew = listsAll && (!entry.isShown || entry.reported === '')
     // The first messages from a blocked user must not make a conversation appear.
     if (isNew && message.header?.kind === messageKinds.hidden) return
@@ -416,7 +424,12 @@ export class Conversations {
   }
 
   get #listsAll(): boolean {
-    return this.#observer !== undefined || this.#options.events.hasListener('conversation')
+    const { events } = this.#options
+    return (
+      this.#observer !== undefined ||
+      events.hasListener('conversation') ||
+      events.hasListener('unlisted')
+    )
   }
 
   #entry(session: string): KnownConversation {
@@ -482,17 +495,29 @@ export class Conversations {
     this.#pass = undefined
     for (const [session, one] of this.#outdatedEntries) {
       if (!isWanted(one)) break
-      if (++one.misses >= missesMax) this.#giveUp(session)
+      if (++one.misses >= missesMax) this.#unlist(session)
       else this.#retryAtMs = this.#options.clock.nowMs() + retryDelayMs(one.misses)
     }
   }
 
-  /** Gives up on a session that is missing from the list, so that the store drops it. */
-  #giveUp(session: string): void {
+  /** Asks whether a group that the user has left with the event `msgid` is still in the list. */
+  async #unlistIfGone(session: string, msgid: number): Promise<void> {
+    const { call, uid } = this.#options
+    const request = { uid: uid(), limit: 1, after: '', sessions: [session] }
+    const page = await call('CONVERSATIONS', request, {}).catch(() => this.invalidate(session))
+    const hasRejoined = this.#entry(session).latestMsgid > msgid
+    if (page?.conversations.length === 0 && !hasRejoined) this.#unlist(session)
+  }
+
+  /** Forgets a conversation that the list no longer has. The store then drops it too. */
+  #unlist(session: string): void {
+    const entry = this.#entry(session)
+    const wasReported = entry.reported !== ''
     this.#outdatedEntries.delete(session)
-    if (this.#observer === undefined) return
-    this.#entry(session).isShown = false
-    this.#observer(session)
+    this.#entriesWithMessage.delete(entry)
+    Object.assign(entry, { isShown: false, reported: '', message: undefined, group: undefined })
+    this.#observer?.(session)
+    if (wasReported) this.#options.events.emit('unlisted', { session })
   }
 
   /** @param request the sequence number of the list request that returned the entry. */

@@ -40,6 +40,8 @@ export class KnownConversation {
   sentTo = 0
   /** Whether the application has listed the conversation, or expects an event for it. */
   isShown = false
+  /** Whether the group was deleted. Its remaining notices must not list it again. */
+  isDeleted = false
   /**
    * What was last reported to the application: a summary of the conversation, and the user's own
    * cursor.

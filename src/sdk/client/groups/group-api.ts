@@ -105,6 +105,8 @@ export interface GroupEvent {
   /** The owner and the title after the change. */
   readonly owner: string
   readonly title: string
+  /** For `dissolve`: true if the group was deleted, with all its messages. */
+  readonly isDeleted?: true
 }
 
 /** The result of a change. `changed` is false if the group was already in that state. */
@@ -241,6 +243,13 @@ export interface Group {
    * @throws NOT_OWNER
    */
   dissolve(options?: CallOptions): Promise<GroupResult>
+  /**
+   * Deletes the group with all its messages and files, for all members. This cannot be undone, and
+   * the name is never reused. A user must own the group, and needs the action `delete`, which
+   * `permissions` does not allow by default.
+   * @throws NOT_OWNER, FORBIDDEN
+   */
+  delete(options?: CallOptions): Promise<GroupResult>
   /** Returns which members have read a message. Available in groups of up to 100 members. */
   readBy(
     msgid: number,

@@ -1,4 +1,4 @@
-import { parseSession } from '@ringset/protocol'
+import { isDeleted, parseSession } from '@ringset/protocol'
 import type { Summary } from '@ringset/protocol/content'
 import {
   decodeGroupEvent,
@@ -47,8 +47,10 @@ export function groupEventOf(session: string, message: Message): GroupEvent | un
     const group = parseSession(session).routingKey
     const event = decodeGroupEvent(body)
     const changed = Object.entries(event.settings).filter(([, value]) => value !== undefined)
-    const settings = Object.fromEntries(changed)
-    return { session, group, msgid, from, atMs, ...event, settings } as GroupEvent
+    const details = isDeleted(event.settings)
+      ? { settings: { title: '', description: '' }, isDeleted: true }
+      : { settings: Object.fromEntries(changed) }
+    return { session, group, msgid, from, atMs, ...event, ...details } as GroupEvent
   } catch {
     return undefined
   }
@@ -57,6 +59,11 @@ export function groupEventOf(session: string, message: Message): GroupEvent | un
 /** Whether the user joins or leaves with this event. */
 export function changesMembership(event: GroupEvent, uid: string): boolean {
   return statesAfter[event.action] !== undefined && event.uids.includes(uid)
+}
+
+/** Whether the user leaves or is removed with this event. */
+export function endsMembership({ action, uids }: GroupEvent, uid: string): boolean {
+  return (action === 'leave' || action === 'remove') && uids.includes(uid)
 }
 
 export function sortedMembers(members: Iterable<GroupMember>): GroupMember[] {
@@ -71,12 +78,12 @@ export function summaryAfter<T extends GroupSummary>(group: T, event: GroupEvent
   const { action, uids, title } = event
   const state = statesAfter[action]
   const isLastLeave = action === 'leave' && event.owner === ''
-  const hasLeft = uids.includes(uid) && (state === 'left' || state === 'removed')
+  const losesData = endsMembership(event, uid) || event.isDeleted
   return {
     ...group,
     ...(event.settings.joining && { joining: event.settings.joining }),
     ...(event.settings.data && { data: event.settings.data }),
-    ...(group.data && hasLeft && { data: undefined }),
+    ...(group.data && losesData && { data: undefined }),
     title,
     memberCount: Math.max(group.memberCount + memberCountChange(event), 0),
     dissolved: group.dissolved || action === 'dissolve' || isLastLeave,

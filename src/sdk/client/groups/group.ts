@@ -215,6 +215,10 @@ export class GroupHandle implements Group {
     return this.#change({ action: 'dissolve' }, options)
   }
 
+  delete(options?: CallOptions): Promise<GroupResult> {
+    return this.#change({ action: 'delete' }, options)
+  }
+
   async readBy(given: number, options: CallOptions = {}): ReturnType<Group['readBy']> {
     const msgid = integer(1)(given, 'readBy.msgid')
     const { read, unread } = await this.#call('READ_BY', { session: this.session, msgid }, options)

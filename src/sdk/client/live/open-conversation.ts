@@ -23,7 +23,7 @@ import {
 } from '../conversations/page-before.ts'
 import { endOfLifeMs, removedBy } from '../conversations/retention.ts'
 import type { Group, GroupInfo } from '../groups/group-api.ts'
-import { changesMembership, groupEventOf } from '../groups/group-state.ts'
+import { changesMembership, endsMembership, groupEventOf } from '../groups/group-state.ts'
 import type { FollowedThread } from '../message-api.ts'
 import type { UnsentItems } from '../sending/unsent-items.ts'
 import type { MessageStore } from '../store/message-store.ts'
@@ -490,6 +490,8 @@ export class OpenConversation {
     const event = groupEventOf(this.#session, message)
     if (event === undefined) return
     this.group?.received(event, uid)
+    // The user may have lost the history, which only the cluster knows.
+    if (isNew && (endsMembership(event, uid) || event.isDeleted)) this.#readAgain()
     // After joining, the user may have access to more history, and has missed the updates made
     // while not a member.
     const joins = event.action === 'create' || event.action === 'add' || event.action === 'join'

@@ -21,7 +21,7 @@ import {
 import { withoutContent } from '../conversations/retention.ts'
 import type { Emitter } from '../emitter.ts'
 import type { GroupInfo } from '../groups/group-api.ts'
-import { changesMembership, groupEventOf } from '../groups/group-state.ts'
+import { changesMembership, endsMembership, groupEventOf } from '../groups/group-state.ts'
 import { continues, isItem, timelineLimits } from '../live/timeline.ts'
 import type { DeviceEnv } from '../platform.ts'
 import { ReceivedMessage } from '../receiving/received-message.ts'
@@ -249,8 +249,7 @@ export class MessageStore implements Copies {
       if (arrivals.push(message) > arrivalsMax) reads!.delete(arrivals)
     }
     const event = groupEventOf(session, message)
-    const hasLeft =
-      event && ['leave', 'remove'].includes(event.action) && event.uids.includes(uid())
+    const hasLeft = event && endsMembership(event, uid())
     if (hasLeft || event?.action === 'dissolve') this.#lost.delete(session)
     const expiry = expiryIn(message)
     const deletedTo =

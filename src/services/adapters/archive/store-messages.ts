@@ -1,7 +1,8 @@
-import { isBreak, lastBefore } from '@ringset/protocol'
+import { isBreak, isDeleted, lastBefore } from '@ringset/protocol'
 import { decodeMessage, isRecalled } from '@ringset/protocol/content'
 import {
   type Disappearance,
+  decodeGroupEvent,
   disappearanceIn,
   expiryIn,
   messageKinds
@@ -40,6 +41,7 @@ export async function storeMessages(sql: Sql, rows: readonly Decoded[]): Promise
   }
   await eraseTargets(sql, rows)
   await deleteDisappeared(sql, rows)
+  await deleteAbandoned(sql, rows)
   const skipped = rows
     .filter(({ message }) => isBreak(message))
     .map(({ session, message }) => ({
@@ -152,6 +154,17 @@ async function deleteDisappeared(sql: Sql, rows: readonly Decoded[]): Promise<vo
   if (ranges.size === 0) return
   while (!(await deleteSome(sql, [...ranges.values()])));
   await recordDeletions(sql, [...ranges.values()])
+}
+
+/** Deletes the messages of deleted groups that a restore or a recovery has set aside. */
+async function deleteAbandoned(sql: Sql, rows: readonly Decoded[]): Promise<void> {
+  const deleted = rows.filter(
+    ({ message: { header, body } }) =>
+      header?.kind === messageKinds.membership && isDeleted(decodeGroupEvent(body).settings)
+  )
+  if (deleted.length === 0) return
+  const sessions = deleted.map(({ session }) => session)
+  await sql('DELETE FROM abandoned_messages WHERE conversation = ANY ($1)', [sessions])
 }
 
 function afterTimer(row: Decoded, timer: Pick<Disappearance, 'first' | 'last'>): Decoded {

@@ -21,7 +21,15 @@ const ofNewGroup = ({ name }: Given) => ({ group: name })
 const newMember = ({ group, name }: Given) => ({ group, uids: [name] })
 
 /** The settings that decide who can enter a group, read it, and write to it. */
-const accessSettings = ['joining', 'adding', 'history', 'reading', 'posting', 'status'] as const
+const accessSettings = [
+  'joining',
+  'adding',
+  'history',
+  'reading',
+  'posting',
+  'status',
+  'formerMembers'
+] as const
 
 const statusChanges: Record<string, { verb: string; effect: string } | undefined> = {
   archived: {
@@ -277,5 +285,22 @@ export const groupMethods = {
     example: { after: 'createGroup', request: ofNewGroup },
     audit: { of: 'all', title: ({ group }) => `Dissolve group ${group}` },
     run: (request, call) => groupOf(request, call).dissolve()
+  },
+  deleteGroup: {
+    callers: ['user'],
+    reveals: 'conversation',
+    names: { group: 'group' },
+    retry: 'routers',
+    paging: 'none',
+    example: { after: 'createGroup', request: ofNewGroup },
+    audit: { of: 'all', title: ({ group }) => `Delete group ${group}` },
+    confirmation: {
+      effects: () => [
+        'Deletes its messages and files for all members, also from the archive and from devices.',
+        'This cannot be undone, and its name cannot be used again.'
+      ],
+      result: () => 'The group was deleted.'
+    },
+    run: (request, call) => groupOf(request, call).delete()
   }
 } satisfies Partial<Methods>

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { type EventType, eventTypes, matchesType, type SinkConfig } from '@ringset/control/config'
-import { isBreak, lastBefore, parseSession } from '@ringset/protocol'
+import { isBreak, isDeleted, lastBefore, parseSession } from '@ringset/protocol'
 import {
   decodeMessage,
   decodeShown,
@@ -220,8 +220,11 @@ function describe(message: Message): readonly [EventType, object] | undefined {
     }
     case messageKinds.retention:
       return ['conversation.retention', { from, ...policyIn(message) }]
-    case messageKinds.membership:
-      return ['group.changed', { from, ...decodeGroupEvent(body) }]
+    case messageKinds.membership: {
+      const event = decodeGroupEvent(body)
+      if (isDeleted(event.settings)) return ['group.deleted', { from }]
+      return ['group.changed', { from, ...event }]
+    }
     default:
       return undefined
   }

@@ -5,7 +5,7 @@
  */
 
 import { ignoring, RingsetError } from '@ringset/base'
-import { parseSession } from '@ringset/protocol'
+import { isGroup, parseSession } from '@ringset/protocol'
 import type { ReadState } from '@ringset/protocol/packets'
 import pRetry from 'p-retry'
 import type { ServiceContext } from '../context/context.ts'
@@ -51,7 +51,9 @@ export async function hideWithdrawnGroups(context: ServiceContext, uid: string):
   if ((await context.directory.fullProfile(uid))?.state !== 'invited') return
   if (!(await context.accounts.get(uid))?.isOfNewUser) return
   for await (const { session, role, state } of conversationsOf(context, uid, true)) {
-    if (role === undefined) await leaveAndClear(context, uid, session, state)
+    if (role !== undefined || !isGroup(session)) continue
+    // No device has to learn of the removal, so its event is cleared too. That unlists the group.
+    await clearHistory(context, { uid, session, clearedTo: state?.latest ?? 0 }, state)
   }
 }
 

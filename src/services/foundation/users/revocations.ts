@@ -33,6 +33,7 @@ import { isRetired, retire } from './retired-uids.ts'
 import { revokeCredential } from './revoked-credentials.ts'
 
 type SlotKind = (typeof slotKinds)[number]
+type ChangeFields = Partial<GroupChange> & Pick<GroupChange, 'action'>
 type Executor = (change: AccessChange, context: ServiceContext) => Promise<unknown>
 
 /** These errors mean that the permission does not exist in this history. */
@@ -78,17 +79,20 @@ export async function copyRevocations(
 /**
  * Looks up a change's group. Returns undefined if the name means a different group in this history.
  */
-async function groupOf({ name, createdAtMs }: AccessChange, { asBackend }: ServiceContext) {
-  const session = groupSession(name)
-  const info = await asBackend().request(name, 'GROUP_INFO', { uid: '', session, invite: '' })
-  const change = (fields: Partial<GroupChange> & Pick<GroupChange, 'action'>, uid = '') =>
-    asBackend().request(name, 'GROUP_CHANGE', {
-      uid,
-      session,
-      id: randomInt(1, 2 ** 48),
-      change: { ...blankChange, ...fields }
-    })
+async function groupOf({ name, createdAtMs }: AccessChange, context: ServiceContext) {
+  const request = { uid: '', session: groupSession(name), invite: '' }
+  const info = await context.asBackend().request(name, 'GROUP_INFO', request)
+  const change = (fields: ChangeFields, uid = '') => changeGroup(name, context, fields, uid)
   return info.createdAtMs === createdAtMs ? { ...info, change } : undefined
+}
+
+function changeGroup(name: string, { asBackend }: ServiceContext, fields: ChangeFields, uid = '') {
+  return asBackend().request(name, 'GROUP_CHANGE', {
+    uid,
+    session: groupSession(name),
+    id: randomInt(1, 2 ** 48),
+    change: { ...blankChange, ...fields }
+  })
 }
 
 /** Recalls a message, unless the change is an edit that this history has too. */
@@ -134,6 +138,11 @@ const executors: Record<SlotKind, Executor> = {
   },
   dissolution: async (change, context) =>
     (await groupOf(change, context))?.change({ action: 'dissolve' }),
+  async groupDeletion(change, context) {
+    const isNamesake = await groupOf(change, context).then(group => !group, ifPresent)
+    // With `untilMs`, the name stays taken even if the group was created after the backup.
+    if (!isNamesake) await changeGroup(change.name, context, { action: 'delete', untilMs: 1 })
+  },
   roomBan: ({ name, subject }, { asBackend }) =>
     asBackend().configureRoom(name, { ban: [subject] }),
   credential: revokeCredential,

@@ -607,6 +607,15 @@ export const chinese: Texts = {
       label: '状态',
       values: { active: '使用中', archived: '已归档' },
       events: { active: '恢复了群组', archived: '归档了群组' }
+    },
+    formerMembers: {
+      label: '前成员可以查看',
+      values: { auto: '团队默认设置', keep: '离开前可见的消息', nothing: '不可查看' },
+      events: {
+        auto: '将前成员的查看权限恢复为默认设置',
+        keep: '允许前成员保留历史消息',
+        nothing: '对前成员隐藏了历史消息'
+      }
     }
   },
 

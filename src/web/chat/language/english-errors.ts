@@ -43,7 +43,7 @@ export const englishErrors = {
   FORBIDDEN: 'You do not have permission to do this. Ask an administrator.',
   GROUP_ARCHIVED: 'This group is archived. Ask an admin to reopen it.',
   GROUP_CLOSED: 'You need an invitation to join this group. Ask one of its admins.',
-  GROUP_DISSOLVED: 'This group was deleted. Create a new group to continue.',
+  GROUP_DISSOLVED: 'This group was dissolved. Create a new group to continue.',
   GROUP_EXISTS: 'This name is taken. Choose another one.',
   GROUP_FULL: 'This group is full. Ask an admin to make room.',
   GROUP_MUTED: 'Only admins can post in this group. Ask one of them to post for you.',

@@ -177,7 +177,7 @@ export const english = {
         'It applies to all your devices, and cannot be undone.',
       action: 'Mark as read'
     },
-    dissolved: 'Deleted',
+    dissolved: 'Dissolved',
     formerStates: {
       left: 'No longer a member',
       removed: 'You were removed',
@@ -505,20 +505,20 @@ export const english = {
     revokeLink: 'Revoke',
     leave: 'Leave group',
     succession:
-      'Another member becomes the owner. If all who could own the group are banned, it will be deleted.',
-    ending: 'The group will be deleted.',
+      'Another member becomes the owner. If all who could own the group are banned, it will be dissolved.',
+    ending: 'The group will be dissolved.',
     endingForOthers:
-      'The group will be deleted for everyone, because guests, bots and deactivated users cannot own it. To keep it, add a member first.',
+      'The group will be dissolved for everyone, because guests, bots and deactivated users cannot own it. To keep it, add a member first.',
     leaveQuestion: (consequence: string) => ({
       title: 'Leave group?',
       text: `${consequence} You can still read the messages up to now.`,
       action: 'Leave'
     }),
-    dissolve: 'Delete group',
+    dissolve: 'Dissolve group',
     dissolveQuestion: {
-      title: 'Delete group?',
+      title: 'Dissolve group?',
       text: 'It ends for all members, who can still read its messages. Its name cannot be used again.',
-      action: 'Delete'
+      action: 'Dissolve'
     }
   },
 
@@ -553,7 +553,7 @@ export const english = {
 
   /** Why the user cannot write to a group. */
   groupObstacles: {
-    dissolved: 'This group was deleted.',
+    dissolved: 'This group was dissolved.',
     removed: 'You were removed from this group.',
     requested: 'You have asked to join. An admin will decide.',
     withdraw: 'Withdraw',
@@ -578,7 +578,7 @@ export const english = {
     joined: 'joined',
     joinedTogether: (users: string) => `${users} joined`,
     left: 'left',
-    leftLast: 'left, and the group was deleted',
+    leftLast: 'left, and the group was dissolved',
     removed: (users: string) => `removed ${users}`,
     roles: {
       owner: (users: string) => `made ${users} the owner`,
@@ -587,7 +587,7 @@ export const english = {
     },
     muted: (users: string) => `muted ${users}`,
     unmuted: (users: string) => `unmuted ${users}`,
-    dissolved: 'deleted the group',
+    dissolved: 'dissolved the group',
     requested: 'asked to join',
     declined: (users: string) => `declined the request of ${users}`,
     withdrew: 'withdrew the request to join',
@@ -661,6 +661,15 @@ export const english = {
       label: 'Status',
       values: { active: 'Active', archived: 'Archived' },
       events: { active: 'unarchived the group', archived: 'archived the group' }
+    },
+    formerMembers: {
+      label: 'Former members can read',
+      values: { auto: 'The team’s default', keep: 'What they could read', nothing: 'Nothing' },
+      events: {
+        auto: 'reset what former members can read',
+        keep: 'let former members keep their history',
+        nothing: 'hid the history from former members'
+      }
     }
   },
 

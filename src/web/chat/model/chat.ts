@@ -141,6 +141,9 @@ export class Chat {
     client.on('membership', ({ uids }) => {
       if (uids.includes(uid)) this.people.checkOwnRole()
     })
+    client.on('unlisted', ({ session }) => {
+      if (this.#place && sessionOf(uid, this.#place) === session) this.#reopen()
+    })
     client.on('reset', () => this.#reload())
     client.on('lost', lost => {
       this.lost.value = lost
@@ -296,9 +299,13 @@ export class Chat {
 
   /** Reloads after the cluster was restored or replaced, since displayed messages may be gone. */
   #reload(): void {
-    const place = this.#place
     this.conversations.clear()
     this.positions.clear()
+    this.#reopen()
+  }
+
+  #reopen(): void {
+    const place = this.#place
     batch(() => {
       this.openPlace(undefined)
       this.openPlace(place)

@@ -45,6 +45,14 @@ export class ConversationList {
         conversation
       )
     })
+    client.on('unlisted', ({ session }) => {
+      batch(() => {
+        this.#bySession.value = new Map(
+          [...this.#bySession.peek()].filter(([id]) => id !== session)
+        )
+        this.#stored.value = this.#stored.peek().filter(item => item.session !== session)
+      })
+    })
   }
 
   of(session: string): Conversation | undefined {

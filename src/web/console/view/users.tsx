@@ -349,7 +349,7 @@ function Group({ name }: { readonly name: string }) {
   const answer = useRead('group', 10_000, name)
   const { title, dissolved, isDefault, choices } = answer.value ?? {}
   const isArchived = choices?.status === 'archived'
-  const tools = dissolved === false && (
+  const changes = !dissolved && (
     <>
       <ActionButton action={{ do: 'default-group', name, on: !isDefault }}>
         {isDefault ? 'Remove from default groups' : 'Make a default group'}
@@ -364,13 +364,19 @@ function Group({ name }: { readonly name: string }) {
       </ActionButton>
     </>
   )
+  const tools = answer.value && (
+    <>
+      {changes}
+      <ActionButton action={apiAction('deleteGroup', { group: name })}>Delete</ActionButton>
+    </>
+  )
   return (
     <Card
       tools={tools}
       title={<bdi>{name}</bdi>}
       note={
         dissolved ? (
-          <Badge tone="quiet">deleted</Badge>
+          <Badge tone="quiet">dissolved</Badge>
         ) : (
           <>
             <bdi>{title}</bdi> {isDefault && <Badge tone="gold">Default group</Badge>}

@@ -19,7 +19,7 @@ import { isPresent } from '../state/member.ts'
  * The actions that are exempt from limits. They either write no event, or undo something that has
  * already been charged.
  */
-const freeActions = new Set(['leave', 'remove', 'decline', 'dissolve', 'invite'])
+const freeActions = new Set(['leave', 'remove', 'decline', 'dissolve', 'delete', 'invite'])
 
 const newJoins = ({ env, limits }: Host) =>
   new Limiter('groupJoins', env, () => limits.joinsPerHour)
@@ -85,7 +85,12 @@ export class ChangeBudget {
     const request = { uid, change, wallMs: env.wallMs(), membersMax: groupLimits.members }
     if (isSettled && typeof decide({ groups, rows, group }, request) !== 'object')
       return { giveBack }
-    const sizeBytes = encodeGroupEvent({ ...change, owner: uid, title: '' }).length
+    const sizeBytes = encodeGroupEvent({
+      ...change,
+      action: 'update',
+      owner: uid,
+      title: ''
+    }).length
     if (this.#storage.isExceeded(uid, sizeBytes)) return 'STORAGE_QUOTA_EXCEEDED'
     if (this.#term.limits.joinsPerHour === 0) return { giveBack }
 

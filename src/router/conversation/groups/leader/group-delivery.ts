@@ -15,6 +15,7 @@ import type { GroupRef } from '../state/groups.ts'
 import { endless } from '../state/member.ts'
 import type { Audience, Round } from './audience.ts'
 import { AudienceCache } from './audience-cache.ts'
+import { accessOf } from './member-access.ts'
 import type { OnlineUsers } from './online-users.ts'
 import { type Listener, PageViews, pausePerConnectionMs } from './page-views.ts'
 import { PassiveListeners } from './passive-listeners.ts'
@@ -279,7 +280,7 @@ export class GroupDelivery {
     }
     const member = machine.groups.member(rows, group, uid)
     const isListed = member && machine.copies.listing(rows, slot, uid, group.session).listed
-    return isListed ? { slot, member, routes } : undefined
+    return isListed ? { slot, member: accessOf(this.#host, group, member), routes } : undefined
   }
 
   /** Sends the first page of the backlog, to as many listeners as the turn allows. */

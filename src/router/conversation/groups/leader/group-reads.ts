@@ -12,7 +12,7 @@ import type { Term } from '#conversation/term.ts'
 import type { GroupRows } from '../state/group-events.ts'
 import { GroupParticipant } from '../state/group-participant.ts'
 import { exclusionOf, isInvitation, mayAdd, memberRefusal } from '../state/group-rules.ts'
-import { bucketCount, bucketsPerShard, shardCount } from '../state/groups.ts'
+import { bucketCount, bucketsPerShard, exists, shardCount } from '../state/groups.ts'
 import { isPresent, type Member, stateOf, wasMemberAt } from '../state/member.ts'
 
 /** Serves read requests for groups. */
@@ -29,7 +29,7 @@ export class GroupReads {
     const { groups, rows, group } = at
     const info = groups.info(rows, group)
     const { settings, memberCount, createdAtMs, dissolved } = info
-    if (info.version === 0) return 'GROUP_NOT_FOUND'
+    if (!exists(info)) return 'GROUP_NOT_FOUND'
     const member = groups.member(rows, group, uid)
     const isInside = uid === '' || isPresent(member)
     const isRequested = info.requests.includes(uid)

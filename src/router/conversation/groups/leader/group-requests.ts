@@ -7,6 +7,7 @@ import {
   type PayloadOf,
   type SettingsPatch
 } from '@ringset/protocol/packets'
+import { featureLevels, hasLevel } from '@ringset/routing-table'
 import { isClosedTo } from '@ringset/routing-table/access'
 import { hasDeactivated } from '#conversation/messages/leader/append-check.ts'
 import type { Term } from '#conversation/term.ts'
@@ -224,6 +225,15 @@ export function checkSettings({ data, ...settings }: SettingsPatch, isUser: bool
       throw new RingsetError('FEATURE_DISABLED')
     }
   }
+}
+
+/** Throws FEATURE_DISABLED for a change that replicas of the previous release cannot apply. */
+export function checkLevel({ env }: Term, { action, settings }: GroupChange): void {
+  const lacks = (level: number): boolean => !hasLevel(env.table().table, level)
+  const isTooNew =
+    (action === 'delete' && lacks(featureLevels.groupDeletion)) ||
+    (settings.formerMembers !== undefined && lacks(featureLevels.formerMembers))
+  if (isTooNew) throw new RingsetError('FEATURE_DISABLED')
 }
 
 /**

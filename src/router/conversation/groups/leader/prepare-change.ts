@@ -6,12 +6,12 @@ import type { UserAccess } from '@ringset/routing-table/access'
 import type { Term } from '#conversation/term.ts'
 import type { CallKind } from '#kernel/leader/set-calls.ts'
 import { callSlotOnce } from '#kernel/leader/steps.ts'
-import type { Steps } from '#kernel/leader/tasks.ts'
+import type { Steps, Wait } from '#kernel/leader/tasks.ts'
 import type { GroupRows } from '../state/group-events.ts'
 import {
   type Creator,
   groupNameKey,
-  otherSpellingRefusal,
+  nameTakenRefusal,
   permanentContent
 } from '../state/group-records.ts'
 import { bySuccession, mayAdd, memberRefusal, retryLater } from '../state/group-rules.ts'
@@ -37,7 +37,13 @@ export function* prepareChange(
   const { uid, session, change } = payload
   const at = { groups: machine.groups, rows, group: { slot, session } }
   const { owner, version } = at.groups.info(rows, at.group)
-  if (change.action === 'create' && version === 0) {
+  const retiresName = change.action === 'delete' && uid === '' && change.untilMs > 0
+  if (version === 0 && retiresName) {
+    // If another spelling has the name, it cannot be reused anyway.
+    const refusal = yield* nameRefusal(term, parseSession(session).routingKey, caller)
+    return refusal === undefined ? change : refusal === retryLater ? refusal : 'GROUP_NOT_FOUND'
+  }
+  if (version === 0 && change.action === 'create') {
     return (yield* nameRefusal(term, parseSession(session).routingKey, caller)) ?? change
   }
   if (change.action === 'add') return (yield* approvalRefusal(term, at, payload)) ?? change
@@ -60,7 +66,7 @@ export function* prepareChange(
  */
 function* isGuestMember(term: Term, at: GroupRows, uid: string): Steps<boolean> {
   if (!isPresent(at.groups.member(at.rows, at.group, uid))) return false
-  return (yield* accessOf(term, uid))?.guest !== undefined
+  return (yield* userAccess(term, uid))?.guest !== undefined
 }
 
 /**
@@ -79,7 +85,7 @@ function* approvalRefusal(
     const refusal = memberRefusal(at, uid)
     if (refusal !== undefined) return refusal
     if (uid !== '' && !mayAdd(settings, groups.member(rows, group, uid)!.role)) return 'NOT_ADMIN'
-    const access = yield* accessOf(term, applicant)
+    const access = yield* userAccess(term, applicant)
     if (access === undefined) return retryLater
     if (access.guest !== undefined || access.bannedSinceMs > 0) return 'JOIN_REQUEST_INVALID'
   }
@@ -87,7 +93,7 @@ function* approvalRefusal(
 }
 
 /** Returns the user's access state, or undefined if the user's set does not respond. */
-function* accessOf(term: Term, uid: string): Steps<UserAccess | undefined> {
+export function* userAccess(term: Term, uid: string): Generator<Wait, UserAccess | undefined> {
   const { env, machine, rows } = term
   const slot = env.table().slotOf(uid)
   if (machine.ownership.state(rows, slot) === 'owned') {
@@ -115,7 +121,7 @@ function* nameRefusal(term: Term, name: string, caller: Creator): Steps<ErrorCod
   if (found === undefined) return retryLater
   return recordFields(teamRecords.groupName, found.value)?.name === name
     ? undefined
-    : otherSpellingRefusal(caller)
+    : nameTakenRefusal(caller)
 }
 
 /**
@@ -189,7 +195,7 @@ function* ask<K extends CallKind>(
   key: string,
   kind: K,
   payload: PayloadOf<K>
-): Steps<PayloadOf<`${K}_OK`> | undefined> {
+): Generator<Wait, PayloadOf<`${K}_OK`> | undefined> {
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     const answer = yield* callSlotOnce(term, term.env.table().slotOf(key), kind, payload)
     if (answer !== undefined) return answer

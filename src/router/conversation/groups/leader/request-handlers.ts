@@ -13,6 +13,7 @@ import { GroupReads } from './group-reads.ts'
 import {
   checkChange,
   checkDeactivated,
+  checkLevel,
   checkSettings,
   type GroupRequests
 } from './group-requests.ts'
@@ -101,6 +102,7 @@ function changeGroup(
   const { payload } = request
   const isUser = !isBackEnd(from)
   checkSettings(payload.change.settings, isUser)
+  checkLevel(term, payload.change)
   if (!isUser && payload.change.action !== 'leave' && isErased(term, payload.uid))
     throw new RingsetError('UID_RETIRED')
   const refusal = admission.isBanned(from, payload.uid) ? 'BANNED' : admission.room()

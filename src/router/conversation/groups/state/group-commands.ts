@@ -9,7 +9,7 @@ import {
   uint,
   type ValueOf
 } from '@ringset/base/encoding'
-import { firstKeyId, isGroup } from '@ringset/protocol'
+import { firstKeyId, isDeleted, isGroup } from '@ringset/protocol'
 import { decodeMessage, messageTypes } from '@ringset/protocol/content'
 import {
   encodeGroupEvent,
@@ -44,12 +44,13 @@ import { emptyState } from '#kernel/state/sessions/session-state.ts'
 import type { SessionRow } from '#kernel/state/sessions/sessions.ts'
 import { getMessage } from '#kernel/state/sessions/timelines.ts'
 import { ChangeIds } from './change-ids.ts'
+import { beginDeletion } from './group-deletion.ts'
 import { type GroupRows, restatedPart } from './group-events.ts'
 import { GroupParticipant } from './group-participant.ts'
 import {
   creators,
   isCreatedByUser,
-  otherSpellingRefusal,
+  nameTakenRefusal,
   reserveName,
   updateListing
 } from './group-records.ts'
@@ -294,6 +295,9 @@ function changeGroup(
   const { groups, copies, sessions } = state
   const { rows, wallMs } = entry
   const row = sessions.get(rows, slot, session)
+  if (change.action === 'create' && isDeleted(groups.info(rows, row).settings)) {
+    return commandError(nameTakenRefusal(caller))
+  }
   const isBackEndCreation = caller === 'backend' && change.action === 'create'
   const exists = isBackEndCreation && groups.info(rows, row).version > 0
   if (exists && isCreatedByUser(state, entry, row, uid)) return commandError('GROUP_NAME_TAKEN')
@@ -311,8 +315,9 @@ function changeGroup(
     beginEra(state, entry, row, targetSets)
     if (isBeingRestated(at)) return commandError(retryLater)
   }
-  if (event?.action === 'create' && !reserveName(state, entry, row, caller)) {
-    return commandError(otherSpellingRefusal(caller))
+  const isFirst = event !== undefined && groups.info(rows, row).version === 0
+  if (isFirst && !reserveName(state, entry, row, caller)) {
+    return commandError(change.action === 'create' ? nameTakenRefusal(caller) : 'GROUP_NOT_FOUND')
   }
   const joins = event !== undefined && ['create', 'add', 'join'].includes(event.action)
   if (joins && !introduce(state, entry, row, event.uids, owners)) {
@@ -322,7 +327,7 @@ function changeGroup(
   updateOutsiders(at, request, event)
   let changed = event !== undefined
   if (event !== undefined) {
-    if (event.action === 'create') {
+    if (isFirst) {
       copies.addSlot(rows, row, slot)
       groups.homes.touch(Object.assign(groups.home(rows, row), { introducedEpoch: epoch }))
     }
@@ -333,6 +338,7 @@ function changeGroup(
     const fields = { from: uid, clientMsgId, type: messageTypes.bytes }
     const message = { ...fields, kind: messageKinds.membership, body }
     appendOwnMessage(state, entry, row, message, targetSets)
+    if (change.action === 'delete') beginDeletion(state, entry, row)
   } else if (change.action === 'invite') changed = replaceInvitation(state, entry, row, change)
   logRevocations()
   if (setsListing(change, event)) updateListing(state, entry, row)

@@ -9,7 +9,7 @@ import {
   u16,
   type ValueOf
 } from '@ringset/base/encoding'
-import { isGroup } from '@ringset/protocol'
+import { defaultGroupSettings, isDeleted, isGroup } from '@ringset/protocol'
 import {
   decodeGroupEvent,
   type GroupEvent,
@@ -147,6 +147,7 @@ function applyEvent(
   const info = groups.info(rows, group)
   groups.infos.touch(info)
   info.version = message.msgid
+  if (isDeleted(event.settings)) clearSettings(at)
   info.settings = patched(info.settings, event.settings)
   if (action === 'create') info.createdAtMs = message.atMs
   const joins = action === 'create' || action === 'add' || action === 'join'
@@ -169,6 +170,12 @@ function applyEvent(
   info.dissolved = event.owner === ''
   if (action === 'create') return undefined
   return joins || leaves ? uids : []
+}
+
+/** Deletes a group's title, description, data and join requests. */
+export function clearSettings({ groups, rows, group }: GroupRows): void {
+  const cleared = { settings: defaultGroupSettings, requests: [] }
+  groups.infos.touch(Object.assign(groups.info(rows, group), cleared))
 }
 
 export function patched<T extends SettingsPatch>(settings: T, patch: SettingsPatch): T {

@@ -58,6 +58,12 @@ export class GroupParticipant implements Participant {
     this.#userSlot = userSlot
   }
 
+  /** The same user, with a narrowed roster entry. */
+  as(member: Member): GroupParticipant {
+    if (member === this.member) return this
+    return new GroupParticipant(this.#tables, this.#rows, this.row, member, this.#userSlot)
+  }
+
   get isPresent(): boolean {
     return isPresent(this.member)
   }
@@ -128,7 +134,8 @@ export class GroupParticipant implements Participant {
     return this.#activity.deferred.filter(id => id > readTo && id >= row.first && id <= latest)
   }
 
-  preview(): Preview {
+  preview(): Preview | undefined {
+    if (this.member.isShutOut) return undefined
     const { changedAtMs } = this.member
     const { from, to } = lastInterval(this.member)
     if (!this.isPresent) return { msgid: to, atMs: changedAtMs }

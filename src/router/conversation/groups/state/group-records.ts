@@ -49,7 +49,7 @@ export function reserveName(
 }
 
 /** A back end takes GROUP_EXISTS for its own earlier success, so it must get another code. */
-export const otherSpellingRefusal = (caller: Creator | undefined): ErrorCode =>
+export const nameTakenRefusal = (caller: Creator | undefined): ErrorCode =>
   caller === 'backend' ? 'GROUP_NAME_TAKEN' : 'GROUP_EXISTS'
 
 /**

@@ -6,8 +6,10 @@
 import type { ErrorCode } from '@ringset/base'
 import {
   defaultGroupSettings,
+  deletedSettings,
   type GroupSettings,
   isBotUid,
+  isDeleted,
   slowModeSeconds
 } from '@ringset/protocol'
 import {
@@ -23,7 +25,7 @@ import {
   type SettingsPatch
 } from '@ringset/protocol/packets'
 import { type GroupRows, patched } from './group-events.ts'
-import { bucketOf, type InfoRow, type OutsiderRow, shardOf } from './groups.ts'
+import { bucketOf, exists, type InfoRow, type OutsiderRow, shardOf } from './groups.ts'
 import { endless, isPresent, lastInterval, type Member, stateOf } from './member.ts'
 
 /** The outcome of a change: its event, an error code, or undefined if it would have no effect. */
@@ -77,10 +79,10 @@ interface Context extends GroupRows, ChangeRequest {
 /** Returns an error code if the user cannot act as a member of the group. */
 export function memberRefusal(at: GroupRows, uid: string): ErrorCode | undefined {
   const { groups, rows, group } = at
-  const { version, dissolved } = groups.info(rows, group)
-  if (version === 0) return 'GROUP_NOT_FOUND'
+  const info = groups.info(rows, group)
+  if (!exists(info)) return 'GROUP_NOT_FOUND'
   if (uid !== '' && !isPresent(groups.member(rows, group, uid))) return 'NOT_MEMBER'
-  return dissolved ? 'GROUP_DISSOLVED' : undefined
+  return info.dissolved ? 'GROUP_DISSOLVED' : undefined
 }
 
 /**
@@ -187,14 +189,16 @@ export function decide(at: GroupRows, request: ChangeRequest): Decision {
   if (typeof draft !== 'object') return draft
   const { invite: _, ...blank } = blankChange
   const title = draft.settings?.title ?? info.settings.title
-  return { ...blank, action: request.change.action, owner: info.owner, title, ...draft }
+  const action = request.change.action === 'delete' ? 'dissolve' : request.change.action
+  return { ...blank, action, owner: info.owner, title, ...draft }
 }
 
 function draftOf(context: Context): Draft {
   const { uid, info, change } = context
   const { action } = change
   if (action === 'create') return create(context)
-  if (info.version === 0) return 'GROUP_NOT_FOUND'
+  if (action === 'delete') return deletion(context)
+  if (!exists(info)) return 'GROUP_NOT_FOUND'
   if (action === 'join') return info.dissolved ? 'GROUP_DISSOLVED' : join(context)
   if (action === 'leave') return info.dissolved ? undefined : leave(context)
   const refusal = memberRefusal(context, uid)
@@ -230,6 +234,15 @@ function create({ uid, uids: others, info, change, member }: Context): Draft {
     uids.every(uid => isPresent(member(uid))) &&
     Object.keys(changedSettings(info, change)).length === 0
   return isSame ? undefined : 'GROUP_EXISTS'
+}
+
+function deletion({ uid, info, change, member }: Context): Draft {
+  const draft = { owner: '', settings: deletedSettings }
+  if (info.version === 0) return uid === '' && change.untilMs > 0 ? draft : 'GROUP_NOT_FOUND'
+  const isOutsider = uid !== '' && !isPresent(member(uid))
+  if (isDeleted(info.settings)) return isOutsider ? 'GROUP_NOT_FOUND' : undefined
+  if (isOutsider) return 'NOT_MEMBER'
+  return uid === '' || uid === info.owner ? draft : 'NOT_OWNER'
 }
 
 function changedSettings({ settings }: InfoRow, change: GroupChange): GroupEvent['settings'] {

@@ -9,7 +9,7 @@ import {
   uint,
   type ValueOf
 } from '@ringset/base/encoding'
-import { defaultGroupSettings, isGroup } from '@ringset/protocol'
+import { defaultGroupSettings, isDeleted, isGroup } from '@ringset/protocol'
 import {
   groupLimits,
   groupSettings,
@@ -61,6 +61,10 @@ export const blankInfo = (): InfoFields => ({
   requests: [],
   slots: []
 })
+
+/** Whether the group was created, and has not been deleted. */
+export const exists = ({ version, settings }: InfoFields): boolean =>
+  version > 0 && !isDeleted(settings)
 
 export interface InfoRow extends Row, InfoFields {
   /** The shards of the roster that may have members, ascending. */
@@ -265,6 +269,12 @@ export class Groups {
 
   info(rows: RowReader, { slot, session }: GroupRef): InfoRow {
     return this.infos.ofSlot(rows, slot, session)
+  }
+
+  /** The msgid of the event that has deleted a group; 0 for any other session. */
+  deletedAt(rows: RowReader, at: GroupRef): number {
+    const info = isGroup(at.session) ? this.info(rows, at) : undefined
+    return info !== undefined && isDeleted(info.settings) ? info.version : 0
   }
 
   home(rows: RowReader, { slot, session }: GroupRef): HomeRow {

@@ -1,5 +1,7 @@
 import { bool, list, struct, uint } from '@ringset/base/encoding'
 import {
+  decodeGroupEvent,
+  encodeGroupEvent,
   type GroupRole,
   groupRole,
   hasDisappeared,
@@ -28,6 +30,11 @@ export interface Member {
   readonly historyTo: number
   /** The membership periods, ascending, each from a join event to a leave event. Never empty. */
   readonly intervals: MsgidRange[]
+  /**
+   * Set by `accessOf`, and never stored: the user may read only the event that has ended the
+   * membership or the group.
+   */
+  readonly isShutOut?: true
 }
 
 export const memberFields = struct({
@@ -99,6 +106,9 @@ export function shownTo(member: Member, message: Message): Message {
     hasDisappeared(message) ||
     (header.kind !== messageKinds.content && header.target !== 0 && !mayRead(member, header.target))
   if (isHidden) return placeholderFor(message)
+  if (member.isShutOut && header.kind === messageKinds.membership) {
+    return { ...message, body: encodeGroupEvent({ ...decodeGroupEvent(message.body), title: '' }) }
+  }
   if (!header.thread?.author) return message
   // Hide the root's author. Only routers need it, and the member may have joined after the root.
   return { ...message, header: { ...header, thread: { ...header.thread, author: '' } } }

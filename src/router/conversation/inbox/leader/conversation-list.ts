@@ -15,6 +15,7 @@ import {
   shownState,
   userOf
 } from '#conversation/messages/leader/user-views.ts'
+import type { Participant } from '#conversation/messages/state/participant.ts'
 import { readCharged } from '#conversation/records/leader/record-reads.ts'
 import type { ReadSteps } from '#kernel/leader/requests/handler.ts'
 import type { Wait } from '#kernel/leader/tasks.ts'
@@ -117,7 +118,7 @@ export class ConversationList {
       const session = sessions[passed]!
       const participant = listedParticipant(this.#host, uid, session)
       const preview = participant?.preview(this.#host.rows)
-      if (participant === undefined || preview === undefined) {
+      if (!participant || !preview || this.#hasClearedItsEnd(uid, participant)) {
         onUnlisted(session)
         continue
       }
@@ -132,6 +133,11 @@ export class ConversationList {
       conversations.push({ state, message, ...(group && { group }) })
     }
     return { conversations, passed }
+  }
+
+  /** Whether a former member has cleared even the event that has ended the membership. */
+  #hasClearedItsEnd(uid: string, { row, isPresent, latest }: Participant): boolean {
+    return !isPresent && messageViewOf(this.#host, row, uid).reader.clearedTo >= latest
   }
 
   /** Reads at least `count` stored positions, if there are that many. */

@@ -1,6 +1,8 @@
 import { isGroup, memberIndexOf, parseSession, peerOf, routingKeyOf } from '@ringset/protocol'
 import { decodeMessage, isRecalled } from '@ringset/protocol/content'
 import type { Privacy, ReadState } from '@ringset/protocol/packets'
+import { accessOf } from '#conversation/groups/leader/member-access.ts'
+import { GroupParticipant } from '#conversation/groups/state/group-participant.ts'
 import { type Member, newcomer } from '#conversation/groups/state/member.ts'
 import type { Host } from '#conversation/host.ts'
 import { FollowedThreads } from '#conversation/threads/state/followed-threads.ts'
@@ -42,9 +44,20 @@ export function privacyOf(host: Host, uid: string): Privacy {
   return { version, firstMessage, groupAdds, blocked, ...(userLevel && { userLevel }) }
 }
 
-/** Returns the user as a session participant. Valid in the user's set and in the home set. */
-export function participantOf(host: Host, row: SessionRow, uid: string): Participant | undefined {
-  return rulesOf(row.session).participant(host.machine, host.rows, row, userOf(host, uid))
+/**
+ * Returns the user as a session participant, with the access that the user has now. Valid in the
+ * user's set and in the home set.
+ * @param isGuest see `accessOf`.
+ */
+export function participantOf(
+  host: Host,
+  row: SessionRow,
+  uid: string,
+  isGuest?: boolean
+): Participant | undefined {
+  const found = rulesOf(row.session).participant(host.machine, host.rows, row, userOf(host, uid))
+  if (!(found instanceof GroupParticipant)) return found
+  return found.as(accessOf(host, row, found.member, isGuest))
 }
 
 /** Whether the user is a *visitor*, who reads a group without ever having joined it. */
@@ -88,7 +101,7 @@ export function threadsOf(
   { row, member }: Participant,
   uid: string
 ): FollowedThreads | undefined {
-  if (!member && !mayHaveReplies(row)) return undefined
+  if (member ? member.isShutOut : !mayHaveReplies(row)) return undefined
   const { slot } = userOf(host, uid)
   return new FollowedThreads(host.machine, host.rows, row, member ?? pairMember(uid), slot)
 }
@@ -190,13 +203,13 @@ function isUnanswered(
 /**
  * The messages of a session as a user sees them. Valid in the user's set and in the home set. Does
  * not check read permission: a user outside a group gets the view of a visitor.
- * @param visitor if specified, used instead of the user's roster entry.
+ * @param given if specified, used instead of the user's roster entry.
  */
 export function messageViewOf(
   host: Host,
   row: SessionRow,
   uid: string,
-  visitor?: Member
+  given?: Member
 ): MessageView {
   const { machine, rows } = host
   const { session } = row
@@ -206,8 +219,8 @@ export function messageViewOf(
       ? machine.settings.of(rows, user, session)
       : machine.settings.restriction(rows, row.slot, session, uid)
   const member =
-    visitor ??
-    rulesOf(session).member({ groups: machine.groups, rows, group: row }, uid) ??
+    given ??
+    (isGroup(session) ? participantOf(host, row, uid)?.member : undefined) ??
     (uid !== '' && isGroup(session) ? newcomer(uid, row.latest) : undefined)
   const reader = { uid, member, clearedTo: restriction?.clearedTo ?? 0 }
   const { threads } = machine.groups

@@ -6,7 +6,7 @@ import {
   messageBytes,
   type SessionExtent
 } from '@ringset/protocol/packets'
-import { endless } from '#conversation/groups/state/member.ts'
+import { endless, type Member } from '#conversation/groups/state/member.ts'
 import type { Host } from '#conversation/host.ts'
 import { messageViewOf, sessionRowOf } from '#conversation/messages/leader/user-views.ts'
 import { messageOverheadBytes } from '#conversation/sync/leader/message-pages.ts'
@@ -18,6 +18,8 @@ interface HistoryRequest {
   readonly from: number
   readonly limit: number
   readonly limitBytes: number
+  /** The roster entry with which the page was read. */
+  readonly member?: Member | undefined
 }
 
 /**
@@ -27,7 +29,7 @@ interface HistoryRequest {
  */
 export function withArchive(
   host: Host,
-  { uid, from, limit, limitBytes }: HistoryRequest,
+  { uid, from, limit, limitBytes, member }: HistoryRequest,
   stored: HistoryPage,
   done: (page: HistoryPage | undefined) => void
 ): void {
@@ -39,7 +41,7 @@ export function withArchive(
     done(stored)
     return
   }
-  const { reader } = messageViewOf(host, row, uid)
+  const { reader } = messageViewOf(host, row, uid, member)
   const { readableFrom } = machine.retention.base(rows, row)
   const first = Math.min(
     Math.max(readableFrom, reader.clearedTo + 1, readable[0]!.from),

@@ -67,11 +67,13 @@ function exportedBeforeMs({ machine, rows }: Host, row: SessionRow): number {
  */
 export function planExpiry(host: Host, row: SessionRow, wallMs: number): ExpiryPlan {
   const { env, machine, rows, archive, baseReaders } = host
-  if (missesArchive(host, row)) return pause(pauseMaxMs)
+  const deletedAt = machine.groups.deletedAt(rows, row)
+  if (deletedAt === 0 && missesArchive(host, row)) return pause(pauseMaxMs)
   // Nothing expires during a restatement, because a base cannot record that parts of the roster are
   // still to come.
   const isRestating = machine.groups.restatements.next(rows, row) !== undefined
   if (isRestating || baseReaders.holds(row.session)) return pause(retryMs)
+  if (deletedAt > 0) return planDeletion(host, row, deletedAt)
   const archives = machine.journalView.hasArchive(rows)
   // If the configuration has an archive that the log does not know yet, no message counts as
   // archived.
@@ -83,7 +85,13 @@ export function planExpiry(host: Host, row: SessionRow, wallMs: number): ExpiryP
   // message bodies.
   const exportedMs = exportedBeforeMs(host, row)
   const beforeMs = Math.min(archivedMs, exportedMs)
-  const { expired, sizeBytes } = findExpired(host, row, wallMs, beforeMs)
+  const policy = machine.retention.ofSlot(rows, row.slot)
+  const { expired, sizeBytes } = leadingRun(host, row, keptFrom(machine, rows, row), message => {
+    // The notice of an earlier expiry can be deleted at any age, because the notice of this step
+    // supersedes it.
+    if (!isNotice(message) && !hasExpired(policy, row, message, wallMs)) return false
+    return beforeMs === Number.POSITIVE_INFINITY || changedAtMs(host, row, message) < beforeMs
+  })
   const spent = expired.length === 0 ? spentMessages(machine, rows, row) : []
   if (spent.length > 0 && spent.every(message => storedAtMs(message) < exportedMs)) {
     const work = { messages: spent.length, sizeBytes: 0 }
@@ -112,35 +120,46 @@ function changedAtMs({ machine, rows }: Host, row: SessionRow, message: Message)
   return Math.max(storedAtMs(message), (asOf && readMessage(rows, row, asOf)?.atMs) || 0)
 }
 
-/** Returns the leading run of messages that have expired and are older than `beforeMs`. */
-function findExpired(
-  host: Host,
+/** Plans the next step for a deleted group, whose messages also leave the archive. */
+function planDeletion(host: Host, row: SessionRow, deletedAt: number): ExpiryPlan {
+  if (row.first >= deletedAt) return pause(retryMs)
+  const { expired, sizeBytes, isWhole } = leadingRun(host, row, deletedAt, () => true)
+  const first = isWhole ? deletedAt : expired.at(-1)! + 1
+  return { first, outcome: 'disappeared', pauseMs: retryMs, messages: expired.length, sizeBytes }
+}
+
+const isNotice = ({ header }: Message): boolean => header?.kind === messageKinds.expiry
+
+/**
+ * Returns as many of the oldest messages as one step can delete. A single notice is not worth a
+ * step, which would only replace it.
+ * @param keptFrom the first msgid that must stay.
+ * @returns `isWhole` if no other message is left before `keptFrom`.
+ */
+function leadingRun(
+  { rows }: Host,
   row: SessionRow,
-  wallMs: number,
-  beforeMs: number
-): { expired: number[]; sizeBytes: number } {
-  const { machine, rows } = host
+  keptFrom: number,
+  isExpired: (message: Message) => boolean
+): { expired: number[]; sizeBytes: number; isWhole: boolean } {
   const { slot, session } = row
-  const latest = keptFrom(machine, rows, row) - 1
-  const policy = machine.retention.ofSlot(rows, slot)
   const expired: number[] = []
   let sizeBytes = 0
   let isWorthIt = false
+  let isWhole = false
   let work = 0
   while (work < expiryStep.messages && sizeBytes < expiryStep.sizeBytes) {
-    const found = firstMessage(rows, slot, session, (expired.at(-1) ?? row.first - 1) + 1, latest)
+    const from = (expired.at(-1) ?? row.first - 1) + 1
+    const found = firstMessage(rows, slot, session, from, keptFrom - 1)
+    isWhole = found === undefined
     if (found === undefined) break
     const message = decodeMessage(found.row)
-    // The notice of an earlier expiry can be deleted at any age, because the notice of this step
-    // supersedes it.
-    const isNotice = message.header?.kind === messageKinds.expiry
-    if (!isNotice && !hasExpired(policy, row, message, wallMs)) break
-    if (beforeMs < Number.POSITIVE_INFINITY && changedAtMs(host, row, message) >= beforeMs) break
-    isWorthIt ||= !isNotice || expired.length > 0
+    if (!isExpired(message)) break
+    isWorthIt ||= !isNotice(message) || expired.length > 0
     expired.push(found.msgid)
     sizeBytes += found.row.length
     const isEvent = message.header?.kind === messageKinds.membership
     work += 1 + (isEvent ? Math.floor(message.body.length / eventBytesPerMessage) : 0)
   }
-  return { expired: isWorthIt ? expired : [], sizeBytes }
+  return { expired: isWorthIt ? expired : [], sizeBytes, isWhole }
 }

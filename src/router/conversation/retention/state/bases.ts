@@ -19,6 +19,7 @@ import {
 import {
   applyRosterPart,
   applyToGroup,
+  clearSettings,
   decodePackedPart,
   encodePackedPart,
   type GroupRows,
@@ -98,6 +99,7 @@ export function deleteExpired(
     rows.delete(timelineKey(slot, session, msgid))
     found = firstMessage(rows, slot, session, msgid + 1, last)
   }
+  if (group && state.groups.deletedAt(rows, row) > 0) clearSettings(group)
   base.first = first
   if (outcome !== 'archived') base.readableFrom = first
   state.retention.bases.touch(base)

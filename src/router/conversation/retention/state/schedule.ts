@@ -76,6 +76,13 @@ export function reschedule(
 ): void {
   const { rows } = entry
   const { slot, session } = row
+  const deletedAt = state.groups.deletedAt(rows, row)
+  if (deletedAt > 0) {
+    const { sendersDueMs } = state.retention.ofSession(rows, row)
+    const dueMs = row.first < deletedAt ? entry.wallMs : sendersDueMs
+    setDue(state, entry, row, dueMs && Math.max(dueMs, notBeforeMs))
+    return
+  }
   const policy = state.retention.ofSlot(rows, row.slot)
   const latest = isLimited(policy) ? keptFrom(state, rows, row) - 1 : 0
   let oldest = firstMessage(rows, slot, session, row.first || 1, latest)

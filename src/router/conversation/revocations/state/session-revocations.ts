@@ -54,8 +54,8 @@ export function watchGroupChange(
   const { owner, createdAtMs } = groups.info(rows, group)
   const ofGroup = { name: parseSession(group.session).routingKey, createdAtMs }
   if (event?.action === 'dissolve') {
-    const dissolution = { kind: 'dissolution', subject: '', ...ofGroup, ...revoked } as const
-    return () => revocations.add(entry, group.slot, dissolution)
+    const kind = change.action === 'delete' ? 'groupDeletion' : 'dissolution'
+    return () => revocations.add(entry, group.slot, { kind, subject: '', ...ofGroup, ...revoked })
   }
   const levelOf = (uid: string): number => {
     const member = groups.member(rows, group, uid)

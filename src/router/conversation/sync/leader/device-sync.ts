@@ -239,6 +239,7 @@ export class DeviceSync {
     if (participant === undefined) return
     const { row, latest } = participant
     const cursor = this.#cursorOf(reported, latest)
+    if (participant.member?.isShutOut && fromNewest && cursor === 0) return
     const needsReceipt = this.#takeReceipt(uid, row, cursor)
     let skipped = fromNewest && cursor === 0 ? latest : cursor
     if (startMs) {

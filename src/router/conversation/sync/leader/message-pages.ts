@@ -27,6 +27,8 @@ export interface ReadPage {
   readonly whole: boolean
 }
 
+type PageReader = Pick<Participant, 'row' | 'latest' | 'member'>
+
 /** Reads messages from the rows, in pages of bounded size. */
 export class MessagePages {
   readonly #host: Host
@@ -99,13 +101,13 @@ export class MessagePages {
    */
   ofUser(
     uid: string,
-    { row, latest }: Pick<Participant, 'row' | 'latest'>,
+    { row, latest, member }: PageReader,
     ranges: readonly MsgidRange[],
     from: number,
     limit: number,
     limitBytes: number
   ): ReadPage {
-    const view = messageViewOf(this.#host, row, uid)
+    const view = messageViewOf(this.#host, row, uid, member)
     const { page, bytes, whole } = this.page(
       row,
       row.session,
@@ -130,7 +132,7 @@ export class MessagePages {
    */
   *ofUserInSteps(
     uid: string,
-    participant: Pick<Participant, 'row' | 'latest'>,
+    participant: PageReader,
     ranges: readonly MsgidRange[],
     from: number,
     limit: number,
@@ -138,7 +140,7 @@ export class MessagePages {
   ): Generator<undefined, ReadPage> {
     const { machine, rows } = this.#host
     const { slot, session } = participant.row
-    const { latest } = participant
+    const { latest, member } = participant
     const count = Math.min(limit, this.#host.limits.pageMessages)
     let read = this.ofUser(
       uid,
@@ -158,7 +160,7 @@ export class MessagePages {
       full += stepMessages
     ) {
       yield
-      const now = { row: machine.sessions.get(rows, slot, session), latest }
+      const now = { row: machine.sessions.get(rows, slot, session), latest, member }
       const next = messages.at(-1)!.msgid + 1
       read = this.ofUser(
         uid,

@@ -1,7 +1,7 @@
 import { isUid, readSession } from '@ringset/protocol'
 import { namesPage, type PayloadOf, parseRecordKey } from '@ringset/protocol/packets'
 import { directoryRecords, probePrefix } from '@ringset/protocol/records'
-import { groupInfoRows } from '#conversation/groups/state/groups.ts'
+import { exists, groupInfoRows } from '#conversation/groups/state/groups.ts'
 import type { Host } from '#conversation/host.ts'
 import { readCharged } from '#conversation/records/leader/record-reads.ts'
 import { recordRows, recordSeparator } from '#conversation/records/state/records.ts'
@@ -41,14 +41,19 @@ function* namesOfSlot(
     const page = yield* readCharged(host, range)
     for (const [key] of page.rows) {
       const row = slotRowName(key)
-      // Skip ids that are not sessions. The base of a group with expired messages also has a row of
-      // this kind.
-      const name = groups ? readSession(row.id)?.routingKey : listedUser(host, row)
+      const name = groups ? listedGroup(host, row) : listedUser(host, row)
       if (name !== undefined && names.push(name) === namesPage) return { names, next: key }
     }
     if (page.more) return { names, next: page.rows.at(-1)![0] }
   }
   return { names, next: '' }
+}
+
+function listedGroup({ machine, rows }: Host, { slot, id }: SlotRowName): string | undefined {
+  // Skip ids that are not sessions. The base of a group with expired messages also has a row of
+  // this kind.
+  const name = readSession(id)?.routingKey
+  return name !== undefined && exists(machine.groups.infos.peek(rows, slot, id)) ? name : undefined
 }
 
 /**

@@ -19,7 +19,8 @@ export function userDataOf(
   for (const session of machine.users.ofType(rows, user.slot, uid, groups, skip)) {
     if (conversations.length >= limit) break
     const participant = listedParticipant(term, uid, session)
-    const role = participant?.isPresent ? participant.member?.role : undefined
+    const member = participant?.isPresent ? participant.member : undefined
+    const role = member?.isShutOut ? undefined : member?.role
     conversations.push({ session, state: participant && shownState(term, uid, participant), role })
   }
   const running = machine.erasures.of(rows, user)

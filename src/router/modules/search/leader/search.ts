@@ -18,6 +18,7 @@ import {
   SearchQuery
 } from '@ringset/protocol/features'
 import type { PayloadOf } from '@ringset/protocol/packets'
+import { exists } from '#conversation/groups/state/groups.ts'
 import { type Member, newcomer } from '#conversation/groups/state/member.ts'
 import type { Host } from '#conversation/host.ts'
 import { isSeparated, mayVisit } from '#conversation/messages/leader/access.ts'
@@ -132,7 +133,7 @@ export function* searchOpenGroups(
     if (mayVisit(host, group, uid)) sessions.set(session, newcomer(uid, group.latest))
     else if (request.isRequired && !participantOf(host, group, uid)) {
       if (isSeparated(host, uid, name)) return 'OUTSIDE_TENANT'
-      return machine.groups.info(rows, group).version === 0 ? 'GROUP_NOT_FOUND' : 'NOT_MEMBER'
+      return exists(machine.groups.info(rows, group)) ? 'NOT_MEMBER' : 'GROUP_NOT_FOUND'
     }
   }
   return {

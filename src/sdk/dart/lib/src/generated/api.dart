@@ -635,4 +635,15 @@ interface class Api {
   }) => _call('dissolve-group', {
     'group': group,
   }, GroupChange.fromJson, hasEffects: true);
+
+  /// Deletes a group with its messages, files, title and data, also from the archive and from
+  /// devices. This cannot be undone, and the name is never reused. A user must own the group, and
+  /// needs the action `delete`.
+  ///
+  /// * [group]: Its name.
+  Future<GroupChange> deleteGroup({
+    required String group,
+  }) => _call('delete-group', {
+    'group': group,
+  }, GroupChange.fromJson, hasEffects: true);
 }

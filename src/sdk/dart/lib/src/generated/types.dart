@@ -814,6 +814,7 @@ final class GroupSettings with Value {
     this.slowMode,
     this.reading,
     this.data,
+    this.formerMembers,
   });
 
   /// Reads the JSON form of the server API.
@@ -829,6 +830,7 @@ final class GroupSettings with Value {
     slowMode: json['slowMode'] == null ? null : json['slowMode'] as String,
     reading: json['reading'] == null ? null : json['reading'] as String,
     data: json['data'] == null ? null : Map.unmodifiable(json['data'] as Json),
+    formerMembers: json['formerMembers'] == null ? null : json['formerMembers'] as String,
   );
 
   /// At most 128 bytes.
@@ -871,6 +873,11 @@ final class GroupSettings with Value {
   /// value replaces the whole object. Members see it. Erasing a user does not change it.
   final Json? data;
 
+  /// What a user may read after leaving or being removed: what was readable before, or nothing.
+  /// With `auto` (default), the group's namespace decides, and guests keep nothing. One of `auto`,
+  /// `keep`, `nothing`.
+  final String? formerMembers;
+
   /// The JSON form of the server API.
   Json toJson() => {
     if (title case final value?) 'title': value,
@@ -884,6 +891,7 @@ final class GroupSettings with Value {
     if (slowMode case final value?) 'slowMode': value,
     if (reading case final value?) 'reading': value,
     if (data case final value?) 'data': value,
+    if (formerMembers case final value?) 'formerMembers': value,
   };
 
   @override
