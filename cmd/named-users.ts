@@ -41,7 +41,9 @@ export async function resolveUsers(command: Command): Promise<void> {
       if (isActor) actor = uids[0]
       set(uids)
     }
-    await Promise.all(doubtful.map(({ name }) => refuseMistake(api, name, hasExact(command))))
+    await Promise.all(
+      doubtful.map(({ name }) => refuseMistake(api, name, hasExact(command), isChange(command)))
+    )
   }
   await withApi(targetOf(command), resolve).catch((error: RingsetError) => {
     // If the cluster cannot be reached, the command reports that itself, or does not need it.
@@ -56,17 +58,27 @@ async function uidOf(api: ApiCalls, { name, kind }: TypedUser, actor?: string): 
   throw new RingsetError('USER_UNKNOWN', `no user has the handle @${name}`)
 }
 
-async function refuseMistake(api: ApiCalls, uid: string, hasExact: boolean): Promise<void> {
+async function refuseMistake(
+  api: ApiCalls,
+  uid: string,
+  hasExact: boolean,
+  isChange: boolean
+): Promise<void> {
   const found = await api.checkUser({ uid }).catch(() => undefined)
   if (!found?.unknown) return
   const text = `${clean(uid)} has no account and no profile`
+  const way = hasExact ? 'add --exact' : `write '"${clean(uid)}"'`
   if (found.similarUid !== undefined) {
-    const way = hasExact ? 'add --exact' : `write '"${clean(uid)}"'`
     const advice = `did you mean ${clean(found.similarUid)}? If not, ${way}`
     throw new RingsetError('USER_UNKNOWN', `${text}; ${advice}`)
   }
+  if (isChange)
+    throw new RingsetError('USER_UNKNOWN', `${withoutSecrets(text)}; to use it anyway, ${way}`)
   if (hasExact) note(`warning: ${withoutSecrets(text)}; see \`ringset user list\``)
 }
+
+/** With `--as`, these commands use a gateway, so the server API cannot refuse an unknown user. */
+const isChange = (command: Command): boolean => command.parent?.name() === 'group'
 
 const hasExact = ({ options }: Command): boolean => options.some(({ long }) => long === '--exact')
 

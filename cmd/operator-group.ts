@@ -12,7 +12,7 @@ import {
 
 /**
  * Accesses a group through the server API, so that `ringset group` behaves the same with and
- * without `--as`.
+ * without `--as`. The uids are `exact`, because `resolveUsers` has checked them.
  */
 export function operatorGroup(
   api: ApiCalls,
@@ -25,7 +25,7 @@ export function operatorGroup(
     async create({ members = [], ...settings } = {}) {
       const [owner] = members
       if (owner === undefined) throw new RingsetError('USAGE', 'specify --as or --members')
-      return await api.createGroup({ group, owner, members, settings })
+      return await api.createGroup({ group, owner, members, settings, exact: true })
     },
     async info() {
       const { group: name, session: _, settings, ...info } = await api.getGroup({ group })
@@ -54,9 +54,9 @@ export function operatorGroup(
     },
     receipts: async () => (await api.listGroupReaders({ group })).receipts,
     update: settings => api.updateGroup({ group, settings }),
-    add: uids => api.addGroupMembers({ group, uids }),
-    remove: uids => api.removeGroupMembers({ group, uids }),
-    decline: uids => api.declineGroupRequests({ group, uids }),
+    add: uids => api.addGroupMembers({ group, uids, exact: true }),
+    remove: uids => api.removeGroupMembers({ group, uids, exact: true }),
+    decline: uids => api.declineGroupRequests({ group, uids, exact: true }),
     setRole: (uids, role) => api.setGroupRole({ group, uids, role }),
     setOwner: uid => api.setGroupRole({ group, uids: [uid], role: 'owner' }),
     mute: (uids, { untilMs } = {}) => api.muteGroupMembers({ group, uids, untilMs }),

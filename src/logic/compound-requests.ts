@@ -4,7 +4,9 @@ import {
   type AnswerKind,
   groupLimits,
   type PayloadOf,
-  type RequestKind
+  packet,
+  type RequestKind,
+  triedChange
 } from '@ringset/protocol/packets'
 import type { RequestOptions, RouteClient, RouteEnv, RouteResult } from '@ringset/route-client'
 
@@ -148,7 +150,8 @@ export function changeGroup(
   request: CompoundRequest<'GROUP_CHANGE'>,
   payload: PayloadOf<'GROUP_CHANGE'>
 ): void {
-  const { uid, session, change } = payload
+  const { uid, session, trial } = payload
+  const change = triedChange(payload)
   const { routingKey } = parseSession(session)
   if (change.action !== 'create' && change.action !== 'add') {
     request.send(routingKey, 'GROUP_CHANGE', payload, request.finish)
@@ -158,8 +161,27 @@ export function changeGroup(
   const others = change.uids.filter(other => other !== uid)
   findObjections(request, uid, others, objections => {
     const hasObjections = Object.values(objections).some(uids => uids.length > 0)
-    if (change.action === 'add' && hasObjections) addDespiteObjections(request, payload, objections)
+    const mayHaveMembers = change.action === 'add' && !trial?.isNew
+    if (mayHaveMembers && hasObjections) addDespiteObjections(request, payload, objections)
     else addUnlessRefused(request, payload, objections)
+  })
+}
+
+/**
+ * An outsider who leaves a group succeeds without a change. The group must not get that request,
+ * because it would remember the request's id, and a later request could detect that.
+ */
+export function leaveHiddenGroup(
+  request: CompoundRequest<'GROUP_CHANGE'>,
+  payload: PayloadOf<'GROUP_CHANGE'>
+): void {
+  const { uid, session } = payload
+  const { routingKey } = parseSession(session)
+  request.send(routingKey, 'GROUP_INFO', { uid, session, invite: '' }, info => {
+    const isOutsider =
+      info instanceof RingsetError && ['NOT_MEMBER', 'GROUP_NOT_FOUND'].includes(info.code)
+    if (isOutsider) request.finish(packet('GROUP_CHANGE_OK', { msgid: 0, changed: false }))
+    else changeGroup(request, payload)
   })
 }
 
@@ -205,6 +227,7 @@ function addDespiteObjections(
       const counts = (one: string): boolean => unasked.includes(one) && !members.includes(one)
       // Remove existing members from the change, so that a member who leaves in the meantime is not
       // added back.
+      // A trial keeps its users, because it adds no one.
       const uids = change.uids.filter(uid => !members.includes(uid))
       addUnlessRefused(
         request,

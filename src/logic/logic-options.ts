@@ -12,6 +12,8 @@ export interface LogicOptions {
   readonly bodyLimitBytes: number
   /** See `RouterLimits`. */
   readonly refusesUnknownUsers: boolean
+  /** See `hidesGroup` in the protocol package. */
+  hidesGroup(uid: string, session: string): boolean
   /** Maximum number of messages per history page. */
   readonly historyMessages: number
   /** The maximum number of in-flight and queued router requests. */
@@ -26,6 +28,7 @@ export interface LogicOptions {
 export const defaultLogicLimits = {
   bodyLimitBytes: 64 * 1024,
   refusesUnknownUsers: false,
+  hidesGroup: (): boolean => false,
   historyMessages: 1_000,
   /** Requests to routers in flight or waiting. At the limit: `OVERLOADED`. */
   maxPending: 100_000,

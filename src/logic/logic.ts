@@ -37,7 +37,7 @@ import {
   requestsWith,
   type WorkMeter
 } from '@ringset/protocol/packets'
-import type { Hook } from '@ringset/protocol/server'
+import { type Hook, revealsGroup } from '@ringset/protocol/server'
 import type { RequestOptions } from '@ringset/route-client'
 import {
   findReaders,
@@ -51,7 +51,8 @@ import {
   beginConversation,
   CompoundRequest,
   changeGroup,
-  changeSettings
+  changeSettings,
+  leaveHiddenGroup
 } from './compound-requests.ts'
 import { HookedSends } from './hooked-sends.ts'
 import { laterWorkOf } from './later-work.ts'
@@ -151,7 +152,9 @@ export class Logic implements Role {
         changeSettings(this.#compound(this.#answering(from, request)), request.payload)
       } else if (request.kind === 'GROUP_CHANGE') {
         const compound = this.#compound<'GROUP_CHANGE'>(this.#answering(from, request))
-        if (this.#hooked !== undefined) this.#hooked.changeGroup(compound, request.payload)
+        if (request.payload.change.action === 'leave' && this.#namesHiddenGroup(request))
+          leaveHiddenGroup(compound, request.payload)
+        else if (this.#hooked !== undefined) this.#hooked.changeGroup(compound, request.payload)
         else changeGroup(compound, request.payload)
       } else if (request.kind === 'ROOM_PUBLISH' && this.#hooked !== undefined) {
         this.#hooked.publish(this.#compound(this.#answering(from, request)), request.payload)
@@ -315,9 +318,28 @@ export class Logic implements Role {
       meter,
       onDone: result => {
         if (!(result instanceof RingsetError)) meter.bytes += laterWorkOf(request)
-        this.#answer(from, request, result as Packet | RingsetError, meter)
+        const shown =
+          result instanceof RingsetError
+            ? this.#concealed(request, result)
+            : withoutCost(result as Packet)
+        this.#answer(from, request, shown, meter)
       }
     }
+  }
+
+  /**
+   * Gives a confined user the same answer for a missing group as for a closed one. Routers answer
+   * with the truth, because back ends need it.
+   */
+  #concealed(request: Packet, error: RingsetError): RingsetError {
+    if (!revealsGroup(error) || !this.#namesHiddenGroup(request)) return error
+    return forwardedRefusal(new RingsetError('NOT_MEMBER'), error.outcome === 'unknown')
+  }
+
+  #namesHiddenGroup(request: Packet): boolean {
+    const { uid, session } = request.payload as { uid: string; session?: string }
+    const sessions = request.kind === 'SEARCH_OPEN' ? request.payload.sessions : [session ?? '']
+    return sessions.some(one => this.#options.hidesGroup(uid, one))
   }
 
   #answer(from: EndpointId, request: Packet, result: Packet | RingsetError, work: WorkMeter): void {
@@ -369,4 +391,10 @@ function checkedKeyOf(session: string, uid: string): string {
   if (routingKey === undefined) throw new RingsetError('BAD_SESSION')
   if (memberIndexOf(session, uid) < 0 && !isGroup(session)) throw new RingsetError('FORBIDDEN')
   return routingKey
+}
+
+/** The cost of a search includes the size of each group's row, and so shows whether it exists. */
+function withoutCost(found: Packet): Packet {
+  if (found.kind !== 'SEARCH_OK' && found.kind !== 'SEARCH_OPEN_OK') return found
+  return { ...found, payload: { ...found.payload, costBytes: 0 } } as Packet
 }

@@ -65,6 +65,7 @@ import {
 } from '@ringset/protocol'
 import type { LeaderHint } from '@ringset/protocol/packets'
 import type { Hook } from '@ringset/protocol/server'
+import { hidesGroup } from '@ringset/protocol/server'
 import {
   createReplica,
   fittest,
@@ -501,6 +502,7 @@ class RoleBuilder implements NodeRoles {
         setId: config.set,
         bodyLimitBytes: limits.bodyBytes,
         refusesUnknownUsers: refusesUnknownUsers(this.#parts.config),
+        hidesGroup: hidesGroup.bind(undefined, policyOf(this.#parts.config)),
         announceMs: arbiter.announceMs
       })),
       hook

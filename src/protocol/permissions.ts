@@ -8,7 +8,8 @@
 
 import { RingsetError } from '@ringset/base'
 import { type RoutingTable, sameTenant } from '@ringset/routing-table'
-import { type Action, actionRefusal, type Policy } from '@ringset/routing-table/access'
+import { type Action, actionRefusal, allows, type Policy } from '@ringset/routing-table/access'
+import { triedChange } from './packets/group-kinds.ts'
 import type { PayloadOf, RequestWith } from './packets/kinds.ts'
 import { type MessageHeader, messageKinds } from './packets/message-header.ts'
 import type { Packet } from './packets/packet.ts'
@@ -138,9 +139,25 @@ export function authorize(
   return actionRefusal(policy, use, names.length === 1 ? names[0]! : '') ?? request
 }
 
+/**
+ * Whether a user must not learn that a group exists, unless the group admits that user. Those who
+ * may create or join a group would learn it by trying.
+ */
+export function hidesGroup(policy: Policy, uid: string, session: string): boolean {
+  const parts = readSession(session)
+  if (parts?.type !== 'group') return false
+  const name = parts.routingKey
+  if (uid.startsWith(probePrefix) && name.startsWith(probePrefix)) return false
+  return !allows(policy, 'create', name) && !allows(policy, 'join', name)
+}
+
+/** Whether an outsider's refusal differs between a missing group and a closed one. */
+export const revealsGroup = ({ code, facts }: RingsetError): boolean =>
+  ['GROUP_NOT_FOUND', 'INVITE_INVALID'].includes(`${facts.reason ?? code}`)
+
 /** The users with which restarts and drills check a cluster may do anything among themselves. */
 function isTestTraffic(uid: string, place: readonly string[], request: Packet): boolean {
-  const changed = request.kind === 'GROUP_CHANGE' ? request.payload.change.uids : []
+  const changed = request.kind === 'GROUP_CHANGE' ? triedChange(request.payload).uids : []
   return place.length > 0 && [uid, ...place, ...changed].every(name => name.startsWith(probePrefix))
 }
 
@@ -166,7 +183,7 @@ function withinTenant(
   const isPastRead = use === 'read' && received.kind !== 'RETENTION'
   if (isPastRead || use === 'own' || use === 'other' || use === 'leave') return received
   if (received.kind === 'GROUP_CHANGE') {
-    const { action, role, uids } = received.payload.change
+    const { action, role, uids } = triedChange(received.payload)
     const admits = action === 'role' ? role === 'owner' : action === 'create' || action === 'add'
     if (admits && !uids.every(isOwn)) return undefined
   }

@@ -25,7 +25,7 @@ interface Operation {
 const needs: Partial<Record<Action, string[]>> = {
   send: [
     ...['send-message', 'send-typing', 'schedule-message', 'create-webhook'],
-    ...['calls/start', 'calls/answer']
+    ...['calls/start', 'calls/answer', 'files']
   ],
   edit: ['edit-message'],
   recall: ['recall-message'],

@@ -105,22 +105,6 @@ it('a request whose handler has run is not refused, however large the results ar
   expect(refusedAfterRun.map(({ code }) => code)).toEqual([])
 })
 
-it('a call that fails after its first step does not say that nothing has happened', async () => {
-  const { api } = node.test.cluster.control
-  await api.createGroup({ group: 'halves', owner: 'halver' })
-  await api.sendMessage({ from: 'gone', to: 'halver', text: 'a' })
-  await api.deactivateUser({ uid: 'gone' })
-  const add = (uids: string[]) =>
-    node.post('api', node.test.token('halver'), 'add-group-members', { group: 'halves', uids })
-  const refusal = { code: 'USER_DEACTIVATED' }
-  await expect
-    .poll(async () => (await add(['gone'])).body)
-    .toMatchObject({ ...refusal, outcome: 'not-done' })
-  const { body } = await add([...names(200, 'half'), 'gone'])
-  expect((await api.getGroup({ group: 'halves' })).memberCount).toBe(201)
-  expect(body).toMatchObject({ ...refusal, outcome: 'unknown' })
-})
-
 it('the events that others send to a bot are not charged to its own calls', async () => {
   const { uid, key = '' } = await node.test.cluster.control.api.createBot({ uid: 'reading' })
   const stream = await node.openStream(key, 'main')

@@ -11,6 +11,7 @@ export interface DeclaredMethod extends AnyMethod {
   readonly path: string
   /** The fields of its request. */
   readonly fields: readonly string[]
+  readonly answerFields: readonly string[]
 }
 
 const table = await loadMethods(nodeFeatures)
@@ -19,7 +20,8 @@ export const declaredMethods: readonly DeclaredMethod[] = ServerApi.methods.map(
   ...table.get(method),
   name: method.localName as MethodName,
   path: pathOf(method).slice('/v1/'.length),
-  fields: method.input.fields.map(({ localName }) => localName)
+  fields: method.input.fields.map(({ localName }) => localName),
+  answerFields: method.output.fields.map(({ localName }) => localName)
 }))
 
 /** What the caller must have created, and the new names: see `Given`. */

@@ -1,4 +1,4 @@
-import { isFinalRefusal, RingsetError } from '@ringset/base'
+import { ignoring, isFinalRefusal, RingsetError } from '@ringset/base'
 import { allowsEveryone, everyone, isNumberAllowed, requireAction } from '@ringset/control/config'
 import { checkRoom, isBotUid, parseSession } from '@ringset/protocol'
 import { type CallKind, roomPlacePrefix } from '@ringset/protocol/features'
@@ -63,12 +63,11 @@ export class CallAccess {
       config.cluster.isolateTenants && !names.every(name => sameTenant(table().table!, uid, name))
     if (isForeign) throw new RingsetError('FORBIDDEN')
     if (kind === 'conference') {
-      const { state, dissolved, version } = await asBackend().request(owner, 'GROUP_INFO', {
-        uid,
-        session: id,
-        invite: ''
-      })
-      if (state === 'member' && !dissolved) return version
+      // Outsiders get one refusal, which does not show whether the group exists.
+      const group = await asBackend()
+        .request(owner, 'GROUP_INFO', { uid, session: id, invite: '' })
+        .catch(ignoring('NOT_MEMBER', 'GROUP_NOT_FOUND'))
+      if (group?.state === 'member' && !group.dissolved) return group.version
       throw new RingsetError('NOT_MEMBER')
     }
     if (kind === 'stream') requireAction(config, 'join', owner)

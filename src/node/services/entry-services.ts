@@ -54,7 +54,7 @@ export function entryServices(
     }),
     teamService({ ...context, changeSettings }),
     fileService(
-      openFiles(parts, routes),
+      openFiles(parts, routes, context.asUser),
       examine,
       async (keyHash, uid) =>
         scopesOfKey(context.table().table?.apiKeys, keyHash, clock.wallMs()).includes(

@@ -1,6 +1,7 @@
-import { hookWants } from '@ringset/control/config'
+import { hookWants, policyOf } from '@ringset/control/config'
 import { postSignal } from '@ringset/route-client'
 import { isDrained } from '@ringset/routing-table'
+import { allows } from '@ringset/routing-table/access'
 import { Accounts, Directory } from '@ringset/services/accounts'
 import type { HookService } from '@ringset/services/adapters'
 import type { Files } from '@ringset/services/files'
@@ -58,7 +59,8 @@ export function openContext(
       wallMs: clock.wallMs,
       tenants,
       splits,
-      isVisible: (viewer, uid) => guestScopes.isVisible(viewer, uid),
+      isVisible: (...question) => guestScopes.isVisible(...question),
+      isConfined: () => !allows(policyOf(config), 'find', ''),
       guestContacts: viewer => guestContacts(context, viewer)
     }),
     guestScopes,
@@ -68,7 +70,9 @@ export function openContext(
     isDrained: () => isDrained(keeper.view().table, node.id),
     asBackend: () => backend,
     async copyFile(uid, file) {
-      files ??= import('./open-files.ts').then(({ openFiles }) => openFiles(parts, routes))
+      files ??= import('./open-files.ts').then(({ openFiles }) =>
+        openFiles(parts, routes, context.asUser)
+      )
       return await (await files).copy(uid, file, file.session)
     },
     signal,

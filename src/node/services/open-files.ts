@@ -9,13 +9,21 @@ import { reportTakeover } from '../backup/report-takeover.ts'
 import type { RouteHandler } from '../control/route-handler.ts'
 import type { NodeParts } from '../node-parts.ts'
 
-/** Only nodes with an entry point or an API server load this module. */
-export function openFiles(parts: NodeParts, routes: RouteHandler): Files {
+/**
+ * Only nodes with an entry point or an API server load this module.
+ * @param asUser omitted by callers that accept no uploads.
+ */
+export function openFiles(
+  parts: NodeParts,
+  routes: RouteHandler,
+  asUser?: ServiceContext['asUser']
+): Files {
   return new Files({
     ...parts,
     tokenKeys: parts.secrets.tokenKeys,
     records: routes.records,
     mustAcceptUploads: () => parts.promises.store.mustAcceptUploads(),
+    checkUpload: (uid, session) => asUser!(uid).checkUpload(session),
     entryHost: entryHostOf(parts),
     someFiles: () => someFiles(parts, routes),
     table: () => parts.keeper.view().table,
@@ -50,7 +58,7 @@ export function apiFiles(
     async beginUpload(uid, file, caller) {
       const bot = caller.bot ? asUser(uid) : undefined
       const keyHash = caller.key?.hash
-      await bot?.check(file.session)
+      await bot?.checkUpload(file.session)
       const id = await files.reserveForAnyone(uid, file, bot && (shown => bot.examine(shown)))
       const query = new URLSearchParams({
         session: file.session,

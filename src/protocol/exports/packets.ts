@@ -47,7 +47,7 @@ export {
   headerBytes,
   linkIndex
 } from '../packets/frame.ts'
-export { matcherOf } from '../packets/group-kinds.ts'
+export { matcherOf, triedChange } from '../packets/group-kinds.ts'
 export {
   anyMember,
   blankChange,

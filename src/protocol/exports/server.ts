@@ -33,7 +33,7 @@ export {
   messageOfField,
   type Rewrite
 } from '../hook.ts'
-export { authorize } from '../permissions.ts'
+export { authorize, hidesGroup, revealsGroup } from '../permissions.ts'
 export {
   atQuotaOf,
   collections,

@@ -28,12 +28,13 @@ export const guestKinds = {
    * Asks a user's set which of these conversations and users are within the user's scope. The
    * response filters the requested names by permission: `readable` and `writable` conversations,
    * and users with a `visible` profile. The response does not depend on whether a name outside the
-   * scope exists. For a user who is not a guest, it contains all names.
+   * scope exists. For a user who is not a guest, it contains all names, unless `isConfined`
+   * limits `visible` to those with whom that user shares a conversation.
    */
   ...request(
     'GUEST_SCOPE',
     56,
-    struct({ uid, sessions, uids }),
+    struct({ uid, sessions, uids, isConfined: added(optional(bool()), undefined) }),
     struct({ isGuest: bool(), readable: sessions, writable: sessions, visible: uids }),
     { clients: false, gateways: true, users: false, waits: true, effect: 'none', routing: 'user' }
   )

@@ -1,6 +1,7 @@
 import { added, bool, id48, list, optional, record, struct, uint } from '@ringset/base/encoding'
 import { isBotUid } from '../session.ts'
 import {
+  type GroupChange,
   type GroupMember,
   groupChange,
   groupInfo,
@@ -27,6 +28,22 @@ const readers = struct({
   )
 })
 
+const trial = record({
+  uids: list(uid, groupLimits.changeUsers),
+  /** The members that the earlier parts would add. */
+  added: uint(),
+  /** Whether the group is about to be created. */
+  isNew: bool()
+})
+
+/** The change that a GROUP_CHANGE makes, or that it only tries. */
+export function triedChange(request: {
+  readonly change: GroupChange
+  readonly trial?: { readonly uids: string[] } | undefined
+}): GroupChange {
+  return request.trial ? { ...request.change, uids: request.trial.uids } : request.change
+}
+
 /**
  * Requests about groups: see docs/reference/rules.md. `uid` is the requesting user. A back end may
  * leave it empty, and then has all permissions.
@@ -38,6 +55,11 @@ export const groupKinds = {
    *
    * In the response, `msgid` is the event's msgid, or the newest msgid if nothing `changed`. It is
    * 0 if the user may not read that message.
+   *
+   * With `trial`, nothing changes: the request is refused if a change of `trial.uids` would be, and
+   * `added` counts those who would become members. A client tries all parts of a long list before it
+   * changes the first. `change.uids` is then empty, so that a server that ignores `trial` does
+   * nothing either.
    */
   ...request(
     'GROUP_CHANGE',
@@ -47,10 +69,16 @@ export const groupKinds = {
       session,
       id: id48(),
       change: groupChange,
-      digest: added(optional(id48()), undefined)
+      digest: added(optional(id48()), undefined),
+      trial: added(optional(trial), undefined)
     }),
-    struct({ msgid: uint(), changed: bool() }),
-    { ...fromUsers, effect: 'data', routing: 'session', spansSets: true }
+    struct({ msgid: uint(), changed: bool(), added: added(optional(uint()), undefined) }),
+    {
+      ...fromUsers,
+      effect: ({ trial }) => (trial ? 'none' : 'data'),
+      routing: 'session',
+      spansSets: true
+    }
   ),
   /**
    * Describes a group. `invite` lets a non-member see a closed group. Gateways set `isGuest` for

@@ -73,7 +73,7 @@ export const userDataKinds = {
    *
    * Paginated like CONVERSATIONS, and an empty page may still have a `next`. `isPartial` is true if
    * the archive was not searched, or another set's newest messages may be missing. For
-   * `costBytes`, see SYNC.
+   * `costBytes`, see SYNC; a user gets 0.
    */
   ...request(
     'SEARCH',

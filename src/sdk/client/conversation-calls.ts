@@ -121,7 +121,8 @@ export abstract class ConversationClient implements ConversationCalls {
   group(name: string): Group {
     const call: GroupCall = async (kind, request, options) => {
       const answer = await this.parts.call(kind, { ...request, uid: this.uid } as never, options)
-      if (kind === 'GROUP_CHANGE') this.parts.live.groupChanged(request.session)
+      if (kind === 'GROUP_CHANGE' && !('trial' in request))
+        this.parts.live.groupChanged(request.session)
       return answer
     }
     return new GroupHandle(name, call)

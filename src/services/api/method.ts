@@ -161,7 +161,7 @@ type ListField<Response> = {
 /**
  * There is one paging convention: `pageToken` in the request, and `nextPageToken` in the response.
  * Such a method names the list that continues. Any other says `whole` if its response has lists,
- * which must then be bounded and never be cut short, and otherwise `none`.
+ * whose bounds api.proto must then state, and otherwise `none`.
  */
 type Paging<Response> = 'nextPageToken' extends keyof Response
   ? { readonly items: ListField<Response> }

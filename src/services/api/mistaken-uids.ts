@@ -1,32 +1,44 @@
-import { RingsetError } from '@ringset/base'
+import { ignoring, RingsetError } from '@ringset/base'
 import { accountUid } from '@ringset/base/input'
 import type { ApiResponse } from '@ringset/net/rpc'
 import { checkUid } from '@ringset/protocol'
+import { isTaken } from '../foundation/users/known-users.ts'
 import { currentUid } from '../foundation/users/retired-uids.ts'
 import type { Call } from './method.ts'
 
+/** The users who are looked up at once. */
+const batchUsers = 200
+
+const knowsUsers = ({ config }: Call): boolean => ['accounts', 'oidc'].includes(config.entry.signIn)
+
+/** Whether an operator seems to have typed several uids as one. */
+const isRunTogether = ({ caller }: Call, uid: string): boolean =>
+  caller.isPerson && /[\s,]/.test(uid)
+
 /** See `CheckUser`. It never names a user outside the caller's tenant. */
 export async function checkUser(call: Call, uid: string): Promise<ApiResponse<'checkUser'>> {
-  const { accounts, caller, config, directory } = call
+  const { accounts, caller, directory } = call
   checkUid(uid)
-  const knowsUsers = config.entry.signIn === 'accounts' || config.entry.signIn === 'oidc'
+  const hasAccounts = knowsUsers(call)
   // Without accounts, any uid may be a new user, and programs must not be refused. The console only
   // warns its operator, so it goes by what the cluster has seen.
-  const goesBySight = caller.via === 'console'
+  const goesBySight = caller.via === 'console' || isRunTogether(call, uid)
   const isSeen = async (uid: string): Promise<boolean> =>
     (await directory.fullProfile(uid)) !== undefined || (goesBySight && (await isActive(call, uid)))
-  if (knowsUsers ? await accounts.get(uid) : !goesBySight || (await isSeen(uid))) {
+  if (hasAccounts ? await accounts.get(uid) : !goesBySight || (await isSeen(uid))) {
     return { unknown: false }
   }
   const similarUid = await currentUid(call, accountUid(uid) ?? uid)
   // Check this before the profile, which an earlier call with the same mistake may have created.
   if (similarUid !== uid && caller.owns(similarUid)) {
-    const exists = await (knowsUsers ? accounts.get(similarUid) : isSeen(similarUid))
+    const exists = await (hasAccounts ? accounts.get(similarUid) : isSeen(similarUid))
     if (exists) return { unknown: true, similarUid }
   }
-  if (knowsUsers && (await isSeen(uid))) return { unknown: false }
+  if (hasAccounts && (await isSeen(uid))) return { unknown: false }
   const holder = await directory.resolve(uid).catch(ignoreUnknownUser)
-  return { unknown: true, similarUid: holder && caller.owns(holder.uid) ? holder.uid : undefined }
+  if (holder && caller.owns(holder.uid)) return { unknown: true, similarUid: holder.uid }
+  // A back end can issue a token for a user without an account, and an erased user has none left.
+  return { unknown: !((await isTaken(call, uid)) || (await isActive(call, uid))) }
 }
 
 /** Whether a user has a conversation, or a device that is online. */
@@ -43,17 +55,21 @@ export function ignoreUnknownUser(error: RingsetError): undefined {
 }
 
 /**
- * Any uid can be banned or erased, so a call with a mistyped uid would succeed and leave the user
- * signed in. The call is not redirected to the similar uid, because both users may exist. Rejects
- * with USER_UNKNOWN.
+ * Any uid can be banned, erased or removed from a group, so a call with a mistyped uid would succeed
+ * and leave the intended user untouched. The call is not redirected to a similar uid, because both
+ * users may exist. A user whose set is down is not checked, so that the outage blocks no change of a
+ * group in another set. Rejects with USER_UNKNOWN.
  */
 export async function refuseMistakenUids(call: Call, uids: readonly string[]): Promise<void> {
   const refuse = async (uid: string): Promise<void> => {
-    const { similarUid } = await checkUser(call, uid)
-    if (similarUid === undefined) return
+    const { unknown, similarUid } =
+      (await checkUser(call, uid).catch(ignoring('SET_UNAVAILABLE'))) ?? {}
+    if (!unknown || !(similarUid || knowsUsers(call) || isRunTogether(call, uid))) return
     const remedy = call.caller.via === 'api' ? 'set `exact`' : 'add --exact'
-    const text = `${uid} has no account; did you mean ${similarUid}? If not, ${remedy}`
-    throw new RingsetError('USER_UNKNOWN', text)
+    const advice = similarUid ? `did you mean ${similarUid}? If not,` : 'to use it anyway,'
+    throw new RingsetError('USER_UNKNOWN', `${uid} has no account; ${advice} ${remedy}`)
   }
-  await Promise.all(uids.filter(uid => call.caller.owns(uid)).map(refuse))
+  const own = [...new Set(uids)].filter(uid => call.caller.owns(uid))
+  for (let at = 0; at < own.length; at += batchUsers)
+    await Promise.all(own.slice(at, at + batchUsers).map(refuse))
 }

@@ -51,6 +51,7 @@ class FileWorld extends UserWorld {
     this.#records = new Records({ call: call as never, wallMs })
     this.files = new Files({
       call,
+      checkUpload: async () => {},
       records: this.#records,
       clock: { wallMs, nowMs: wallMs },
       metrics: { ...noMetrics, finished: (_, fault) => fault && this.faults.push(fault) },

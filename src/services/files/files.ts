@@ -34,11 +34,13 @@ export interface FilesOptions extends OwnerOptions {
   /** Rejects with FILE_STORE_FAILED if the store is known to be unable to write. */
   mustAcceptUploads?(): Promise<void>
   /** Sends a request to the set that owns the slot of `key`. */
-  call<K extends 'HISTORY_READ' | 'GROUP_INFO'>(
+  call(
     key: string,
-    kind: K,
-    payload: PayloadOf<K>
-  ): Promise<PayloadOf<`${K}_OK`>>
+    kind: 'HISTORY_READ',
+    payload: PayloadOf<'HISTORY_READ'>
+  ): Promise<PayloadOf<'HISTORY_READ_OK'>>
+  /** Rejects with the refusal that the user's message in this conversation would get. */
+  checkUpload(uid: string, session: string): Promise<void>
 }
 
 /** What a user declares before an upload. */
@@ -107,10 +109,11 @@ export class Files {
 
   /**
    * Checks an upload in advance, charges its size to the quota, and returns its id. Throws
-   * FILE_UPLOADS_OFF, FILE_TOO_LARGE, FILE_TYPE_REFUSED, FILE_QUOTA_EXCEEDED and FORBIDDEN.
+   * FILE_UPLOADS_OFF, FILE_TOO_LARGE, FILE_TYPE_REFUSED, FILE_QUOTA_EXCEEDED, FORBIDDEN, and
+   * the refusals of a message.
    */
   async reserve(uid: string, file: NewFile, examine?: ExamineField): Promise<string> {
-    await this.#checkMember(uid, file.session)
+    await this.#checkSender(uid, file.session)
     return await this.reserveForAnyone(uid, file, examine)
   }
 
@@ -138,7 +141,7 @@ export class Files {
     if (!isLate) metrics.finished?.('check the file store', undefined)
   }
 
-  /** Like `reserve`, but without the membership check. */
+  /** Like `reserve`, but without checking that the user may write to the conversation. */
   async reserveForAnyone(
     uid: string,
     { session, name, type, sizeBytes }: NewFile,
@@ -276,20 +279,12 @@ export class Files {
     return answer?.messages[0]?.header?.files?.includes(id) === true
   }
 
-  /**
-   * This only avoids a pointless upload: the home set checks permissions when the message is sent.
-   */
-  async #checkMember(uid: string, session: string): Promise<void> {
-    const parts = parseSession(session)
-    if (parts.type === 'p2p' && parts.members.includes(uid)) return
-    if (parts.type === 'group') {
-      const request = { uid, session, invite: '' }
-      const group = await this.#options
-        .call(parts.routingKey, 'GROUP_INFO', request)
-        .catch(unlessRefusal)
-      if (group?.state === 'member' && !group.dissolved) return
-    }
-    throw new RingsetError('FORBIDDEN', 'the user is not a member of this conversation')
+  /** The home set checks again when the message is sent, but by then the file uses the quota. */
+  async #checkSender(uid: string, session: string): Promise<void> {
+    await this.#options.checkUpload(uid, session).catch(error => {
+      if (!['NOT_MEMBER', 'GROUP_NOT_FOUND', 'GROUP_DISSOLVED'].includes(error.code)) throw error
+      throw new RingsetError('FORBIDDEN', 'the user is not a member of this conversation')
+    })
   }
 
   /**

@@ -54,7 +54,7 @@ export function teamService(options: TeamOptions): EntryService {
 function serveUserMethods(context: EntryContext, options: TeamOptions): void {
   const searches = new Limiter('groupSearches', limiterEnv(options), groupSearchesPerMinute)
   const findGroups: ServedMethod = {
-    fields: ['text', 'after'],
+    fields: ['text', 'after', 'pageToken'],
     complete(request, { uid }) {
       searches.of(uid).take()
       return request

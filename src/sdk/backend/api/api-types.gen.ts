@@ -886,7 +886,7 @@ export interface ExportUserRequest {
   readonly uid: string
   /** `nextPageToken` of the previous response. */
   readonly pageToken?: string | undefined
-  /** Uses the uid even if `CheckUser` finds a similar one. Otherwise the call then fails with USER_UNKNOWN. */
+  /** Uses the uid even if `CheckUser` reports it as unknown. Otherwise the call then fails with USER_UNKNOWN. */
   readonly exact?: boolean | undefined
 }
 
@@ -1298,7 +1298,7 @@ export interface Device {
 export interface UserRequest {
   /** The user. */
   readonly uid: string
-  /** Uses the uid even if `CheckUser` finds a similar one. Otherwise the call then fails with USER_UNKNOWN. */
+  /** Uses the uid even if `CheckUser` reports it as unknown. Otherwise the call then fails with USER_UNKNOWN. */
   readonly exact?: boolean | undefined
 }
 
@@ -1785,6 +1785,8 @@ export interface CreateGroupRequest {
   readonly members?: ReadonlyArray<string> | undefined
   /** Its settings. */
   readonly settings?: GroupSettings | undefined
+  /** Like `exact` of `BanUser`, for `members`. */
+  readonly exact?: boolean | undefined
 }
 
 /** The result of a change of a group. */
@@ -1899,8 +1901,10 @@ export interface UpdateGroupRequest {
 export interface GroupUsersRequest {
   /** The name of the group. */
   readonly group: string
-  /** More than 200 are changed in several steps, so an error can leave the first ones changed. */
+  /** If one of them is refused, none is changed. */
   readonly uids: ReadonlyArray<string>
+  /** Like `exact` of `BanUser`. */
+  readonly exact?: boolean | undefined
 }
 
 /** A user who wants to join. */
@@ -1911,6 +1915,8 @@ export interface JoinGroupRequest {
   readonly uid?: string | undefined
   /** The code of an invitation. */
   readonly invitation?: string | undefined
+  /** Like `exact` of `BanUser`. */
+  readonly exact?: boolean | undefined
 }
 
 /** The result of joining. */
@@ -1925,6 +1931,8 @@ export interface LeaveGroupRequest {
   readonly group: string
   /** The user. */
   readonly uid?: string | undefined
+  /** Like `exact` of `BanUser`. */
+  readonly exact?: boolean | undefined
 }
 
 /** A new role. */
@@ -2037,7 +2045,7 @@ export interface UpdateRoomRequest {
   readonly ban?: ReadonlyArray<string> | undefined
   /** Users to unban. */
   readonly unban?: ReadonlyArray<string> | undefined
-  /** Like `exact` of `BanUser`, for the users in `ban`. */
+  /** Like `exact` of `BanUser`, for the users in `ban` and `unban`. */
   readonly exact?: boolean | undefined
 }
 
@@ -2199,8 +2207,10 @@ export interface ListSavedResponse {
 export interface ListMentionsRequest {
   /** The user. */
   readonly uid: string
-  /** `next` of the previous page. */
+  /** `next` of the previous page. Prefer `pageToken`. */
   readonly after?: number | undefined
+  /** `nextPageToken` of the previous response. */
+  readonly pageToken?: string | undefined
 }
 
 /** A page of mentions. */
@@ -2209,6 +2219,8 @@ export interface ListMentionsResponse {
   readonly messages: ReadonlyArray<Message>
   /** Absent on the last page. */
   readonly next?: number | undefined
+  /** Absent on the last page. */
+  readonly nextPageToken?: string | undefined
 }
 
 /** A search for open groups. */
@@ -2217,8 +2229,10 @@ export interface FindGroupsRequest {
   readonly uid: string
   /** Each word must begin a word of the name, title or description. */
   readonly text?: string | undefined
-  /** `next` of the previous page. */
+  /** `next` of the previous page. Prefer `pageToken`. */
   readonly after?: string | undefined
+  /** `nextPageToken` of the previous response. */
+  readonly pageToken?: string | undefined
 }
 
 /** A group that any user may join. */
@@ -2243,6 +2257,8 @@ export interface FindGroupsResponse {
   readonly next?: string | undefined
   /** True if a set is down, and its groups are missing. */
   readonly isPartial: boolean
+  /** Absent on the last page. */
+  readonly nextPageToken?: string | undefined
 }
 
 /** The groups to examine. */

@@ -10,8 +10,8 @@ export function changeIds(
   key: string | undefined
 ): (request: object) => { id?: number; digest?: number } {
   let changes = 0
-  return ({ change }: Partial<PayloadOf<'GROUP_CHANGE'>>) => {
-    if (key === undefined || change === undefined) return {}
+  return ({ change, trial }: Partial<PayloadOf<'GROUP_CHANGE'>>) => {
+    if (key === undefined || change === undefined || trial !== undefined) return {}
     const { action, uids, role, untilMs, invite } = change
     const settings = Object.entries(change.settings).filter(([, value]) => value !== undefined)
     const content = [action, uids.toSorted(), settings.sort(), role, untilMs, invite]

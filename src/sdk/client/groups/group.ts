@@ -104,6 +104,7 @@ export class GroupHandle implements Group {
   async create(group: unknown = {}, options: CallOptions = {}): Promise<GroupResult> {
     const { members, ...settings } = newGroup(group, 'create.group')
     const uids = members.splice(0, groupLimits.changeUsers)
+    await this.#try({ action: 'add' }, members, options, true)
     const create = (chosen: typeof settings) =>
       this.#change({ action: 'create', uids, settings: chosen }, options)
     const { joining, history = 'all', adding = 'members' } = settings
@@ -117,7 +118,7 @@ export class GroupHandle implements Group {
       }
     )
     if (members.length === 0) return created
-    const added = await this.add(members, options).catch(failAfter(created))
+    const added = await this.#inParts({ action: 'add' }, members, options).catch(failAfter(created))
     return { msgid: added.msgid, changed: created.changed || added.changed }
   }
 
@@ -233,7 +234,32 @@ export class GroupHandle implements Group {
   }
 
   async #changeUsers(change: Change, given: unknown, options?: CallOptions): Promise<GroupResult> {
-    const remaining = [...new Set(users(given, `${change.action}.uids`))]
+    const uids = [...new Set(users(given, `${change.action}.uids`))]
+    if (uids.length > groupLimits.changeUsers) await this.#try(change, uids, options)
+    return await this.#inParts(change, uids, options)
+  }
+
+  /** Rejects with the refusal that any part of the list would get, before any part is changed. */
+  async #try(partial: Change, all: readonly string[], options: CallOptions = {}, isNew = false) {
+    const change = { ...blankChange, ...partial }
+    for (let at = 0, added = 0; at < all.length; at += groupLimits.changeUsers) {
+      const trial = { uids: all.slice(at, at + groupLimits.changeUsers), added, isNew }
+      const request = { session: this.session, id: freshStream(), change, trial }
+      const answer = await this.#call('GROUP_CHANGE', request, options).catch(error => {
+        // A server that ignores `trial` adds no one to the group, which it may not find.
+        if (!isNew || !['GROUP_NOT_FOUND', 'NOT_MEMBER'].includes(error.code)) throw error
+      })
+      if (answer?.added === undefined) return
+      added += answer.added
+    }
+  }
+
+  async #inParts(
+    change: Change,
+    all: readonly string[],
+    options?: CallOptions
+  ): Promise<GroupResult> {
+    const remaining = [...new Set(all)]
     let result = { msgid: 0, changed: false }
     do {
       const uids = remaining.splice(0, groupLimits.changeUsers)
@@ -245,12 +271,13 @@ export class GroupHandle implements Group {
     return result
   }
 
-  #change(change: Change, options: CallOptions = {}): Promise<GroupResult> {
+  async #change(change: Change, options: CallOptions = {}): Promise<GroupResult> {
     const request = { session: this.session, id: freshStream() }
-    return this.#call(
+    const { msgid, changed } = await this.#call(
       'GROUP_CHANGE',
       { ...request, change: { ...blankChange, ...change } },
       options
     )
+    return { msgid, changed }
   }
 }

@@ -62,7 +62,7 @@ export const groupMethods = {
   createGroup: {
     callers: ['user'],
     reveals: 'conversation',
-    names: { group: 'group', owner: 'actor', members: 'user' },
+    names: { group: 'group', owner: 'actor', members: 'target' },
     retry: 'routers',
     paging: 'none',
     example: { request: ({ name, uid }) => ({ group: name, owner: name, members: [uid] }) },
@@ -156,7 +156,7 @@ export const groupMethods = {
   addGroupMembers: {
     callers: ['user'],
     reveals: 'conversation',
-    names: { group: 'group', uids: 'user' },
+    names: { group: 'group', uids: 'target' },
     retry: 'routers',
     paging: 'none',
     example: { after: 'inviteAccount', request: newMember },
@@ -166,7 +166,7 @@ export const groupMethods = {
   removeGroupMembers: {
     callers: ['user'],
     reveals: 'conversation',
-    names: { group: 'group', uids: 'text' },
+    names: { group: 'group', uids: 'restricted' },
     retry: 'routers',
     paging: 'none',
     example: { after: 'addGroupMembers', request: newMember },
@@ -176,7 +176,7 @@ export const groupMethods = {
   declineGroupRequests: {
     callers: ['user'],
     reveals: 'conversation',
-    names: { group: 'group', uids: 'text' },
+    names: { group: 'group', uids: 'restricted' },
     retry: 'routers',
     paging: 'none',
     example: { after: 'inviteAccount', request: newMember },
@@ -186,7 +186,7 @@ export const groupMethods = {
   joinGroup: {
     callers: ['user'],
     reveals: 'conversation',
-    names: { group: 'group', uid: 'actor', invitation: 'text' },
+    names: { group: 'group', uid: 'subject', invitation: 'text' },
     retry: 'routers',
     paging: 'none',
     example: {
@@ -201,7 +201,7 @@ export const groupMethods = {
   leaveGroup: {
     callers: participants,
     reveals: 'conversation',
-    names: { group: 'group', uid: 'actor' },
+    names: { group: 'group', uid: 'subject' },
     retry: 'routers',
     paging: 'none',
     example: { after: 'addGroupMembers', request: ({ group, name }) => ({ group, uid: name }) },
@@ -238,6 +238,7 @@ export const groupMethods = {
   muteGroupMembers: {
     callers: ['user'],
     reveals: 'conversation',
+    // The router refuses users who are not members, and a tenant may restrict any member.
     names: { group: 'group', uids: 'text' },
     retry: 'routers',
     paging: 'none',
@@ -248,6 +249,7 @@ export const groupMethods = {
   unmuteGroupMembers: {
     callers: ['user'],
     reveals: 'conversation',
+    // The router refuses users who are not members, and a tenant may restrict any member.
     names: { group: 'group', uids: 'text' },
     retry: 'routers',
     paging: 'none',

@@ -11,6 +11,7 @@ import { mapPaced, shownMessage } from '../answers/shown-message.ts'
 import { userExample } from '../example.ts'
 import { auditAs, type Call, inRange, type Methods, sessionAt } from '../method.ts'
 import { place } from '../names.ts'
+import { pageCursorOf, pageTokenOf } from '../page-token.ts'
 
 async function savedBy(uid: string, { records }: Call) {
   const messages = []
@@ -122,13 +123,15 @@ export const personalMethods: Partial<Methods> = {
     reveals: 'own',
     names: { uid: 'client' },
     retry: 'safe',
-    paging: 'whole',
+    paging: { items: 'messages' },
     example: userExample,
-    async run({ uid, after }, { asUser }) {
-      const { results, next } = await asUser(uid).request(uid, 'MENTIONS', { skip: after })
+    async run({ uid, after, pageToken }, call) {
+      const skip = Number(pageCursorOf(call, pageToken, 'mentions') || after)
+      const { results, next } = await call.asUser(uid).request(uid, 'MENTIONS', { skip })
       return {
         messages: await mapPaced(results, one => shownMessage(one.session, one.message)),
-        next
+        next,
+        nextPageToken: next ? pageTokenOf(call, `${next}`, 'mentions') : undefined
       }
     }
   },
@@ -137,13 +140,15 @@ export const personalMethods: Partial<Methods> = {
     reveals: 'directory',
     names: { uid: 'client', after: 'text' },
     retry: 'safe',
-    paging: 'whole',
+    paging: { items: 'groups' },
     example: { request: ({ uid }) => ({ uid, text: 'team' }) },
-    run({ uid, text, after }, call) {
+    async run({ uid, text, after, pageToken }, call) {
       requireDirectorySearch(call.config)
       inRange('the length of text', text.length, 0, 256)
       inRange('the length of after', after?.length ?? 0, 0, 128)
-      return findOpenGroups(call, uid, text, after)
+      const cursor = pageCursorOf(call, pageToken, 'open groups') || after
+      const page = await findOpenGroups(call, uid, text, cursor)
+      return { ...page, nextPageToken: page.next && pageTokenOf(call, page.next, 'open groups') }
     }
   },
   findGroupsWithGuests: {

@@ -17,7 +17,6 @@ export const profileMethods = {
     example: { request: ({ uid, peer }) => ({ uids: [uid, peer] }) },
     async run({ uids }, { caller, directory }) {
       if (caller.actsAs !== undefined && caller.bot === undefined) {
-        // `Directory` shows a guest only the users within the guest's scope.
         inRange('the number of uids', uids.length, 1, directoryLimits.batchUsers)
         const reads = await Promise.allSettled(
           uids.map(uid => directory.profile(uid, caller.actsAs))
@@ -27,8 +26,11 @@ export const profileMethods = {
           unavailable: uids.filter((_, i) => reads[i]!.status === 'rejected')
         }
       }
-      const own = uids.filter(uid => caller.owns(uid))
-      const profiles = await Promise.all(own.map(uid => directory.fullProfile(uid)))
+      const read = async (uid: string) =>
+        caller.bot === undefined || (await directory.isVisible(caller.bot, uid))
+          ? await directory.fullProfile(uid)
+          : undefined
+      const profiles = await Promise.all(uids.filter(uid => caller.owns(uid)).map(read))
       return { profiles: profiles.filter(profile => profile !== undefined), unavailable: [] }
     }
   },

@@ -40,7 +40,7 @@ export const roomMethods = {
   updateRoom: {
     callers: [],
     reveals: 'anything',
-    names: { room: 'name', ban: 'restricted', unban: 'text' },
+    names: { room: 'name', ban: 'restricted', unban: 'restricted' },
     retry: 'stored',
     paging: 'whole',
     example: {

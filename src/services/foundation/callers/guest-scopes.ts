@@ -49,9 +49,12 @@ export class GuestScopes {
     return names.filter(name => writable.includes(groupSession(name)))
   }
 
-  /** False if the viewer is a guest who must not see this user's profile. */
-  async isVisible(viewer: string, uid: string): Promise<boolean> {
-    if (viewer === uid || !(await this.isGuest(viewer))) return true
+  /**
+   * False if the viewer must not see this user's profile.
+   * @param isConfined whether a viewer who is not a guest has a guest's scope too.
+   */
+  async isVisible(viewer: string, uid: string, isConfined = false): Promise<boolean> {
+    if (viewer === uid || !(isConfined || (await this.isGuest(viewer)))) return true
     const open = this.#batches.get(viewer)
     const batch = open && open.uids.length < guestLimits.names ? open : this.#begin(viewer)
     batch.uids.push(uid)
@@ -62,7 +65,12 @@ export class GuestScopes {
     const uids: string[] = []
     const scope = nextTurn().then(() => {
       if (this.#batches.get(viewer)?.uids === uids) this.#batches.delete(viewer)
-      return this.#request(viewer, 'GUEST_SCOPE', { uid: viewer, sessions: [], uids })
+      return this.#request(viewer, 'GUEST_SCOPE', {
+        uid: viewer,
+        sessions: [],
+        uids,
+        isConfined: true
+      })
     })
     const batch = { uids, scope }
     this.#batches.set(viewer, batch)

@@ -1,4 +1,5 @@
-import { isFinalRefusal, RingsetError } from '@ringset/base'
+import { ignoring, isFinalRefusal, RingsetError } from '@ringset/base'
+import { policyOf } from '@ringset/control/config'
 import { groupSession, parseSession, peerOf } from '@ringset/protocol'
 import type { Body } from '@ringset/protocol/content'
 import {
@@ -9,6 +10,7 @@ import {
   packet,
   plainHeader
 } from '@ringset/protocol/packets'
+import { hidesGroup, revealsGroup } from '@ringset/protocol/server'
 import type { BackendMessage } from '@ringset/route-client'
 import type {
   AppendOptions,
@@ -130,17 +132,29 @@ export class UserCalls {
    * quota.
    */
   async check(session: string, body?: Body): Promise<void> {
-    const { backend } = this.#gateway.ports
+    const { backend, config } = this.#gateway.ports
     const uid = this.#uid
     const parts = parseSession(session)
     if (parts.type === 'p2p' && !parts.members.includes(uid)) throw new RingsetError('FORBIDDEN')
     const message = this.#gateway.identity.message({ uid, session, body: body ?? '' })
     // The home set's error could reveal to a guest that a name exists, so that check comes second.
     await this.#gateway.admit(uid, packet('APPEND_CHECK', message))
-    await backend.request(parts.routingKey, 'APPEND_CHECK', message)
+    await backend.request(parts.routingKey, 'APPEND_CHECK', message).catch(error => {
+      // This request bypasses the logic, which would conceal a missing group.
+      const isHidden = error instanceof RingsetError && revealsGroup(error)
+      throw isHidden && hidesGroup(policyOf(config), uid, session)
+        ? new RingsetError('NOT_MEMBER', undefined, error.facts)
+        : error
+    })
     if (body !== undefined && (await this.checkRecipient(session))) {
       await backend.request(uid, 'QUOTA', { uid, session })
     }
+  }
+
+  /** Like `check`, for a file whose message may come after the pause of slow mode. */
+  async checkUpload(session: string): Promise<void> {
+    await this.check(session).catch(ignoring('SLOW_MODE'))
+    await this.checkRecipient(session)
   }
 
   /**

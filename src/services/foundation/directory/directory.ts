@@ -51,8 +51,10 @@ export interface DirectoryOptions {
   wallMs(): number
   /** Sorted by prefix. Undefined without a routing table. */
   tenants(): readonly Tenant[] | undefined
-  /** False if the viewer is a guest who must not see this user. */
-  isVisible(viewer: string, uid: string): Promise<boolean>
+  /** See `GuestScopes.isVisible`. */
+  isVisible(viewer: string, uid: string, isConfined: boolean): Promise<boolean>
+  /** Whether the permissions forbid users to find each other. Default: no. */
+  isConfined?(): boolean
   /** Returns a guest's contacts, or undefined if the viewer is not a guest. */
   guestContacts(viewer: string): Promise<Contacts | undefined>
   /** The tenant splits of the routing table, if it has any. */
@@ -122,8 +124,13 @@ export class Directory {
    * does not exist or the viewer must not see it.
    */
   async profile(uid: string, viewer?: Viewer): Promise<Profile | undefined> {
-    const stored = (await this.#maySee(viewer, uid)) ? await this.#cached(uid) : undefined
+    const stored = (await this.isVisible(viewer, uid)) ? await this.#cached(uid) : undefined
     return stored?.handle ? this.#shown(uid, stored, viewer) : undefined
+  }
+
+  /** Whether the viewer may see the profile of a user whom they name by uid. */
+  isVisible(viewer: Viewer, uid: string): Promise<boolean> {
+    return this.#maySee(viewer, uid, this.#options.isConfined?.())
   }
 
   /** The current profile. Throws BAD_UID. */
@@ -134,7 +141,7 @@ export class Directory {
   }
 
   async picture(uid: string, viewer?: Viewer): Promise<Picture | undefined> {
-    const stored = (await this.#maySee(viewer, uid)) ? await this.#store.get(uid) : undefined
+    const stored = (await this.isVisible(viewer, uid)) ? await this.#store.get(uid) : undefined
     return stored && (await this.#store.picture(uid, stored))
   }
 
@@ -147,7 +154,7 @@ export class Directory {
     const handle = normalHandle(name)
     const own = viewer === undefined ? '' : this.prefixOf(viewer)
     const prefix = label === undefined ? own : this.#prefixNamed(label)
-    const isAllowed = prefix !== undefined && (prefix === own || !this.#isConfined(viewer))
+    const isAllowed = prefix !== undefined && (prefix === own || !this.#isIsolated(viewer))
     const holder = isAllowed && handle ? await this.#holderOf(prefix, handle, viewer) : undefined
     if (holder?.value.handle === handle && (await this.#maySee(viewer, holder.owner))) {
       return this.#shown(holder.owner, holder.value, viewer)
@@ -396,15 +403,16 @@ export class Directory {
     return read
   }
 
-  #isConfined(viewer: Viewer): boolean {
+  #isIsolated(viewer: Viewer): boolean {
     return viewer !== undefined && this.#options.cluster.isolateTenants
   }
 
-  async #maySee(viewer: Viewer, uid: string): Promise<boolean> {
+  /** @param isConfined omitted for handles, which a confined user cannot look up at all. */
+  async #maySee(viewer: Viewer, uid: string, isConfined = false): Promise<boolean> {
     if (!isUid(uid)) return false
     if (viewer === undefined) return true
-    if (this.#isConfined(viewer) && this.prefixOf(uid) !== this.prefixOf(viewer)) return false
-    return await this.#options.isVisible(viewer, uid)
+    if (this.#isIsolated(viewer) && this.prefixOf(uid) !== this.prefixOf(viewer)) return false
+    return await this.#options.isVisible(viewer, uid, isConfined)
   }
 
   /**

@@ -193,13 +193,15 @@ function joiningUsers({ uid, change }: PayloadOf<'GROUP_CHANGE'>): readonly stri
 const controlCharacters = /[\u0000-\u001f\u007f-\u009f]/
 
 /** Throws BAD_UID or BAD_PACKET for a change that is invalid in any state of the group. */
-export function checkChange({ uid, change }: PayloadOf<'GROUP_CHANGE'>): void {
+export function checkChange({ uid, change, trial }: PayloadOf<'GROUP_CHANGE'>): void {
   const { action, uids, settings, role, invite } = change
   if (uid !== '' || action === 'join' || action === 'leave') checkUid(uid)
   for (const uid of uids) checkUid(uid)
   const refuse = (text: string): never => {
     throw new RingsetError('BAD_PACKET', text)
   }
+  if (trial && !['add', 'remove', 'decline', 'role', 'mute'].includes(action))
+    refuse('only a change of a list of users can be tried')
   if (action === 'request') refuse('use the join action to request membership')
   if (uids.length > groupLimits.changeUsers) refuse('a change can include at most 200 users')
   if (action === 'create' && uid === '' && uids.length === 0) refuse('a group needs an owner')
@@ -237,15 +239,15 @@ export function checkLevel({ env }: Term, { action, settings }: GroupChange): vo
 }
 
 /**
- * Throws USER_DEACTIVATED if a change names a deactivated user. Only a back end may add such users,
+ * Refuses a change that names a deactivated user. Only a back end may add such users,
  * and no caller can transfer ownership to them.
  */
-export function checkDeactivated(
+export function deactivatedRefusal(
   term: Term,
   { action, role, uids }: GroupChange,
   isUser: boolean
-): void {
+): 'USER_DEACTIVATED' | undefined {
   const applies =
     action === 'role' ? role === 'owner' : isUser && ['create', 'add'].includes(action)
-  if (applies && hasDeactivated(term, uids)) throw new RingsetError('USER_DEACTIVATED')
+  return applies && hasDeactivated(term, uids) ? 'USER_DEACTIVATED' : undefined
 }

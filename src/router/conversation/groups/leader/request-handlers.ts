@@ -1,6 +1,6 @@
 import { RingsetError } from '@ringset/base'
 import { type EndpointId, isBackEnd, isGroup } from '@ringset/protocol'
-import type { Packet } from '@ringset/protocol/packets'
+import { type Packet, triedChange } from '@ringset/protocol/packets'
 import type { StorageQuota } from '#conversation/retention/leader/storage-quota.ts'
 import type { TenantQuota } from '#conversation/retention/leader/tenant-quota.ts'
 import type { Term } from '#conversation/term.ts'
@@ -12,11 +12,12 @@ import { ChangeBudget } from './change-budget.ts'
 import { GroupReads } from './group-reads.ts'
 import {
   checkChange,
-  checkDeactivated,
   checkLevel,
   checkSettings,
+  deactivatedRefusal,
   type GroupRequests
 } from './group-requests.ts'
+import { tryChange } from './try-change.ts'
 
 interface Ports extends Term {
   readonly groups: GroupRequests
@@ -28,16 +29,25 @@ export function groupHandlers(term: Ports) {
   const { replies } = term
   const reads = new GroupReads(term)
   const budget = new ChangeBudget(term, term.storage, term.tenantQuota)
+  const admitChange = (request: Packet<'GROUP_CHANGE'>): Verdict => {
+    if (!isGroup(request.payload.session)) throw new RingsetError('BAD_SESSION')
+    checkChange({ ...request.payload, change: triedChange(request.payload) })
+    return atHome(term, request)
+  }
   return {
     GROUP_CHANGE: {
-      admit(request) {
-        if (!isGroup(request.payload.session)) throw new RingsetError('BAD_SESSION')
-        checkChange(request.payload)
-        return atHome(term, request)
+      reading: {
+        admit: admitChange,
+        refusal: ({ payload }, from) =>
+          deactivatedRefusal(term, triedChange(payload), !isBackEnd(from)),
+        readLater: (request, done) => tryChange(term, request, done)
       },
-      // `changeGroup` checks the ban, because two of its own checks take precedence.
-      skipsBanCheck: true,
-      execute: (request, from, settle) => changeGroup(term, budget, request, from, settle)
+      writing: {
+        admit: admitChange,
+        // `changeGroup` checks the ban, because two of its own checks take precedence.
+        skipsBanCheck: true,
+        execute: (request, from, settle) => changeGroup(term, budget, request, from, settle)
+      }
     },
     GROUP_INFO: {
       admit: request => atHomeOrCopy(term, reads, request),
@@ -106,8 +116,8 @@ function changeGroup(
   if (!isUser && payload.change.action !== 'leave' && isErased(term, payload.uid))
     throw new RingsetError('UID_RETIRED')
   const refusal = admission.isBanned(from, payload.uid) ? 'BANNED' : admission.room()
-  checkDeactivated(term, payload.change, isUser)
   const charge =
+    deactivatedRefusal(term, payload.change, isUser) ??
     refusal ??
     budget.tenantRefusal(payload) ??
     (isUser ? budget.take(payload, groups.isSettled(payload.session)) : undefined)

@@ -21,13 +21,14 @@ interface People {
 /** Computes the response to GUEST_SCOPE incrementally. */
 export function* guestScope(
   host: Host,
-  { uid, sessions, uids }: PayloadOf<'GUEST_SCOPE'>
+  { uid, sessions, uids, isConfined }: PayloadOf<'GUEST_SCOPE'>
 ): Generator<undefined, GuestScope | ErrorCode> {
   const { env, machine, rows } = host
   const { slot } = userOf(host, uid)
   if (machine.access.isLockedOut(rows, slot, uid, env.wallMs())) return 'BANNED'
   if (!machine.access.isGuest(rows, slot, uid)) {
-    return { isGuest: false, readable: sessions, writable: sessions, visible: uids }
+    const visible = isConfined ? yield* acquaintances(host, uid, uids) : uids
+    return { isGuest: false, readable: sessions, writable: sessions, visible }
   }
   const peers = sessions.flatMap(session => peerIn(session, uid) ?? [])
   const people = yield* findPeople(host, uid, new Set([...peers, ...uids.filter(isUid)]))
@@ -49,6 +50,14 @@ export function* guestScope(
     yield
   }
   return scope
+}
+
+/** Unlike a guest, another confined user may have begun a direct conversation. */
+function* acquaintances(host: Host, uid: string, uids: string[]): Generator<undefined, string[]> {
+  const valid = uids.filter(isUid)
+  const strangers = new Set(valid.filter(other => !hasWritten(host, uid, other, uid)))
+  const { visible } = yield* findPeople(host, uid, strangers)
+  return valid.filter(other => !strangers.has(other) || visible.has(other))
 }
 
 function peerIn(session: string, uid: string): string | undefined {
@@ -88,8 +97,9 @@ function* findPeople(
   return people
 }
 
-function hasWritten(host: Host, from: string, to: string): boolean {
+/** @param reader the one of the two whose copy this set has. */
+function hasWritten(host: Host, from: string, to: string, reader = to): boolean {
   const session = p2pSession(from, to)
-  const members = listedParticipant(host, to, session)?.row.state.members
+  const members = listedParticipant(host, reader, session)?.row.state.members
   return (members?.[memberIndexOf(session, from)]?.sent ?? 0) > 0
 }

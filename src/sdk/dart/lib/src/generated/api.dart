@@ -435,14 +435,17 @@ interface class Api {
   /// * [group]: Its name, which is unique in the cluster and never changes.
   /// * [members]: The other members. A group has at most 100,000.
   /// * [settings]: Its settings.
+  /// * [exact]: Like `exact` of `BanUser`, for `members`.
   Future<GroupChange> createGroup({
     required String group,
     List<String> members = const [],
     GroupSettings? settings,
+    bool? exact,
   }) => _call('create-group', {
     'group': group,
     if (members.isNotEmpty) 'members': members,
     if (settings case final value?) 'settings': value.toJson(),
+    if (exact case final value?) 'exact': value,
   }, GroupChange.fromJson, hasEffects: true);
 
   /// Returns the settings and the state of a group.
@@ -506,61 +509,73 @@ interface class Api {
   /// Adds users, regardless of their privacy settings. Also approves their requests to join.
   ///
   /// * [group]: The name of the group.
-  /// * [uids]: More than 200 are changed in several steps, so an error can leave the first ones
-  /// changed.
+  /// * [uids]: If one of them is refused, none is changed.
+  /// * [exact]: Like `exact` of `BanUser`.
   Future<GroupChange> addGroupMembers({
     required String group,
     List<String> uids = const [],
+    bool? exact,
   }) => _call('add-group-members', {
     'group': group,
     if (uids.isNotEmpty) 'uids': uids,
+    if (exact case final value?) 'exact': value,
   }, GroupChange.fromJson, hasEffects: true);
 
   /// Removes members. They can still read the history up to their removal.
   ///
   /// * [group]: The name of the group.
-  /// * [uids]: More than 200 are changed in several steps, so an error can leave the first ones
-  /// changed.
+  /// * [uids]: If one of them is refused, none is changed.
+  /// * [exact]: Like `exact` of `BanUser`.
   Future<GroupChange> removeGroupMembers({
     required String group,
     List<String> uids = const [],
+    bool? exact,
   }) => _call('remove-group-members', {
     'group': group,
     if (uids.isNotEmpty) 'uids': uids,
+    if (exact case final value?) 'exact': value,
   }, GroupChange.fromJson, hasEffects: true);
 
   /// Refuses requests to join.
   ///
   /// * [group]: The name of the group.
-  /// * [uids]: More than 200 are changed in several steps, so an error can leave the first ones
-  /// changed.
+  /// * [uids]: If one of them is refused, none is changed.
+  /// * [exact]: Like `exact` of `BanUser`.
   Future<GroupChange> declineGroupRequests({
     required String group,
     List<String> uids = const [],
+    bool? exact,
   }) => _call('decline-group-requests', {
     'group': group,
     if (uids.isNotEmpty) 'uids': uids,
+    if (exact case final value?) 'exact': value,
   }, GroupChange.fromJson, hasEffects: true);
 
   /// Lets a user join according to the group's rules.
   ///
   /// * [group]: The name of the group.
   /// * [invitation]: The code of an invitation.
+  /// * [exact]: Like `exact` of `BanUser`.
   Future<JoinGroupResponse> joinGroup({
     required String group,
     String? invitation,
+    bool? exact,
   }) => _call('join-group', {
     'group': group,
     if (invitation case final value?) 'invitation': value,
+    if (exact case final value?) 'exact': value,
   }, JoinGroupResponse.fromJson, hasEffects: true);
 
   /// Lets a user leave. If the owner leaves, the group passes to another member.
   ///
   /// * [group]: The name of the group.
+  /// * [exact]: Like `exact` of `BanUser`.
   Future<GroupChange> leaveGroup({
     required String group,
+    bool? exact,
   }) => _call('leave-group', {
     'group': group,
+    if (exact case final value?) 'exact': value,
   }, GroupChange.fromJson, hasEffects: true);
 
   /// Changes the role of members. With a new owner, the former one becomes an admin.
@@ -596,14 +611,16 @@ interface class Api {
   /// Lets muted members write again.
   ///
   /// * [group]: The name of the group.
-  /// * [uids]: More than 200 are changed in several steps, so an error can leave the first ones
-  /// changed.
+  /// * [uids]: If one of them is refused, none is changed.
+  /// * [exact]: Like `exact` of `BanUser`.
   Future<GroupChange> unmuteGroupMembers({
     required String group,
     List<String> uids = const [],
+    bool? exact,
   }) => _call('unmute-group-members', {
     'group': group,
     if (uids.isNotEmpty) 'uids': uids,
+    if (exact case final value?) 'exact': value,
   }, GroupChange.fromJson, hasEffects: true);
 
   /// Creates a code with which any user can join. The previous code becomes invalid.
