@@ -23,7 +23,13 @@ export const replicaNumber = wholeNumber(1, 255)
 const forceText =
   'proceed even if a single zone failure would then cost the Raft group its majority'
 
-/** Adds `add`, `promote` and `remove` to `ringset set replica`, or to `ringset node arbiter`. */
+/**
+ * Adds `add`, `promote` and `remove` to `ringset set replica`, or to `ringset node arbiter`.
+ * @json node arbiter add, node arbiter promote, node arbiter remove: as `set replica add`, where
+ * `set` is `arbiter`
+ * @json set replica add, set replica promote, set replica remove: `{set, replica, node, changed,
+ * voters, learners, handOver}`
+ */
 export function addMemberCommands(parent: Command, role: 'router' | 'arbiter'): void {
   const isRouter = role === 'router'
   const subcommand = (name: string, about: string, example: string): Command => {

@@ -210,7 +210,8 @@ it('built-in accounts: invitation, devices, new password, reset, second factors'
     expect(stderr).toMatch(/did\s+you\s+mean\s+ann@example.org/)
   }
   const unknown = await cli.run('user', 'ban', 'bot')
-  expect(unknown).toMatchObject({ code: 0, stderr: expect.stringContaining('bot has no account') })
+  expect(unknown.code).not.toBe(0)
+  expect(unknown.stderr).toContain('bot has no account')
   expect(await cli.json('user', 'ban', 'Ann', '--exact')).toMatchObject({ uid: 'Ann' })
 
   await openSettings(laptop, 'Security')

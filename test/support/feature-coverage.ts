@@ -15,16 +15,18 @@ export interface FeatureCoverage {
    */
   readonly storedKeys?: readonly string[]
   /**
-   * What the confidentiality test puts into a field, by `Method.field`. Required for each name of a
-   * field that the core does not use.
+   * What the confidentiality test puts into a field, by `Method.field`, where the field's role
+   * or the method's example would not reach other users' data.
    */
   readonly requestValues?: Readonly<Record<string, Values>>
   /** The operations that cannot succeed in that test, because they need earlier state or a peer. */
   readonly neverPermitted?: RegExp
-  /** The methods that name no user, group or room. Their own tests must cover keys of tenants. */
+  /** The methods whose names are not in the usual fields. Their tests must cover tenants' keys. */
   readonly withoutNames?: RegExp
-  /** Calls each route and method while another set is down (I-5). */
-  duringOutage(survivors: Survivors): Promise<void>
+  /** The methods whose examples need every set. `duringOutage` must call them. */
+  readonly needsEverySet?: RegExp
+  /** Calls each route while another set is down (I-5). Methods are called with their examples. */
+  duringOutage?(survivors: Survivors): Promise<void>
 }
 
 /** The `coverage.fixture.ts` of each feature that has one, by the name of the feature. */

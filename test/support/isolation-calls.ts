@@ -34,35 +34,15 @@ export const refused = (call: Promise<unknown>, code: string) =>
   expect(call).rejects.toMatchObject({ code })
 
 /**
- * What the users of the healthy set can do with the core. Each call must succeed, or be refused for
- * a reason other than the outage.
+ * What the users of the healthy set can do with the core, beyond the examples of the methods. Each
+ * call must succeed, or be refused for a reason other than the outage.
  */
 export const isolationCalls: Record<string, (survivors: Survivors) => Promise<void>> = {
-  async messages({ api, atEntry, invited, nameOf }) {
+  async files({ api, atEntry, invited, nameOf }) {
     const uid = nameOf('mia')
     const to = nameOf('noa')
     const [token] = await Promise.all([invited(uid), invited(to)])
     const session = p2pSession(uid, to)
-    const { msgid } = await api('send-message', { from: uid, to, text: 'cranes' })
-    await api('send-messages', { messages: [{ from: to, to: uid, text: 'storks' }] })
-    await api('edit-message', { from: uid, to, msgid, text: 'ibises' })
-    for (const method of ['add-reaction', 'list-reactors', 'remove-reaction']) {
-      await api(method, { uid, to, msgid, emoji: '👍' })
-    }
-    await api('list-messages', { uid, to })
-    await api('search-messages', { uid, words: 'ibises' })
-    for (const method of ['list-threads', 'list-conversations']) await api(method, { uid })
-    const both = atBothPorts({ api, atEntry }, uid, token)
-    await both('save-message', { session, msgid })
-    await both('list-saved')
-    await api('pin-message', { uid, to, msgid })
-    for (const method of ['list-pins', 'update-retention']) await api(method, { uid, to })
-    for (const method of ['list-mentions', 'update-privacy']) await api(method, { uid })
-    await api('recall-message', { from: uid, to, msgid })
-    await api('get-room', { room: uid })
-    await api('update-room', { room: uid, keep: 1 })
-    await api('send-room-message', { room: uid, from: uid, text: 'a' })
-
     const file = { name: 'a.txt', type: 'text/plain', sizeBytes: 1 }
     const { id, url } = await api('create-upload', { from: uid, to, ...file })
     await fetch(url, {
@@ -82,15 +62,11 @@ export const isolationCalls: Record<string, (survivors: Survivors) => Promise<vo
     const token = await invited(uid, { role: 'administrator' })
     const get = (route: string) => atEntry(route, undefined, token)
     for (const route of ['sign-in', 'gateways', 'me', 'second-factor']) await get(route)
-    await api('get-key')
-    await api('get-users', { uids: [uid] })
-    await api('get-profiles', { uids: [uid] })
     const both = atBothPorts({ api, atEntry }, uid, token)
     await both('find-profiles', { text: 'ola' })
     await both('update-profile', { name: 'Ola' })
     await atEntry('get-profiles', { uids: [uid] }, token)
     await both('get-profile-picture', { uid })
-    for (const method of ['issue-token', 'check-user', 'get-erasure']) await api(method, { uid })
 
     const { code } = await atEntry('admin/invite-account', { uid: nameOf('pam') }, token)
     await atEntry('invitation', { code })
@@ -148,32 +124,5 @@ export const isolationCalls: Record<string, (survivors: Survivors) => Promise<vo
     await atEntry('second-factor/finish', { ticket: asked.ticket })
     await atEntry('second-factor/remove', { ticket, id: 'totp' })
     await atEntry('password', { current: password, password: `${password} again` }, token)
-  },
-
-  async groups({ api, atEntry, invited, nameOf }) {
-    const group = nameOf('club')
-    const owner = nameOf('quin')
-    const uid = nameOf('ray')
-    const [token] = await Promise.all([invited(owner), invited(uid)])
-    await api('create-group', { group, owner })
-    await api('update-group', { group, settings: { title: 'Club' } })
-    const { code } = await api('create-group-invitation', { group })
-    await api('join-group', { group, uid, invitation: code })
-    await api('leave-group', { group, uid })
-    for (const change of ['add-group-members', 'mute-group-members', 'unmute-group-members']) {
-      await api(change, { group, uids: [uid] })
-    }
-    await api('set-group-role', { group, uids: [uid], role: 'admin' })
-    for (const change of ['remove-group-members', 'decline-group-requests']) {
-      await api(change, { group, uids: [uid] })
-    }
-    for (const method of ['revoke-group-invitation', 'get-group', 'list-group-members']) {
-      await api(method, { group })
-    }
-    await api('list-group-readers', { group, msgid: 1 })
-    await api('list-groups')
-    await atBothPorts({ api, atEntry }, owner, token)('find-groups', { text: 'club' })
-    await api('dissolve-group', { group })
-    await api('delete-group', { group })
   }
 }

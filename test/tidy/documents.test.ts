@@ -8,6 +8,7 @@ import type { Command } from 'commander'
 import { describe, expect, it } from 'vitest'
 import { errorPage } from '../../cmd/output/error-page.ts'
 import { createProgram, leavesOf } from '../../cmd/program.ts'
+import { withJsonOutput } from './command-page.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 const read = (...path: string[]) => readFileSync(join(root, ...path), 'utf8')
@@ -58,6 +59,11 @@ const commands = leavesOf(await createProgram()).flatMap(([name, command]) =>
 )
 
 describe('docs/reference/cli.md', () => {
+  it('has the `@json` tags of the commands: run `npm run docs`', () => {
+    const page = read('docs/reference/cli.md')
+    expect(page).toBe(withJsonOutput(page))
+  })
+
   it('lists every command once, and no other', () => {
     const cells = read('docs/reference/cli.md').match(/^\| `ringset .*? \|/gm)!
     const listed = cells.join().match(/(?<=`)ringset( [a-z][a-z-]*)+/g)!

@@ -3,6 +3,8 @@ import { nodeFeatures } from '@ringset/features/node'
 import { deduplicated, ServerApi } from '@ringset/net/proto/api'
 import { hasEffects, loadMethods } from '@ringset/services/api'
 import { expect, it } from 'vitest'
+import { readText } from './files.ts'
+import { withMethodPermissions } from './permission-page.ts'
 
 const methods = await loadMethods(nodeFeatures)
 
@@ -24,4 +26,9 @@ it('api.proto tells gRPC clients how each method is retried', () => {
     const changing = getOption(method, deduplicated) ? 'routers' : 'stored'
     expect(methods.get(method).retry, method.name).toBe(hasEffects(method) ? changing : 'safe')
   }
+})
+
+it('docs/operate/security.md has the callers of each method: run `npm run docs`', () => {
+  const page = readText('docs/operate/security.md')
+  expect(page).toBe(withMethodPermissions(page))
 })

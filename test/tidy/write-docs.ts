@@ -7,15 +7,19 @@ import { errorPage } from '../../cmd/output/error-page.ts'
 import { withComparison, withRanking } from '../compare/pages.ts'
 import { protocolVectors } from '../support/protocol-vectors.ts'
 import { chartSchema, chartSchemaPath } from './chart-schema.ts'
+import { withJsonOutput } from './command-page.ts'
 import { withAlertRules, withChecks } from './health-pages.ts'
 import { limitsPage } from './limits-page.ts'
 import { pythonErrorCodes, withKinds, withLayers } from './pages.ts'
+import { withMethodPermissions } from './permission-page.ts'
 
 for (const [name, update] of [
   ['reference/configuration.md', configurationPage],
   ['reference/errors.md', errorPage],
   ['reference/protocol.md', withKinds],
   ['reference/limits.md', limitsPage],
+  ['reference/cli.md', withJsonOutput],
+  ['operate/security.md', withMethodPermissions],
   ['reference/health-checks.md', withChecks],
   ['../cluster-configs/monitoring/alerts.yml', withAlertRules],
   ['architecture.md', withLayers],

@@ -20,6 +20,13 @@ import {
 import { addKeyCommands } from './keys.ts'
 import { addRepositoryCommands } from './repository.ts'
 
+/**
+ * @json backup create: `{directory, format, version, cluster, clusterId, atMs, secretFingerprint,
+ * namedFiles, groups: [{set, index, term, rows, sizeBytes}], files: {count, sizeBytes, missing,
+ * deleted, lost}, omittedFiles, archive: {rows, lost, sizeBytes}, omittedArchive, lacks, keep:
+ * [{file, why}], heldMs, uninformed}`
+ * @json backup verify: as `backup create`, with `signature`, and without `heldMs` and `uninformed`
+ */
 export function configureBackup(command: Command): void {
   withExample(
     command,

@@ -17,7 +17,11 @@ import { note, print, printJson, printText } from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 import { type RepositoryOptions, readRecoveryKey, settingsOf } from './repository.ts'
 
-/** Adds the `ringset backup` subcommands for keys. */
+/**
+ * Adds the `ringset backup` subcommands for keys.
+ * @json backup keygen: `{file, recipient}`
+ * @json backup signing-key: `{file, recipients}`
+ */
 export function addKeyCommands(command: Command): void {
   const keygen = command
     .command('keygen')

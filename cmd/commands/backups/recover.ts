@@ -46,6 +46,10 @@ interface RecoverOptions extends ReplayOptions, Omit<Choices, 'from'>, MovePace 
 /** Repairing one group can reveal that another is stale, so replan, up to this many times. */
 const plansMax = 5
 
+/**
+ * @json recover: `{plans: [{atRisk: [{set, afterMs}], abandoned: [{set, node}], arbiters, resumed,
+ * retired, droppedMessages, exportedMessages, exportFile, replay}], isRecovered}`
+ */
 export function configureRecover(command: Command): void {
   command
     .option(

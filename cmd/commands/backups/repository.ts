@@ -110,7 +110,14 @@ export function withBucket(command: Command): Command {
     .option('--s3-region <name>', 'overrides `backup.region`')
 }
 
-/** Adds the `ringset backup` subcommands for a repository. */
+/**
+ * Adds the `ringset backup` subcommands for a repository.
+ * @json backup run: `{name, copied, repaired, writtenBytes, pruned, lacks, signed}`, or `{name,
+ * skipped}`
+ * @json backup list: `{backups: [{name, clusterId, atMs, complete, version, clusterVersion,
+ * keptForDowngrade, signature, machines}]}`
+ * @json backup check: `{name, clusterId, atMs}`
+ */
 export function addRepositoryCommands(command: Command): void {
   const add = (name: string, about: string): Command =>
     withBucket(command.command(name).description(about))

@@ -75,6 +75,10 @@ interface Plan {
 
 const replayChoices = ['newer', 'until', 'resetPasswords', 'deletions', 'links'] as const
 
+/**
+ * @json restore: `{clusterId, origin: {clusterId, backupAtMs}, mode, steps, warnings, replay,
+ * recoveryKey, done, changed}`
+ */
 export function configureRestore(command: Command): void {
   withPlanOptions(command)
     .argument('[backup]', backupArgument)

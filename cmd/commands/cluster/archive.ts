@@ -30,6 +30,11 @@ import { backupArgument, withBackupFolder, withBackupSource } from '../backups/b
 
 const noteEveryMs = 5_000
 
+/**
+ * @json backup archive status: `{owner, isOwn, gaps: [{session, from, to, state}], hasAbandoned}`
+ * @json backup archive refill: as `backup archive status`, with `stored`
+ * @json backup archive accept-loss: `{gaps, done}`
+ */
 export function configureArchive(command: Command): void {
   withExample(
     command,

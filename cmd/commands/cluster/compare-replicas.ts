@@ -14,6 +14,10 @@ import type { Command } from 'commander'
 
 type Options = ClusterOptions & { readonly arbiters?: true; readonly trust?: number }
 
+/**
+ * @json set replica compare: `{groups: [{set, endedAtMs, rows, differingRows, undecidedRows,
+ * outvoted, disputed, chosen, covered, missed, keptBy}]}`
+ */
 export function configureCompare(parent: Command): void {
   const command = parent
     .command('compare [set]')

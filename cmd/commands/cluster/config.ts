@@ -22,6 +22,10 @@ import type { Command } from 'commander'
 import { noteWarnings } from '../../output/warnings.ts'
 import { addSettingsCommands } from './settings.ts'
 
+/**
+ * @json config check: `{file, ok, problems: [{line, column, field, rule, text}], warnings}`
+ * @json config explain: the fields
+ */
 export function configureConfig(command: Command): void {
   withExample(
     command,

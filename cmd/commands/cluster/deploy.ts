@@ -70,6 +70,11 @@ interface InitCommandOptions extends JsonOptions, ProcessOptions, StoreOptions, 
 
 const example = 'ringset deploy init --hosts chat.example.com --acme you@example.com'
 
+/**
+ * @json deploy init: `{ publicUrl, machines: [{ host, nodes, folder }], promises, warnings, sets,
+ * processes, reason, block, recoveryKey }`
+ * @json deploy update: as `deploy init`, without `reason`, `block` and `recoveryKey`
+ */
 export function configureDeploy(command: Command): void {
   withExample(command, example)
   const init = command

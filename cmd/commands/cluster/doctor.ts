@@ -27,6 +27,10 @@ interface DoctorCommandOptions extends ClusterOptions {
 
 const colours: Readonly<Record<Level, Colour>> = { ok: 'green', warn: 'yellow', fail: 'red' }
 
+/**
+ * @json doctor: `{ok, findings: [{check, level, text, remedy}]}`; `level` is `ok`, `warn` or
+ * `fail`
+ */
 export function configureDoctor(command: Command): void {
   command.option(
     '-c, --config <file>',

@@ -42,6 +42,17 @@ const times = 'oldest, now, an age such as 15m, or a time such as 2026-03-01T12:
 /** `--follow` continues after these transient errors, which elections and restarts cause. */
 const passingErrors = /^(TIMEOUT|UNREACHABLE|NO_LEADER|NOT_LEADER|SET_UNAVAILABLE|CANCELLED)$/
 
+/**
+ * @json app events list: one event per line
+ * @json app events sinks: `{sinks: [{id, state, waiting, lagMs, missed, setAside, warning, error,
+ * exporters}]}`
+ * @json app events test: `{results: [{node, ok, answer}]}`
+ * @json app events attempts: `{attempts: [{sink, set, node, atMs, durationMs, events, error}]}`
+ * @json app events pause, app events resume: `{sink, paused, pending}`
+ * @json app events replay: `{sink, slots}`
+ * @json app events refused: `{sink, count, events: [{id, atMs, subject, reason, resending}]}`
+ * @json app events resend, app events discard: `{sink, count}`
+ */
 export function configureEvents(command: Command): void {
   withExample(command, 'ringset app events list --from oldest --json', 'ringset app events sinks')
   const sub = (usage: string, summary: string): Command =>

@@ -5,6 +5,7 @@ import { paint, print, printJson, printText, tableLines } from '@ringset/operati
 import type { Command } from 'commander'
 import { errorPage } from '../../output/error-page.ts'
 
+/** @json explain: `{code, number, outcome, retry, summary, remedy}` */
 export function configureExplain(command: Command): void {
   command.argument('[code]', 'an error code (default: list all)')
   command.option('--markdown', 'print docs/reference/errors.md')

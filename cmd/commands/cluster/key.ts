@@ -35,6 +35,11 @@ interface CreateOptions extends ClusterOptions {
   readonly rateLimit?: number
 }
 
+/**
+ * @json app key create: `{key, name, scopes, tenant, callsPerSecond, created, expires, pending}`
+ * @json app key list: `{keys}`
+ * @json app key revoke: `{name, pending}`; with `--leaked` also `{id, since, disabled, isPartial}`
+ */
 export function configureKey(command: Command): void {
   const scopeLines = Object.entries(apiScopes).map(([name, text]) => `  ${name.padEnd(16)}${text}`)
   const creating = command

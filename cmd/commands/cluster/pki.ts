@@ -43,6 +43,13 @@ type RotateOptions = ClusterOptions & { readonly force?: true }
 /** How long to wait for all nodes to reload changed files. */
 const reloadWaitMs = 6_000
 
+/**
+ * @json deploy pki init: as `deploy pki show`
+ * @json deploy pki issue, deploy pki renew: `{ credentials }`
+ * @json deploy pki show: `{ ca, secret, credentials: [{ role, name, file, hosts, issuer, trusts,
+ * expires }] }`
+ * @json deploy pki rotate: `{ key, step, current, next, previous, files }`
+ */
 export function configurePki(command: Command): void {
   withExample(command, 'ringset deploy pki show', 'ringset deploy pki issue backend orders')
   const add = (usage: string, summary: string, ...examples: string[]): Command => {

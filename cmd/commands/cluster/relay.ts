@@ -30,6 +30,7 @@ interface InitOptions extends DataOptions, JsonOptions {
 const example =
   'ringset deploy relay init sydney --data deploy --certificate chain.pem --key key.pem'
 
+/** @json deploy relay init: `{id, folder, warnings}` */
 export function configureRelay(command: Command): void {
   withExample(command, example)
   const init = command

@@ -16,6 +16,7 @@ export function configureRouter(command: Command): void {
   configureCompare(command)
 }
 
+/** @json set replica hand-over: `{set, from: {replica, node}, to: {replica, node}, term, gapMs}` */
 function configureHandOver(command: Command): void {
   const handOver = command
     .command('hand-over [set]')

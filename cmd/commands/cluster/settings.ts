@@ -27,7 +27,13 @@ interface ChangeOptions extends ClusterOptions {
   readonly yes?: boolean
 }
 
-/** Adds the `ringset config` subcommands that manage cluster-wide settings. */
+/**
+ * Adds the `ringset config` subcommands that manage cluster-wide settings.
+ * @json config get: `{version, settings: [{name, value, fileValue, overridden}]}`
+ * @json config set, config unset, config rollback: `{version, changed, applied, pending,
+ * refused}`, and `deletion` for a change that deletes data
+ * @json config history: `{versions: [{version, atMs, comment, values}]}`
+ */
 export function addSettingsCommands(config: Command): void {
   const changing = (usage: string, summary: string, ...examples: string[]): Command => {
     const command = config.command(usage).description(summary)

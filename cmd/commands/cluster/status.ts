@@ -15,7 +15,19 @@ import { statusLines } from '../../output/status-lines.ts'
 /** The time allowed for an election, or for a new leader to reach its followers. */
 const settleMs = 1_000
 
-/** Loads the views that features add, and returns the function that configures the command. */
+/**
+ * Loads the views that features add, and returns the function that configures the command.
+ * @json status: `{problems, warnings, publicUrl, cluster, clusterId, mode, epoch, clusterVersion,
+ * arbiter: {leader, term, commit, replicas}, sets: [{id, state, home, isAway, slots, users,
+ * sessions, appends, leaving, outboxes: [{to, waiting}], router: {leader, term, commit, joint,
+ * replicas: [{id, node, role, voter, match, applied}], comparison: {running, last, lastDiffering,
+ * isOverdue}}, transfers: [{id, node, state, connections, addresses, sends, acks, pushes}],
+ * logics: [{id, node, state, requests}]}], moves: [{slot, from, to, epoch}], relays: [{id,
+ * addresses, linked, unlinked, connections}], nodes: [{id, zone, state, pid, version, epoch,
+ * uptimeMs, rssBytes, cpuMicros, eventLoopP99Ms, roles, controlAddress}]}`. With `--daily`:
+ * `{days: [{date, dailyActiveUsers, weeklyActiveUsers, monthlyActiveUsers, newUsers, messages,
+ * peakConnections, databaseBytes, fileBytes, isPartial}], activeUsersError, sets, isPartial}`
+ */
 export async function loadStatus(): Promise<(command: Command) => void> {
   const views = await Promise.all(toolFeatures.flatMap(feature => feature.statusView?.() ?? []))
   return command => {

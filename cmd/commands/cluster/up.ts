@@ -60,6 +60,10 @@ interface UpOptions extends DataOptions, JsonOptions {
 
 const refreshMs = 1000
 
+/**
+ * @json up: `{cluster, data, epoch, nodes: [{id, pid, roles, addresses: {peer, control,
+ * clients}}], sets: [{id, leader}], web, api}`
+ */
 export function configureUp(command: Command): void {
   command
     .option(

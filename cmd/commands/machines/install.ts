@@ -25,7 +25,11 @@ interface InstallOptions extends SiteOptions {
   readonly dryRun?: true
 }
 
-/** Adds the `ringset deploy` subcommands that change machines. */
+/**
+ * Adds the `ringset deploy` subcommands that change machines.
+ * @json deploy install: as `deploy update`, with `link`; `{changes}` for a dry run
+ * @json deploy renew: `{renewed, expires}`
+ */
 export function addInstallCommands(command: Command): void {
   const install = command
     .command('install')

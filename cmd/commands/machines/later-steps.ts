@@ -30,7 +30,12 @@ interface UninstallOptions extends ChangeOptions {
 
 const unchanged = 'Nothing was changed. Add --yes to proceed.'
 
-/** Adds the `ringset deploy` subcommands for an installed deployment. */
+/**
+ * Adds the `ringset deploy` subcommands for an installed deployment.
+ * @json deploy pull: as `deploy update`, with `formerFolder`
+ * @json deploy domain: as `deploy machine add`
+ * @json deploy uninstall: `{hosts, deleted, done}`
+ */
 export function addLaterCommands(command: Command): void {
   const pulling = command
     .command('pull')

@@ -41,6 +41,10 @@ export interface ChangeOptions extends MaintenanceOptions, SiteOptions, StoreOpt
   readonly site?: string
 }
 
+/**
+ * @json deploy machine add, deploy machine replace, deploy machine remove, deploy machine
+ * rebalance, deploy files move: `{hosts, steps, done, notes, weakened}`
+ */
 export function configureMachine(command: Command): void {
   const example = 'ringset deploy machine add b.example.com,c.example.com --seaweedfs'
   withExample(command, example)

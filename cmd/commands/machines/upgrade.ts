@@ -53,6 +53,7 @@ const settleMs = 30_000
  */
 const damagedAfterMs = 10_000
 
+/** @json upgrade: as `node restart`; with `--finalize`: `{clusterVersionBefore, clusterVersion}` */
 export function configureUpgrade(command: Command): void {
   command.addOption(
     new Option(

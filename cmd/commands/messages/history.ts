@@ -22,6 +22,10 @@ interface HistoryOptions extends ConversationOptions {
   readonly limit: number
 }
 
+/**
+ * @json chat history: the messages, as `listen` prints them; a note on stderr if the newest ones
+ * may be missing
+ */
 export function configureHistory(command: Command): void {
   withConversation(command)
     .option(

@@ -11,6 +11,10 @@ import { note, print, printJson, tableLines } from '@ringset/operations/terminal
 import type { Command } from 'commander'
 import { addMemberCommands } from '../../replica-changes.ts'
 
+/**
+ * @json node arbiter list: `{leader, term, commit, arbiters: [{id, node, address, role, voter,
+ * match, applied, epoch}]}`
+ */
 export function configureArbiter(command: Command): void {
   withExample(command, 'ringset node arbiter list', 'ringset node arbiter add --node m4')
   const list = command.command('list').description('show the arbiters and their progress')

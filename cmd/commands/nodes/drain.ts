@@ -9,6 +9,10 @@ import { isDrained, zoneOfNode } from '@ringset/routing-table'
 import type { Command } from 'commander'
 import { type DrainOptions, runPlan, showDrain } from './zone.ts'
 
+/**
+ * @json node drain: `{node, state, changed, seconds, isSafeToStop}`; with `--dry-run`: `{node,
+ * work, obstacles}`
+ */
 export function configureDrain(command: Command): void {
   command
     .argument('<id>', 'the node')
@@ -56,6 +60,7 @@ async function riskNow(control: ClusterControl, id: string): Promise<RingsetErro
   return stopFault(sample, [id], { withoutDrained: true })
 }
 
+/** @json node undrain: `{node, state, changed, seconds}` */
 export function configureUndrain(command: Command): void {
   withCluster(command.argument('<id>', 'the node'), 'ringset node undrain m1')
   command.action((id: string, options: ClusterOptions) =>

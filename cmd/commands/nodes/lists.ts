@@ -5,6 +5,7 @@ import { type ClusterOptions, sampleOf, withCluster, withControl } from '@ringse
 import { durationText, print, printJson, tableLines } from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 
+/** @json node list: `{nodes}`, as in `status` */
 export function configureNodeList(command: Command): void {
   withCluster(command, 'ringset node list').action(async (options: ClusterOptions) => {
     const { nodes } = clusterStatus(await withControl(options, sampleOf))
@@ -19,6 +20,7 @@ export function configureNodeList(command: Command): void {
   })
 }
 
+/** @json set list: `{sets}`, as in `status` */
 export function configureSetList(command: Command): void {
   withCluster(command, 'ringset set list').action(async (options: ClusterOptions) => {
     const { sets } = clusterStatus(await withControl(options, sampleOf))

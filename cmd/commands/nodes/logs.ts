@@ -22,6 +22,7 @@ const pollMs = 1_000
 const readBytesMax = 16 * 1024 * 1024
 const cursorPrefix = '-- cursor: '
 
+/** @json node logs: always JSON lines */
 export function configureLogs(command: Command): void {
   command
     .argument('<id>', 'the node')

@@ -45,6 +45,12 @@ const warmUpMs = 5_000
 type NodeOptions = DataOptions & JsonOptions
 type RunOptions = DataOptions & { readonly config: string; readonly secrets?: string }
 
+/**
+ * @json node run, deploy relay run, chat open, chaos lab, completion: –
+ * @json node start, node resume: `{id, pid, state}`
+ * @json node stop, node kill: `{id, pid, state, ms, interruptions}`
+ * @json node pause: `{id, pid, state, interruptions}`
+ */
 export function configureNode(command: Command): void {
   withExample(command, 'ringset node kill s1-a', 'ringset node start s1-a')
   const run = command

@@ -11,6 +11,11 @@ import {
   withRestartOptions
 } from '../machines/rolling-restart.ts'
 
+/**
+ * @json node restart: `{nodes: [{id, ms, versionBefore, version}], left, seconds, acked, lost,
+ * duplicated, errors, longestGapMs, findings, effect, clusterVersion}`; with `--dry-run`:
+ * `{changes, left, pauseMs, interruptions}`
+ */
 export function configureRoll(command: Command): void {
   withCluster(
     withRestartOptions(command.argument('[ids...]', 'the nodes (default: all)')),

@@ -26,6 +26,11 @@ interface TopOptions extends ClusterOptions {
   readonly count?: number
 }
 
+/**
+ * @json node top: one object per line: `{at, cluster, epoch, arbiter: {leader, term}, connections,
+ * perSecond: {messages, acks, pushes, commits}, sets: [{id, state, leader, term, commit,
+ * connections, users, perSecond}], nodes: [{id, state, cores, rssBytes, eventLoopP99Ms}]}`
+ */
 export function configureTop(command: Command): void {
   command
     .option('--interval <seconds>', 'time between two samples', seconds, 1)

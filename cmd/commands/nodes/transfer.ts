@@ -24,6 +24,10 @@ function windowSeconds(text: string): number {
   throw new InvalidArgumentError('It must be at most one day.')
 }
 
+/**
+ * @json node gateway drain, node gateway undrain: `{transfer, node, state, connections, moved,
+ * seconds, changed}`
+ */
 export function configureTransfer(command: Command): void {
   withExample(command, 'ringset node gateway drain s1-t1', 'ringset node gateway undrain s1-t1')
   const drain = command

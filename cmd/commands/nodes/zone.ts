@@ -16,6 +16,11 @@ export interface DrainOptions extends ClusterOptions {
   readonly force?: true
 }
 
+/**
+ * @json node zone drain: `{zone, nodes, state, changed, seconds}`; with `--dry-run`: `{zone,
+ * nodes, work, obstacles}`
+ * @json node zone undrain: `{zone, nodes, state, changed, seconds}`
+ */
 export function configureZone(command: Command): void {
   withExample(command, 'ringset node zone drain east', 'ringset node zone undrain east')
   const drain = command

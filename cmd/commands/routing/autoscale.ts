@@ -33,6 +33,7 @@ interface Options extends SetTargetOptions, JsonOptions {
   readonly command?: string
 }
 
+/** @json set autoscale: one line whenever the recommendation changes: `{text, step, state}` */
 export function configureAutoscale(command: Command): void {
   command
     .option('--apply', 'make the changes, until Ctrl-C; without this, only recommend')

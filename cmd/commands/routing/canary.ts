@@ -33,6 +33,14 @@ interface SetOptions extends ClusterOptions {
   readonly tenant?: string[]
 }
 
+/**
+ * @json app canary set: `{epoch, changed, rules: [{version, percent, uids, prefixes, logics: [{id,
+ * set, node, version, state}]}], others, handlers}`
+ * @json app canary list: `{epoch, rules, others, handlers, handlerFigures}`
+ * @json app canary undo: as `app canary set`, with `version` and `rejected` instead of `handlers`
+ * @json app canary promote: `{version, promoted}`
+ * @json app canary forget: `{forgotten}`
+ */
 export function configureCanary(command: Command): void {
   withExample(
     command,

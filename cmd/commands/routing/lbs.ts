@@ -25,6 +25,10 @@ function ipAddress(text: string): string {
 
 const sdkVersion = matching(/^\d+(\.\d+)*([-+]\S*)?$/, 'a version, such as 1.4.0')
 
+/**
+ * @json route gateways: `{uid, set, tenant, rule, pool, network, zone, gateways: [{id, node,
+ * state, pool, zone, weight, addresses}], fallbacks, relays: [{id, addresses, selectedBy}]}`
+ */
 export function configureLbs(command: Command): void {
   const explain = command
     .description('show the gateways that a client gets from an entry point, and the reason')

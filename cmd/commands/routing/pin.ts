@@ -36,6 +36,13 @@ interface RemoveOptions extends PinOptions {
   readonly now?: true
 }
 
+/**
+ * @json set pin add, set pin remove: `{uid, tenant, prefix, first, slots, set, owners: {SET:
+ * slots}, moving, moved, total, aborted, changed, seconds}`, where `uid` or `tenant` is empty;
+ * with `--dry-run` `moves: [{slot, from, to}]` in place of the last five
+ * @json set pin list: `{slotCount, pins: [{uid, tenant, prefix, first, slots, set, owners: {SET:
+ * slots}, moving}]}`
+ */
 export function configurePin(command: Command): void {
   withExample(command, 'ringset set pin add ann --set s2', 'ringset set pin list')
   const add = command

@@ -5,6 +5,11 @@ import { CanaryOperator } from '@ringset/operations/operators'
 import { clean, exitCodes, paint, print, printJson, tableLines } from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 
+/**
+ * @json route user: `{uid, slot, slotCount, slotEpoch, set, why, tenant, pinnedTo, pinnedBy,
+ * tenantPinned, movingTo, version, rule, logics: [{id, node, version}], asRuled, leader, online:
+ * [{deviceId, class, transfer, connId, sinceMs}], epoch}`
+ */
 export function configureRoute(command: Command): void {
   command.argument('<uid>', 'uid of the user')
   withCluster(command, 'ringset route user ann')

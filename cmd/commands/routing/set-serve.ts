@@ -9,6 +9,7 @@ interface ServeOptions extends ClusterOptions {
   readonly yes?: true
 }
 
+/** @json set serve: `{set, changed}` */
 export function configureServe(command: Command): void {
   command.description('let a set serve that waits for the arbiters or another set after a start')
   withCluster(withYes(command), 'ringset set serve s1')

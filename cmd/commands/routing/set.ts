@@ -61,6 +61,12 @@ interface AddOptions extends SetOptions {
 
 const longTimeoutMs = 60_000
 
+/**
+ * @json set add: `{set, moved, total, aborted, seconds}`; with `--dry-run` `{set, weight, nodes,
+ * moves: [{slot, from, to}]}`
+ * @json set remove: `{set, moved, total, aborted, seconds, removed}`; with `--dry-run` `{set,
+ * nodes, moves: [{slot, from, to}]}`
+ */
 export function configureSet(command: Command): void {
   withExample(command, 'ringset set add', 'ringset set remove s3 --dry-run')
   const add = command

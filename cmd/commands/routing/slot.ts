@@ -30,6 +30,11 @@ interface MoveOptions extends ClusterOptions, MovePace {
 
 const hint = '`ringset status` shows them, `ringset set slot abort` aborts them'
 
+/**
+ * @json set slot move, set slot rebalance: `{moved, total, seconds, aborted, longestPauseMs}`;
+ * with `--dry-run` `{moves: [{slot, from, to, sizeBytes, conversations}]}`
+ * @json set slot abort: `{aborted, moved}`
+ */
 export function configureSlot(command: Command): void {
   withExample(command, 'ringset set slot move 3..20 s2', 'ringset set slot rebalance --dry-run')
   const move = command

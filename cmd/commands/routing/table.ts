@@ -32,6 +32,10 @@ type TableOptions = ClusterOptions & {
 /** The maximum number of changes that a watch prints per epoch. */
 const changesShown = 5
 
+/**
+ * @json route table: the table, or `{from, to, changes}`; with `--watch` one line for each:
+ * `{epoch, node, atMs, arrival}`
+ */
 export function configureTable(command: Command): void {
   command
     .option(

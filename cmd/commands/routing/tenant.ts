@@ -46,6 +46,14 @@ const suspensionHelp = {
 /** A plan lists at most this many groups or users; `--json` lists all. */
 const namedMax = 20
 
+/**
+ * @json tenant add, tenant move, tenant remove: `{moved, total, seconds, aborted, newHandles:
+ * {UID: handle}, isComplete}`; with `--dry-run` `{tenant, prefix, orders, names: {users, groups,
+ * examples}, isIsolated, hasRetention, reindexes, moves: [{slot, from, to}]}`
+ * @json tenant suspend, tenant resume: `{tenant, isSuspended, pending}`
+ * @json tenant list: `{tenants: [{tenant, prefix, first, slots, state, sets, isExclusive, owners:
+ * {SET: slots}, misplaced, away}]}`
+ */
 export function configureTenant(command: Command): void {
   withExample(command, 'ringset tenant add acme --prefix acme- --dry-run', 'ringset tenant list')
   const add = command

@@ -41,6 +41,11 @@ interface PopulationFlags extends Omit<PopulationOptions, 'shape'> {
 /** The limit on online users. A load generator needs one local port per connection. */
 export const onlineMax = 25_000
 
+/**
+ * @json bench messages: `{suite, acked, results: [{name, perSecond, p50Ms, p99Ms, …, parts,
+ * perMessage, usage}], environment}`
+ * @json bench population: as `bench messages`, with one result for each phase
+ */
 export function configureBench(command: Command): void {
   command.description('Starts a temporary cluster on this machine and measures it.')
   configureMessages(addSuite(command, 'messages', benchMessages))

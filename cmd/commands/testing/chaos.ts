@@ -111,6 +111,15 @@ const verdictCodes = {
   interrupted: exitCodes.unreachable
 } as const
 
+/**
+ * @json chaos list: the scenarios; for a cluster, each has `obstacle`: a string or null
+ * @json chaos follow: `{summary, steps: [{at, kind, from, to?, text}], omitted}`; `kind` is
+ * `client`, `hop`, `commit`, `fault` or `log`
+ * @json chaos undo: `{scenario, undone: [{kind, id, home}]}`; `kind` is `node`, `gateway`, `slot`,
+ * `user` or `group`; `home` is the set to which a slot was returned
+ * @json chaos compare: `{figures: [{scenario, measure, before, after, ratio, change}], verdicts,
+ * onlyBefore, onlyAfter, broken}`
+ */
 export function configureChaos(command: Command): void {
   command.description(
     'Runs failure drills on real processes: a temporary cluster, load from users and backends, faults, and a verdict.'
@@ -178,6 +187,12 @@ function configureUndo(command: Command): void {
   })
 }
 
+/**
+ * @json chaos run: `{scenario, seed, verdict, safety, time, claims: [{text, checks, result}],
+ * checks: [{name, ok, detail, examples, timeLimit}], acked, lost, duplicated, ack, delivery, live,
+ * rate, users, impact, notTested, longestWait, recoveryMs, wrongOnlineMs, usersBackMs, sealedMs,
+ * operations, faults, durationSeconds, kept?}`
+ */
 function configureRun(command: Command): void {
   command
     .description(
@@ -245,6 +260,11 @@ function configureRun(command: Command): void {
   })
 }
 
+/**
+ * @json chaos suite: `{format, verdict, rows: [{scenario, seed, verdict, failures, faults,
+ * seconds, measures, runs: [{seed, verdict, failures, faults, seconds}]}], runs, notRun, stopped,
+ * seconds}`, where `runs` is the requested number of runs of each scenario
+ */
 function configureSuite(command: Command): void {
   command
     .description(

@@ -25,6 +25,7 @@ interface CheckOptions extends JsonOptions {
 
 const chunkBytes = 1024 * 1024
 
+/** @json chaos check: `{verdict, checks: [{name, ok, detail, examples}], …}` */
 export function configureCheck(command: Command): void {
   command
     .argument('<file>', 'history of a run (see docs/reference/history-format.md)')

@@ -57,6 +57,10 @@ const seedMax = 1_000_000_000
 const freshSeeds = 20
 const shrinkRunsMax = 80
 
+/**
+ * @json chaos sim: `{seeds, failures: [{seed, check, text, replay}], virtualSeconds, realSeconds,
+ * events, marks, missing}`; with `--message`, as `chaos follow`
+ */
 export function configureSim(command: Command): void {
   command
     .description(

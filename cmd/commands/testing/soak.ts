@@ -18,6 +18,7 @@ const endings = {
   inconclusive: { exitCode: exitCodes.inconclusive, text: 'inconclusive' }
 } as const
 
+/** @json chaos soak: `{ok, verdict, problems, undecided, operations, nodes, quietLogBytes}` */
 export function configureSoak(command: Command): void {
   command
     .summary('check that nodes do not leak resources under a steady load')

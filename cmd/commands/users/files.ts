@@ -72,6 +72,7 @@ async function upload(files: Files, session: string, path: string): Promise<Atta
   )
 }
 
+/** @json chat download: `[{id, path, sizeBytes}]` */
 export function configureDownload(command: Command): void {
   command
     .argument('<msgid>', 'the message', msgidArgument)

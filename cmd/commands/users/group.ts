@@ -73,6 +73,10 @@ const userChanges = {
   unmute: 'let muted members write again'
 } as const
 
+/**
+ * @json group create, group set, group add, group remove, group decline, group mute, group unmute,
+ * group role, group set-owner, group leave, group dissolve: `{group, msgid, changed}`
+ */
 export function configureGroup(command: Command): void {
   withExample(
     command,
@@ -103,6 +107,15 @@ export function configureGroup(command: Command): void {
   onChange(deleting, group => group.delete())
 }
 
+/**
+ * @json group list: `[{name, title, memberCount, dissolved, state, role, unread,
+ * unreadMentions}]`; without `--as`: `[{name, title, owner, memberCount, dissolved, readers}]`
+ * @json group find: `[{name, title, description, memberCount, isMember}]`
+ * @json group show: `{name, title, …, owner, memberCount, state, role, requests, invitation,
+ * members: [{uid, role, sinceMs, mutedUntilMs}]}`
+ * @json group members: `[{uid, role, sinceMs, mutedUntilMs}]`
+ * @json group read-by: `{group, msgid, read, unread}`
+ */
 function configureReads(command: Command): void {
   const listing = command.command('list').description('list all groups, or those of a user')
   listing.option('--as <uid>', 'uid of the user')
@@ -205,6 +218,10 @@ async function refuseLookAlikes(group: Target, uids: string[], isRequest: boolea
   }
 }
 
+/**
+ * @json group invite: `{group, invitation: {code, expiresAtMs}}`
+ * @json group join: `{group, state}`
+ */
 function configureJoining(command: Command): void {
   subcommand(command, 'invite <name>', 'replace or revoke the invitation', 'team --for 3600')
     .option('--for <seconds>', 'time until it expires (default: never)', seconds)

@@ -20,6 +20,12 @@ interface ListenOptions extends ClusterOptions {
   readonly changes?: true
 }
 
+/**
+ * @json listen: one message per line: `{session, msgid, from, deviceId, clientMsgId, type, body,
+ * at}` (`bodyBase64` instead of `body` for bodies that are not text), and if present the parts of
+ * [structured content](../build/client.md#structured-content), `editedAt`, `recalled`, `pinned`
+ * and `reactions`. With `--changes` also `{session, msgid, from, at, kind, …}`
+ */
 export function configureListen(command: Command): void {
   command
     .requiredOption('--as <uid>', 'uid of the receiver')

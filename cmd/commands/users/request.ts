@@ -6,6 +6,7 @@ import type { Command } from 'commander'
 
 type RequestOptions = ClusterOptions & { readonly as: string }
 
+/** @json app request: `{result}` */
 export function configureRequest(command: Command): void {
   command
     .argument('<name>', 'name of the handler, such as orders.cancel')

@@ -45,6 +45,12 @@ interface SetOptions extends ClusterOptions {
   readonly unban?: string[]
 }
 
+/**
+ * @json group room listen: one object per line: `{room, id, from, type, body, at}`
+ * @json group room send: `{room, id}`
+ * @json group room show: `{room, set, listeners, gateways, kept, keep, readOnly, banned}`
+ * @json group room set: `{room, keep, readOnly, banned}`
+ */
 export function configureRoom(command: Command): void {
   withExample(
     command,

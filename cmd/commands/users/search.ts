@@ -34,6 +34,7 @@ interface SearchOptions extends ConversationOptions {
   readonly before?: number
 }
 
+/** @json chat search: as `chat history`, newest first */
 export function configureSearch(command: Command): void {
   withUser(command)
     .argument('[words...]', 'a message must contain all of them')

@@ -6,6 +6,7 @@ type TokenOptions = ClusterOptions & { readonly ttl: number }
 
 const daySeconds = 86_400
 
+/** @json user token: `{token, expires}` */
 export function configureToken(command: Command): void {
   command
     .argument('<uid>', 'uid of the user')

@@ -31,7 +31,14 @@ interface LinkOptions extends ClusterOptions {
 
 const roles = ['administrator', 'viewer', 'none']
 
-/** Adds the `ringset user` subcommands for accounts and their sign-ins. */
+/**
+ * Adds the `ringset user` subcommands for accounts and their sign-ins.
+ * @json user invite, user reset: `{uid, link, expires}`
+ * @json user list: `{accounts: [{uid, name, role, state, factors, created}]}`; with `--all`:
+ * `{users: [{uid, state}]}`; with `--banned`: `{users: [{uid, since}]}`
+ * @json user role: `{uid, role}`
+ * @json user sign-ins: `{uid, devices}`: the list, or with `--end` the number
+ */
 export function addAccountCommands(command: Command): void {
   const lifetime = (field: string): Option =>
     new Option('--hours <n>', `lifetime of the link (default: entry.accounts.${field})`).argParser(

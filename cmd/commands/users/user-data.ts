@@ -28,7 +28,11 @@ interface EraseOptions extends UidOptions {
 const pollMs = 250
 const progressMs = 5_000
 
-/** Adds `user export` and `user erase`. */
+/**
+ * Adds `user export` and `user erase`.
+ * @json user export: always JSON: the export
+ * @json user erase: `{uid, state, erasedAt}`
+ */
 export function addUserDataCommands(user: Command): void {
   const exporting = user.command('export <uid>').description('print the data of a user as JSON')
   exporting.option('--save-files <dir>', 'also save the attachments there')

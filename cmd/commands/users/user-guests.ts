@@ -23,6 +23,8 @@ export const untilOption = (): Option =>
 
 /**
  * Adds the `ringset user` subcommands for guests, who are created by `ringset user invite --guest`.
+ * @json user guests: `{guests: [{uid, name, state, sinceMs, untilMs, invitedBy, groups}]}`
+ * @json user guest: `{uid, isGuest}`
  */
 export function addGuestCommands(command: Command): void {
   const listing = command.command('guests').description('list the guests, with their groups')

@@ -24,7 +24,13 @@ const changes = {
   reactivate: 'undo a deactivation'
 }
 
-/** Adds the `ringset user` subcommands for team links and deactivation. */
+/**
+ * Adds the `ringset user` subcommands for team links and deactivation.
+ * @json user deactivate, user reactivate: `{uid, changed, groups: [{group, owner}], isComplete,
+ * banned}`
+ * @json user team-link: `{id, link, limit, expires}`
+ * @json user team-links: `{links: [{id, limit, used, expiresAtMs, prefix, createdBy}]}`
+ */
 export function addTeamCommands(command: Command): void {
   const creating = command
     .command('team-link')

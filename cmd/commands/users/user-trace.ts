@@ -12,6 +12,10 @@ import type { Command } from 'commander'
 
 const pollMs = 500
 
+/**
+ * @json user trace: one line for each: `{atMs, gateway, device, fromClient, kind, session, msgid,
+ * bodyBytes, error, tookMs}`
+ */
 export function addTraceCommand(parent: Command): void {
   const command = parent
     .command('trace <uid>')

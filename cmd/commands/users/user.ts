@@ -38,6 +38,12 @@ const methods = {
   unban: 'unbanUser'
 } as const
 
+/**
+ * @json user kick, user ban, user unban: `{uid, change, changed, connections}`
+ * @json user sign-out: as `user kick`; without a uid `{tenant, change, pending}`
+ * @json user show: `{uid, set, banned, bannedSince, signedOutAt, online}`
+ * @json user devices: `{uid, set, devices: [{deviceId, class, transfer, connId, sinceMs}]}`
+ */
 export function configureUser(command: Command): void {
   withExample(command, 'ringset user invite ann', 'ringset user ban ann', 'ringset user show ann')
   addAccountCommands(command)

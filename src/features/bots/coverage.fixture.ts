@@ -25,7 +25,6 @@ export const coverage: FeatureCoverage = {
     'UpdateBot.uid': () => [victimBot],
     'DeleteBot.uid': () => [victimBot]
   },
-  withoutNames: /^ListBots$/,
 
   async duringOutage({ api, atEntry, invited, nameOf }) {
     const uid = nameOf('robot', ':bot')

@@ -17,7 +17,7 @@ export const coverage: FeatureCoverage = {
     'EndCall.id': ({ place }) => [place.callId]
   },
   neverPermitted: /\/calls\/(answer|decline|leave|media)$|^(GetCallServers|DialConference)$/,
-  withoutNames: /Call/,
+  withoutNames: /^EndCall$/,
 
   async duringOutage({ api, atEntry, invited, nameOf }) {
     const uids = [nameOf('uma'), nameOf('val')] as const

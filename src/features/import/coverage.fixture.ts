@@ -21,6 +21,7 @@ export const coverage: FeatureCoverage = {
   },
   neverPermitted: /^ImportMessages$/,
   withoutNames: /^Import/,
+  needsEverySet: /^import/,
 
   /** An import is an operator task that may need every set. It must fail rather than hang. */
   async duringOutage({ api }) {

@@ -6,8 +6,5 @@ export const coverage: FeatureCoverage = {
   requestValues: {
     'GetStatistics.tenant': () => [undefined, 'acme'],
     'GetStatistics.set': () => [undefined, 's1']
-  },
-  withoutNames: /^GetStatistics$/,
-
-  duringOutage: ({ api }) => api('get-statistics')
+  }
 }

@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
@@ -21,14 +22,16 @@ import { launchBrowser } from '../../support/browser.ts'
 import { CommandLine } from '../../support/command-line.ts'
 import { featureCoverage } from '../../support/feature-coverage.ts'
 import { isolationCalls, type Json } from '../../support/isolation-calls.ts'
+import { type CallMethod, declaredMethods, prepareExample } from '../../support/method-examples.ts'
 import { TestProvider } from '../../support/oidc-provider.ts'
 import { visit } from '../../support/page-person.ts'
 import { allowLoopback, PushEndpoint } from '../../support/push-endpoint.ts'
 import { isGateRun, sample } from '../../support/sample.ts'
 import { TestCluster } from '../../support/test-cluster.ts'
 
-const featureCalls = [...(await featureCoverage())].map(
-  ([name, { duringOutage }]) => [name, duringOutage] as const
+const features = [...(await featureCoverage())]
+const featureCalls = features.flatMap(([name, { duringOutage }]) =>
+  duringOutage ? [[name, duringOutage] as const] : []
 )
 
 type Roles = ClusterConfigInput['nodes'][number]['roles']
@@ -344,6 +347,36 @@ describe.each(outages)('while %s is down, users of %s', (down, up) => {
     (_, call) =>
       call({ api, atEntry, invited, password, nameOf: (stem, suffix) => userOf(stem, up, suffix) })
   )
+
+  it('call each method with its example, at each port', async () => {
+    const uid = userOf('ada')
+    const peer = userOf('ben')
+    const group = userOf('stage')
+    const [token] = await Promise.all([invited(uid, { role: 'administrator' }), invited(peer)])
+    await api('create-group', { group, owner: uid, members: [peer] })
+    const { msgid: old } = await api('send-message', { from: uid, group, text: 'cranes' })
+    const { paths } = await request(`${entry}/v1/openapi.json`)
+    const call: CallMethod = ({ path }, body) => api(path, body, '', randomUUID())
+    const failures: string[] = []
+    for (const [i, method] of declaredMethods.entries()) {
+      if (features.some(([, { needsEverySet }]) => needsEverySet?.test(method.name))) continue
+      const names = { name: userOf(`ex${i}`), bot: userOf(`ex${i}`, up, ':bot') }
+      const stage = { ...names, uid, peer, group, old, text: 'cranes' }
+      const example = await prepareExample(method, stage, call)
+      const code = await codeOf(call(method, example))
+      if (method.example.needs ? code === unavailable.code : code !== 'OK')
+        failures.push(`${method.name}: ${code}`)
+      // An entry point acts as the caller, whom it may refuse for reasons other than the outage.
+      const route = [method.path, `admin/${method.path}`].find(one => `/v1/${one}` in paths)
+      if (route === undefined) continue
+      const { schema } = paths[`/v1/${route}`].post.requestBody.content['application/json']
+      const fields = Object.entries({ session: `group/${group}`, ...example })
+      const accepted = Object.fromEntries(fields.filter(([field]) => field in schema.properties))
+      if ((await codeOf(atEntry(route, accepted, token))) === unavailable.code)
+        failures.push(`${route} at the entry point`)
+    }
+    expect(failures).toEqual([])
+  })
 
   it('sign in for the first time with a JWT and with a webhook', async () => {
     const secretFile = join(test.directory, 'sign-in-secret')

@@ -1,5 +1,12 @@
 import { readFileSync } from 'node:fs'
-import { create, type DescMessage, fromBinary, getOption, toBinary } from '@bufbuild/protobuf'
+import {
+  create,
+  type DescMessage,
+  type DescMethod,
+  fromBinary,
+  getOption,
+  toBinary
+} from '@bufbuild/protobuf'
 import { Client, credentials, Metadata, type ServiceError, status } from '@grpc/grpc-js'
 import { silentLog } from '@ringset/base'
 import { pagesOf } from '@ringset/base/async'
@@ -16,6 +23,7 @@ import { reflectionPaths } from '../../../src/services/api/reflection.ts'
 import { type ApiCluster, startApiCluster } from '../../support/api-cluster.ts'
 import { eventually } from '../../support/eventually.ts'
 import { featureCoverage } from '../../support/feature-coverage.ts'
+import { declaredMethods } from '../../support/method-examples.ts'
 
 const allScopes = Object.keys(apiScopes)
 let cluster: ApiCluster
@@ -546,9 +554,15 @@ const restrictions = /^(Remove|Mute|Unmute)GroupMembers|^DeclineGroupRequests/
 
 /** Other tests cover these. */
 const withoutNames = [
-  /TeamLink|^(GetKey|SetAccountRole|List(Users|Groups|Accounts|Guests|Invitations))$/,
+  /^(CreateTeamLink|SetAccountRole)$/,
   ...[...(await featureCoverage()).values()].flatMap(coverage => coverage.withoutNames ?? [])
 ]
+
+/** A field that only looks like a name, such as a phone number in `to`, is declared as text. */
+const declaresNames = ({ localName }: DescMethod): boolean =>
+  Object.values(declaredMethods.find(({ name }) => name === localName)!.names).some(
+    role => role !== 'text'
+  )
 
 /** A request within the tenant, except for the `foreign` field. */
 function requestOf({ fields }: DescMessage, foreign?: string): object {
@@ -600,7 +614,7 @@ describe('a key', () => {
 
   it('with a tenant is refused for a foreign name in any field of any method', async () => {
     for (const method of ServerApi.methods.filter(
-      ({ name }) => !withoutNames.some(one => one.test(name))
+      method => declaresNames(method) && !withoutNames.some(one => one.test(method.name))
     )) {
       const inner = method.input.fields.find(({ name }) => name === 'messages')?.message
       const names = (inner ?? method.input).fields

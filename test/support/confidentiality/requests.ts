@@ -1,12 +1,14 @@
 /*
  * Makes the requests of an operation from its shape. The tables below say which real name or id
- * each field takes. A field that is in none of the tables fails the test.
+ * each field takes. Any other field fails the test, unless a method's declaration describes it.
  */
 
 import { p2pSession, wholeShare } from '@ringset/protocol'
+import { fieldsWith } from '@ringset/services/api'
 import { groupActions } from '../../../src/protocol/packets/group-layouts.ts'
 import type { Shape } from '../costs/shapes.ts'
 import { featureCoverage } from '../feature-coverage.ts'
+import { type DeclaredMethod, declaredMethods } from '../method-examples.ts'
 import { commonEmoji, commonWord, spareGuest, victimDevice, victimLeg } from './fill.ts'
 import type { Operation } from './operations.ts'
 import type { Place } from './rules.ts'
@@ -121,6 +123,7 @@ const values: Readonly<Record<string, Values>> = {
   'GROUP_MEMBERS.filter': optional(always({ prefix: 'acme-z', uids: [], only: 'all' })),
   'GROUP_MEMBERS.enough': always(undefined),
   'GROUP_CHANGE.id': unique,
+  'GROUP_CHANGE.trial': always(undefined),
   'GROUP_CHANGE.change': ({ uid, text }) =>
     groupActions.map(action => ({
       action,
@@ -232,8 +235,48 @@ const fieldsOf = ({ shape }: Operation): [string, Shape][] =>
 const methodOf = (name: string): string =>
   name.replaceAll(/(?:^POST \/v1\/|-)(\w)/g, (_, letter) => letter.toUpperCase())
 
-const valuesOf = ({ name }: Operation, field: string): Values | undefined =>
-  values[`${name}.${field}`] ?? values[`${methodOf(name)}.${field}`] ?? values[field]
+/** By the role that a method declares for a field. */
+const valuesByRole: Readonly<Record<string, Values>> = {
+  actor,
+  client: actor,
+  subject: actor,
+  user: always(victim),
+  target: always(victim),
+  restricted: always(victim),
+  peer: always(victim),
+  group: named,
+  name: named,
+  session: ({ session }) => [session]
+}
+
+const declarationOf = ({ name }: Operation): DeclaredMethod | undefined =>
+  declaredMethods.find(
+    method => methodOf(`-${method.name}`) === methodOf(name.replace('/admin', ''))
+  )
+
+/** A method's new field needs no rule here: it follows its role, or else the method's example. */
+function declaredValues(operation: Operation, field: string): Values | undefined {
+  const method = declarationOf(operation)
+  if (method === undefined || plainFields.has(field) || secretFields.has(field)) return undefined
+  const role: unknown = Reflect.get(method.names, field)
+  // A function finds names inside a value, which only a rule can put there.
+  if (typeof role === 'function') return undefined
+  const byRole = valuesByRole[`${role}`]
+  const isList = fieldsOf(operation).some(([name, { type }]) => name === field && type === 'list')
+  if (byRole) return scene => byRole(scene).map(value => (isList ? [value] : value))
+  return ({ uid, place, session, text }) => {
+    const { msgid, fileId: id } = place.targets[0]!
+    const names = { uid, peer: friend, group: place.name, name: 'acme-new', bot: victimBot }
+    const given = { ...names, session, text, msgid, old: msgid, id, code: '' }
+    return [Reflect.get(method.example.request(given), field)]
+  }
+}
+
+const valuesOf = (operation: Operation, field: string): Values | undefined =>
+  values[`${operation.name}.${field}`] ??
+  values[`${methodOf(operation.name)}.${field}`] ??
+  values[field] ??
+  declaredValues(operation, field)
 
 /** The fields for which this file has no rule, as `operation.field`. */
 export function unknownFields(operation: Operation): string[] {
@@ -251,7 +294,7 @@ export const needsSecret = ({ shape }: Operation): boolean =>
 export const isAboutPlace = (operation: Operation): boolean =>
   fieldsOf(operation).some(([field]) =>
     /^(groups?|room|sessions?|place|cursors|messages|about)$/.test(field)
-  )
+  ) || fieldsWith(declarationOf(operation)?.names ?? {}, ['group', 'session']).length > 0
 
 /** The plain request, and one for each additional value of a field. */
 export function requestsOf(operation: Operation, scene: Scene): Record<string, unknown>[] {
