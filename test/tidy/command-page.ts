@@ -1,6 +1,6 @@
 /*
- * The table of docs/reference/cli.md that says what each core command prints with `--json`. Its rows
- * come from tags beside the commands, such as "@json user show, user whois: `{uid, set}`".
+ * The table of docs/reference/cli.md that says what each core command prints with `--json`. Its
+ * rows come from tags beside the commands, such as "@json user show, user whois: `{uid, set}`".
  */
 
 import { createProgram } from '../../cmd/program.ts'

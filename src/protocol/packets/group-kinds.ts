@@ -57,8 +57,8 @@ export const groupKinds = {
    * 0 if the user may not read that message.
    *
    * With `trial`, nothing changes: the request is refused if a change of `trial.uids` would be, and
-   * `added` counts those who would become members. A client tries all parts of a long list before it
-   * changes the first. `change.uids` is then empty, so that a server that ignores `trial` does
+   * `added` counts those who would become members. A client tries all parts of a long list before
+   * it changes the first. `change.uids` is then empty, so that a server that ignores `trial` does
    * nothing either.
    */
   ...request(

@@ -55,10 +55,10 @@ export function ignoreUnknownUser(error: RingsetError): undefined {
 }
 
 /**
- * Any uid can be banned, erased or removed from a group, so a call with a mistyped uid would succeed
- * and leave the intended user untouched. The call is not redirected to a similar uid, because both
- * users may exist. A user whose set is down is not checked, so that the outage blocks no change of a
- * group in another set. Rejects with USER_UNKNOWN.
+ * Any uid can be banned, erased or removed from a group, so a call with a mistyped uid would
+ * succeed and leave the intended user untouched. The call is not redirected to a similar uid,
+ * because both users may exist. A user whose set is down is not checked, so that the outage blocks
+ * no change of a group in another set. Rejects with USER_UNKNOWN.
  */
 export async function refuseMistakenUids(call: Call, uids: readonly string[]): Promise<void> {
   const refuse = async (uid: string): Promise<void> => {
