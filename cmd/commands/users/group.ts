@@ -75,7 +75,8 @@ const userChanges = {
 
 /**
  * @json group create, group set, group add, group remove, group decline, group mute, group unmute,
- * group role, group set-owner, group leave, group dissolve: `{group, msgid, changed}`
+ * group role, group set-owner, group leave, group dissolve, group delete: `{group, msgid,
+ * changed}`
  */
 export function configureGroup(command: Command): void {
   withExample(
