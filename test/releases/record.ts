@@ -186,7 +186,7 @@ const isArchived = (session: string, msgid: number): boolean =>
 /** Moves a batch of slots without conversations, one of which has a row. */
 async function moveBatch({ test }: ReleaseSite): Promise<void> {
   const { control } = test.cluster
-  await control.api.banUser({ uid: 'early' })
+  await control.api.banUser({ uid: 'early', exact: true })
   const slot = compileTable(await control.any(node => node.table())).slotOf('early')
   const target = (await test.setOf('early')) === 's1' ? 's2' : 's1'
   await cli.json('set', 'slot', 'move', `${Math.max(slot - 20, 0)}..${slot}`, target)

@@ -3,7 +3,7 @@ import { accountUid } from '@ringset/base/input'
 import type { ApiResponse } from '@ringset/net/rpc'
 import { checkUid } from '@ringset/protocol'
 import { isTaken } from '../foundation/users/known-users.ts'
-import { currentUid } from '../foundation/users/retired-uids.ts'
+import { currentUid, isRetired } from '../foundation/users/retired-uids.ts'
 import type { Call } from './method.ts'
 
 /** The users who are looked up at once. */
@@ -37,7 +37,8 @@ export async function checkUser(call: Call, uid: string): Promise<ApiResponse<'c
   if (hasAccounts && (await isSeen(uid))) return { unknown: false }
   const holder = await directory.resolve(uid).catch(ignoreUnknownUser)
   if (holder && caller.owns(holder.uid)) return { unknown: true, similarUid: holder.uid }
-  // A back end can issue a token for a user without an account, and an erased user has none left.
+  if (await isRetired(call, uid)) return { unknown: true }
+  // A back end can issue a token for a user without an account.
   return { unknown: !((await isTaken(call, uid)) || (await isActive(call, uid))) }
 }
 
@@ -65,6 +66,8 @@ export async function refuseMistakenUids(call: Call, uids: readonly string[]): P
     const { unknown, similarUid } =
       (await checkUser(call, uid).catch(ignoring('SET_UNAVAILABLE'))) ?? {}
     if (!unknown || !(similarUid || knowsUsers(call) || isRunTogether(call, uid))) return
+    // An erasure can be repeated.
+    if (!similarUid && (await isRetired(call, uid))) return
     const remedy = call.caller.via === 'api' ? 'set `exact`' : 'add --exact'
     const advice = similarUid ? `did you mean ${similarUid}? If not,` : 'to use it anyway,'
     throw new RingsetError('USER_UNKNOWN', `${uid} has no account; ${advice} ${remedy}`)

@@ -33,7 +33,7 @@ it('webhooks and new team links work while the other set is down', async () => {
     expect(await statusOf(`${[entry].flat()[0]}/v1/team-link`, { code })).toBe(200)
   }
   await checkNewLink('far.')
-  await api.createGroup({ group, owner: admin, members: ['far.ann', 'far.eve'] })
+  await api.createGroup({ group, owner: admin, members: ['far.ann', 'far.eve'], exact: true })
   await api.setGroupRole({ group, uids: ['far.ann', 'far.eve'], role: 'admin' })
   // Their uids are in the other set, which is possible for webhooks created by 1.1.0.
   const created = [await (await botsOf('far.ann')).createWebhook(group, 'Early')]

@@ -118,7 +118,7 @@ describe('the server API', () => {
     const group = 'team'
     await call('create-group', { group, owner: 'ann', members: ['bob'], settings: { title: 'T' } })
     const { code } = await call('create-group-invitation', { group })
-    await call('join-group', { group, uid: 'dan', invitation: code })
+    await call('join-group', { group, uid: 'dan', invitation: code, exact: true })
     await call('set-group-role', { group, uids: ['bob'], role: 'owner' })
     await call('mute-group-members', { group, uids: ['dan'] })
     expect(await codeOf('send-message', { from: 'dan', group, text: 'x' })).toBe('MEMBER_MUTED')
@@ -132,7 +132,7 @@ describe('the server API', () => {
     expect((await call('list-group-readers', { group, msgid })).unread).toContain('bob')
     expect((await call('list-group-members', { group })).members).toHaveLength(3)
 
-    await call('update-room', { room: 'live', keep: 5, ban: ['eve'] })
+    await call('update-room', { room: 'live', keep: 5, ban: ['eve'], exact: true })
     await call('send-room-message', { room: 'live', from: 'host', text: 'hello' })
     const room = { settings: { keep: 5, banned: ['eve'] }, messages: [{ text: 'hello' }] }
     expect(await call('get-room', { room: 'live' })).toMatchObject(room)
@@ -208,7 +208,7 @@ describe('the server API', () => {
     })
     await call('create-group', { group: 'later', owner: 'shop' })
     expect((await call('send-messages', batch, admin, 'k2')).failed).toBe(0)
-    const addition = { group: 'later', uids: ['ida'] }
+    const addition = { group: 'later', uids: ['ida'], exact: true }
     await call('add-group-members', addition, admin, 'k3')
     await call('remove-group-members', addition)
 
@@ -441,7 +441,7 @@ describe('administration', () => {
 
   it('lists each user, group and account once, and for a tenant only its own', async () => {
     const members = Array.from({ length: 450 }, (_, i) => `acme-${['m', '李', '😀'][i % 3]}${i}`)
-    await call('create-group', { group: 'acme-all', owner: 'outsider', members })
+    await call('create-group', { group: 'acme-all', owner: 'outsider', members, exact: true })
     await call('create-group', { group: 'others', owner: 'outsider' })
     for (const uid of ['acme-m0', 'acme-new']) await call('update-profile', { uid })
     for (const uid of ['acme-new', 'zoe']) await call('invite-account', { uid, role: 'viewer' })
@@ -514,7 +514,7 @@ describe('administration', () => {
 
   it('changes pins, timers and privacy settings with the permissions of a user', async () => {
     const at = { uid: 'pat', group: 'pinboard' }
-    await call('create-group', { group: at.group, owner: 'pat', members: ['pia'] })
+    await call('create-group', { group: at.group, owner: 'pat', members: ['pia'], exact: true })
     const content = { text: 'x', mentions: ['pat'] }
     const { msgid } = await call('send-message', { from: 'pia', group: at.group, content })
     await expect
@@ -668,7 +668,12 @@ describe('a key', () => {
   })
 
   it('with a tenant cannot tell whether a word occurs outside it', async () => {
-    await call('create-group', { group: 'board', owner: 'stranger', members: ['acme-s'] })
+    await call('create-group', {
+      group: 'board',
+      owner: 'stranger',
+      members: ['acme-s'],
+      exact: true
+    })
     await call('send-message', { from: 'acme-s', to: 'acme-t', text: 'plan' })
     await call('send-message', { from: 'stranger', to: 'acme-s', text: 'merger plan' })
     await call('send-message', { from: 'stranger', group: 'board', text: 'merger plan' })

@@ -81,7 +81,7 @@ describe('joining', () => {
 
   it('pages and searches the members of a group, by the API, the command line and the console', async () => {
     const members = Array.from({ length: 300 }, (_, i) => `reader${i}`)
-    await api.createGroup({ group: 'readers', owner: 'root', members })
+    await api.createGroup({ group: 'readers', owner: 'root', members, exact: true })
     const query = { group: 'readers', pageSize: 100 }
     const pages: string[][] = []
     for await (const page of pagesOf(place => api.listGroupMembers({ ...query, ...place }))) {
@@ -135,7 +135,7 @@ describe('joining', () => {
     await api.resetAccount({ uid: 'mei@example.com' })
     await api.inviteAccount({ uid: 'viewer', role: 'viewer' })
     await api.updateProfile({ uid: 'bot' })
-    await api.addGroupMembers({ group: 'closed', uids: ['member'] })
+    await api.addGroupMembers({ group: 'closed', uids: ['member'], exact: true })
     await eventually(
       async () => (await api.listConversations({ uid: 'member' })).conversations
     ).toHaveLength(1)
@@ -276,7 +276,7 @@ describe('a deactivation', () => {
   })
 
   it('does not end an earlier or a later ban when it is undone', async () => {
-    for (const uid of ['bot', 'new']) await api.deactivateUser({ uid })
+    for (const uid of ['bot', 'new']) await api.deactivateUser({ uid, exact: true })
     await api.banUser({ uid: 'new' })
     for (const uid of ['bot', 'new']) expect((await api.reactivateUser({ uid })).banned).toBe(true)
   })
