@@ -644,6 +644,13 @@ groups:
         annotations:
           summary: "Backup too old: {{ $labels.subject }}"
           description: "Create a backup, and check the scheduled backup job."
+      - alert: RingsetLeftoverExpires
+        expr: max by (cluster, subject) (ringset_health_finding{code="LeftoverExpires"})
+        for: 0m
+        labels: { severity: warning }
+        annotations:
+          summary: "Leftover expires: {{ $labels.subject }}"
+          description: "Delete the folder now, or keep it by deleting its `expires.json`."
       - alert: RingsetHandlerGone
         expr: max by (cluster, subject) (ringset_health_finding{code="HandlerGone"})
         for: 1m

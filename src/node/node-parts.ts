@@ -10,6 +10,7 @@ import type { DiskForecast } from './guards/disk-forecast.ts'
 import type { DiskGuard } from './guards/disk-guard.ts'
 import type { IsolationGuard } from './guards/isolation-guard.ts'
 import type { KeptRows } from './guards/kept-rows.ts'
+import type { LeftoverGuard } from './guards/leftover-guard.ts'
 import type { ShortageGuard } from './guards/shortage-guard.ts'
 import type { NodeFeature } from './host/node-feature.ts'
 import type { LiveSettings } from './live-settings.ts'
@@ -38,6 +39,7 @@ export interface NodeParts {
   readonly disk: DiskGuard
   readonly forecast: DiskForecast
   readonly keptRows: KeptRows
+  readonly leftovers: LeftoverGuard
   readonly shortages: ShortageGuard
   readonly isolation: IsolationGuard
   readonly promises: GuaranteeWatch

@@ -56,6 +56,7 @@ import { DiskGuard } from './guards/disk-guard.ts'
 import { IsolationGuard } from './guards/isolation-guard.ts'
 import { KeptRows } from './guards/kept-rows.ts'
 import { LagGuard, lagGuardOptions, type ProcessLoad } from './guards/lag-guard.ts'
+import { LeftoverGuard } from './guards/leftover-guard.ts'
 import { guardLevel, LevelChanged, pullTable } from './guards/level-guard.ts'
 import { RepairGuard } from './guards/repair-guard.ts'
 import { retainedBytes } from './guards/retained-bytes.ts'
@@ -242,6 +243,7 @@ export class Node implements RunningNode {
       disk: this.#guardDisk(config, clock),
       forecast: this.#forecastDisk(config, clock),
       keptRows: new KeptRows(this.#folder, () => this.#parts),
+      leftovers: this.#guardLeftovers(clock, log),
       shortages: this.#guardShortages(),
       isolation: new IsolationGuard(this.#network, hostPort(node.host, node.peerPort), log),
       promises: this.#watchGuarantees(settings, node, clock),
@@ -372,6 +374,14 @@ export class Node implements RunningNode {
     })
   }
 
+  #guardLeftovers(clock: Clock, log: Log): LeftoverGuard {
+    const cluster = () => ({
+      level: this.#keeper.view().table?.level ?? 0,
+      lastBackupMs: this.#parts.promises.lastBackupMs()
+    })
+    return new LeftoverGuard(dataFolder(this.#options.dataDirectory).root, { clock, log, cluster })
+  }
+
   #guardShortages(): ShortageGuard {
     const processor = new CpuMeter()
     const read = () => {
@@ -495,6 +505,7 @@ export class Node implements RunningNode {
       void this.#parts.disk.check()
       void rotation.check()
       void this.#parts.keptRows.prune()
+      void this.#parts.leftovers.check()
       descriptors.check()
     })
   }

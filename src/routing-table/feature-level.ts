@@ -65,6 +65,8 @@ export const featureLevels = {
   disputes: 12,
   /** Groups and namespaces decide what former members keep. The table lists older namespaces. */
   formerMembers: 12,
+  /** Nodes delete the leftovers of restores, and old console backups. */
+  leftoverExpiry: 12,
   /** A group can be deleted. */
   groupDeletion: 12
 } as const

@@ -16,8 +16,10 @@ interface Answer {
   readonly text: string
 }
 
+const recipient = 'age1qg52axjnq5c32j6fnyjv6xr3w4vpckscktkvmzfr7g7nv3ccrgqsxxszxr'
+
 async function startOne(entry: ClusterConfigInput['entry']) {
-  const { test, port } = await startSingleConsole(entry)
+  const { test, port } = await startSingleConsole(entry, { recipients: [recipient] })
   /** Unlike `fetch`, it can send any header and path. */
   const send = (path: string, headers: Record<string, string> = {}, body?: object) =>
     new Promise<Answer>((resolve, reject) => {
@@ -125,7 +127,17 @@ describe('the console with sign-in', () => {
     }
     await guarded.call('ann', 'run', { do: 'backup' })
     expect(await audited('Create a backup')).toMatchObject({ actor: 'ann', state: 'done' })
-    expect(readdirSync(join(guarded.test.directory, 'backups'))).toHaveLength(1)
+    const plan = await guarded.call('ann', 'plan', { do: 'backup' })
+    expect(plan.text).toContain(`Only the recovery key for ${recipient}`)
+    // The backup is encrypted, and as the last good one it does not expire yet.
+    const { nodes } = await guarded.test.cluster.control.sample()
+    const { leftovers } = nodes[0]!.status!
+    expect(leftovers).toMatchObject([{ expiresAtMs: 0 }])
+    expect(readdirSync(leftovers[0]!.path)).toEqual([
+      'backups',
+      'encrypted-backup.json',
+      'expires.json'
+    ])
     await guarded.call('ann', 'run', { do: 'drain', gateway: 's1-t1' })
     expect((await audited('Drain gateway s1-t1')).text).toContain(
       `(LAST_TRANSFER). ${new RingsetError('LAST_TRANSFER').remedy}`

@@ -254,6 +254,14 @@ it('the API server of Kubernetes accepts the chart for restricted pods; upgrades
 
   expect(helm('install', 'one', 'cores=2')).toContain('`processes: machine`')
   expect(helm('upgrade', 'one', 'cores=8')).toContain('`processes: machine`')
+  expect(helm('upgrade', 'one')).toContain('backups are not encrypted')
+  expect(
+    helm(
+      'upgrade',
+      'one',
+      `config.backup.recipients={age1qg52axjnq5c32j6fnyjv6xr3w4vpckscktkvmzfr7g7nv3ccrgqsxxszxr}`
+    )
+  ).not.toContain('WARNING')
   expect(() => helm('upgrade', 'one', 'config.cluster.slotCount=512')).toThrow('first start')
   expect(helm('install', 'split', 'cores=4')).toContain('`processes: set`')
   expect(() => helm('upgrade', 'split', 'processes=machine')).toThrow('has `processes: set`')

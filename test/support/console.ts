@@ -33,9 +33,12 @@ export async function singleConsoleConfig() {
   return { config, port: port! }
 }
 
-export async function startSingleConsole(entry: ClusterConfigInput['entry']) {
+export async function startSingleConsole(
+  entry: ClusterConfigInput['entry'],
+  backup: ClusterConfigInput['backup'] = {}
+) {
   const { config, port } = await singleConsoleConfig()
-  return { test: await TestCluster.start({ ...config, entry }), port }
+  return { test: await TestCluster.start({ ...config, entry, backup }), port }
 }
 
 export function press(page: Page, name: string): Promise<void> {

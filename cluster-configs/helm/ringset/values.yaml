@@ -29,6 +29,7 @@ mqtt: true
 # Users can send files only with a store that all pods share: `files: { s3: { ... } }`.
 # Each user may store 256 MiB of messages, unless it has `limits: { storedBytesPerUser: ... }`.
 # Each pod keeps daily backups on its volume, unless it has `backup: { to: ... }`.
+# They are encrypted only if it has `backup: { recipients: [...] }`: see `ringset backup keygen`.
 config: {}
 # Environment variables of ringset, such as HTTPS_PROXY or NODE_EXTRA_CA_CERTS, as in a container.
 extraEnv: []

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { counted } from '@ringset/base'
 import type { DataFolder } from '@ringset/control/config'
-import { disputesOf, exclusionsOf, type Manifest } from '@ringset/operations/backup'
+import { disputesOf, exclusionsOf, type Manifest, protectionText } from '@ringset/operations/backup'
 import type { TargetOptions } from '@ringset/operations/cli'
 import { secretsFolder } from '@ringset/operations/launch'
 import { print, printText, tableLines } from '@ringset/operations/terminal'
@@ -43,10 +43,19 @@ export function printContent(title: string, manifest: Manifest): void {
   for (const text of disputesOf(manifest)) printText(`warning: ${text}`)
 }
 
-/** Describes a backup that is not encrypted, and therefore has no secrets. */
-export function printBackup(title: string, manifest: Manifest, folder?: DataFolder): void {
+/**
+ * Describes a backup that lacks the cluster's secrets.
+ * @param recipients the public keys to which it is encrypted.
+ */
+export function printBackup(
+  title: string,
+  manifest: Manifest,
+  folder?: DataFolder,
+  recipients: readonly string[] = []
+): void {
   printContent(title, manifest)
-  print('\nThe backup contains all messages and accounts, and is not encrypted.')
+  print('')
+  printText(protectionText(recipients))
   print('It does not include these files, so keep them with it:')
   const keep = filesToKeep(manifest, folder).map(({ file, why }) => [file, why])
   for (const line of tableLines(['file', 'why'], keep)) print(line)

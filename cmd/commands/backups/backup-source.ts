@@ -1,5 +1,10 @@
 import { existsSync } from 'node:fs'
-import { openObjectStore, Repository, scratchFolder } from '@ringset/operations/backup'
+import {
+  encryptedBackupIn,
+  openObjectStore,
+  Repository,
+  scratchFolder
+} from '@ringset/operations/backup'
 import { deriveSigningKeys, pathsOf } from '@ringset/operations/deploy'
 import { removeAtExit } from '@ringset/operations/launch'
 import {
@@ -31,22 +36,35 @@ export interface SourceOptions extends RepositoryOptions {
 
 export const backupArgument = 'its folder, its name in the repository, or `latest`'
 
+export function withRecoveryKey(command: Command): Command {
+  return command.option(
+    '--recovery-key <file>',
+    '- for stdin (default: recovery-key.txt in the data directory)'
+  )
+}
+
 /** Adds the options of a command that reads a backup. */
 export function withBackupSource(command: Command): Command {
-  command
-    .option('--repository <place>', 'the repository, a folder or S3 URL, instead of `backup.to`')
-    .option(
-      '--recovery-key <file>',
-      '- for stdin (default: recovery-key.txt in the data directory)'
-    )
-    .option('--accept-unsigned', 'also read backups that are not signed, and so may be forged')
+  command.option(
+    '--repository <place>',
+    'the repository, a folder or S3 URL, instead of `backup.to`'
+  )
+  withRecoveryKey(command).option(
+    '--accept-unsigned',
+    'also read backups that are not signed, and so may be forged'
+  )
   return withSsh(withBucket(command))
 }
 
-export function backupSourceOf(options: SourceOptions): BackupSource {
-  const { data, recoveryKey, hosts } = options
+/** The contents of the recovery key files: the one in the options, and the data directory's. */
+export function identitiesOf({ data, recoveryKey }: RepositoryOptions): string | undefined {
   const keyFiles = [recoveryKey ?? [], [pathsOf(data).recoveryKey].filter(existsSync)].flat()
-  const identities = keyFiles.map(readRecoveryKey).join('\n') || undefined
+  return keyFiles.map(readRecoveryKey).join('\n') || undefined
+}
+
+export function backupSourceOf(options: SourceOptions): BackupSource {
+  const { data, hosts } = options
+  const identities = identitiesOf(options)
   return {
     identities,
     acceptsUnsigned: options.acceptUnsigned,
@@ -65,13 +83,13 @@ export function backupSourceOf(options: SourceOptions): BackupSource {
   }
 }
 
-/** Runs `work` with the folder of a backup, which is temporary if it comes from a repository. */
+/** Runs `work` with the folder of a backup, or with a temporary copy that is decrypted. */
 export async function withBackupFolder<T>(
   backup: string,
   options: SourceOptions,
   work: (directory: string, obtained?: ObtainedBackup) => Promise<T>
 ): Promise<T> {
-  if (!isBackupName(backup)) return await work(backupFolder(backup))
+  if (!isBackupName(backup) && !encryptedBackupIn(backup)) return await work(backupFolder(backup))
   const scratch = scratchFolder(options.data)
   using _removal = removeAtExit(scratch)
   const obtained = await obtainBackup(backupSourceOf(options), backup, scratch)

@@ -35,6 +35,7 @@ import {
 } from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 import { withSetTarget } from '../../set-target.ts'
+import { withRecoveryKey } from './backup-source.ts'
 import { planLines, planReport } from './recover-plan.ts'
 import { planReplay, type Replay, type ReplayOptions, withReplayOptions } from './replay.ts'
 
@@ -62,7 +63,7 @@ export function configureRecover(command: Command): void {
       '--export <file>',
       'new file for the dropped messages (default: dropped-messages-TIME.jsonl in --data)'
     )
-  withPace(withReplayOptions(withYes(command)))
+  withPace(withRecoveryKey(withReplayOptions(withYes(command))))
   withCluster(command, 'ringset recover', 'ringset recover --history-of m3 --yes')
   command.action(async (options: RecoverOptions) => {
     if (readJournal(options.data)?.step === 'installed') {

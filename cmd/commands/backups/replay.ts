@@ -5,14 +5,18 @@ import { textOf } from '@ringset/control/machine'
 import { cachedTableIn } from '@ringset/node'
 import {
   type ChosenHistory,
+  decryptFolder,
+  encryptedBackupIn,
   isDeletion,
   nodeFoldersIn,
   type ReplayChoices,
   type ReplayPlan,
   RevocationReplay,
-  type Source
+  type Source,
+  scratchFolder
 } from '@ringset/operations/backup'
 import { type ClusterOptions, endTimeMs, openTarget } from '@ringset/operations/cli'
+import { removeAtExit } from '@ringset/operations/launch'
 import { refuseStoredBackup } from '@ringset/operations/machines'
 import {
   askYesOrNo,
@@ -25,6 +29,7 @@ import {
 import { type AccessChange, permissionOf } from '@ringset/protocol/records'
 import { type Command, Option } from 'commander'
 import { pageOf } from '../users/user-accounts.ts'
+import { identitiesOf } from './backup-source.ts'
 import {
   followUpLines,
   listsOf,
@@ -39,6 +44,7 @@ export interface ReplayOptions
     Pick<ReplayChoices, 'deletions' | 'resetPasswords'> {
   readonly breakIn?: boolean
   readonly newer?: string[]
+  readonly recoveryKey?: string
   readonly until?: number
   readonly links?: string
   readonly skipRefused?: boolean
@@ -141,11 +147,21 @@ async function readNamed(
   names: readonly string[],
   options: ReplayOptions
 ): Promise<string[]> {
-  using connections = new DisposableStack()
+  using resources = new DisposableStack()
   const sources: Source[] = []
   for (const name of names) {
     const source = await openSource(name, replay, options)
-    sources.push(typeof source === 'string' ? source : connections.use(source))
+    if (typeof source !== 'string') sources.push(resources.use(source))
+    else if (encryptedBackupIn(source) === undefined) sources.push(source)
+    else {
+      const scratch = scratchFolder(options.data)
+      resources.use(removeAtExit(scratch))
+      await decryptFolder(source, scratch, {
+        identities: identitiesOf(options),
+        withoutFiles: true
+      })
+      sources.push(scratch)
+    }
   }
   await replay.read(sources, true)
   return names.filter((_, i) => typeof sources[i] !== 'string')

@@ -93,9 +93,13 @@ interface RunOptions extends CreateOptions, RepositoryOptions {
  */
 const pauseMs = { usual: 1_800_000, clusterDown: 10_000 }
 
+/** Standard input can be read only once, and a restore may need its key for several backups. */
+let pipedKey: string | undefined
+
 /** Throws BACKUP_KEY_MISSING if the file has no private key. */
 export function readRecoveryKey(file: string): string {
-  const text = file === '-' ? inputText(file) : readKeyFile(file)
+  if (file === '-') pipedKey ??= inputText(file)
+  const text = file === '-' ? pipedKey! : readKeyFile(file)
   if (identitiesIn(text).length > 0) return text
   const remedy =
     'A recovery key begins with AGE-SECRET-KEY-1, and has 58 more letters and digits. The public key, age1…, cannot open a backup.'

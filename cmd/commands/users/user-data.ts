@@ -12,6 +12,7 @@ import { clean, destructive, exitCodes, note, print, printJson } from '@ringset/
 import { checkUid, isFileId } from '@ringset/protocol'
 import type { Command } from 'commander'
 import { saveFile } from './files.ts'
+import { earlierLeftovers, printLeftovers } from './leftovers.ts'
 
 export interface UidOptions extends ClusterOptions {
   readonly exact?: boolean
@@ -31,7 +32,7 @@ const progressMs = 5_000
 /**
  * Adds `user export` and `user erase`.
  * @json user export: always JSON: the export
- * @json user erase: `{uid, state, erasedAt}`
+ * @json user erase: `{uid, state, erasedAt, isPartial, leftovers: [{host, path, expiresAt}]}`
  */
 export function addUserDataCommands(user: Command): void {
   const exporting = user.command('export <uid>').description('print the data of a user as JSON')
@@ -138,7 +139,11 @@ async function erase(uid: string, options: EraseOptions): Promise<void> {
     return erasure
   })
   const erasedAt = state === 'finished' ? new Date(finishedAtMs!).toISOString() : null
-  if (options.json) printJson({ uid, state, erasedAt, isPartial })
-  else print(`${clean(uid)} ${state === 'finished' ? 'is erased' : 'is being erased'}`)
+  const leftovers = await earlierLeftovers(options, finishedAtMs ?? Date.now())
+  if (options.json) printJson({ uid, state, erasedAt, isPartial, leftovers })
+  else {
+    print(`${clean(uid)} ${state === 'finished' ? 'is erased' : 'is being erased'}`)
+    printLeftovers(leftovers)
+  }
   if (isPartial) notePartial('messages that its rooms keep are erased when it is back')
 }

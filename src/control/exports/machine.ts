@@ -10,6 +10,18 @@ export {
   nearestExisting
 } from '../config/guarantees/disk-faults.ts'
 export {
+  type Expiry,
+  expiringOf,
+  expiryFileName,
+  expiryText,
+  type GoodBackup,
+  type Leftover,
+  leftoverKeepMs,
+  leftoversIn,
+  leftoverWarningMs,
+  markLeftover
+} from '../config/leftovers.ts'
+export {
   busyShareBetween,
   type MachineCpu,
   processCpuMicros,

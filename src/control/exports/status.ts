@@ -37,6 +37,7 @@ export {
   historyPoints,
   historyStepMs
 } from '../interface/history.ts'
+export { leftoversOf } from '../interface/leftover-views.ts'
 export { messageRates } from '../interface/message-rates.ts'
 export type {
   ClusterStatus,

@@ -3,11 +3,13 @@ import { ageMaxMs } from '#config/guarantees/backups.ts'
 import { evaluateGuarantees, guaranteeNames, weakenings } from '#config/guarantees/guarantees.ts'
 import { groupName, startOrReplace } from '#config/guarantees/losses.ts'
 import { advice, ownSupervisor } from '#config/guarantees/supervisors.ts'
+import { expiryFileName, leftoverWarningMs } from '#config/leftovers.ts'
 import { isReplaced } from '../interface/abandoned-histories.ts'
 import { backupFactsOf } from '../interface/backup-facts.ts'
 import type { ClusterControl, ClusterSample } from '../interface/cluster-control.ts'
 import { clusterStatus } from '../interface/cluster-status.ts'
 import type { NodeStatus } from '../interface/control-source.ts'
+import { leftoversOf } from '../interface/leftover-views.ts'
 import type { ReplicaView } from '../interface/views/cluster-views.ts'
 import { type Facts, ofCluster, topic } from './check.ts'
 import type { Finding, Level } from './finding.ts'
@@ -42,6 +44,17 @@ export const guaranteeChecks = topic('backups', {
       const isOld = Date.now() - 1_000 * Math.max(...seconds) >= ageMaxMs
       return ofCluster(isDue && isOld && 'no backup has completed in the last 26 hours')
     }
+  },
+  LeftoverExpires: {
+    severity: 'warning',
+    alertMinutes: 0,
+    remedy: `delete the folder now, or keep it by deleting its \`${expiryFileName}\``,
+    find: ({ reports }) =>
+      leftoversOf(reports).flatMap(({ host, path, expiresAtMs }) => {
+        if (expiresAtMs === 0 || expiresAtMs - Date.now() > leftoverWarningMs) return []
+        const day = new Date(expiresAtMs).toISOString().slice(0, 10)
+        return { subject: host, text: `${path} on ${host} will be deleted on ${day}` }
+      })
   }
 })
 

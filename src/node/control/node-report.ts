@@ -102,6 +102,8 @@ export class NodeReport {
       shortages: this.#parts.shortages.check(),
       ...this.#parts.network.backends(),
       limits: this.#parts.metrics.limitedCallers.report(),
+      backupRecipients: config.backup.recipients,
+      leftovers: isBrief ? [] : this.#parts.leftovers.report(),
       ...(isBrief ? emptyReport : this.#parts.promises.report())
     }
   }

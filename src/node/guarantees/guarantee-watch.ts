@@ -115,7 +115,7 @@ export class GuaranteeWatch {
     const isDeployed = isDeployment(settings.file)
     const expectsBackups = isDeployed || settings.file.backup.to !== undefined
     const own = {
-      backups: expectsBackups ? this.#repository.state(this.#lastBackupMs()) : undefined,
+      backups: expectsBackups ? this.#repository.state(this.lastBackupMs()) : undefined,
       supervisor: ownSupervisor()
     }
     const uptimeMs = clock.nowMs() - this.#startedMs
@@ -141,13 +141,14 @@ export class GuaranteeWatch {
     const { table } = this.#options.keeper.view()
     await Promise.all([
       this.#isFirstOfMachine && this.store.check(),
-      table && this.#repository.check(table.clusterId, this.#lastBackupMs(), isUrgent)
+      table && this.#repository.check(table.clusterId, this.lastBackupMs(), isUrgent)
     ])
   }
 
-  #lastBackupMs(): number {
+  /** The time of the last good backup that this node was told of, or 0. */
+  lastBackupMs(): number {
     const { gauges } = this.#options.metrics.values()
-    return 1_000 * (gauges.get('backup_last_success_timestamp_seconds') ?? 0)
+    return Math.round(1_000 * (gauges.get('backup_last_success_timestamp_seconds') ?? 0))
   }
 
   #configurationFacts(file: PresentFile, table: RoutingTable | undefined): Facts['configuration'] {

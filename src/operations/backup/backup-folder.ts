@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { constants, createGunzip, createGzip } from 'node:zlib'
 import { RingsetError } from '@ringset/base'
-import { bytesUpTo, replaceFile } from '@ringset/control/machine'
+import { bytesUpTo, expiryFileName, replaceFile } from '@ringset/control/machine'
 import { readChunk } from '@ringset/raft/storage'
 import { z } from 'zod'
 
@@ -90,7 +90,7 @@ export function groupFileName(set: string): string {
 /** Throws FOLDER_NOT_EMPTY. */
 export function mustBeEmpty(directory: string): void {
   if (!existsSync(directory)) return
-  if (readdirSync(directory).every(name => name === 'lost+found')) return
+  if (readdirSync(directory).every(name => name === 'lost+found' || name === expiryFileName)) return
   throw new RingsetError('FOLDER_NOT_EMPTY', `${directory} is not empty`, { path: directory })
 }
 

@@ -1,5 +1,7 @@
+import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { counted, RingsetError, reasonOf } from '@ringset/base'
+import { type GoodBackup, markLeftover } from '@ringset/control/machine'
 import { checkUid } from '@ringset/protocol'
 import { withFolderLock } from '../launch/launch-lock.ts'
 import { RunningCluster } from '../launch/running-cluster.ts'
@@ -11,6 +13,7 @@ import {
   retireSet,
   type SetTarget
 } from '../launch/set-change.ts'
+import { secretsFolder } from '../launch/supervised.ts'
 import { KeyOperator } from '../operators/key-operator.ts'
 import type { PlannedMove } from '../operators/move-sizes.ts'
 import { ReplicaOperator } from '../operators/replica-operator.ts'
@@ -299,27 +302,48 @@ async function drain({ place, observer }: Scene, action: Of<'drain' | 'undrain'>
 }
 
 async function backUp({ place }: Scene): Preparation {
-  const { config, node } = place.parts
-  const parent = config.console.backupFolder ?? place.folder.backupsFolder
+  const { config, node, keeper } = place.parts
+  const { backupFolder } = config.console
+  const parent = backupFolder ?? place.folder.backupsFolder
+  const { recipients } = config.backup
+  const { createFolderBackup, protectionText } = await import(
+    '../backup/repository/encrypted-folder.ts'
+  )
   return {
     title: 'Create a backup',
     effects: [
-      `Copies all sets into a new folder in ${parent}, on the machine of ${node.id}.`,
-      'The cluster keeps running. The backup contains all messages, unencrypted, but no secrets.',
-      'Copy it off this machine. The console does not delete old backups.'
+      `Copies all sets into a new folder in ${parent}, on the machine of ${node.id}. The cluster keeps running.`,
+      protectionText(recipients),
+      backupFolder === undefined
+        ? 'Copy it off this machine. Once there is a newer backup, it is deleted at the age of 90 days.'
+        : 'Copy it off this machine. Backups in this folder are never deleted.'
     ],
     isLong: true,
     run: async ({ signal, show }) => {
-      const { createBackup } = await import('../backup/create-backup.ts')
+      const { root } = place.folder
       const directory = join(parent, new Date().toISOString().replace(/[:.]/g, '-'))
-      const { manifest } = await place.withControl(control =>
-        createBackup(control, directory, {
-          bytesPerSecond: backupBytesPerSecond,
-          signal,
-          freeBytes: 2 * config.storage.reserveBytes,
-          onProgress: readBytes => show(`${sizeText(readBytes)} copied`)
+      const mark = (backup?: GoodBackup) =>
+        backupFolder === undefined && markLeftover(directory, { madeAtMs: Date.now(), backup })
+      const level = keeper.view().table?.level ?? 0
+      mark()
+      const { manifest } = await place
+        .withControl(control =>
+          createFolderBackup(control, directory, {
+            recipients,
+            secretsDirectory: secretsFolder(root).root,
+            spareDirectory: root,
+            bytesPerSecond: backupBytesPerSecond,
+            signal,
+            freeBytes: 2 * config.storage.reserveBytes,
+            onProgress: readBytes => show(`${sizeText(readBytes)} copied`)
+          })
+        )
+        .catch(error => {
+          // A backup with broken rows is kept. After any other failure, the folder is empty.
+          if (error.code !== 'BACKUP_DAMAGED') rmSync(directory, { recursive: true, force: true })
+          throw error
         })
-      )
+      mark({ atMs: manifest.atMs, level })
       const { exclusionsOf } = await import('../backup/verify-backup.ts')
       const lacks = exclusionsOf(manifest).map(text => ` It is missing ${text}.`)
       const { disputesOf } = await import('../backup/backup-doubts.ts')

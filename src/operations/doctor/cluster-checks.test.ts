@@ -409,7 +409,17 @@ describe('the checks of a cluster', () => {
     ['ProxyHeaderMissing', { metrics: { client_proxy_headers_refused_total: 1 } }],
     ['OriginRefused', { metrics: { client_origins_refused_total: 3 } }],
     ['MostClientsPoll', { metrics: { client_polling_connections: 6, client_connections: 11 } }],
-    ['BackupTooOld', { uptimeMs: 7_200_000 }]
+    ['BackupTooOld', { uptimeMs: 7_200_000 }],
+    [
+      'LeftoverExpires',
+      {
+        leftovers: [0, 1, 30].map(days => ({
+          path: `/data/replaced-${days}`,
+          madeAtMs: 1,
+          expiresAtMs: days && Date.now() + days * 86_400_000
+        }))
+      }
+    ]
   ])('report %s', (code, change) => {
     const say = onNode(2, change)
     expect(wrong({ say })).toMatchObject([{ code }])

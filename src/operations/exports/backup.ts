@@ -5,6 +5,12 @@ export { disputesOf, mustBeIntact } from '../backup/backup-doubts.ts'
 export type { Manifest } from '../backup/backup-folder.ts'
 export { type BackupOptions, createBackup } from '../backup/create-backup.ts'
 export { type CheckOptions, checkBackup } from '../backup/repository/check-backup.ts'
+export {
+  createFolderBackup,
+  decryptFolder,
+  encryptedBackupIn,
+  protectionText
+} from '../backup/repository/encrypted-folder.ts'
 export { replacementWarning } from '../backup/repository/fetch-backup.ts'
 export { openObjectStore } from '../backup/repository/object-store.ts'
 export { downgradeBackupOf, levelOf } from '../backup/repository/prune.ts'

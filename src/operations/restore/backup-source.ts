@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import { RingsetError, reasonOf } from '@ringset/base'
 import { BackupReader } from '#backup/backup-folder.ts'
+import { decryptFolder, encryptedBackupIn } from '#backup/repository/encrypted-folder.ts'
 import {
   admittedIndex,
   fetchBackup,
@@ -13,7 +14,7 @@ import {
   unsignedError
 } from '#backup/repository/fetch-backup.ts'
 import { decrypterFor, type StoredBackup } from '#backup/repository/repository.ts'
-import { isSigned } from '#backup/repository/signatures.ts'
+import { isSigned, type SignatureState } from '#backup/repository/signatures.ts'
 import { decryptBundle, type RecoveryBundle } from '#deploy/recovery-key.ts'
 import type { ReadableRepository } from '#machines/repositories.ts'
 
@@ -40,7 +41,7 @@ export const isBackupName = (text: string): boolean => /^(latest|[\dT.-]+Z-[0-9a
 /** The absolute path of a backup's folder. Throws USAGE if it is a repository, or part of one. */
 export function backupFolder(path: string): string {
   refuseStoredBackup(path)
-  if (!existsSync(join(path, 'backups'))) return resolve(path)
+  if (!existsSync(join(path, 'backups')) || encryptedBackupIn(path)) return resolve(path)
   throw new RingsetError('USAGE', `${path} is a repository: use \`latest --repository ${path}\``)
 }
 
@@ -62,15 +63,23 @@ export interface ObtainedBackup {
   readonly stored?: StoredBackup | undefined
   /** Set if `latest` has passed over a newer backup. */
   readonly passedOver?: RingsetError | undefined
+  /** Set if the operator has named an encrypted folder. `folder` is then its decrypted copy. */
+  readonly encrypted?: { readonly signature: SignatureState } | undefined
 }
 
-/** Unless `wanted` is already a folder, authenticates the backup and fetches it into `work`. */
+/** Authenticates a backup and extracts it into `work`, unless it is an unencrypted folder. */
 export async function obtainBackup(
   source: BackupSource,
   wanted: string,
   work: string
 ): Promise<ObtainedBackup> {
-  if (!isBackupName(wanted)) return { folder: backupFolder(wanted) }
+  if (!isBackupName(wanted)) {
+    const named = backupFolder(wanted)
+    if (encryptedBackupIn(named) === undefined) return { folder: named }
+    source.onProgress(`decrypting ${wanted}`)
+    const folder = join(work, 'decrypted')
+    return { folder, encrypted: { signature: await decryptFolder(named, folder, source) } }
+  }
   const opened = await source.open(work)
   if (opened === undefined)
     throw new RingsetError('USAGE', 'specify the repository with --repository')

@@ -3,6 +3,7 @@ import { dirname, join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { RingsetError } from '@ringset/base'
 import { dataFolder, installed } from '@ringset/control/config'
+import { expiryFileName, expiryText } from '@ringset/control/machine'
 import { readDeployment } from '#deploy/deploy.ts'
 import { hostsOf, pathsOf, readSetup } from '#deploy/deploy-folder.ts'
 import { quoted } from '#deploy/templates.ts'
@@ -39,6 +40,13 @@ const swapScript = (replacedName: string): string => `cd ${installed.data}
 const emptyStoreScript = (replacedName: string): string => `cd /var/lib/ringset-store || exit 0
   kept=${installed.data}/${replacedName}/store; mkdir -p $kept
   find . -mindepth 1 -maxdepth 1 -exec mv --backup=numbered -t $kept {} +`
+
+/** Makes the former data expire. The nodes delete it, so their user must own all of it. */
+const expiryScript = (replacedName: string): string => `cd ${installed.data}
+  [ -d ${replacedName} ] && [ ! -L ${replacedName} ] || exit 0
+  file=${replacedName}/${expiryFileName}; rm -f $file; set -C
+  printf %s ${quoted(expiryText({ madeAtMs: Date.now() }))} >$file
+  chown -hR --reference=. ${replacedName}`
 
 /**
  * The script that fixes the repository's ownership, because on a new machine the nodes' user may
@@ -101,6 +109,7 @@ export function deployedTarget(site: Site, draft: string, request: RestoreReques
     async swap(replacedName) {
       await onAll(swapScript(replacedName))
       if (isStoreMoved) await onAll(emptyStoreScript(replacedName))
+      await onAll(expiryScript(replacedName))
     },
     async start() {
       const { to } = config.backup

@@ -1,9 +1,9 @@
-import { existsSync, mkdirSync, readdirSync, renameSync } from 'node:fs'
+import { existsSync, readdirSync, renameSync } from 'node:fs'
 import { join } from 'node:path'
 import { RingsetError } from '@ringset/base'
 import { type ClusterConfig, dataFolder, loadConfig, readCredential } from '@ringset/control/config'
 import { ClusterControl } from '@ringset/control/interface'
-import { syncFolder } from '@ringset/control/machine'
+import { markLeftover, syncFolder } from '@ringset/control/machine'
 import { hostsOf } from '#deploy/deploy-folder.ts'
 import { isLaunched, openCluster, startCluster } from '#launch/launch.ts'
 import { refuseOtherOwner } from '#launch/node-process.ts'
@@ -73,7 +73,7 @@ export function controlFor(config: ClusterConfig, credentialFile: string): Clust
 function swap(root: string, draft: string, replacedName: string): void {
   for (const part of ['files', 'nodes'].filter(part => existsSync(join(draft, part)))) {
     if (existsSync(join(root, part))) {
-      mkdirSync(join(root, replacedName), { recursive: true, mode: 0o700 })
+      markLeftover(join(root, replacedName), { madeAtMs: Date.now() })
       const kept = join(root, replacedName, part)
       // If nodes were started after an interruption, they have recreated the directory.
       renameSync(join(root, part), existsSync(kept) ? `${kept}-${Date.now()}` : kept)

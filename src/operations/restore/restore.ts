@@ -6,8 +6,8 @@
  *   3. Finish: start the nodes, take over the external stores, and replay the revocations.
  *
  * Planning changes nothing outside its work directory. From step 2 on, a journal lets the same
- * command continue after an interruption. Former data is never deleted, and the cluster admits no
- * user before the replay. A trial omits the takeover, and cannot take over later.
+ * command continue after an interruption. Former data is kept for 90 days, and the cluster admits
+ * no user before the replay. A trial omits the takeover, and cannot take over later.
  */
 
 import { existsSync, mkdirSync, mkdtempSync, readdirSync } from 'node:fs'
@@ -15,6 +15,7 @@ import { basename, resolve } from 'node:path'
 import { RingsetError } from '@ringset/base'
 import { dataFolder } from '@ringset/control/config'
 import type { ClusterControl } from '@ringset/control/interface'
+import { markLeftover } from '@ringset/control/machine'
 import { clusterStatus, listedSets } from '@ringset/control/status'
 import { cachedTableIn } from '@ringset/node'
 import { clusterVersionOf, familyOf, modeOf, type RoutingTable } from '@ringset/routing-table'
@@ -137,6 +138,7 @@ export async function stage(
   configure: (draft: string, plan: Fetched, found: Found) => Promise<Placement>
 ): Promise<{ journal: Journal; restored: RestoredCluster }> {
   const work = mkdtempSync(resolve(site.directory, workPrefix))
+  markLeftover(work, { madeAtMs: Date.now() })
   const workName = basename(work)
   const draft = draftOf(site, { workName })
   const warnings: string[] = []

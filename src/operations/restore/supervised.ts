@@ -11,7 +11,8 @@ import { RingsetError } from '@ringset/base'
 import { dataFolder, loadConfig } from '@ringset/control/config'
 import { textOf } from '@ringset/control/machine'
 import { modeOf } from '@ringset/routing-table'
-import { BackupReader } from '#backup/backup-folder.ts'
+import { BackupReader, type Manifest } from '#backup/backup-folder.ts'
+import { encryptedBackupIn } from '#backup/repository/encrypted-folder.ts'
 import { backupName } from '#backup/repository/repository.ts'
 import { write } from '#deploy/deploy-folder.ts'
 import { isBackupName } from './backup-source.ts'
@@ -37,8 +38,10 @@ function clusterIdOf(backup: string, label: string): string {
     const text = 'all machines need the same backup: choose one from `ringset backup list`'
     throw new RingsetError('USAGE', text)
   }
-  const manifest = isBackupName(backup) ? undefined : new BackupReader(backup).manifest
-  const name = manifest ? backupName(manifest.atMs, manifest.clusterId) : backup
+  const nameOf = ({ atMs, clusterId }: Manifest): string => backupName(atMs, clusterId)
+  const name = isBackupName(backup)
+    ? backup
+    : (encryptedBackupIn(backup) ?? nameOf(new BackupReader(backup).manifest))
   return createHash('sha256').update(`${name}\n${label}`).digest('hex').slice(0, 12)
 }
 

@@ -2,15 +2,18 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import {
   existsSync,
+  globSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
   rmSync,
+  statSync,
   writeFileSync
 } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
+import { gunzipSync } from 'node:zlib'
 import { version } from '@ringset/base'
 import { quoted } from '@ringset/operations/deploy'
 import { freePorts } from '@ringset/operations/launch'
@@ -88,7 +91,7 @@ it('changes nothing without confirmation, or after a refusal', async () => {
   )
   expect(readdirSync(data)).toEqual(before)
 
-  await cli.json('backup', 'create', 'plain')
+  await cli.json('backup', 'create', 'plain', '--unencrypted')
   await expect(restore('plain', '-c', 'other.yaml', '--data', 'new')).rejects.toThrow('--secrets')
   expect(existsSync(join(folder, 'new'))).toBe(false)
   expect(await notes()).toEqual(['kept', 'lost'])
@@ -108,6 +111,30 @@ it('reads a backup from before the signing key only on request', async () => {
   await expect(restore(join('repository/backups', first))).rejects.toThrow('part of a repository')
   const plan = await cli.run('restore', unsigned, ...fromRepository, '--accept-unsigned')
   expect(plan.stdout).toMatch(/is\s+not\s+signed.*Nothing was changed/s)
+})
+
+it('encrypts a folder to the recovery key, and reads it only with that key', async () => {
+  const { stdout } = await cli.run('backup', 'create', 'folder')
+  expect(stdout).toContain(/age1\w+/.exec(read('key'))![0])
+  const readable = (name: string) =>
+    globSync(join(folder, name, '**'))
+      .filter(path => statSync(path).isFile() && basename(path) !== 'index')
+      .map(path => readFileSync(path))
+      .some(bytes =>
+        (bytes.readUInt16BE() === 0x1f8b ? gunzipSync(bytes) : bytes).includes('note-kept')
+      )
+  expect([readable('plain'), readable('folder')]).toEqual([true, false])
+  await expect(cli.json('backup', 'verify', 'folder')).rejects.toThrow('BACKUP_KEY_MISSING')
+  const key = ['--recovery-key', 'key']
+  expect(await cli.json('backup', 'verify', 'folder', ...key)).toMatchObject({ signature: 'valid' })
+  const plan = await cli.run('restore', first, ...fromRepository, '--newer', 'folder', '--json')
+  const { atMs } = await cli.json<{ atMs: number }>('backup', 'verify', 'folder', ...key)
+  expect(plan.stdout).toContain(new Date(atMs).toISOString())
+
+  const place = ['--trial', '-c', 'other.yaml', '--data', 'copy', '--secrets', data]
+  onTestFinished(async () => void (await cli.run('down', '--data', 'copy')))
+  await cli.json('restore', 'folder', ...key, ...place, '--yes')
+  expect(await notes('--data', 'copy')).toEqual(['kept', 'lost'])
 })
 
 it('runs a trial beside production, and never promotes it', async () => {
@@ -204,4 +231,16 @@ it('does not reinstate the secrets from before a break-in for lack of the new ke
     mode: 0o600
   })
   await cli.json(...words, '--recovery-key', 'both')
+})
+
+it('lets the former data expire, and an erasure says until when it remains', async () => {
+  await cli.run('up', '--detach')
+  const { leftovers } = await cli.json<{ leftovers: { path: string; expiresAt: string }[] }>(
+    ...['user', 'erase', 'ann', '--yes']
+  )
+  const days = leftovers.map(({ path, expiresAt }) => [
+    basename(path),
+    Math.round((Date.parse(expiresAt) - Date.now()) / 86_400_000)
+  ])
+  expect(days).toContainEqual([readJournal(data)!.replacedName, 90])
 })

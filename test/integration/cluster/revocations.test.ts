@@ -279,6 +279,11 @@ it('a replay spares what another history has created under the same name', async
   await site.api.recallMessage({ from: 'ann', to: 'bob', msgid })
   await site.api.removeGroupMembers({ group, uids: ['member'] })
   await site.api.dissolveGroup({ group })
+  await site.api.deleteGroup({ group })
+  // The chosen history never has this group, but must not give its name out again.
+  const lost = { group: 'Lost', owner: 'owner' }
+  await site.api.createGroup(lost)
+  await site.api.deleteGroup({ group: lost.group })
   await erase(site, uid)
   const abandoned = await site.snapshotAll(snapshot)
   expect(await create('chosen')).toMatchObject({ msgid })
@@ -288,6 +293,10 @@ it('a replay spares what another history has created under the same name', async
     messages: [{ text: 'chosen' }]
   })
   expect((await site.api.getErasure({ uid })).state).toBe('none')
+  for (const group of ['Lost', 'lost']) {
+    const creation = site.api.createGroup({ ...lost, group })
+    await expect(creation).rejects.toMatchObject({ code: 'GROUP_NAME_TAKEN' })
+  }
 })
 
 it('a block holds if the set of the blocked user goes back, and nothing newer survives', async () => {

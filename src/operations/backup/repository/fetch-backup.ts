@@ -15,7 +15,7 @@ import {
 } from './repository.ts'
 import { finishDigest, isSigned, startDigest } from './signatures.ts'
 
-interface FetchOptions {
+export interface FetchOptions {
   /** The content of a file with private keys. */
   readonly identities?: string | undefined
   /** Treats damaged attachments as lost instead of failing. */

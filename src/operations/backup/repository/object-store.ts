@@ -84,7 +84,8 @@ function namesBelow(root: string, prefix: string): string[] {
   })
 }
 
-function folderStore(root: string, reserveBytes: number): ObjectStore {
+/** Throws REPOSITORY_FAILED if the folder does not exist. */
+export function folderStore(root: string, reserveBytes: number): ObjectStore {
   // Do not create the directory, because that would hide an unmounted disk.
   if (!exists(root)) {
     throw new RingsetError('REPOSITORY_FAILED', `${root} does not exist: create it, or mount it`)

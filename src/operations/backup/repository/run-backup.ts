@@ -60,31 +60,41 @@ export async function runBackup(
     unlessWithinMs > 0 &&
     (await checkBackup(repository, { clusterId, quick: true }).catch(() => undefined))
   if (newest && Math.abs(atMs - newest.atMs) < unlessWithinMs) return newest.name
-  const upload = new Upload(repository, backupName(atMs, clusterId), clusterId, {
+  const own = { name: backupName(atMs, clusterId), clusterId, atMs }
+  const upload = new Upload(repository, own.name, clusterId, {
     ...options,
     recipients: settings.recipients
   })
+  const created = await uploadBackup(control, upload, options)
+  const { name, copied, repaired, earlierFiles } = upload
+  const warnings: string[] = []
+  const pruned = await prune(repository, own, earlierFiles, settings, junk =>
+    warnings.push(`backups/${junk} is neither signed nor readable: delete it.`)
+  )
+  const replaced = replacementWarning(await repository.backups(), own)
+  const warning = [replaced ?? [], warnings].flat().join(' ') || undefined
+  return { ...created, name, copied, repaired, pruned, warning }
+}
+
+/** Makes a backup in a temporary folder, verifies it, and completes `upload` with it. */
+export async function uploadBackup(
+  control: ClusterControl,
+  upload: Upload,
+  options: BackupOptions & Pick<RunOptions, 'spareDirectory' | 'bundle'>
+): Promise<CreatedBackup> {
   const folder = scratchFolder(options.spareDirectory)
   using _removal = removeAtExit(folder)
   try {
     await upload.start()
-    const created = await createBackup(control, folder, {
+    return await createBackup(control, folder, {
       ...options,
       keepFile: (file, pieces) => upload.keepFile(file, pieces),
       async onWritten() {
         if (options.bundle !== undefined) writeFileSync(join(folder, bundleName), options.bundle)
         await upload.finish(folder, await verifiedPosition(folder))
+        await options.onWritten?.()
       }
     })
-    const { name, copied, repaired, earlierFiles } = upload
-    const own = { name, clusterId, atMs }
-    const warnings: string[] = []
-    const pruned = await prune(repository, own, earlierFiles, settings, junk =>
-      warnings.push(`backups/${junk} is neither signed nor readable: delete it.`)
-    )
-    const replaced = replacementWarning(await repository.backups(), own)
-    const warning = [replaced ?? [], warnings].flat().join(' ') || undefined
-    return { ...created, name, copied, repaired, pruned, warning }
   } catch (error) {
     await upload.abandon().catch(() => {})
     throw error
