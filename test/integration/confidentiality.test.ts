@@ -431,7 +431,6 @@ it('each operation has got a request that succeeds for some caller', () => {
     const isReached =
       all.has('ok') ||
       needsSecret(operation) ||
-      needsPeer(operation) ||
       neverPermitted.some(one => one.test(operation.name))
     return isReached && !all.has('INTERNAL') ? [] : `${operation.name}: ${[...all]}`
   })
