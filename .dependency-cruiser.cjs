@@ -286,6 +286,7 @@ const layers = {
     'control/pki'
   ],
   'operations/doctor': [
+    'services/adapters',
     'control/health',
     'base',
     'routing-table',

@@ -462,6 +462,13 @@ groups:
         annotations:
           summary: "Keys differ: {{ $labels.subject }}"
           description: "Copy the right files to these machines; nodes reload them within 2 s."
+      - alert: RingsetCreatorHasLeft
+        expr: max by (cluster, subject) (ringset_health_finding{code="CreatorHasLeft"})
+        for: 0m
+        labels: { severity: warning }
+        annotations:
+          summary: "Creator has left: {{ $labels.subject }}"
+          description: "Replace it, or take it over; `ringset user creations` lists what is affected."
       - alert: RingsetKeyFileInvalid
         expr: max by (cluster, subject) (ringset_health_finding{code="KeyFileInvalid"})
         for: 5m

@@ -20,6 +20,7 @@ import { apiKeyField, apiKeyLimits, leakedKeyField } from '@ringset/routing-tabl
 import { namespacesField } from '@ringset/routing-table/codec'
 import { stableChanges } from '@ringset/routing-table/handlers'
 import { accessCommand, suspension } from './access-commands.ts'
+import { creationChange } from './creations.ts'
 import { leaseChange } from './maintenance-lease.ts'
 import { resumeCommand } from './resumptions.ts'
 import { routingCommandField } from './routing-commands.ts'
@@ -134,7 +135,8 @@ const layouts = {
   lease: leaseChange,
   leak: leakedKeyField,
   /** Like `level`, for the step to `featureLevels.formerMembers`: see `olderNamespaces`. */
-  levelWithNamespaces: struct({ level: uint(), namespaces: namespacesField })
+  levelWithNamespaces: struct({ level: uint(), namespaces: namespacesField }),
+  creation: creationChange
 }
 const numbers = {
   settings: 40,
@@ -157,7 +159,8 @@ const numbers = {
   suspend: 102,
   lease: 103,
   leak: 120,
-  levelWithNamespaces: 130
+  levelWithNamespaces: 130,
+  creation: 121
 }
 export const arbiterCommand = variant(layouts, numbers)
 const commands = list(arbiterCommand)
@@ -170,7 +173,8 @@ export const commandLevels: Partial<Record<ArbiterCommand['type'], number>> = {
   copyRevocations: featureLevels.revocationLog,
   suspend: featureLevels.tenantControl,
   lease: featureLevels.maintenanceLease,
-  leak: featureLevels.leakedKeys
+  leak: featureLevels.leakedKeys,
+  creation: featureLevels.creations
 }
 
 /** First byte of every entry. */

@@ -53,6 +53,7 @@ import {
   decodeCommands,
   type PlacedReplica
 } from './arbiter-commands.ts'
+import { withCreation } from './creations.ts'
 import { applyLease } from './maintenance-lease.ts'
 import { type MoveRefusal, withMove, withMoves, withMovesFinished } from './moves.ts'
 import { type AnnounceRefusal, bootIdOf, endpointOf, withAnnounced, withDown } from './processes.ts'
@@ -266,6 +267,7 @@ function applyCommand(
   if (command.type === 'addKey') return withKey(table, command.key)
   if (command.type === 'revokeKey') return withoutKey(table, command.hash)
   if (command.type === 'leak') return withLeak(table, command)
+  if (command.type === 'creation') return withCreation(table, command)
   if (command.type === 'keyScopes') return withScopes(table, command)
   if (command.type === 'zone') return withZoneChange(table, command.change)
   if (command.type === 'stable') return withStableChanges(table, command.changes)

@@ -35,6 +35,7 @@ import {
   type Refused,
   refused
 } from './callers.ts'
+import { type CreationChange, withCreation } from './creations.ts'
 import {
   type LeaseChange,
   LeaseExpiry,
@@ -225,6 +226,12 @@ export class OperatorChanges {
     const accessChanges = (table: RoutingTable) => leakChanges(table, name, command)
     const change = { subject: `leak/${id}/${sinceMs}`, command, accessChanges, caller: done }
     this.#submit(change, table => withLeak(table, command))
+  }
+
+  changeCreation(change: CreationChange, done: Done): void {
+    const command = { type: 'creation', ...change } as const
+    const subject = `creation/${JSON.stringify(change)}`
+    this.#submit({ subject, command, caller: done }, table => withCreation(table, change))
   }
 
   /** Stores revocation records from another history. */

@@ -1,4 +1,6 @@
 import { list, struct, text, uint } from '@ringset/base/encoding'
+import { type Creation, findCreation, isKeyStopped } from './access/creations.ts'
+import { keyIdOf } from './access/leaked-keys.ts'
 
 /** A server API key. The cluster stores only its hash. */
 export interface ApiKey {
@@ -66,6 +68,10 @@ export const mayHandle = (scopes: readonly string[], name: string): boolean =>
     scope => scope === handlersScope || `${handlersScope}:${name}.`.startsWith(`${scope}.`)
   )
 
+/** Whether a scope lets a key create, take over, export or remove users. */
+export const isAdministrative = (scope: string): boolean =>
+  /^(accounts:(write|roles)|users:(write|export|erase)|import|bots)$/.test(scope)
+
 /** The scopes that `--scope all` grants. */
 export const usualScopes = Object.keys(apiScopes).filter(
   scope => ![rolesScope, dialScope, smsScope, handlersScope].some(named => named === scope)
@@ -100,12 +106,18 @@ export function validApiKey({ name, hash, scopes, tenant, ...numbers }: ApiKey):
   )
 }
 
-/** Returns the current scopes of the key with this hash, or none if it is revoked or expired. */
+/** Returns the current scopes of the key with this hash, or none if it does not work. */
 export function scopesOfKey(
-  keys: readonly ApiKey[] | undefined,
+  table:
+    | {
+        readonly apiKeys?: readonly ApiKey[] | undefined
+        readonly creations?: readonly Creation[] | undefined
+      }
+    | undefined,
   hash: string,
   wallMs: number
 ): readonly string[] {
-  const key = keys?.find(key => key.hash === hash)
+  if (isKeyStopped(findCreation(table, 'key', keyIdOf(hash)))) return []
+  const key = table?.apiKeys?.find(key => key.hash === hash)
   return key && (key.expiresAtMs === 0 || wallMs < key.expiresAtMs) ? key.scopes : []
 }

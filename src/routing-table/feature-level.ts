@@ -59,6 +59,10 @@ export const featureLevels = {
   // Version 6.0.0.
   /** Every set stores a notice of each ban and erasure. */
   lockOutNotices: 12,
+  /** The routing table says who created each key and sink, and whether it is suspended. */
+  creations: 12,
+  /** A person who is invited by address gets a uid that does not contain it. */
+  opaqueUids: 12,
   /** A replica that cannot apply an entry asks the others, and a log entry marks a damaged row. */
   damageMarks: 12,
   /** A comparison records its replicas and disputes, and a leader can compare single key ranges. */

@@ -35,6 +35,7 @@ import {
   type ValueOf
 } from '@ringset/base/encoding'
 import { closureField, cutoffsField, suspendedField } from './access/access-rules.ts'
+import { creationsField } from './access/creations.ts'
 import { leakedKeysField } from './access/leaked-keys.ts'
 import { apiKeyField, apiKeyLimits } from './api-keys.ts'
 import { featureLevels, highestLevel, tableLevels } from './feature-level.ts'
@@ -419,6 +420,9 @@ function write(table: RoutingTable, pool = new StringPool()): ByteWriter {
   if (table.level >= featureLevels.formerMembers) {
     namespacesField.write(writer, [...(table.olderNamespaces ?? [])])
   }
+  if (table.level >= featureLevels.creations) {
+    creationsField.write(writer, table.creations && [...table.creations])
+  }
   return writer
 }
 
@@ -452,6 +456,7 @@ function read(reader: ByteReader, pool: StringPool): RoutingTable {
   const suspended = level >= featureLevels.tenantControl ? suspendedField.read(reader) : undefined
   const leakedKeys = level >= featureLevels.leakedKeys ? leakedKeysField.read(reader) : undefined
   const olderNamespaces = level >= featureLevels.formerMembers ? namespacesField.read(reader) : []
+  const creations = level >= featureLevels.creations ? creationsField.read(reader) : undefined
   const moves = [...table.moves, ...further]
   return {
     ...table,
@@ -465,6 +470,7 @@ function read(reader: ByteReader, pool: StringPool): RoutingTable {
     ...(suspended && { suspended }),
     ...(leakedKeys && { leakedKeys }),
     ...(olderNamespaces.length > 0 && { olderNamespaces }),
+    ...(creations && { creations }),
     ...(cutoffs && { cutoffs }),
     ...(resumptions && { resumptions })
   }

@@ -21,6 +21,7 @@
  * docs/internals/routing-table.md, and those named I-1 to I-10 in docs/architecture.md.
  */
 
+import type { Creation } from './access/creations.ts'
 import type { LeakedKey } from './access/leaked-keys.ts'
 import type { ApiKey } from './api-keys.ts'
 
@@ -87,6 +88,8 @@ export interface RoutingTable {
   readonly cutoffs?: readonly Cutoff[] | undefined
   /** The API keys that were revoked as leaked, sorted by id; missing if there are none. */
   readonly leakedKeys?: readonly LeakedKey[] | undefined
+  /** The keys and sinks whose creator is known, oldest first; missing if there are none. */
+  readonly creations?: readonly Creation[] | undefined
   /** The suspended tenants; missing if there are none. */
   readonly suspended?: readonly Pick<Tenant, 'id' | 'prefix'>[] | undefined
   /** The rejected handler versions, oldest first; missing if there are none. */

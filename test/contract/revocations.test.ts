@@ -11,6 +11,8 @@ const tableFields: Record<keyof RoutingTable, boolean> = {
   cutoffs: true,
   suspended: true,
   leakedKeys: true,
+  // It is derived from deactivations, erasures and roles, whose replay suspends again.
+  creations: false,
   clusterId: false,
   epoch: false,
   level: false,

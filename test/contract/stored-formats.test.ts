@@ -940,7 +940,20 @@ const arbiterScript: readonly ArbiterCommand[] = [
   { type: 'lease', holder: { id: 'a', description: 'b', process: 'c' }, isRelease: false },
   { type: 'level', level: 10 },
   { type: 'leak', id: 'abcdef012345', sinceMs: 9_000 },
-  { type: 'levelWithNamespaces', level: 12, namespaces: ['order-'] }
+  { type: 'levelWithNamespaces', level: 12, namespaces: ['order-'] },
+  {
+    type: 'creation',
+    change: 'restrict',
+    creation: {
+      kind: 'key',
+      id: 'abcdef012345',
+      name: 'shop',
+      creator: 'ann',
+      wasListed: true,
+      state: 'ending',
+      suspendsAtMs: 9_001
+    }
+  }
 ]
 
 /**

@@ -100,7 +100,7 @@ export async function replayRows(
     )
 }
 
-/** Applies the whole log of one group of the stopped node n1. */
+/** Applies the whole log of one group of a stopped node. */
 export async function replayGroup(
   directory: string,
   clusterNodeIdentity: string,
@@ -109,7 +109,7 @@ export async function replayGroup(
   rows: MapRows
 ): Promise<void> {
   await using database = await openDatabase({
-    directory: join(directory, 'nodes/n1/db'),
+    directory: join(directory, 'nodes', clusterNodeIdentity.split('/')[1]!, 'db'),
     clusterNodeIdentity,
     log: silentLog,
     metrics: noMetrics,

@@ -1,5 +1,6 @@
 import { counted, RingsetError } from '@ringset/base'
 import {
+  archiveOf,
   checkConfigText,
   configurationPage,
   describeProblem,
@@ -54,8 +55,8 @@ export function configureConfig(command: Command): void {
   )
 }
 
-function check(file: string, json: boolean): void {
-  const { config, problems, warnings } = checkConfigText(readYaml(file))
+async function check(file: string, json: boolean): Promise<void> {
+  const { config, problems, warnings } = await withArchiveChecked(checkConfigText(readYaml(file)))
   if (config === undefined) process.exitCode = exitCodes.refused
   if (json) printJson({ file, ok: config !== undefined, problems, warnings })
   else if (config !== undefined) {
@@ -67,6 +68,25 @@ function check(file: string, json: boolean): void {
   } else {
     for (const problem of problems) note(describeProblem(file, problem))
     note(`${paint('error CONFIG_INVALID', 'red')}: ${problems.length} problems in ${file}.`)
+  }
+}
+
+type Checked = ReturnType<typeof checkConfigText>
+
+/** Adds what only a connection to the archive can show. */
+async function withArchiveChecked(checked: Checked): Promise<Checked> {
+  const { config } = checked
+  const archive = config && archiveOf(config)
+  if (!config || !archive) return checked
+  const { checkArchiveServer } = await import('@ringset/operations/doctor')
+  const { problem, doubt } = await checkArchiveServer(config)
+  if (doubt !== undefined) note(doubt)
+  if (problem === undefined) return checked
+  const field = `events.sinks[${config.events.sinks.indexOf(archive)}]`
+  return {
+    ...checked,
+    config: undefined,
+    problems: [{ line: 0, column: 0, field, rule: 'archive-is-verified', text: problem }]
   }
 }
 

@@ -1,4 +1,5 @@
 import { RingsetError } from '@ringset/base'
+import { ArbiterCalls, operatorTimeoutMs } from '@ringset/control/interface'
 import {
   type ClusterOptions,
   durationMs,
@@ -10,6 +11,7 @@ import {
 } from '@ringset/operations/cli'
 import { type KeyChange, KeyOperator } from '@ringset/operations/operators'
 import {
+  clean,
   mustConfirm,
   note,
   print,
@@ -20,6 +22,7 @@ import {
 import {
   type ApiKey,
   apiScopes,
+  findCreation,
   isScope,
   keyIdOf,
   rolesScope,
@@ -121,15 +124,31 @@ async function create(name: string, options: CreateOptions): Promise<void> {
 }
 
 async function list(options: ClusterOptions): Promise<void> {
-  const keys = await withControl(options, control => new KeyOperator(control).list())
-  if (options.json) return printJson({ keys: keys.map(shown) })
-  if (keys.length === 0) return print('there are no keys')
-  const rows = keys.map(key => {
-    const { name, scopes, tenant, expires, callsPerSecond } = shown(key)
-    const end = expires === null ? 'never' : key.expiresAtMs > Date.now() ? expires : 'expired'
-    return [name, tenant ?? '', end, callsPerSecond ?? '', scopes.join(' ')]
+  const table = await withControl(options, control =>
+    new ArbiterCalls(control, operatorTimeoutMs).table()
+  )
+  const keys = (table.apiKeys ?? []).map(key => {
+    const { creator, state = 'active' } = findCreation(table, 'key', keyIdOf(key.hash)) ?? {}
+    const hasExpired = key.expiresAtMs > 0 && key.expiresAtMs <= Date.now()
+    const facts = {
+      createdBy: creator || null,
+      state: state === 'restricted' ? 'suspended' : state
+    }
+    return { hasExpired, key: { ...shown(key), ...facts } }
   })
-  for (const line of tableLines(['name', 'tenant', 'expires', 'rate', 'scopes'], rows)) print(line)
+  if (options.json) return printJson({ keys: keys.map(({ key }) => key) })
+  if (keys.length === 0) return print('there are no keys')
+  const rows = keys.map(({ hasExpired, key }) => [
+    key.name,
+    key.tenant ?? '',
+    hasExpired ? 'expired' : (key.expires ?? 'never'),
+    key.callsPerSecond ?? '',
+    clean(key.createdBy ?? ''),
+    key.state,
+    key.scopes.join(' ')
+  ])
+  const titles = ['name', 'tenant', 'expires', 'rate', 'created by', 'state', 'scopes']
+  for (const line of tableLines(titles, rows)) print(line)
 }
 
 async function revoke(name: string, options: LeakOptions & { leaked?: true }): Promise<void> {

@@ -38,6 +38,7 @@ import {
   withRestartOptions
 } from './rolling-restart.ts'
 import { accessTo, atSite, type SiteOptions, withProgramChoice } from './site-options.ts'
+import { mustVerifyArchive } from './upgrade-archive.ts'
 
 interface UpgradeOptions extends RestartOptions, SiteOptions {
   readonly rollback?: string
@@ -126,7 +127,9 @@ async function upgrade(target: Target, options: UpgradeOptions, site?: Site): Pr
     return !runsThisProgram(node) || installation?.needsRestart(host, node.pid) === true
   })
   const changes = [...(installation?.changes ?? []), ...versionLines(status, roll.left, version)]
+  const checkOnMachine = await mustVerifyArchive(options.data, target.local, site, installation)
   await restart.run(changes, async () => {
+    await checkOnMachine()
     await installation?.run(roll.hosts)
     // Check again, because the installation may have introduced a configuration that a node
     // rejects.
@@ -152,6 +155,7 @@ async function upgradeOffline(
   const restart = planOfflineUpgrade(control, sample, { local, command: exec, timeoutMs, force })
   const installation =
     site && !exec ? await planInstallation(site, undefined, !!archive) : undefined
+  const checkOnMachine = await mustVerifyArchive(options.data, local, site, installation)
   const [from, to] = [status.clusterVersion, clusterVersionOf(servingLevel)]
   const changes = [
     ...(installation?.changes ?? []),
@@ -161,6 +165,7 @@ async function upgradeOffline(
   if (!json) changes.map(clean).forEach(dryRun ? print : note)
   if (!dryRun) {
     await mustConfirm(options, 'This interrupts the service.')
+    await checkOnMachine()
     if (site) await backUpForUpgrade(site)
     await installation?.run([])
     await restart()

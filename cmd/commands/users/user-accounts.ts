@@ -12,10 +12,19 @@ import {
   withControl,
   withEntry
 } from '@ringset/operations/cli'
-import { exitCodes, note, print, printJson, tableLines } from '@ringset/operations/terminal'
+import {
+  exitCodes,
+  note,
+  print,
+  printJson,
+  tableLines,
+  withYes
+} from '@ringset/operations/terminal'
 import { userNameOf } from '@ringset/protocol'
 import { Account } from '@ringset/sdk/internal/client'
 import { Argument, type Command, Option } from 'commander'
+import { confirmSuspension } from './user-creations.ts'
+import { noteSetDown } from './user-data.ts'
 import { untilOption } from './user-guests.ts'
 
 interface LinkOptions extends ClusterOptions {
@@ -34,8 +43,8 @@ const roles = ['administrator', 'viewer', 'none']
 /**
  * Adds the `ringset user` subcommands for accounts and their sign-ins.
  * @json user invite, user reset: `{uid, link, expires}`
- * @json user list: `{accounts: [{uid, name, role, state, factors, created}]}`; with `--all`:
- * `{users: [{uid, state}]}`; with `--banned`: `{users: [{uid, since}]}`
+ * @json user list: `{accounts: [{uid, userName, name, role, state, factors, created}]}`; with
+ *   `--all`: `{users: [{uid, state}]}`; with `--banned`: `{users: [{uid, since}]}`
  * @json user role: `{uid, role}`
  * @json user sign-ins: `{uid, devices}`: the list, or with `--end` the number
  */
@@ -87,7 +96,7 @@ export function addAccountCommands(command: Command): void {
     .description('change the role of a built-in account')
     .argument('<name>', 'user name')
     .addArgument(new Argument('<role>', 'role in the console').choices(roles))
-  withCluster(role, 'ringset user role ann viewer').action(changeRole)
+  withCluster(withYes(role), 'ringset user role ann viewer').action(changeRole)
 
   const signIns = command
     .command('sign-ins <uid>')
@@ -118,6 +127,7 @@ async function createLink(
   const { uid, code, expiresAtMs, mailed, mailError, texted, smsError } = created
   const link = code ? `${page}/#invitation=${code}` : `${page}/`
   const expires = expiresAtMs > 0 ? timeOf(expiresAtMs) : null
+  const isOpaque = user.includes('@') && !uid.includes('@')
   const isUnsent = email !== undefined && !mailed
   if (isUnsent || (phone && !texted)) process.exitCode = exitCodes.refused
   if (options.json) {
@@ -125,6 +135,7 @@ async function createLink(
     return
   }
   if (change !== 'invite') note(`${uid} is signed out, and the old password is deleted.`)
+  else if (isOpaque) note(`The user signs in with this address, and has the uid ${uid}.`)
   else if (userNameOf(uid) !== uid) note(`An erased user had this name, so the new uid is ${uid}.`)
   if (options.secondFactor) note('The second factors are deleted too.')
   if (isBanned) note(`warning: ${uid} is banned, so the link needs \`ringset user unban ${uid}\`.`)
@@ -133,7 +144,7 @@ async function createLink(
   const delivery =
     mailed || texted
       ? `This link was sent to ${mailed ? email : phone}`
-      : `Send this link to ${userNameOf(uid)}`
+      : `Send this link to ${isOpaque ? user : userNameOf(uid)}`
   const usage = code ? `It works once, until ${expires}` : 'The guest signs in with this address'
   note(`${delivery}. ${usage}.`)
   print(link)
@@ -149,8 +160,18 @@ export async function pageOf(control: ClusterControl): Promise<string> {
   return (urls.find(url => url) ?? '').replace(/\/+$/, '')
 }
 
-async function changeRole(user: string, role: string, options: ClusterOptions): Promise<void> {
-  const { uid } = await withApi(options, api => api.setAccountRole({ uid: user, role }))
+async function changeRole(
+  user: string,
+  role: string,
+  options: ClusterOptions & { yes?: boolean }
+): Promise<void> {
+  const { uid, isPartial } = await withApi(options, async api => {
+    const plan =
+      role !== 'administrator' &&
+      (await confirmSuspension(api, user.toLowerCase(), 'of-role', options))
+    return await api.setAccountRole({ uid: user, role, ...plan })
+  })
+  if (isPartial) noteSetDown('the keys and sinks are suspended when it is back')
   if (options.json) printJson({ uid, role })
   else print(role === 'none' ? `${uid} has no role` : `${uid} has the role ${role}`)
 }
@@ -173,7 +194,7 @@ async function listAccounts(options: ClusterOptions): Promise<void> {
   else if (accounts.length === 0) print('There are no accounts. `ringset user invite` creates one.')
   else {
     const rows = accounts.map(account => [
-      account.uid,
+      account.userName ? `${account.uid} (${account.userName})` : account.uid,
       plain(account.name),
       account.role,
       account.state,

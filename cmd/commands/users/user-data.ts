@@ -8,14 +8,16 @@ import { type ExportPage, pause, waitUntil, writeExport } from '@ringset/base/as
 import { HttpConnections } from '@ringset/net'
 import type { ApiCalls } from '@ringset/net/rpc'
 import { type ClusterOptions, withApi, withCluster } from '@ringset/operations/cli'
-import { clean, destructive, exitCodes, note, print, printJson } from '@ringset/operations/terminal'
+import { clean, exitCodes, note, print, printJson, withYes } from '@ringset/operations/terminal'
 import { checkUid, isFileId } from '@ringset/protocol'
 import type { Command } from 'commander'
 import { saveFile } from './files.ts'
 import { earlierLeftovers, printLeftovers } from './leftovers.ts'
+import { confirmSuspension } from './user-creations.ts'
 
 export interface UidOptions extends ClusterOptions {
   readonly exact?: boolean
+  readonly yes?: boolean
 }
 
 interface ExportOptions extends UidOptions {
@@ -45,8 +47,7 @@ export function addUserDataCommands(user: Command): void {
     .command('erase <uid>')
     .description("ban a user, and erase the user's messages and settings")
     .option('--no-wait', 'return as soon as the erasure has started')
-  destructive(erasing, uid => `This bans ${uid}, and erases all messages of that user.`)
-  withCluster(erasing, 'ringset user erase ann --yes').action(erase)
+  withCluster(withYes(erasing), 'ringset user erase ann --yes').action(erase)
 }
 
 async function printExport(
@@ -63,10 +64,10 @@ async function printExport(
     return page
   }
   const { isPartial } = await writeExport(read, write)
-  if (isPartial) notePartial('the export is missing its rooms; retry it when the set is back')
+  if (isPartial) noteSetDown('the export is missing its rooms; retry it when the set is back')
 }
 
-function notePartial(effect: string): void {
+export function noteSetDown(effect: string): void {
   note(`a set is down: ${effect}`)
   process.exitCode = exitCodes.degraded
 }
@@ -128,7 +129,9 @@ async function fetchFile(
 async function erase(uid: string, options: EraseOptions): Promise<void> {
   checkUid(uid)
   const { state, finishedAtMs, isPartial } = await withApi(options, async api => {
-    let erasure = await api.eraseUser({ uid, exact: options.exact })
+    const question = `This bans ${uid}, and erases all messages of that user.`
+    const plan = await confirmSuspension(api, uid, 'all', options, question)
+    let erasure = await api.eraseUser({ uid, exact: options.exact, ...plan })
     if (!options.json) note(`${clean(uid)} is banned; the erasure continues if this command exits`)
     for (let polls = 1; options.wait && erasure.state === 'running'; polls++) {
       await pause(pollMs)
@@ -145,5 +148,5 @@ async function erase(uid: string, options: EraseOptions): Promise<void> {
     print(`${clean(uid)} ${state === 'finished' ? 'is erased' : 'is being erased'}`)
     printLeftovers(leftovers)
   }
-  if (isPartial) notePartial('messages that its rooms keep are erased when it is back')
+  if (isPartial) noteSetDown('the erasure continues there when it is back')
 }

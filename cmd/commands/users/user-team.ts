@@ -8,9 +8,10 @@ import {
   withCluster,
   withControl
 } from '@ringset/operations/cli'
-import { clean, note, print, printJson, tableLines } from '@ringset/operations/terminal'
+import { clean, note, print, printJson, tableLines, withYes } from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 import { pageOf, timeOf } from './user-accounts.ts'
+import { confirmSuspension } from './user-creations.ts'
 import type { UidOptions } from './user-data.ts'
 
 interface LinkOptions extends ClusterOptions {
@@ -45,8 +46,9 @@ export function addTeamCommands(command: Command): void {
     .option('--end <id>', 'revoke this link first')
   withCluster(listing, 'ringset user team-links').action(listLinks)
   for (const change of ['deactivate', 'reactivate'] as const) {
+    const changing = command.command(`${change} <uid>`).description(changes[change])
     withCluster(
-      command.command(`${change} <uid>`).description(changes[change]),
+      change === 'deactivate' ? withYes(changing) : changing,
       `ringset user ${change} ann`
     ).action((uid: string, options: UidOptions) => changeUser(change, uid, options))
   }
@@ -89,7 +91,10 @@ async function changeUser(
   uid: string,
   options: UidOptions
 ): Promise<void> {
-  const result = await withApi(options, api => api[`${change}User`]({ uid, exact: options.exact }))
+  const result = await withApi(options, async api => {
+    const plan = change === 'deactivate' && (await confirmSuspension(api, uid, 'all', options))
+    return await api[`${change}User`]({ uid, exact: options.exact, ...plan })
+  })
   if (options.json) return printJson({ uid, ...result })
   const state =
     change === 'deactivate'

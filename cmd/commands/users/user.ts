@@ -16,11 +16,12 @@ import {
   tableLines,
   withYes
 } from '@ringset/operations/terminal'
-import { isBotUid } from '@ringset/protocol'
+import { isBotUid, isUid } from '@ringset/protocol'
 import type { UserChange } from '@ringset/protocol/packets'
 import type { Command } from 'commander'
 import { addAccountCommands } from './user-accounts.ts'
-import { addUserDataCommands, type UidOptions } from './user-data.ts'
+import { addCreationCommands } from './user-creations.ts'
+import { addUserDataCommands, noteSetDown, type UidOptions } from './user-data.ts'
 import { addGuestCommands } from './user-guests.ts'
 import { addTeamCommands } from './user-team.ts'
 import { addTraceCommand } from './user-trace.ts'
@@ -39,7 +40,7 @@ const methods = {
 } as const
 
 /**
- * @json user kick, user ban, user unban: `{uid, change, changed, connections}`
+ * @json user kick, user ban, user unban: `{uid, change, changed, connections, isPartial}`
  * @json user sign-out: as `user kick`; without a uid `{tenant, change, pending}`
  * @json user show: `{uid, set, banned, bannedSince, signedOutAt, online}`
  * @json user devices: `{uid, set, devices: [{deviceId, class, transfer, connId, sinceMs}]}`
@@ -74,7 +75,20 @@ export function configureUser(command: Command): void {
   for (const sub of command.commands) {
     if (sub.registeredArguments[0]?.name() !== 'uid') continue
     sub.option('--exact', 'use the uid even if it looks like a mistake for another user')
+    sub.hook('preAction', resolveAddress)
   }
+  addCreationCommands(command)
+}
+
+/** Replaces an address with the opaque uid of its account. An erasure deletes that connection. */
+async function resolveAddress(command: Command): Promise<void> {
+  const [given] = command.processedArgs
+  const options = command.opts<UidOptions>()
+  if (!given?.includes('@') || options.exact || !isUid(given)) return
+  const { users } = await withApi(options, api =>
+    api.getUsers({ uids: [given], allowPartial: true })
+  )
+  command.processedArgs[0] = users[0]!.uid
 }
 
 async function signOutUsers(
@@ -100,10 +114,11 @@ async function signOutUsers(
 }
 
 async function changeUser(uid: string, change: UserChange, options: UidOptions): Promise<void> {
-  const { changed, connections } = await withApi(options, api =>
-    api[methods[change]]({ uid, exact: options.exact })
-  )
-  if (options.json) printJson({ uid, change, changed, connections })
+  const answer = await withApi(options, api => api[methods[change]]({ uid, exact: options.exact }))
+  const { changed, connections } = answer
+  const isPartial = ('isPartial' in answer && answer.isPartial) || undefined
+  if (isPartial) noteSetDown('it is told when it is back')
+  if (options.json) printJson({ uid, change, changed, connections, isPartial })
   else print(changeText(uid, change, changed, connections))
 }
 

@@ -50,6 +50,21 @@ function keysThat(state: 'differs between nodes' | 'is being rotated', facts: Fa
   })
 }
 
+/** The keys and sinks that will be suspended, or were without a confirmation. */
+function endingCreations({ table }: Facts): Case[] {
+  return (table?.creations ?? []).flatMap(({ kind, id, name, state, suspendsAtMs }) => {
+    const isRemoved = kind === 'sink' && !table!.settings?.values.some(one => one.json.includes(id))
+    if (state === 'active' || state === 'suspended' || isRemoved) return []
+    const days = counted(Math.max(0, Math.ceil((suspendsAtMs - Date.now()) / timeUnits.d)), 'day')
+    const fate =
+      state === 'restricted'
+        ? `it is suspended, and its bots and webhooks stop in ${days}`
+        : `it stops in ${days}`
+    const text = `the creator of the ${kind} ${name} is no longer an administrator: ${fate}`
+    return { subject: `${kind} ${id}`, text }
+  })
+}
+
 /** Checks that nodes and back ends can authenticate. */
 export const securityChecks: Check[] = topic('keys', {
   KeysDiffer: {
@@ -57,6 +72,12 @@ export const securityChecks: Check[] = topic('keys', {
     alertMinutes: 1,
     remedy: 'copy the right files to these machines; nodes reload them within 2 s',
     find: facts => keysThat('differs between nodes', facts)
+  },
+  CreatorHasLeft: {
+    severity: 'warning',
+    alertMinutes: 0,
+    remedy: 'replace it, or take it over; `ringset user creations` lists what is affected',
+    find: endingCreations
   },
   KeyRotationUnfinished: {
     severity: 'warning',

@@ -54,6 +54,7 @@ const tableChanges: ReadonlySet<CallName> = new Set([
   'setApiKeyScopes',
   'revokeApiKey',
   'revokeLeakedKey',
+  'changeCreation',
   'takeOver',
   'changeAccess',
   'changeSettings',

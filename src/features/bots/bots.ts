@@ -16,6 +16,7 @@ import {
 import { type Collection, compareAndSet, conflict, type Item } from '@ringset/services/records'
 import type { UserKeys } from '@ringset/services/routes'
 import { type BotCommand, type BotDelivery, botRecords, type StoredBot } from './records.ts'
+import { isDisabled, sourceOf } from './suspensions.ts'
 
 export const botLimits = {
   /** @limit Bots and link previews: commands per bot → `BAD_REQUEST` */
@@ -51,7 +52,8 @@ export class Bots {
 
   /**
    * Returns the bot, or undefined if it does not exist, is banned or is deactivated. A key or a
-   * webhook that a leaked API key has set is omitted, and so is a key from before a ban.
+   * webhook that a leaked or suspended API key has set is omitted, and so is a key from before a
+   * ban.
    */
   async active(uid: string): Promise<StoredBot | undefined> {
     requireOpen(this.#context.table().table, uid)
@@ -64,8 +66,9 @@ export class Bots {
     const { keyHash, keyStamp, keyNotBeforeMs = bot.value.createdAtMs, webhook } = bot.value
     return {
       ...bot.value,
-      keyHash: isLeaked(table, keyStamp) || keyNotBeforeMs < notBeforeMs ? '' : keyHash,
-      webhook: isLeaked(table, webhook?.keyStamp) ? undefined : webhook
+      keyHash:
+        isDisabled(table, bot.value, keyStamp) || keyNotBeforeMs < notBeforeMs ? '' : keyHash,
+      webhook: isDisabled(table, bot.value, webhook?.keyStamp) ? undefined : webhook
     }
   }
 
@@ -134,12 +137,18 @@ export class Bots {
       tenant: prefix || undefined,
       limit: 50
     })
+    const { table } = this.#context.table()
     const bots = items.map(async ({ owner: uid, value }) => ({
       uid,
+      createdBy:
+        sourceOf(table, value, value.keyStamp)?.creator || value.takenOver?.by || undefined,
+      isSuspended: [value.keyStamp, value.webhook?.keyStamp].some(
+        stamp => sourceOf(table, value, stamp)?.state === 'suspended'
+      ),
       createdAtMs: value.createdAtMs,
       // Show only the origin, because the rest of the URL may be secret.
       webhookOrigin: value.webhook && new URL(value.webhook.url).origin,
-      webhookError: isLeaked(this.#context.table().table, value.webhook?.keyStamp)
+      webhookError: isLeaked(table, value.webhook?.keyStamp)
         ? 'disabled, because it was set with a leaked API key'
         : (await this.#deliveries.get(uid))?.value.error,
       commands: await this.commands(uid)

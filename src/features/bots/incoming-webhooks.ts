@@ -5,13 +5,14 @@ import { Limiter, limiterEnv } from '@ringset/limits'
 import { hashOfApiKey } from '@ringset/net'
 import { botSuffix, groupSession, isBotUid, isUid } from '@ringset/protocol'
 import { teamRecords } from '@ringset/protocol/records'
-import { isLeaked, type KeyStamp, requireOpen } from '@ringset/routing-table/access'
+import { type KeyStamp, requireOpen } from '@ringset/routing-table/access'
 import { checkedName } from '@ringset/services/accounts'
 import type { ServiceContext } from '@ringset/services/foundation'
 import { type Collection, type Item, placedId } from '@ringset/services/records'
 import type { PostParser } from './parsers.ts'
 import { rateLimits } from './rate-limits.ts'
 import { botRecords, type StoredWebhook, webhooksPerGroup } from './records.ts'
+import { isDisabled } from './suspensions.ts'
 
 /** The rates apply at each entry point. */
 export const webhookLimits = {
@@ -158,7 +159,7 @@ export class IncomingWebhooks {
     if (manager === undefined) {
       throw new RingsetError(
         'FORBIDDEN',
-        'this webhook is suspended: the webhook or its creator was banned, erased or made a guest, or has left the group or tenant, or no admin can take ownership of the webhook, or it was created with a leaked API key'
+        'this webhook is suspended: the webhook or its creator was banned, deactivated, erased or made a guest, or has left the group or tenant, or no admin can take ownership of the webhook, or it was created with a leaked or suspended API key'
       )
     }
     const session = groupSession(group)
@@ -213,7 +214,9 @@ export class IncomingWebhooks {
    * over. Returns undefined while the webhook is suspended. Any changes are saved to the record.
    */
   async #managerOf({ owner: group, key, value, version }: Item<StoredWebhook>) {
-    if (isLeaked(this.#context.table().table, value.keyStamp)) return undefined
+    const { clock, table } = this.#context
+    const hasEnded = (value.suspendsAtMs ?? Number.POSITIVE_INFINITY) <= clock.wallMs()
+    if (hasEnded || isDisabled(table().table, value, value.keyStamp)) return undefined
     const { uid, createdBy, managedBy = createdBy, isBanned: wasBanned = false } = value
     const [role, ...states] = await Promise.all([
       this.#context.asUser(uid).roleIn(group),
@@ -223,7 +226,7 @@ export class IncomingWebhooks {
     const [ofWebhook, ofManager] = states
     const hasBan =
       (ofWebhook !== 'active' && ofWebhook !== 'unknown') ||
-      (ofManager === 'revoked' && managedBy === createdBy) ||
+      (ofManager === 'revoked' && managedBy === createdBy && !value.takenOver) ||
       (wasBanned && states.includes('unknown'))
     let manager: string | undefined
     if (role && !hasBan) {
@@ -231,7 +234,8 @@ export class IncomingWebhooks {
       const mayPost = isActive && !this.#isSeparated(managedBy, group)
       if (mayPost && (await this.#context.asUser(managedBy).roleIn(group))) manager = managedBy
       // The creator knows the URL, so it must stop working after a ban or when the creator leaves.
-      else if (!isActive || managedBy !== createdBy) manager = await this.#activeAdmin(group)
+      else if (!isActive || managedBy !== createdBy || value.takenOver)
+        manager = await this.#activeAdmin(group)
     }
     if (hasBan !== wasBanned || (manager ?? managedBy) !== managedBy) {
       const changed = { ...value, isBanned: hasBan, managedBy: manager ?? managedBy }

@@ -10,5 +10,6 @@ export const bots: NodeFeature = {
   records: botRecords,
   entry: async context => (await import('./bot-service.ts')).botService(context),
   api: async () => (await import('./methods.ts')).botApi,
+  creations: async context => (await import('./creations.ts')).botCreations(context),
   userKeys: async context => (await import('./bots.ts')).botKeys(context)
 }

@@ -4,7 +4,11 @@ import { z } from 'zod'
 export const botCommand = z.object({ name: z.string(), description: z.string() })
 export type BotCommand = z.output<typeof botCommand>
 
+/** Who has taken a secret over, and the stamps whose suspension no longer applies to it. */
+const takenOver = z.object({ by: z.string(), stamps: z.array(z.string()) }).optional()
+
 const bot = z.looseObject({
+  takenOver,
   keyHash: z.string(),
   /** Set if an API key created the bot's current key. */
   keyStamp: z.string().optional(),
@@ -40,6 +44,9 @@ const incomingWebhook = z.looseObject({
   createdBy: z.string(),
   keyStamp: z.string().optional(),
   createdAtMs: z.number(),
+  /** Set when its creator is deactivated or erased. */
+  suspendsAtMs: z.number().optional(),
+  takenOver,
   /** The admin who has taken the webhook over from its creator. */
   managedBy: z.string().optional(),
   /** The result of the last ban check. It is used as a fallback while the user's set is down. */

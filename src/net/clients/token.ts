@@ -2,6 +2,7 @@ import { createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypt
 import type { ErrorCode } from '@ringset/base'
 import { checkUid, readUid, tokenLayout } from '@ringset/protocol'
 import type { KeyStamp } from '@ringset/routing-table/access'
+import { apiOrigin } from '@ringset/routing-table/access'
 
 /** `rs2.<uid>.<issued>.<expiry>.<origin>.<mac>`. */
 const originLayout = 'rs2'
@@ -25,8 +26,7 @@ const clockLeadMs = 30_000
 /** The origin of tokens issued by the control interface. */
 export const operatorOrigin = 'operator'
 
-/** The origin of tokens requested from the server API with an API key. */
-export const apiOrigin = 'api'
+export { apiOrigin }
 
 export interface VerifiedToken {
   readonly uid: string

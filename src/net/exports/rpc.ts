@@ -24,3 +24,4 @@ export {
   type OutputOf,
   type Plain
 } from '../rpc/plain.ts'
+export { suspensionPlan } from '../rpc/suspension-plan.ts'

@@ -45,6 +45,8 @@ export const apiMethodPaths = {
   inviteAccount: '/ringset.api.v1.ServerApi/InviteAccount',
   resetAccount: '/ringset.api.v1.ServerApi/ResetAccount',
   setAccountRole: '/ringset.api.v1.ServerApi/SetAccountRole',
+  listCreations: '/ringset.api.v1.ServerApi/ListCreations',
+  takeOverCreation: '/ringset.api.v1.ServerApi/TakeOverCreation',
   createTeamLink: '/ringset.api.v1.ServerApi/CreateTeamLink',
   listTeamLinks: '/ringset.api.v1.ServerApi/ListTeamLinks',
   revokeTeamLink: '/ringset.api.v1.ServerApi/RevokeTeamLink',

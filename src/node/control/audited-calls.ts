@@ -60,6 +60,8 @@ const titles: { readonly [Name in CallName]?: (request: RequestOf<Name>) => stri
   setApiKeyScopes: ({ name, scopes }) => `Give the API key ${name} the scopes ${scopes.join(', ')}`,
   addApiKey: ({ name }) => `Create the API key ${name}`,
   revokeApiKey: ({ hash }) => `Revoke the API key with the id ${keyIdOf(hash)}`,
+  changeCreation: ({ change, kind, name, state }) =>
+    change === 'assign' ? `Assign the ${kind} ${name}` : `Make the ${kind} ${name} ${state}`,
   revokeLeakedKey: ({ name, id }) => `Revoke the API key ${name} with the id ${id} as leaked`
 }
 

@@ -132,6 +132,7 @@ export function nodeControlSource(
     setApiKeyScopes: async key => ({ epoch: await changes.setKeyScopes(key) }),
     addApiKey: async key => ({ epoch: await changes.addKey(key) }),
     revokeApiKey: async ({ hash }) => ({ epoch: await changes.revokeKey(hash) }),
+    changeCreation: async request => ({ epoch: await changes.changeCreation(request) }),
     revokeLeakedKey: async leak => ({ epoch: await changes.revokeLeakedKey(leak) }),
     listAuditLog: ({ after }) => audit.list(auditPageEntries, after || undefined),
     takeOver: async () => ({ epoch: await changes.takeOver() }),

@@ -10,6 +10,7 @@ import type { History } from '../monitor/history.ts'
 import type { NodeParts } from '../node-parts.ts'
 import type { ProcessMeter } from '../observe/process-meter.ts'
 import type { NodeRoles } from '../roles.ts'
+import { isSinkPaused } from '../services/paused-sinks.ts'
 
 /** `status` and `doctor` report a sink whose oldest undelivered event is this old. */
 const lagWarningMs = 60_000
@@ -109,7 +110,6 @@ export class NodeReport {
   }
 
   #routers(): NodeStatus['routers'] {
-    const { paused } = this.#parts.config.events
     return this.#roles.routers.map(({ setId, replica, role, counts }) => {
       const status = role.status()
       const { slots, leaving, routeEpoch, users, sessions, messages, outboxes, fence } = status
@@ -136,7 +136,7 @@ export class NodeReport {
         sinks: role.sinks().map(status => ({
           ...status,
           exporter: status.exporter.replace('control/', ''),
-          paused: paused.includes(status.sink),
+          paused: isSinkPaused(this.#parts.config, this.#parts.keeper.view().table, status.sink),
           behind: status.lagMs >= lagWarningMs
         })),
         archive: role.archive(),

@@ -2,6 +2,8 @@ import {
   type AccessCommand,
   type Arbiter,
   arbiterGroupId,
+  type CreationChange,
+  isCreationChange,
   leaseTextBytesMax,
   type PlacedReplica,
   type SetChange,
@@ -288,6 +290,19 @@ export class TableHandler {
     await this.#changed(
       leak,
       (one, done) => changes.revokeLeakedKey(name, one, done),
+      refusal => (refusal === 'FEATURE_DISABLED' ? 'the upgrade is not finalized' : undefined)
+    )
+    return this.#parts.keeper.view().epoch
+  }
+
+  /** Returns the epoch of a table that includes the change. */
+  async changeCreation({ change, ...creation }: RequestOf<'changeCreation'>): Promise<number> {
+    const { changes } = this.#leading()
+    const command = { change, creation } as CreationChange
+    if (!isCreationChange(command)) throw new RingsetError('USAGE', 'no such key, sink or change')
+    await this.#changed(
+      command,
+      (one, done) => changes.changeCreation(one, done),
       refusal => (refusal === 'FEATURE_DISABLED' ? 'the upgrade is not finalized' : undefined)
     )
     return this.#parts.keeper.view().epoch

@@ -16,7 +16,7 @@ import type { CollectionFormat, Declaration } from '@ringset/protocol/records'
 import type { NotificationOptions } from '@ringset/router'
 import type { ApiExtension } from '@ringset/services/api'
 import type { Sink } from '@ringset/services/events'
-import type { ServiceContext } from '@ringset/services/foundation'
+import type { CreationSource, ServiceContext } from '@ringset/services/foundation'
 import type { EntryService, UserKeys } from '@ringset/services/routes'
 import type { LocalRouter, NodeContext } from './node-context.ts'
 
@@ -54,6 +54,8 @@ export interface NodeFeature {
   apiTasks?(context: ServiceContext): Promise<RunningTasks>
   /** Lets programs act as users without a sign-in. Only one feature can provide this. */
   userKeys?(context: ServiceContext): Promise<UserKeys>
+  /** The secrets that people create in this feature, which are suspended when they leave. */
+  creations?(context: ServiceContext): Promise<CreationSource>
   /** A third-party protocol served on gateway ports. */
   readonly protocol?: {
     readonly schemes: readonly ClientScheme[]

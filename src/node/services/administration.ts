@@ -1,6 +1,6 @@
 import type { HookService } from '@ringset/services/adapters'
 import type { Dispatcher } from '@ringset/services/api'
-import type { ServiceContext } from '@ringset/services/foundation'
+import type { Creations, ServiceContext } from '@ringset/services/foundation'
 import { AuditLog } from '@ringset/services/records'
 import type { NodeContext } from '#host/node-context.ts'
 import type { RouteHandler } from '../control/route-handler.ts'
@@ -40,6 +40,12 @@ export class Administration {
     const { openContext } = await import('./open-context.ts')
     this.#context ??= openContext(this.#parts, this.#routes, () => this.#roles.hookService())
     return this.#context
+  }
+
+  /** See `Creations.assign`. */
+  async assignCreation(...assignment: Parameters<Creations['assign']>): Promise<void> {
+    const { Creations } = await import('@ringset/services/foundation')
+    await new Creations(await this.context()).assign(...assignment)
   }
 
   async dispatcher(): Promise<Dispatcher> {

@@ -57,9 +57,8 @@ export function entryServices(
       openFiles(parts, routes, context.asUser),
       examine,
       async (keyHash, uid) =>
-        scopesOfKey(context.table().table?.apiKeys, keyHash, clock.wallMs()).includes(
-          'messages:write'
-        ) || (await (await context.userKeys())?.hashOf(uid)) === keyHash
+        scopesOfKey(context.table().table, keyHash, clock.wallMs()).includes('messages:write') ||
+        (await (await context.userKeys())?.hashOf(uid)) === keyHash
     )
   ]
 }

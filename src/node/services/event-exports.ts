@@ -14,6 +14,7 @@ import {
 import { largestEventBytes } from '@ringset/services/foundation'
 import type { NodeContext } from '#host/node-context.ts'
 import type { NodeParts } from '../node-parts.ts'
+import { isSinkPaused } from './paused-sinks.ts'
 
 /** The number of successful attempts kept for each sink. As many failed attempts are kept too. */
 const keptAttempts = 50
@@ -30,7 +31,8 @@ interface SinkRecord {
 }
 
 function isPaused({ config, keeper }: Pick<NodeParts, 'config' | 'keeper'>, id: string): boolean {
-  return !isProduction(keeper.view().table) || config.events.paused.includes(id)
+  const { table } = keeper.view()
+  return !isProduction(table) || isSinkPaused(config, table, id)
 }
 
 /** Creates the request log of a node. It delivers nothing until `EventExports` has started. */

@@ -77,6 +77,9 @@ export function openContext(
     },
     signal,
     enabledFeatures: () => enabledFeatures(config, features),
+    changeCreation: async (change, creation) =>
+      await (await import('./change-creation.ts')).changeCreation(parts, change, creation),
+    creationSources: () => Promise.all(features.flatMap(one => one.creations?.(context) ?? [])),
     async userKeys() {
       userKeys ??= features.find(feature => feature.userKeys)?.userKeys?.(context)
       return await userKeys

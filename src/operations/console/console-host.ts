@@ -72,6 +72,11 @@ export class ConsoleHost {
     return await dispatcher.plan({ name, uid, via: 'console', isPerson: true }, method, request)
   }
 
+  /** Records who has created a key or a sink. */
+  assignCreation(...assignment: Parameters<Administration['assignCreation']>): Promise<void> {
+    return this.#administration.assignCreation(...assignment)
+  }
+
   /** Audits a change that is neither an action nor a server API call. */
   audited<T>(actor: string, title: string, work: () => Promise<T>): Promise<T> {
     return this.#administration.audit.record(

@@ -1,6 +1,7 @@
 import { within } from '@ringset/base/async'
 import { descriptionOf, inputOf } from '@ringset/control/config'
 import { checkUid, groupSession, parseSession, peerOf } from '@ringset/protocol'
+import { findCreation, keyIdOf } from '@ringset/routing-table/access'
 import type { Directory } from '@ringset/services/accounts'
 import { SettingsOperator } from '../operators/settings-operator.ts'
 import type {
@@ -187,9 +188,10 @@ export async function statisticsOf(host: ConsoleHost, query: string): Promise<St
 }
 
 export async function keyFacts(observer: Observer): Promise<ApiKeyFacts[]> {
-  const { apiKeys = [] } = (await observer.look()).sample.table ?? {}
-  return apiKeys.map(({ name, scopes, tenant, createdAtMs, expiresAtMs }) => {
-    return { name, scopes, tenant, createdAtMs, expiresAtMs }
+  const { table } = (await observer.look()).sample
+  return (table?.apiKeys ?? []).map(({ name, hash, scopes, tenant, createdAtMs, expiresAtMs }) => {
+    const creation = findCreation(table, 'key', keyIdOf(hash))
+    return { name, scopes, tenant, createdAtMs, expiresAtMs, creation }
   })
 }
 

@@ -1,5 +1,6 @@
 /** The checks of `doctor`. */
 
+export { checkArchiveServer } from '../doctor/archive-verification.ts'
 export { deploymentChecks } from '../doctor/deployment-checks.ts'
 export { diagnose } from '../doctor/doctor.ts'
 export { fail, ok, warn } from '../doctor/finding.ts'

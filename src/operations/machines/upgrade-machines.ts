@@ -1,7 +1,9 @@
 import { dirname } from 'node:path'
 import { compareVersions, RingsetError, version } from '@ringset/base'
+import { installed } from '@ringset/control/config'
 import { readDeployment } from '../deploy/deploy.ts'
 import { hostsOf } from '../deploy/deploy-folder.ts'
+import { commandOf, installArchive } from './archive.ts'
 import { installAll, mustBeSafe, prepareInstall } from './install.ts'
 import { runOnMachine } from './repositories.ts'
 import type { Access, Site } from './site.ts'
@@ -13,6 +15,11 @@ export interface Installation {
   readonly changes: readonly string[]
   /** Whether the installation changes the machine, or the process runs from a different archive. */
   needsRestart(host: string, pid: number): boolean
+  /**
+   * Lets the new program on one machine try the archive's server, which this computer may not
+   * reach. The nodes keep their program. Resolves with the problem, if it finds one.
+   */
+  checkArchiveServer(): Promise<string | undefined>
   /** Installs on the machines that change, and on those whose nodes will be restarted. */
   run(restarted: readonly string[]): Promise<void>
 }
@@ -49,6 +56,20 @@ export async function planInstallation(
     changes: changeLines(site, prepared.surveys),
     needsRestart: (host, pid) =>
       prepared.surveys.some(found => found.host === host && isOutdated(found, pid)),
+    async checkArchiveServer() {
+      const needsArchive = (host: string): boolean =>
+        config.nodes.some(
+          node => node.host === host && node.roles.some(({ role }) => role === 'router')
+        )
+      const found = prepared.surveys.find(({ host }) => needsArchive(host))
+      if (found === undefined) return undefined
+      if (archiveFor(site, found)) await installArchive(site.shell, found.host, site.archive!)
+      const check = `${commandOf(site.archive!)} config check --json ${installed.config} 2>/dev/null || true`
+      const { problems = [] }: { problems?: { rule: string; text: string }[] } = JSON.parse(
+        (await site.shell(found.host, check)) || '{}'
+      )
+      return problems.find(({ rule }) => rule === 'archive-is-verified')?.text
+    },
     async run(restarted) {
       const surveys = prepared.surveys.filter(
         found => restarted.includes(found.host) || changesOn(site, found).length > 0

@@ -54,6 +54,8 @@ const account = z.looseObject({
   name: z.string().default(''),
   role: z.enum(userRoles).catch('none'),
   createdAtMs: z.number(),
+  /** The address with which the user signs in, if the uid is opaque. */
+  userName: z.string().optional(),
   /** Set for the users of an identity provider, who have no password. */
   provider: z.object({ issuer: z.string(), subject: z.string() }).optional(),
   passwordHash: z.string().optional(),
@@ -172,21 +174,44 @@ export const accountRecords = {
       'link.hash': { title: 'invitation and reset links' }
     },
     keyStamps: { keyStamp: 'accounts', 'link.keyStamp': 'invitation and reset links' },
-    access: { read: exporters, fields: ['name', 'role', 'provider', 'createdAtMs', 'factors'] },
+    access: {
+      read: exporters,
+      fields: ['name', 'userName', 'role', 'provider', 'createdAtMs', 'factors']
+    },
     erasure: 'owner',
     export: {
       field: 'account',
       json([record], { timeOf }) {
         if (record === undefined) return null
-        const { name, role, provider = null, createdAtMs, factors = [] } = record.value
+        const { name, userName, role, provider = null, createdAtMs, factors = [] } = record.value
         const secondFactors = factors.map(factor => ({
           kind: factor.kind,
           name: factor.name,
           createdAt: timeOf(factor.createdAtMs)
         }))
-        return { name, role, provider, secondFactors, createdAt: timeOf(createdAtMs) }
+        return { name, userName, role, provider, secondFactors, createdAt: timeOf(createdAtMs) }
       }
     }
+  }),
+  /**
+   * The address behind an opaque uid. It is written first, so that an erasure finds `opaqueUid`.
+   */
+  userName: collection({
+    name: 'user-name',
+    schema: z.string(),
+    holds: 'internal',
+    grantsAccess: false,
+    erasure: 'owner',
+    export: 'derived'
+  }),
+  /** The opaque uid of the address that owns the record. */
+  opaqueUid: collection({
+    name: 'opaque-uid',
+    schema: z.string(),
+    holds: 'internal',
+    grantsAccess: false,
+    erasure: 'service',
+    export: 'derived'
   }),
   /** An index of all accounts, keyed by uid. */
   list: collection({

@@ -115,6 +115,16 @@ export const teamRecords = {
     erasure: 'service',
     export: 'derived'
   }),
+  /** A task to suspend what its owner has created, or to lift that: see `Creations`. */
+  creationReview: collection({
+    name: 'creation-review',
+    schema: z.object({ isConfirmed: z.boolean().optional() }),
+    holds: 'numbers',
+    grantsAccess: false,
+    hasTasks: true,
+    erasure: 'service',
+    export: 'derived'
+  }),
   /** A task to reconcile the ban, profile, sets and groups with `deactivation`. */
   deactivationChange: collection({
     name: 'deactivation-change',

@@ -12,7 +12,9 @@ import { type SlotSpace, slotOfKey, slotTotal } from '../slot-of.ts'
 import type { Closure, Cutoff, RoutingTable, SlotSet } from '../table.ts'
 
 /** The part of a routing table that these rules need. */
-export interface AccessRules extends SlotSpace, Pick<RoutingTable, 'suspended' | 'leakedKeys'> {
+export interface AccessRules
+  extends SlotSpace,
+    Pick<RoutingTable, 'suspended' | 'leakedKeys' | 'creations'> {
   /** Missing while all users are admitted. */
   readonly closure?: Closure | undefined
   /** The cutoffs in creation order. Absent if there are none. */

@@ -23,7 +23,8 @@ import { RingsetError } from '@ringset/base'
 import type { ApiKey } from '../api-keys.ts'
 import type { RoutingTable } from '../table.ts'
 import { type AccessRules, cutoffsOf, isClosed, isClosedTo, isSuspended } from './access-rules.ts'
-import { isLeaked, type KeyStamp } from './leaked-keys.ts'
+import { creationOfStamp, findCreation, isKeyStopped } from './creations.ts'
+import { isLeaked, type KeyStamp, keyIdOf } from './leaked-keys.ts'
 
 /** The claims in a token, a renewal secret or a stored sign-in. */
 export interface UserCredential {
@@ -66,6 +67,9 @@ export const noAccountId = ''
 /** The origin of tokens issued when a guest signs in. */
 export const guestOrigin = 'guest'
 
+/** The origin of the tokens that the server API issues. */
+export const apiOrigin = 'api'
+
 /** The origin of the tokens that the server API issues for a guest. */
 export const issuedGuestOrigin = 'guest-issued'
 
@@ -102,18 +106,32 @@ export function credentialRefusal(
   if (isRevokedByCutoff) return 'TOKEN_REVOKED'
   if (cutoffs.length > 0) return 'TOKEN_EXPIRED'
   // Most holders of such a token are real users, who keep their data and ask for a new token.
-  if (isLeaked(rules, credential.keyStamp)) return 'TOKEN_EXPIRED'
+  if (isTokenDisabled(credential, rules)) return 'TOKEN_EXPIRED'
   if (access !== undefined && isOfOtherAccount(credential, access)) return 'TOKEN_EXPIRED'
   return isSuspended(rules, uid) ? 'TENANT_SUSPENDED' : undefined
 }
 
+/**
+ * Whether a token derives from a leaked key, or was issued by a suspended one. A person whom a
+ * suspended key has only invited keeps the account.
+ */
+export function isTokenDisabled(
+  { origin, keyStamp }: Pick<UserCredential, 'origin' | 'keyStamp'>,
+  rules: AccessRules | undefined
+): boolean {
+  if (isLeaked(rules, keyStamp)) return true
+  const isIssued = origin === apiOrigin || origin === issuedGuestOrigin
+  return isIssued && isKeyStopped(creationOfStamp(rules, keyStamp))
+}
+
 /** Like `credentialRefusal`, for an API key that is in the table. */
 export function keyRefusal(
-  { expiresAtMs, tenant }: ApiKey,
+  { hash, expiresAtMs, tenant }: ApiKey,
   table: RoutingTable,
   wallMs: number
-): 'API_KEY_EXPIRED' | 'TENANT_SUSPENDED' | undefined {
+): 'API_KEY_EXPIRED' | 'API_KEY_SUSPENDED' | 'TENANT_SUSPENDED' | undefined {
   if (expiresAtMs !== 0 && wallMs >= expiresAtMs) return 'API_KEY_EXPIRED'
+  if (isKeyStopped(findCreation(table, 'key', keyIdOf(hash)))) return 'API_KEY_SUSPENDED'
   const prefix = table.tenants.find(({ id }) => id === tenant)?.prefix ?? ''
   return isSuspended(table, prefix) ? 'TENANT_SUSPENDED' : undefined
 }

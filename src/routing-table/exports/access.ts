@@ -9,6 +9,15 @@ export {
   suspendedTenant
 } from '../access/access-rules.ts'
 export {
+  type Creation,
+  creationField,
+  creationOfStamp,
+  creationStates,
+  creationsMax,
+  findCreation
+} from '../access/creations.ts'
+export {
+  apiOrigin,
   type CredentialRefusal,
   credentialRefusal,
   guestOrigin,
@@ -16,6 +25,7 @@ export {
   isGuestOrigin,
   isSignedOut,
   issuedGuestOrigin,
+  isTokenDisabled,
   keyRefusal,
   noAccountId,
   refusalError,
@@ -54,6 +64,7 @@ export {
   apiScopes,
   dialScope,
   handlersScope,
+  isAdministrative,
   isScope,
   mayHandle,
   rolesScope,

@@ -648,7 +648,7 @@ export class LogicClient extends BackendCalls {
   /**
    * Makes this client an instance that runs handlers for user requests: see docs/build/handlers.md.
    * Resolves when the gateways have accepted it. Call it once.
-   * @throws API_KEY_INVALID, API_KEY_EXPIRED, SCOPE_MISSING, UNREACHABLE
+   * @throws API_KEY_INVALID, API_KEY_EXPIRED, API_KEY_SUSPENDED, SCOPE_MISSING, UNREACHABLE
    * @example
    * ```ts
    * await logic.serve({ 'orders.list': ({ uid }) => [`an order of ${uid}`] })

@@ -13,7 +13,8 @@ import {
   encodePlain,
   idempotencyHeader,
   type MethodName,
-  type Plain
+  type Plain,
+  suspensionPlan
 } from '@ringset/net/rpc'
 import type { RecordRequest } from '@ringset/protocol/features'
 import { afterEffect, prices } from '@ringset/protocol/packets'
@@ -38,7 +39,6 @@ import {
   secretOf,
   UserCallers
 } from './callers.ts'
-import { refuseOwn } from './lock-out.ts'
 import type { AnyMethod, ApiPorts, Call, Idempotency, Origin } from './method.ts'
 import type { MethodTable } from './methods/methods.ts'
 import { namesOf, targetsOf } from './names.ts'
@@ -101,8 +101,8 @@ export interface DispatcherOptions {
 }
 
 /**
- * Authenticates, executes and records calls from keys, tokens, the CLI and the console. Every method
- * call goes through this class, which applies the steps of pipeline.ts.
+ * Authenticates, executes and records calls from keys, tokens, the CLI and the console. Every
+ * method call goes through this class, which applies the steps of pipeline.ts.
  */
 export class Dispatcher {
   readonly #ports: ApiPorts
@@ -152,18 +152,19 @@ export class Dispatcher {
     if (!described || !method?.confirmation) throw new RingsetError('BAD_REQUEST', 'no such action')
     const { audit, confirmation } = method
     const given = requestOfJson(described.input, JSON.stringify(json))
-    const request = method.resolve?.(given) ?? given
-    refuseOwn(operator, method, request)
+    const invocation = { caller: operatorCaller(operator), described, method }
+    const request = await this.#pipeline.admit(invocation, given)
     const api = this.callsOf({ ...operator, hasAuditEntry: true })
     const [uid] = targetsOf(method.names, request)
     const found = uid === undefined ? undefined : await api.checkUser({ uid }).catch(() => {})
     const advice = found?.similarUid ? ` Did you mean ${found.similarUid}?` : ''
     const warnings = found?.unknown ? [`The user ${uid} was never seen.${advice}`] : []
     // Set `exact`, because the operator confirms the plan after seeing its warning.
-    const confirmed = found ? { ...request, exact: true } : request
+    const suspension = await suspensionPlan(api, confirmation.suspends?.(request), request)
+    const confirmed = { ...request, ...(found && { exact: true }), ...suspension.fields }
     return {
       title: audit!.title(request)!,
-      effects: [...warnings, ...confirmation.effects(request)],
+      effects: [...warnings, ...confirmation.effects(request), ...suspension.effects],
       run: async () => {
         const response = await api[name as MethodName](confirmed as never)
         return [...warnings, confirmation.result(response, request)].join(' ')

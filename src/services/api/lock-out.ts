@@ -3,6 +3,7 @@
 import { RingsetError } from '@ringset/base'
 import { pagesAfter } from '@ringset/base/async'
 import { operatorRecords } from '@ringset/protocol/records'
+import { findCreation, keyIdOf } from '@ringset/routing-table/access'
 import type { Caller } from './callers.ts'
 import type { AnyMethod, Call } from './method.ts'
 import { namesOf } from './names.ts'
@@ -19,13 +20,15 @@ export function refuseOwn({ uid }: Pick<Caller, 'uid'>, method: AnyMethod, reque
     throw ownAccount()
 }
 
-/** Rejects with FORBIDDEN if an API key targets the administrator who created it. */
+/** Rejects with FORBIDDEN if an API key targets the administrator who is responsible for it. */
 export async function refuseCreator(call: Call, method: AnyMethod, request: object): Promise<void> {
   const { key } = call.caller
   if (!method.locksOut || key === undefined) return
   const ownKeys = call.records.collection(operatorRecords.ownKey)
+  const creator = findCreation(call.table().table, 'key', keyIdOf(key.hash))?.creator
   for (const uid of namesOf(method.names, request))
-    if (await ownKeys.get(uid, key.hash)) throw ownAccount()
+    if (creator === undefined ? await ownKeys.get(uid, key.hash) : creator === uid)
+      throw ownAccount()
 }
 
 /**

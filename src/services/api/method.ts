@@ -121,6 +121,10 @@ export interface Audit<Request> {
  */
 export interface Confirmation<Request, Response> {
   effects(request: Request): readonly string[]
+  /**
+   * Which creations of the user in `uid` the call suspends. The plan lists them: see `Creations`.
+   */
+  suspends?(request: Request): 'all' | 'of-role' | undefined
   result(response: Response, request: Request): string
 }
 
@@ -188,6 +192,10 @@ export interface Method<Request, Response, State = unknown> {
   readonly confirmation?: Confirmation<Request, Response>
   /** Whether the method can lock out the users that it names. See lock-out.ts. */
   readonly locksOut?: boolean
+  /**
+   * The field that names a user whom the call creates. An operator's address gets an opaque uid.
+   */
+  readonly invites?: 'uid'
   /** Converts the names in a request to their stored form, before anything else sees them. */
   resolve?(request: Request): Request
   /** @param state the state returned by `ApiExtension.open`. */

@@ -30,6 +30,7 @@ import {
 } from './method.ts'
 import { refuseMistakenUids } from './mistaken-uids.ts'
 import { actorFieldOf, actorOf, namesOf, sessionsOf, targetsOf, valuesWith } from './names.ts'
+import { withOpaqueUids } from './typed-addresses.ts'
 
 /** A method, and who calls it. */
 export interface Invocation {
@@ -83,7 +84,12 @@ export class Pipeline {
    */
   async admit(invocation: Invocation, given: object): Promise<object> {
     const { method, caller } = invocation
-    const request = method.resolve?.(given) ?? given
+    const request = await withOpaqueUids(
+      this.#ports,
+      method,
+      caller,
+      method.resolve?.(given) ?? given
+    )
     refuseOwn(caller, method, request)
     if (caller.actsAs !== undefined) await this.#admitUser(invocation, caller.actsAs, request)
     else if (!namesOf(method.names, request).every(name => caller.owns(name))) {

@@ -20,6 +20,7 @@ export const statusCodes: Readonly<Record<number, readonly ErrorCode[]>> = {
   401: [
     'API_KEY_INVALID',
     'API_KEY_EXPIRED',
+    'API_KEY_SUSPENDED',
     'BAD_TOKEN',
     'TOKEN_EXPIRED',
     'TOKEN_REVOKED',

@@ -3,6 +3,7 @@
 export { Archive } from '../adapters/archive/archive.ts'
 export { readRanges } from '../adapters/archive/archive-history.ts'
 export type { Sql } from '../adapters/archive/database.ts'
+export { tryVerification } from '../adapters/archive/database-connection.ts'
 export { acceptGaps, listGaps, UnrecordedGaps } from '../adapters/archive/gaps.ts'
 export { type Decoded, decoded } from '../adapters/archive/message-rows.ts'
 export { RouterArchive, requestRefill } from '../adapters/archive/router-archive.ts'

@@ -8,6 +8,7 @@ export {
   uncharged
 } from '../foundation/budgets/call-work.ts'
 export type { ServiceContext } from '../foundation/context/context.ts'
+export type { CreationSource, ShownCreation } from '../foundation/context/creation-source.ts'
 export { enabledFeatures } from '../foundation/context/enabled-features.ts'
 export { NodeBackend } from '../foundation/context/node-backend.ts'
 export { UserCalls } from '../foundation/context/user-calls.ts'
@@ -41,6 +42,7 @@ export {
   lifetimeMsOf,
   payloadOf
 } from '../foundation/events/push-payload.ts'
+export { Creations } from '../foundation/users/creations.ts'
 export { Deactivations } from '../foundation/users/deactivations.ts'
 export { hideWithdrawnGroups } from '../foundation/users/demotion.ts'
 export { guestContacts } from '../foundation/users/guest-contacts.ts'

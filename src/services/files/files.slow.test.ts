@@ -9,6 +9,7 @@ import { noMetrics } from '@ringset/base'
 import { type NodeConfig, storedFilePath } from '@ringset/control/config'
 import { files as schema } from '@ringset/control/testing'
 import { parseSession } from '@ringset/protocol'
+import { teamRecords } from '@ringset/protocol/records'
 import type { RoutingTable } from '@ringset/routing-table'
 import { createClient } from '@ringset/sdk/client'
 import { Files as ClientFiles } from '@ringset/sdk/internal/client'
@@ -49,6 +50,8 @@ class FileWorld extends UserWorld {
     }) as FilesOptions['call']
     const wallMs = () => this.leader('s1').env.wallMs()
     this.#records = new Records({ call: call as never, wallMs })
+    // An erasure also writes a task for the team service.
+    this.#records.onDue(this.#records.collection(teamRecords.creationReview), async () => {})
     this.files = new Files({
       call,
       checkUpload: async () => {},

@@ -10,6 +10,7 @@ import {
 } from '../foundation/routes/method-routes.ts'
 import { attemptKey } from '../foundation/routes/route-schemas.ts'
 import type { EntryContext, EntryService } from '../foundation/routes/service.ts'
+import { Creations } from '../foundation/users/creations.ts'
 import { Deactivations } from '../foundation/users/deactivations.ts'
 import { Guests } from '../foundation/users/guests.ts'
 import { administratorMethods } from './administrators.ts'
@@ -40,6 +41,8 @@ export function teamService(options: TeamOptions): EntryService {
   return context => {
     new Deactivations(options).handleTasks()
     new Guests(options).handleTasks()
+    const stop = new Creations(options).handleTasks()
+    context.routes.app.addHook('onClose', async () => stop())
     serveUserMethods(context, options)
     const { signIn } = options.config.entry
     if (signIn !== 'oidc' && signIn !== 'accounts') return

@@ -1,7 +1,7 @@
 import type { ErrorCode } from '@ringset/base'
 import type { ClientLinks, RoleEnv } from '@ringset/protocol'
 import { answer, type Packet, packet } from '@ringset/protocol/packets'
-import { isLeaked } from '@ringset/routing-table/access'
+import { isTokenDisabled } from '@ringset/routing-table/access'
 import type { TokenClaim, VerifyToken } from '../transfer-options.ts'
 import type { Connection } from './connection.ts'
 
@@ -62,7 +62,7 @@ export class TokenLifetimes {
     const verdict = this.#verifyToken(request.payload.token)
     if (typeof verdict === 'string') return verdict
     if (verdict.uid !== connection.uid) return 'BAD_TOKEN'
-    if (isLeaked(this.#env.table().table, verdict.keyStamp)) return 'TOKEN_EXPIRED'
+    if (isTokenDisabled(verdict, this.#env.table().table)) return 'TOKEN_EXPIRED'
     // Refuse a token for a different account, because the set checks the account only when a
     // connection opens.
     const { accountId = verdict.accountId } = connection

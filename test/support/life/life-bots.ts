@@ -88,6 +88,9 @@ export class LifeOfBots {
     const { site } = this.#now()
     this.#receiver.isDown = true
     await site.cluster.cluster.control.api.deactivateUser({ uid: await this.#addWebhook() })
+    await this.#note(
+      'The creator of the webhook "Alerts" has left, so it stops in 7 days. Replace it, or ask an administrator to take it over.'
+    )
     await this.chat()
     const { msgid } = this.#now().model.bots.messages.at(-1)!
     await this.chat()

@@ -23,6 +23,8 @@ export interface Model {
   guest: string
   /** The last of these groups has not ended yet. */
   readonly cases: CaseGroup[]
+  /** Erased users, banned ones, and the keys of deactivated ones. */
+  readonly ended: { erased: string[]; banned: string[]; keys: string[] }
   sets: string[]
   readonly imported: Imported
   /** See `LifeOfBots`. */

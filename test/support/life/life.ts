@@ -27,6 +27,8 @@ export const lifeEvents = [
   'tryTenant',
   'importExport',
   'eraseGuest',
+  'offboard',
+  'banInOutage',
   'deleteGroup',
   'removeMember',
   'kill'
@@ -52,6 +54,7 @@ export class Life {
     gaps: [],
     cases: [],
     guest: 'guest',
+    ended: { erased: [], banned: [], keys: [] },
     sets: ['s1', 's2'],
     imported: { exports: 0, messages: [] },
     bots: { messages: [], stream: '', idleAtMs: 0, webhookPath: '' }
@@ -147,6 +150,7 @@ export class Life {
     }
     await expectModel(this.#model, await this.#site.client('ann'))
     await this.#bots.check()
+    await this.#checkEnded()
     for (const group of this.#model.cases)
       await expectEnded(this.#site, group, () => this.#stored())
     await this.#checkSchedule(this.#site)
@@ -248,6 +252,7 @@ export class Life {
     const model = this.#model
     await this.#site.erase(model.guest)
     for (const sent of model.sent) sent.isRecalled ||= sent.from === model.guest
+    model.ended.erased.push(model.guest)
     model.guest = `guest${this.#names++}`
     await (await this.#site.client('ann')).group('team').add([model.guest])
   }
@@ -264,6 +269,30 @@ export class Life {
     await this.#addCase()
   }
 
+  /** Deactivates the user who is responsible for a key. */
+  async offboard(): Promise<void> {
+    const { cli } = this.#site
+    const name = `leaver${this.#names++}`
+    await cli.json('app', 'key', 'create', name, '--scope', 'messages:read')
+    await cli.json('user', 'take-over', 'key', name, '--by', name)
+    await cli.json('user', 'deactivate', name, '--yes', '--exact')
+    this.#model.ended.keys.push(name)
+  }
+
+  /** Bans a user of another set while `s1` is down. */
+  async banInOutage(): Promise<void> {
+    if (this.#model.sets.length === 1) await this.addSet()
+    const { cluster } = this.#site
+    const setId = this.#model.sets.at(-1)!
+    const [uid] = (await cluster.usersOf(setId, 1, `banned${this.#names++}-`)) as [string]
+    await cluster.cluster.killNode('s1-a')
+    const ban = await cluster.cluster.control.api.banUser({ uid, exact: true })
+    expect(ban).toMatchObject({ changed: true, isPartial: true })
+    await cluster.cluster.startNode('s1-a')
+    this.#model.ended.banned.push(uid)
+    await this.#site.sinksAreUpToDate()
+  }
+
   /** Kills nodes while the last messages are in flight to the sinks. */
   async kill(): Promise<void> {
     await this.chat()
@@ -278,6 +307,27 @@ export class Life {
     for (const site of this.#sites) await site.close()
     await Promise.all([this.#pooler?.close(), this.#postgres.close(), this.#webhook.close()])
     rmSync(this.#folder, { recursive: true, force: true })
+  }
+
+  /** What has ended stays ended, in every set. */
+  async #checkEnded(): Promise<void> {
+    const { cli, cluster } = this.#site
+    const { api } = cluster.cluster.control
+    const { erased, banned, keys } = this.#model.ended
+    for (const setId of erased.length > 0 ? this.#model.sets : []) {
+      const [room] = (await cluster.usersOf(setId, 1, 'room')) as [string]
+      for (const from of erased) {
+        const sent = api.sendRoomMessage({ room, from, text: 'late' })
+        await expect(sent, `${from} in ${setId}`).rejects.toMatchObject({ code: 'UID_RETIRED' })
+      }
+    }
+    for (const uid of banned) {
+      const again = () => api.banUser({ uid, exact: true })
+      await expect.poll(again, patiently).toMatchObject({ changed: false, isPartial: false })
+    }
+    if (keys.length === 0) return
+    const listed = await cli.json<{ keys: object[] }>('app', 'key', 'list')
+    expect(listed.keys).toMatchObject(keys.map(name => ({ name, state: 'suspended' })))
   }
 
   /** The scheduled message survives each event. After a restore it needs a confirmation. */

@@ -12,6 +12,11 @@ export const apiErrors = {
     'The API key has expired.',
     'Create a new one with `ringset app key create`.'
   ),
+  API_KEY_SUSPENDED: refusal(
+    469,
+    'The API key is suspended, because its creator has left or is no longer an administrator.',
+    'Replace the key, or take it over with `ringset user take-over`.'
+  ),
   SCOPE_MISSING: refusal(
     457,
     'The API key lacks the scope required by this method.',

@@ -17,7 +17,7 @@ import type {
 } from '@ringset/control/views'
 import type { ApiResponse } from '@ringset/net/rpc'
 import type { Alert, AuditEntry } from '@ringset/protocol/records'
-import type { ApiKey } from '@ringset/routing-table/access'
+import type { ApiKey, Creation } from '@ringset/routing-table/access'
 import type { Action, ApiAction, Fault, Issue } from './actions.ts'
 
 /** Every call carries this header, which forces a CORS preflight for cross-site requests. */
@@ -156,6 +156,7 @@ export interface Choices {
   readonly webhooks: readonly {
     readonly id: string
     readonly host: string
+    readonly creation?: Creation | undefined
     readonly types: readonly string[]
     readonly prefixes: readonly string[]
   }[]
@@ -323,7 +324,10 @@ export interface Trace {
   readonly events: readonly (TraceEvent & { readonly gateway: string })[]
 }
 
-export type ApiKeyFacts = Pick<ApiKey, 'name' | 'scopes' | 'tenant' | 'createdAtMs' | 'expiresAtMs'>
+export type ApiKeyFacts = Pick<
+  ApiKey,
+  'name' | 'scopes' | 'tenant' | 'createdAtMs' | 'expiresAtMs'
+> & { readonly creation?: Creation | undefined }
 
 export interface SettingsFacts {
   readonly version: number

@@ -4,6 +4,7 @@ import { withOverrides } from '@ringset/control/config'
 import { PublicHttpClient } from '@ringset/net/http'
 import type { ApiResponse } from '@ringset/net/rpc'
 import { operatorRecords, webhookOwner } from '@ringset/protocol/records'
+import { keyIdOf } from '@ringset/routing-table/access'
 import { mailAddressOf } from '@ringset/services/accounts'
 import { KeyOperator } from '../../operators/key-operator.ts'
 import type { Issue } from '../api/actions.ts'
@@ -61,7 +62,9 @@ async function createKey(
   const { secret, pending } = await place.audited(actor, title, async () => {
     const created = await place.withControl(control => new KeyOperator(control).create(permissions))
     const ownKeys = place.routes.records.collection(operatorRecords.ownKey)
-    if (uid !== undefined) await ownKeys.put(uid, created.key.hash, 0)
+    if (uid === undefined) return created
+    await ownKeys.put(uid, created.key.hash, 0)
+    await place.assignCreation({ kind: 'key', id: keyIdOf(created.key.hash), name }, uid)
     return created
   })
   return { secret, note: pendingText(pending) }
@@ -74,7 +77,7 @@ async function saveSink(
   scene: Scene,
   { name, isNew, url, types, prefixes }: Issue & { do: 'sink' }
 ): Promise<Issued> {
-  const { place, actor } = scene
+  const { place, actor, uid } = scene
   const { config } = place.parts
   const before = webhookOf(scene, name)
   if (isNew === (before !== undefined)) {
@@ -98,6 +101,8 @@ async function saveSink(
       await place.routes.records
         .collection(operatorRecords.webhook)
         .put(webhookOwner, record, { url, secret })
+    if (!keepsAddress && uid !== undefined)
+      await place.assignCreation({ kind: 'sink', id: record, name }, uid)
     return await replaceWebhook(scene, name, [webhook])
   })
   return { secret, note: keepsAddress ? note : `This secret signs the requests. ${note}` }

@@ -1,6 +1,6 @@
 import { pagesOf } from '@ringset/base/async'
 import { operatorRecords, webhookOwner } from '@ringset/protocol/records'
-import { apiScopes } from '@ringset/routing-table/access'
+import { apiScopes, findCreation } from '@ringset/routing-table/access'
 import type {
   Choices,
   ListedCall,
@@ -125,7 +125,8 @@ export async function choices({ parts, routes }: ConsoleHost): Promise<Choices> 
   const receivers = routes.records.collection(operatorRecords.webhook)
   const webhooks = parts.config.events.webhooks.map(async ({ record, ...filters }) => {
     const found = await receivers.get(webhookOwner, record).catch(() => undefined)
-    return { ...filters, host: found ? new URL(found.value.url).host : '' }
+    const creation = findCreation(parts.keeper.view().table, 'sink', record)
+    return { ...filters, creation, host: found ? new URL(found.value.url).host : '' }
   })
   const { tenants = [] } = parts.keeper.view().table ?? {}
   return {

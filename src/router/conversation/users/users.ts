@@ -4,7 +4,7 @@ import type { Leader, RouterModule } from '#kernel/module.ts'
 import { Leases } from './leader/leases.ts'
 import { LockOutNotices } from './leader/lock-out-notices.ts'
 import { userHandlers } from './leader/user-handlers.ts'
-import { lockOutCommands } from './state/lock-outs.ts'
+import { lockOutCommands } from './state/lock-out-commands.ts'
 import { userCommands } from './state/user-commands.ts'
 
 /** Users' connections, access and presence, and the leases of the gateways. */

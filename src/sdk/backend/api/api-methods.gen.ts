@@ -44,6 +44,8 @@ export const apiMethods = {
   inviteAccount: { path: '/v1/invite-account', hasKey: true, isRepeatable: false },
   resetAccount: { path: '/v1/reset-account', hasKey: true, isRepeatable: false },
   setAccountRole: { path: '/v1/set-account-role', hasKey: true, isRepeatable: false },
+  listCreations: { path: '/v1/list-creations', hasKey: false, isRepeatable: true },
+  takeOverCreation: { path: '/v1/take-over-creation', hasKey: true, isRepeatable: false },
   createTeamLink: { path: '/v1/create-team-link', hasKey: true, isRepeatable: false },
   listTeamLinks: { path: '/v1/list-team-links', hasKey: false, isRepeatable: true },
   revokeTeamLink: { path: '/v1/revoke-team-link', hasKey: true, isRepeatable: false },

@@ -33,6 +33,8 @@ export interface Change {
   readonly changed: boolean
   /** The number of connections that were closed. */
   readonly connections: number
+  /** A set has yet to confirm the ban or its end. The cluster tells it when it is back. */
+  readonly isPartial: boolean
 }
 
 /** Has no fields. */
@@ -218,6 +220,10 @@ export interface Bot {
   readonly webhookError?: string | undefined
   /** Its slash commands. */
   readonly commands: ReadonlyArray<BotCommand>
+  /** The administrator who created the API key that gave it its key, or who has taken it over. */
+  readonly createdBy?: string | undefined
+  /** Its key or its webhook is suspended with that API key. */
+  readonly isSuspended: boolean
 }
 
 /** A slash command. */
@@ -914,7 +920,7 @@ export interface Erasure {
   readonly conversations: number
   /** When the last erasure has ended. */
   readonly finishedAtMs?: number | undefined
-  /** The rooms of a set that is down are left. The cluster erases them when the set is back. */
+  /** A set is down, or the arbiters are. The cluster completes the erasure when they are back. */
   readonly isPartial: boolean
 }
 
@@ -1300,6 +1306,8 @@ export interface UserRequest {
   readonly uid: string
   /** Uses the uid even if `CheckUser` reports it as unknown. Otherwise the call then fails with USER_UNKNOWN. */
   readonly exact?: boolean | undefined
+  /** For `DeactivateUser` and `EraseUser`: suspends all that `ListCreations` shows at once. Otherwise keys with administrative scopes stop at once, and the rest after seven days. */
+  readonly suspendNow?: boolean | undefined
 }
 
 /** A page of a list. A key with a tenant gets only the names of that tenant. */
@@ -1498,6 +1506,8 @@ export interface Guest {
   readonly invitedBy: string
   /** The groups of which the guest is a member. Empty without the scope `groups:read`. */
   readonly groups: ReadonlyArray<string>
+  /** The address with which the user signs in, if the uid is opaque. */
+  readonly userName?: string | undefined
 }
 
 /** An account whose user cannot sign in. */
@@ -1705,13 +1715,62 @@ export interface SetAccountRoleRequest {
   readonly uid: string
   /** The role in the console. */
   readonly role: 'none' | 'viewer' | 'administrator'
+  /** If the user stops being an administrator: suspends all their keys and sinks at once. */
+  readonly suspendNow?: boolean | undefined
 }
 
 /** The account that has the role. */
 export interface SetAccountRoleResponse {
   /** Its uid. */
   readonly uid: string
+  /** The user's keys and sinks are not suspended yet. The cluster completes that when it recovers. */
+  readonly isPartial: boolean
 }
+
+/** Whose creations to list. */
+export interface ListCreationsRequest {
+  /** The user. Without it, the response has the keys and sinks of all administrators. */
+  readonly uid?: string | undefined
+  /** Only those that needed the role of an administrator. */
+  readonly needsRole?: boolean | undefined
+}
+
+/** A secret that a person has created. */
+export interface Creation {
+  /** What it is. */
+  readonly kind: 'key' | 'sink' | 'bot' | 'webhook'
+  /** Identifies it among its kind. */
+  readonly id: string
+  /** Its name. */
+  readonly name: string
+  /** Its creator, or whoever has taken it over. Empty for an operator. */
+  readonly createdBy: string
+  /** `ending` means that it works until `suspendsAtMs`. */
+  readonly state: 'active' | 'ending' | 'suspended'
+  /** When it is suspended, or was. For a key, this includes its bots and webhooks. */
+  readonly suspendsAtMs?: number | undefined
+}
+
+/** The creations. */
+export interface ListCreationsResponse {
+  /** All of them. */
+  readonly creations: ReadonlyArray<Creation>
+  /** The bots and webhooks of a set that is down are missing. */
+  readonly isPartial: boolean
+}
+
+/** A creation to take over. */
+export interface TakeOverCreationRequest {
+  /** What it is. */
+  readonly kind: 'key' | 'sink' | 'bot' | 'webhook'
+  /** Its id, or the name of a key or a sink. */
+  readonly id: string
+  /** The administrator who takes it over. Default: the one who calls, or else nobody. */
+  readonly by?: string | undefined
+}
+
+/** It is active. */
+export type TakeOverCreationResponse = Record<string, never>
 
 /** A page of accounts. It may be short or empty although more pages follow. */
 export interface ListAccountsResponse {
@@ -1737,6 +1796,8 @@ export interface Account {
   readonly createdAtMs: number
   /** The kinds of its second factors: `passkey`, `totp`. */
   readonly factors: ReadonlyArray<string>
+  /** The address with which the user signs in, if the uid is opaque. */
+  readonly userName?: string | undefined
 }
 
 /** The result of closing connections. */
@@ -2447,6 +2508,8 @@ export interface Webhook {
   readonly managedBy: string
   /** False while it is suspended. */
   readonly isActive: boolean
+  /** When it is suspended, or was, because its creator has left. */
+  readonly suspendsAtMs?: number | undefined
 }
 
 /** The incoming webhooks of a group. */
@@ -2573,6 +2636,10 @@ export interface Methods<Options> {
   readonly resetAccount: (request: ResetAccountRequest, options?: Options) => Promise<AccountLink>
   /** Changes the role of a built-in account in the console. A key with a tenant cannot do this. Needs the scope `accounts:roles`. */
   readonly setAccountRole: (request: SetAccountRoleRequest, options?: Options) => Promise<SetAccountRoleResponse>
+  /** Lists the API keys, sinks, bots and incoming webhooks that a user has created, which are suspended when the user leaves. A key with a tenant cannot do this. Needs the scope `accounts:roles`. */
+  readonly listCreations: (request?: ListCreationsRequest, options?: Options) => Promise<ListCreationsResponse>
+  /** Makes another administrator responsible for one of them, and lifts its suspension. Its secret stays the same. A key with a tenant cannot do this. Needs the scope `accounts:roles`. */
+  readonly takeOverCreation: (request: TakeOverCreationRequest, options?: Options) => Promise<TakeOverCreationResponse>
   /** Creates a link with which a limited number of people create accounts without a role. It expires no later than the key. Needs the scope `accounts:write`. */
   readonly createTeamLink: (request: CreateTeamLinkRequest, options?: Options) => Promise<TeamLink>
   /** Lists the team links that have not expired, without their codes. Needs the scope `accounts:read`. */

@@ -87,6 +87,12 @@ export class Account {
     return devices
   }
 
+  /** The name with which a built-in account signs in. Undefined before server version 6.0. */
+  async userName(options?: CallOptions): Promise<string | undefined> {
+    type Answer = { userName?: string }
+    return (await this.#client.request<Answer>('GET', 'second-factor', options)).userName
+  }
+
   async factors(options?: CallOptions): Promise<Factor[]> {
     type Answer = { factors: Factor[] }
     return (await this.#client.request<Answer>('GET', 'second-factor', options)).factors
@@ -105,8 +111,9 @@ export class Account {
 
 /** The account behind a link from `ringset user invite` or `reset`. */
 export interface InvitedAccount {
-  /** The user name for later sign-ins. */
   readonly uid: string
+  /** The name for later sign-ins. Servers before version 6.0 omit it, because it was the uid. */
+  readonly userName?: string
   /** The full name; may be empty. */
   readonly name: string
   readonly isReset: boolean

@@ -23,6 +23,8 @@ export interface PersonalLink {
 /** A user who sees only their own groups and their members. */
 export interface Guest {
   readonly uid: string
+  /** The address with which the user signs in, if the uid is opaque. */
+  readonly userName?: string | undefined
   readonly name: string
   /**
    * The guest's state. `invited`: the guest has not signed in yet. `expired`: the access has ended.
@@ -39,6 +41,8 @@ export interface Guest {
 /** The invitation of a member who has never signed in. */
 export interface PendingInvitation {
   readonly uid: string
+  /** The address with which the user signs in, if the uid is opaque. */
+  readonly userName?: string | undefined
   readonly name: string
   readonly state: 'invited' | 'expired'
 }

@@ -220,6 +220,7 @@ CODES: dict[str, tuple[int, bool, bool, str, str]] = {
     "ACCOUNT_NOT_FOUND": (516, False, False, "There is no built-in account with this name.", "`ringset user list` shows the accounts, and `ringset user invite NAME` creates one."),
     "API_KEY_INVALID": (455, False, False, "The API key is missing, unknown or revoked.", "Send `Authorization: Bearer KEY`, with a key from `ringset app key create`."),
     "API_KEY_EXPIRED": (456, False, False, "The API key has expired.", "Create a new one with `ringset app key create`."),
+    "API_KEY_SUSPENDED": (469, False, False, "The API key is suspended, because its creator has left or is no longer an administrator.", "Replace the key, or take it over with `ringset user take-over`."),
     "SCOPE_MISSING": (457, False, False, "The API key lacks the scope required by this method.", "Use a key with that scope. `ringset app key list` shows the scopes of all keys."),
     "TENANT_NOT_ISOLATED": (534, False, False, "A tenant API key can issue tokens and links only when tenant isolation is enabled.", "Run `ringset config set cluster.isolateTenants true`, or use a key without a tenant."),
     "METHOD_UNKNOWN": (459, False, False, "The server API has no such method.", "`/openapi.json` describes all methods."),

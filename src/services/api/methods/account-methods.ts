@@ -12,6 +12,7 @@ import {
 import type { LinkCreator } from '../../foundation/accounts/link-creator.ts'
 import { checkRecipient, type MailedLink, mailLink } from '../../foundation/accounts/link-mail.ts'
 import { readAvailable } from '../../foundation/records/sets.ts'
+import { Creations } from '../../foundation/users/creations.ts'
 import { Deactivations } from '../../foundation/users/deactivations.ts'
 import { Guests } from '../../foundation/users/guests.ts'
 import { hasConversations, isTaken } from '../../foundation/users/known-users.ts'
@@ -144,11 +145,12 @@ export function mailerOf(call: Call, email: string | undefined, isReset: boolean
     checkRecipient(call.config, email)
     mustBeProduction(call.table().table)
   }
-  return async (link: Omit<MailedLink, 'isReset'>) => {
+  return async (link: Omit<MailedLink, 'isReset' | 'userName'> & { readonly uid: string }) => {
     if (email === undefined) return link
     return await mailLink(call.config, email, {
       ...link,
       isReset,
+      userName: await call.accounts.addresses.userNameOf(link.uid).catch(() => email),
       inviter: await inviterOf(call)
     }).then(
       () => ({ ...link, mailed: true }),
@@ -157,7 +159,9 @@ export function mailerOf(call: Call, email: string | undefined, isReset: boolean
   }
 }
 
-export const mailText = (email?: string): string => (email ? `, by mail to ${email}` : '')
+/** The audit log outlasts an erasure, so it has only the start and the domain of an address. */
+export const mailText = (email?: string): string =>
+  email ? `, by mail to ${email.replace(/(?<=^.)[^@]*/s, '…')}` : ''
 
 /**
  * Throws FORBIDDEN if a role is given to a guest, because the console would show the guest all
@@ -190,6 +194,7 @@ export const accountMethods = {
       title: ({ uid, role, email, phone }) =>
         `Invite ${uid}${role ? ` with the role ${roleName(role)}` : ''}${mailText(email)}${phone ? `, by SMS to ${maskedNumber(phone)}` : ''}`
     },
+    invites: 'uid',
     resolve,
     async run(request, call) {
       const { name = '', ttlSeconds } = request
@@ -216,7 +221,11 @@ export const accountMethods = {
       const link = await call.accounts.invite(uid, invitation, lifetimeMs, guard)
       // Create a profile, so that other users can find this person and add them to groups.
       await call.directory.ensure(
-        { uid, name: name || undefined, userName: preferredHandle(uid) },
+        {
+          uid,
+          name: name || undefined,
+          userName: preferredHandle(await call.accounts.addresses.userNameOf(uid))
+        },
         true
       )
       return mail({ uid, ...link }).then(text)
@@ -263,18 +272,21 @@ export const accountMethods = {
     audit: { of: 'all', title: ({ uid, role }) => `Give ${uid} the role ${roleName(role)}` },
     confirmation: {
       effects: ({ role }) => [roleEffects[role as Account['role']]],
-      result: () => 'The role applies within seconds.'
+      suspends: ({ role }) => (role === 'administrator' ? undefined : 'of-role'),
+      result: ({ isPartial }) =>
+        `The role applies within seconds.${isPartial ? ' The keys and sinks are suspended when the cluster recovers.' : ''}`
     },
     locksOut: true,
     resolve,
-    async run({ uid, role }, call) {
+    async run({ uid, role, suspendNow }, call) {
       requireAccounts(call)
       await refuseRetired(call, uid)
       const keepsAccess = role === 'administrator' || call.config.entry.administrators.includes(uid)
       if (!keepsAccess) await keepAnAdministrator(call, uid)
       await checkRole(call, uid, role)
-      await call.accounts.setRole(uid, role as Account['role'])
-      return { uid }
+      const setRole = () => call.accounts.setRole(uid, role as Account['role'])
+      const { isComplete } = await new Creations(call).around(uid, suspendNow, setRole)
+      return { uid, isPartial: !isComplete }
     }
   },
   listAccounts: {

@@ -159,6 +159,7 @@ export const guestMethods = {
       title: ({ uid, groups, untilMs, email }) =>
         `Invite ${uid} as a guest to ${groups.join(', ')}${untilMs === undefined ? '' : `, ${untilText(untilMs)}`}${mailText(email)}`
     },
+    invites: 'uid',
     resolve,
     async run(given, call) {
       const request = { ...given, uid: await uidToInvite(call, given.uid) }
@@ -177,9 +178,10 @@ export const guestMethods = {
       if (account !== undefined) await refuseTakeover(call, uid, account)
       // Whoever uses the link gets the conversations left over from a lost account.
       const mayBeLost = !caller.isOnChatPage && call.table().table?.recovery !== undefined
+      const userName = (await accounts.addresses.keep(uid)) ?? uid
       await guests.create(uid, { untilMs, invitedBy: caller.name }, mayBeLost)
       if (await new Deactivations(call).has(uid)) throw new RingsetError('USER_DEACTIVATED')
-      await guests.ensureProfile(uid, name, preferredHandle(uid))
+      await guests.ensureProfile(uid, name, preferredHandle(userName))
       await guests.addToGroups(uid, groups, by)
       const invitation = { name, isOfNewUser: true, ...(await issuerOf(call)) }
       return await mail({ uid, ...(await accounts.invite(uid, invitation, lifetimeMs, guard)) })

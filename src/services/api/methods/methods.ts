@@ -6,6 +6,7 @@ import type { ServiceContext } from '../../foundation/context/context.ts'
 import type { AnyMethod, ApiExtension, Call, Methods, SendText } from '../method.ts'
 import { accountMethods } from './account-methods.ts'
 import { conversationMethods } from './conversation-methods.ts'
+import { creationMethods } from './creation-methods.ts'
 import { groupMethods } from './group-methods.ts'
 import { guestMethods } from './guest-methods.ts'
 import { invitationMethods } from './invitation-methods.ts'
@@ -19,6 +20,7 @@ import { userMethods } from './user-methods.ts'
 const coreMethods: Partial<Methods> = {
   ...userMethods,
   ...accountMethods,
+  ...creationMethods,
   ...guestMethods,
   ...invitationMethods,
   ...messageMethods,

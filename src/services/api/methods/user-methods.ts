@@ -3,12 +3,13 @@ import { within } from '@ringset/base/async'
 import { apiOrigin, operatorOrigin } from '@ringset/net'
 import type { ApiResponse } from '@ringset/net/rpc'
 import { signToken } from '@ringset/net/server'
-import { isBotUid } from '@ringset/protocol'
+import { checkUid, isBotUid } from '@ringset/protocol'
 import type { UserChange } from '@ringset/protocol/packets'
 import { hasOperatorBan, issuedGuestOrigin, noKey } from '@ringset/routing-table/access'
+import { Creations } from '../../foundation/users/creations.ts'
 import { Deactivations } from '../../foundation/users/deactivations.ts'
 import { Guests } from '../../foundation/users/guests.ts'
-import { isRetired, refuseRetired } from '../../foundation/users/retired-uids.ts'
+import { isBanned, isRetired, refuseRetired } from '../../foundation/users/retired-uids.ts'
 import { byTenant } from '../../foundation/users/tenant-bans.ts'
 import { KeyCaller, newKeyStamp } from '../callers.ts'
 import { emptyExample, newUserAfter, userExample } from '../example.ts'
@@ -31,7 +32,7 @@ const ttlSecondsMax = 31_536_000
 /** The audit log records a back end's token only if it is valid for longer than this. */
 const routineTtlSeconds = 86_400
 /** `IssueToken` waits this long for the user's set. */
-const retirementCheckMs = 1_000
+const banCheckMs = 1_000
 
 /** Prevents a tenant's key from changing the access of a cluster-wide operator. */
 async function protectOperator(call: Call, uid: string): Promise<void> {
@@ -77,8 +78,9 @@ function changing(change: UserChange, verb: string, effect: string): Methods['ba
     audit: { of: 'all', title: ({ uid }) => `${verb} ${uid}` },
     confirmation: {
       effects: ({ uid }) => [change === 'sign-out' && isBotUid(uid) ? botSignOutEffect : effect],
-      result: ({ connections }) =>
-        change === 'unban' ? effect : `${counted(connections, 'connection')} closed.`
+      result: ({ connections, isPartial }) =>
+        (change === 'unban' ? effect : `${counted(connections, 'connection')} closed.`) +
+        (isPartial ? ' A set is down, and will be told when it recovers.' : '')
     },
     locksOut: change === 'ban',
     async run({ uid }, call) {
@@ -94,7 +96,8 @@ function changing(change: UserChange, verb: string, effect: string): Methods['ba
       const permitted = call.caller.key?.tenant ? byTenant(change) : change
       const answer = await call.asBackend().changeUser(uid, permitted)
       if (change === 'ban') await revokeBotKey(call, uid)
-      return answer
+      call.isPartial = answer.isPartial === true
+      return { ...answer, isPartial: call.isPartial }
     }
   }
 }
@@ -134,13 +137,14 @@ function activating(change: 'deactivate' | 'reactivate', verb: string): Methods[
     audit: { of: 'all', title: ({ uid }) => `${verb} ${uid}` },
     confirmation: {
       effects: () => activationEffects[change],
+      suspends: () => (change === 'deactivate' ? 'all' : undefined),
       result(response, { uid }) {
         const state = response.banned ? 'is still banned' : 'is active'
         return activationText(change === 'deactivate' ? 'is deactivated' : state, response, uid)
       }
     },
     locksOut: change === 'deactivate',
-    async run({ uid }, call) {
+    async run({ uid, suspendNow }, call) {
       await protectOperator(call, uid)
       if (change === 'reactivate') await refuseRetired(call, uid)
       if (change === 'deactivate') await keepAnAdministrator(call, uid)
@@ -149,7 +153,7 @@ function activating(change: 'deactivate' | 'reactivate', verb: string): Methods[
         throw new RingsetError('BAD_REQUEST', text)
       }
       const cause = call.caller.key?.tenant ? 'tenant' : 'operator'
-      const { groups, ...outcome } = await new Deactivations(call)[change](uid, cause)
+      const { groups, ...outcome } = await new Deactivations(call)[change](uid, cause, suspendNow)
       if (change === 'deactivate') await revokeBotKey(call, uid)
       return {
         ...outcome,
@@ -224,15 +228,20 @@ export const userMethods = {
     async run({ uid, ttlSeconds = 3_600 }, call) {
       const { caller, clock } = call
       requireIsolation(call)
-      // Issue the token even if the user's set is down. This is safe, because a token for a retired
-      // uid grants no access.
+      // Issue the token even if the user's set is down. This is safe, because the token of a banned
+      // user grants no access.
+      checkUid(uid)
       if (
         await within(
-          retirementCheckMs,
-          isRetired(call, uid).catch(() => false)
+          banCheckMs,
+          isBanned(call, uid).catch(() => false)
         )
-      )
+      ) {
         await refuseRetired(call, uid)
+        throw new RingsetError(
+          (await new Deactivations(call).has(uid)) ? 'USER_DEACTIVATED' : 'BANNED'
+        )
+      }
       const nowMs = Math.floor(clock.wallMs())
       const wantedMs = nowMs + inRange('ttlSeconds', ttlSeconds, 1, ttlSecondsMax) * 1_000
       const expiresAtMs = Math.min(wantedMs, caller.key?.expiresAtMs || wantedMs)
@@ -342,11 +351,14 @@ export const userMethods = {
     example: newUserAfter('inviteAccount'),
     audit: { of: 'all', title: ({ uid }) => `Erase ${uid}` },
     locksOut: true,
-    async run({ uid }, call) {
+    async run({ uid, suspendNow }, call) {
       await protectOperator(call, uid)
       await protectOperatorBan(call, uid)
       await keepAnAdministrator(call, uid)
-      return await call.asBackend().eraseUser(uid)
+      checkUid(uid)
+      const erase = () => call.asBackend().eraseUser(uid)
+      const { result, isComplete } = await new Creations(call).around(uid, suspendNow, erase)
+      return { ...result, isPartial: result.isPartial || !isComplete }
     }
   },
   getErasure: {
@@ -356,6 +368,10 @@ export const userMethods = {
     retry: 'safe',
     paging: 'none',
     example: userExample,
-    run: ({ uid }, { asBackend }) => asBackend().erasure(uid)
+    async run({ uid }, call) {
+      const erasure = await call.asBackend().erasure(uid)
+      if (erasure.state === 'none' || erasure.isPartial) return erasure
+      return { ...erasure, isPartial: await new Creations(call).isPending(uid) }
+    }
   }
 } satisfies Partial<Methods>

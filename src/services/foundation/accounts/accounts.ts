@@ -7,12 +7,14 @@ import {
   type Account,
   accountRecords,
   type Passkey,
+  teamRecords,
   type UserRole
 } from '@ringset/protocol/records'
-import type { TableView } from '@ringset/routing-table'
+import { featureLevels, hasLevel, type TableView } from '@ringset/routing-table'
 import { isLeaked } from '@ringset/routing-table/access'
+import { Addresses } from '../directory/addresses.ts'
 import type { Collection } from '../records/collection.ts'
-import type { Records } from '../records/records.ts'
+import { type Records, taskRetryMs } from '../records/records.ts'
 import { readAvailable } from '../records/sets.ts'
 import { SharedIndex } from '../records/shared-index.ts'
 import { hashOf } from '../sign-in/guesses/known-sources.ts'
@@ -36,6 +38,8 @@ export interface BuiltInOptions {
 /** An account as operators see it. */
 export interface AccountView {
   readonly uid: string
+  /** Set if the uid is opaque. */
+  readonly userName: string | undefined
   readonly name: string
   readonly role: UserRole
   readonly state: 'active' | 'invited' | 'reset' | 'expired' | 'provider'
@@ -88,7 +92,7 @@ export function accountNameOrUid(given: string): string | undefined {
 }
 
 /** Returns the handle that an account gets, unless that handle is taken. */
-export const preferredHandle = (uid: string): string => userNameOf(uid).split('@')[0]!
+export const preferredHandle = (userName: string): string => userNameOf(userName).split('@')[0]!
 
 export const newAccountId = (): string => randomBytes(9).toString('base64url')
 
@@ -108,8 +112,10 @@ export function isInvited(account: Account): boolean {
 export class Accounts {
   /** Keyed by factor id. A passkey is valid only while the account lists it. */
   readonly passkeys: Collection<Passkey>
+  readonly addresses: Addresses
   readonly #accounts: Collection<Account>
   readonly #listed: SharedIndex<unknown>
+  readonly #reviews: Collection<object>
   readonly #wallMs: () => number
   readonly #table: () => TableView
 
@@ -118,6 +124,8 @@ export class Accounts {
     this.#wallMs = wallMs
     this.#accounts = records.collection(accountRecords.account)
     this.passkeys = records.collection(accountRecords.passkey)
+    this.#reviews = records.collection(teamRecords.creationReview)
+    this.addresses = new Addresses(records)
     this.#listed = new SharedIndex(records, accountRecords.list)
   }
 
@@ -133,6 +141,7 @@ export class Accounts {
     guard?: AccountGuard
   ): Promise<Link> {
     const { link, secret } = this.#newLink(uid, lifetimeMs, given)
+    const userName = await this.addresses.keep(uid)
     await this.#listed.write(uid, { owner: listOwner, key: uid, value: {} })
     await this.#update(uid, before => {
       guard?.(before?.role, before?.link?.isReset)
@@ -148,6 +157,7 @@ export class Accounts {
         ...known,
         ...(name && { name }),
         ...(role && { role }),
+        userName,
         link: { ...link, ...creator, isReset },
         isOfNarrowKey,
         inviter
@@ -241,10 +251,11 @@ export class Accounts {
   }
 
   /**
-   * Removes the user from the account list. The account itself is deleted with the user's other
-   * records.
+   * Removes the user from the account list, and frees the address. The account itself is deleted
+   * with the user's other records.
    */
   async erase(uid: string): Promise<void> {
+    await this.addresses.erase(uid)
     await this.#listed.write(uid, { owner: listOwner, key: uid })
   }
 
@@ -268,9 +279,17 @@ export class Accounts {
     const { found, hasGaps } = await readAvailable(items, ({ key }) => this.#accounts.get(key))
     const selected = found.filter(({ value }) => isSelected(value))
     const accounts = selected.map(item => {
-      const { name, role, createdAtMs } = item.value
+      const { name, userName, role, createdAtMs } = item.value
       const factors = [...new Set(item.value.factors?.map(({ kind }) => kind))]
-      return { uid: item.owner, name, role, factors, createdAtMs, state: this.#stateOf(item.value) }
+      return {
+        uid: item.owner,
+        userName,
+        name,
+        role,
+        factors,
+        createdAtMs,
+        state: this.#stateOf(item.value)
+      }
     })
     return { accounts, next, isPartial: isPartial || hasGaps }
   }
@@ -290,12 +309,29 @@ export class Accounts {
     })
   }
 
-  /** Writes an account, and assigns it an id if it is new. */
-  #update(uid: string, change: (before?: Account) => Account | Promise<Account>): Promise<Account> {
-    return this.#accounts.update(uid, '', async before => {
+  /**
+   * Writes an account, and assigns it an id if it is new. If the user becomes or stops being an
+   * administrator, a task reviews what the user has created: see `Creations`.
+   */
+  async #update(
+    uid: string,
+    change: (before?: Account) => Account | Promise<Account>
+  ): Promise<Account> {
+    let needsReview = false
+    const review = (delayMs: number) =>
+      this.#reviews.put(uid, 'role', {}, { dueAtMs: this.#wallMs() + delayMs })
+    const account = await this.#accounts.update(uid, '', async before => {
       const after = await change(before)
-      return before === undefined ? { ...after, id: newAccountId() } : after
+      if (before === undefined) return { ...after, id: newAccountId() }
+      needsReview =
+        (before.role === 'administrator') !== (after.role === 'administrator') &&
+        hasLevel(this.#table().table, featureLevels.creations)
+      // This task is for a crash after the write.
+      if (needsReview) await review(taskRetryMs)
+      return after
     })
+    if (needsReview) await review(0)
+    return account
   }
 
   /** Creates a link. Only its hash is stored, so a backup contains no usable link. */

@@ -46,7 +46,7 @@ export function addBuiltInAccounts(
   accounts: Accounts,
   options: BuiltInOptions
 ): void {
-  const { settings, clock } = options
+  const { clock } = options
   const factors = new Factors(context, accounts, options)
   const parts: Parts = { ...context, ...options, accounts, factors, passwords: new Passwords() }
   context.verifier.use(
@@ -85,7 +85,7 @@ export function addBuiltInAccounts(
     },
     async ({ caller, body, request }) => {
       const { uid } = caller
-      await checkPassword(body.password, uid, settings.accounts.passwordMinLength)
+      await checkNewPassword(parts, uid, body.password)
       const oldHash = await confirm(parts, caller, body.current, request)
       const hash = await newHash(parts, uid, body.password)
       // Among concurrent changes, only the successful one may revoke sign-ins and secrets.
@@ -155,6 +155,7 @@ function addInvitationRoutes(parts: Parts): void {
       body: z.object({ code }),
       answer: z.object({
         uid: z.string(),
+        userName: z.string().describe('The name with which the user signs in.'),
         name: z.string(),
         isReset: z.boolean(),
         teamName: z.string().optional(),
@@ -163,8 +164,8 @@ function addInvitationRoutes(parts: Parts): void {
     },
     async ({ body }) => {
       const { uid, account } = await openLink(parts, body.code)
-      const { name, inviter, link } = account
-      return { uid, name, inviter, isReset: link!.isReset, teamName: parts.teamName?.() }
+      const { name, userName = userNameOf(uid), inviter, link } = account
+      return { uid, userName, name, inviter, isReset: link!.isReset, teamName: parts.teamName?.() }
     }
   )
   routes.add(
@@ -202,9 +203,15 @@ function addTicketRoutes(parts: Parts): void {
       access: 'guest',
       isRecovery: true,
       summary: "List the user's second factors",
-      answer: z.object({ factors: z.array(factor) })
+      answer: z.object({
+        factors: z.array(factor),
+        userName: z.string().describe('The name with which the user signs in.')
+      })
     },
-    async ({ caller }) => ({ factors: (await accounts.get(caller.uid))?.factors ?? [] })
+    async ({ caller: { uid } }) => {
+      const { factors = [], userName = userNameOf(uid) } = (await accounts.get(uid)) ?? {}
+      return { factors, userName }
+    }
   )
   routes.add(
     {
@@ -286,9 +293,17 @@ async function confirm(
   return account.passwordHash!
 }
 
-async function newHash({ settings, passwords }: Parts, uid: string, text: string): Promise<string> {
-  await checkPassword(text, uid, settings.accounts.passwordMinLength)
-  return await passwords.hash(reservedPath(uid), text)
+async function checkNewPassword({ accounts, settings }: Parts, uid: string, text: string) {
+  await checkPassword(
+    text,
+    await accounts.addresses.userNameOf(uid),
+    settings.accounts.passwordMinLength
+  )
+}
+
+async function newHash(parts: Parts, uid: string, text: string): Promise<string> {
+  await checkNewPassword(parts, uid, text)
+  return await parts.passwords.hash(reservedPath(uid), text)
 }
 
 function userOf(
@@ -306,7 +321,10 @@ function userOf(
       now?.factorSecrets?.epoch === account.factorSecrets?.epoch
     )
   }
-  const claims = { name: account.name || undefined, userName: preferredHandle(uid) }
+  const claims = {
+    name: account.name || undefined,
+    userName: preferredHandle(account.userName ?? uid)
+  }
   const proof = hashOf(account.passwordHash ?? '')
   return { uid, issuedAtMs, claims, isStillValid, proof, keyStamp: account.keyStamp }
 }

@@ -26,6 +26,6 @@ export function hasLostKey(
   grantsRole: boolean
 ): boolean {
   if (keyHash === undefined) return false
-  const scopes = scopesOfKey(table?.apiKeys, keyHash, wallMs)
+  const scopes = scopesOfKey(table, keyHash, wallMs)
   return !scopes.includes('accounts:write') || (grantsRole && !scopes.includes(rolesScope))
 }

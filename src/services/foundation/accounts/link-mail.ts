@@ -2,7 +2,6 @@ import { isIP } from 'node:net'
 import { isLoopback, RingsetError, withAsciiDomain } from '@ringset/base'
 import { addressOf, type ClusterConfig } from '@ringset/control/config'
 import { dialServer } from '@ringset/net'
-import { userNameOf } from '@ringset/protocol'
 
 /** The timeout for each step of the SMTP exchange. */
 const stepMs = 8_000
@@ -12,7 +11,7 @@ const addressPattern = /^[\w.+'=-]{1,64}@[a-z0-9.-]{1,189}$/i
 const isAddress = (text: string): boolean => addressPattern.test(withAsciiDomain(text))
 
 export interface MailedLink {
-  readonly uid: string
+  readonly userName: string
   /** Empty if the user signs in with the identity provider. */
   readonly code: string
   readonly expiresAtMs: number
@@ -38,7 +37,7 @@ export function mailAddressOf(
 export async function mailLink(
   { mail, entry, directory }: Pick<ClusterConfig, 'mail' | 'entry' | 'directory'>,
   to: string,
-  { uid, code, expiresAtMs, isReset, inviter }: MailedLink
+  { userName, code, expiresAtMs, isReset, inviter }: MailedLink
 ): Promise<void> {
   const page = entry.publicUrl!.replace(/\/+$/, '')
   const site = new URL(page).host
@@ -47,7 +46,7 @@ export async function mailLink(
   const invitation = inviter ? `${inviter} invited you to ${team}` : `You are invited to ${team}`
   const subject = isReset ? `Your password at ${site} was reset` : invitation
   const withPassword = [
-    `${subject}. Your user name is ${userNameOf(uid)}.`,
+    `${subject}. Your user name is ${userName}.`,
     `Choose your password here:\n${page}/#invitation=${code}`,
     `The link works once, until ${until} UTC. Do not share it.\n`
   ].join('\n\n')

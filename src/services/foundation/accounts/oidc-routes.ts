@@ -35,7 +35,20 @@ export function addOidcRoutes(
 ): void {
   const { routes, devices, verifier } = context
   const provider = new OidcProvider(settings.oidc)
-  const sessions = new OidcSessions(context, provider, tokenKeys, log, { onConfirmed, currentUid })
+  const sessions = new OidcSessions(context, provider, tokenKeys, log, {
+    currentUid,
+    async onConfirmed(user) {
+      await onConfirmed(user)
+      // Store a role that was lost since the sign-in, which suspends the user's keys.
+      const account = await accounts.get(user.uid)
+      if (account && account.role !== user.role)
+        await accounts.note(user.uid, {
+          name: account.name,
+          provider: account.provider,
+          role: user.role
+        })
+    }
+  })
   routes.add(
     {
       method: 'POST',

@@ -3,12 +3,14 @@ import type { ClusterConfig } from '@ringset/control/config'
 import type { Feature } from '@ringset/protocol/features'
 import type { PayloadOf } from '@ringset/protocol/packets'
 import type { TableView } from '@ringset/routing-table'
+import type { Creation } from '@ringset/routing-table/access'
 import type { Accounts } from '../accounts/accounts.ts'
 import type { Budgets } from '../budgets/budgets.ts'
 import type { GuestScopes } from '../callers/guest-scopes.ts'
 import type { UserKeys } from '../callers/user-keys.ts'
 import type { Directory } from '../directory/directory.ts'
 import type { Records } from '../records/records.ts'
+import type { CreationSource } from './creation-source.ts'
 import type { NodeBackend } from './node-backend.ts'
 import type { UserCalls } from './user-calls.ts'
 
@@ -26,6 +28,9 @@ export interface ServiceContext extends Instruments {
   enabledFeatures(): Feature[]
   /** Undefined if the program has no feature that issues such keys. */
   userKeys(): Promise<UserKeys | undefined>
+  creationSources(): Promise<CreationSource[]>
+  /** Resolves once the nodes that respond have the change: see `withCreation` in the arbiter. */
+  changeCreation(change: 'assign' | 'restrict' | 'lift', creation: Creation): Promise<void>
   /** Whether this node is in a drained zone. It should then release its leases. */
   isDrained(): boolean
   /**

@@ -1,4 +1,5 @@
 import { RingsetError } from '@ringset/base'
+import { accountUid } from '@ringset/base/input'
 import { checkUid, isUid } from '@ringset/protocol'
 import { nameWords, type Profile, type ProfileChange } from '@ringset/protocol/features'
 import { directoryRecords, type StoredProfile } from '@ringset/protocol/records'
@@ -7,6 +8,7 @@ import { LRUCache } from 'lru-cache'
 import type { Collection } from '../records/collection.ts'
 import { type Records, taskRetryMs } from '../records/records.ts'
 import { readAvailable } from '../records/sets.ts'
+import { Addresses } from './addresses.ts'
 import {
   checkedHandle,
   checkedName,
@@ -146,8 +148,8 @@ export class Directory {
   }
 
   /**
-   * Finds a user by handle: `ann` in the tenant of the viewer, or `ann@TENANT`. Rejects with
-   * USER_UNKNOWN.
+   * Finds a user by handle: `ann` in the tenant of the viewer, or `ann@TENANT`. Anyone but
+   * a guest may also give the address of an account. Rejects with USER_UNKNOWN.
    */
   async resolve(given: string, viewer?: Viewer): Promise<Profile> {
     const [, name = '', label] = /^@?([^@]+)(?:@(.+))?$/.exec(given.trim()) ?? []
@@ -159,7 +161,18 @@ export class Directory {
     if (holder?.value.handle === handle && (await this.#maySee(viewer, holder.owner))) {
       return this.#shown(holder.owner, holder.value, viewer)
     }
+    const profile = prefix === undefined ? await this.#ofAddress(given, viewer) : undefined
+    if (profile !== undefined) return profile
     throw new RingsetError('USER_UNKNOWN', `no user has the handle @${handle.slice(0, 64)}`)
+  }
+
+  async #ofAddress(given: string, viewer: Viewer): Promise<Profile | undefined> {
+    const address = accountUid(given)
+    if (address === undefined) return undefined
+    if (viewer !== undefined && (await this.#options.guestContacts(viewer)) !== undefined)
+      return undefined
+    const uid = await new Addresses(this.#options.records).uidOf(address)
+    return uid === undefined ? undefined : await this.profile(uid, viewer)
   }
 
   /**

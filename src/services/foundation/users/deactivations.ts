@@ -8,6 +8,7 @@ import type { ServiceContext } from '../context/context.ts'
 import { compareAndSet, conflict } from '../records/compare-and-set.ts'
 import { taskRetryMs } from '../records/records.ts'
 import { ignoreUnavailable, readAvailable, type Sets } from '../records/sets.ts'
+import { Creations } from './creations.ts'
 import { conversationsOf } from './known-users.ts'
 import { isRetired } from './retired-uids.ts'
 import { byTenant } from './tenant-bans.ts'
@@ -63,10 +64,38 @@ export class Deactivations {
   /**
    * Deactivates a user. A retry also transfers any groups that have since gained an active member.
    * Any other cause takes precedence over an expiry.
+   * @param isConfirmed suspends all that the user has created at once: see `Creations`.
    */
-  async deactivate(uid: string, cause: Cause): Promise<Outcome & { changed: boolean }> {
-    const isExpiry = cause === 'expiry' || undefined
+  deactivate(uid: string, cause: Cause, isConfirmed = false) {
+    return this.#withReview(uid, isConfirmed, () => this.#deactivate(uid, cause))
+  }
+
+  /**
+   * Reactivates a user. Only this call lifts the ban, because a delayed task could lift a newer
+   * ban. Rejects with BANNED_BY_OPERATOR. The cause `expiry` reverses only a deactivation with that
+   * cause.
+   */
+  async reactivate(uid: string, cause: Cause) {
+    if (!(await this.has(uid))) return { changed: false, groups: [], isComplete: true }
+    return await this.#withReview(uid, false, () => this.#reactivate(uid, cause))
+  }
+
+  async #withReview(
+    uid: string,
+    isConfirmed: boolean,
+    change: () => Promise<Outcome & { changed: boolean }>
+  ): Promise<Outcome & { changed: boolean }> {
     checkUid(uid)
+    const { result, isComplete } = await new Creations(this.#context).around(
+      uid,
+      isConfirmed,
+      change
+    )
+    return { ...result, isComplete: isComplete && result.isComplete }
+  }
+
+  async #deactivate(uid: string, cause: Cause): Promise<Outcome & { changed: boolean }> {
+    const isExpiry = cause === 'expiry' || undefined
     return await compareAndSet(async () => {
       const stored = await this.#states.get(uid, uid)
       const changed = stored === undefined
@@ -89,14 +118,8 @@ export class Deactivations {
     })
   }
 
-  /**
-   * Reactivates a user. Only this call lifts the ban, because a delayed task could lift a newer
-   * ban. Rejects with BANNED_BY_OPERATOR. The cause `expiry` reverses only a deactivation with that
-   * cause.
-   */
-  async reactivate(uid: string, cause: Cause): Promise<Outcome & { changed: boolean }> {
+  async #reactivate(uid: string, cause: Cause): Promise<Outcome & { changed: boolean }> {
     const { asBackend } = this.#context
-    checkUid(uid)
     return await compareAndSet(async () => {
       const stored = await this.#states.get(uid, uid)
       if (stored === undefined || (cause === 'expiry' && !stored.value.isExpiry)) {

@@ -22,6 +22,8 @@ const pageGuests = 50
 /** A guest as administrators see it. */
 export interface GuestView {
   readonly uid: string
+  /** Set if the uid is opaque. */
+  readonly userName: string | undefined
   readonly name: string
   readonly state: 'active' | 'invited' | 'expired' | 'deactivated'
   readonly sinceMs: number
@@ -274,7 +276,8 @@ export class Guests {
     const { items, next, isPartial } = await this.#guests.find(range)
     const { found, hasGaps } = await readAvailable(items, async ({ owner: uid, value }) => {
       const profile = await this.#context.directory.fullProfile(uid)
-      if (profile?.state && isRevoked(await this.#context.accounts.get(uid))) return undefined
+      const account = await this.#context.accounts.get(uid)
+      if (profile?.state && isRevoked(account)) return undefined
       const { sinceMs, untilMs, invitedBy } = value
       const hasEnded = this.#isPast(untilMs) || (value.creator && (await this.hasLostInviter(uid)))
       const state = hasEnded ? 'expired' : profile ? profile.state : 'invited'
@@ -282,7 +285,7 @@ export class Guests {
         value.invitedTo ??
         (await this.#groupsOf(uid)).flatMap(one => (one.isMember ? one.name : []))
       const name = profile?.name ?? ''
-      const view = { uid, name, sinceMs, untilMs, invitedBy, groups }
+      const view = { uid, userName: account?.userName, name, sinceMs, untilMs, invitedBy, groups }
       return { ...view, state: state ?? 'active' } satisfies GuestView
     })
     return { guests: found, next, isPartial: isPartial || hasGaps }

@@ -6,7 +6,10 @@
 import { RingsetError } from '@ringset/base'
 import { checkUid, userNameOf } from '@ringset/protocol'
 import { isPermanentBan, teamRecords, uidsOfName } from '@ringset/protocol/records'
+import { featureLevels, hasLevel } from '@ringset/routing-table'
 import type { ServiceContext } from '../context/context.ts'
+import { isAddress } from '../directory/addresses.ts'
+import { isTaken } from './known-users.ts'
 
 async function bannedSinceMsOf({ asBackend }: ServiceContext, uid: string): Promise<number> {
   return (await asBackend().request(uid, 'LOOKUP', { uids: [uid] })).users[0]!.bannedSinceMs
@@ -51,8 +54,26 @@ export async function retire(context: ServiceContext, uid: string): Promise<void
 export async function currentUid(context: ServiceContext, userName: string): Promise<string> {
   const { table } = context.table()
   if (table === undefined) throw new RingsetError('NO_TABLE')
+  const opaque = await context.accounts.addresses.uidOf(userName)
+  if (opaque !== undefined && !(await isRetired(context, opaque))) return opaque
   for (const uid of uidsOfName(userName, table)) if (!(await isRetired(context, uid))) return uid
   return userName
+}
+
+/**
+ * The uid for a person whom an operator invites by address. It is opaque, unless the address is a
+ * uid that is in use already. Any other name is returned as it is.
+ */
+export async function uidForAddress(context: ServiceContext, given: string): Promise<string> {
+  const { accounts, directory } = context
+  const view = context.table()
+  const isNew = isAddress(given) && given === userNameOf(given)
+  if (!isNew || !hasLevel(view.table, featureLevels.opaqueUids)) return given
+  const [uid, opaque] = [await currentUid(context, given), await accounts.addresses.uidOf(given)]
+  if (uid === opaque) return uid
+  if (!(await isRetired(context, uid)) && (await isTaken(context, uid))) return given
+  const retired = opaque !== undefined && (await isRetired(context, opaque)) ? opaque : undefined
+  return await accounts.addresses.reserve(given, directory.prefixOf(given), view, retired)
 }
 
 /** The uid to invite, given a user name or a uid. Rejects with UID_RETIRED and BAD_UID. */

@@ -26,6 +26,7 @@ import {
 } from '@ringset/protocol/records'
 import type { ServiceContext } from '../context/context.ts'
 import { compareAndSet, conflict } from '../records/compare-and-set.ts'
+import { Creations } from './creations.ts'
 import { Deactivations } from './deactivations.ts'
 import { Guests } from './guests.ts'
 import { conversationsOf } from './known-users.ts'
@@ -158,12 +159,14 @@ const executors: Record<SlotKind, Executor> = {
     records
       .collection(accountRecords.signIn)
       .update(name, subject, now => (now && (now.used?.step ?? 0) < -to ? { ...now, used } : now)),
-  role: ({ name, createdAtMs, to }, { records }) =>
-    records.collection(accountRecords.account).update(name, '', account => {
-      const isHigher =
-        account && account.createdAtMs === createdAtMs && userRoles.indexOf(account.role) > to
-      return isHigher ? { ...account, role: userRoles[to] ?? 'none' } : account
-    }),
+  role: ({ name, createdAtMs, to }, context) =>
+    new Creations(context).around(name, true, () =>
+      context.records.collection(accountRecords.account).update(name, '', account => {
+        const isHigher =
+          account && account.createdAtMs === createdAtMs && userRoles.indexOf(account.role) > to
+        return isHigher ? { ...account, role: userRoles[to] ?? 'none' } : account
+      })
+    ),
   block({ name: uid, subject }, { asBackend }) {
     const request = { uid, session: p2pSession(uid, subject), patch: { blocked: true } }
     let version = 0
@@ -182,12 +185,15 @@ const executors: Record<SlotKind, Executor> = {
     await new Deactivations(context).keepBanned(name)
     await context.asBackend().ban(name)
   },
-  deactivation: ({ name }, context) => new Deactivations(context).deactivate(name, 'operator'),
+  deactivation: ({ name }, context) =>
+    new Deactivations(context).deactivate(name, 'operator', true),
   retirement: ({ name }, context) => retire(context, name),
-  async erasure({ name, createdAtMs }, { accounts, asBackend }) {
+  async erasure({ name, createdAtMs }, context) {
+    const { accounts, asBackend } = context
     const account = await accounts.get(name)
     const isNamesake = account && createdAtMs !== undefined && account.createdAtMs !== createdAtMs
-    if (!isNamesake) await asBackend().eraseUser(name)
+    if (!isNamesake)
+      await new Creations(context).around(name, true, () => asBackend().eraseUser(name))
   }
 }
 

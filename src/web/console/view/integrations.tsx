@@ -34,6 +34,7 @@ function Sinks({ now }: { readonly now: Overview }) {
           '#Dead letters',
           'Exported by',
           'Last error',
+          'Created by',
           '#'
         ]}
         empty="No sinks."
@@ -53,6 +54,7 @@ function Sinks({ now }: { readonly now: Overview }) {
             number(sink.setAside),
             sink.exporters.join(', '),
             withoutCommands(sink.error || sink.warning),
+            <Creator key="creator" creation={webhook?.creation} />,
             <div key="tools" class="tools">
               <ActionButton
                 action={{ do: 'pause-sink', name, on: state !== 'paused' }}
@@ -75,6 +77,25 @@ function Sinks({ now }: { readonly now: Overview }) {
         })}
       />
     </Card>
+  )
+}
+
+/** Who created a key or a sink, and whether it is suspended because that person has left. */
+function Creator({ creation }: Pick<ApiKeyFacts, 'creation'>) {
+  if (creation === undefined) return null
+  const { kind, id, name, creator, state, suspendsAtMs } = creation
+  return (
+    <div class="tools">
+      {creator || 'An operator'}
+      {state === 'ending' && <Badge tone="warn">{`stops ${moment(suspendsAtMs)}`}</Badge>}
+      {(state === 'restricted' || state === 'suspended') && <Badge tone="bad">suspended</Badge>}
+      <ActionButton
+        action={{ do: 'call', method: 'takeOverCreation', request: { kind, id } }}
+        label={`Take over ${name}`}
+      >
+        Take over
+      </ActionButton>
+    </div>
   )
 }
 
@@ -135,13 +156,14 @@ function Keys() {
         {all => (
           <Table
             label="API keys"
-            columns={['Name', 'Scopes', 'Tenant', 'Created', 'Expires', '#']}
+            columns={['Name', 'Scopes', 'Tenant', 'Created', 'Created by', 'Expires', '#']}
             empty="No API keys."
-            rows={all.map(({ name, scopes, tenant, createdAtMs, expiresAtMs }) => [
+            rows={all.map(({ name, scopes, tenant, createdAtMs, expiresAtMs, creation }) => [
               <strong key="name">{name}</strong>,
               scopes.join(', '),
               tenant || 'all',
               moment(createdAtMs),
+              <Creator key="creator" creation={creation} />,
               expiresAtMs ? moment(expiresAtMs) : 'No expiry',
               <div key="tools" class="tools">
                 <FormButton

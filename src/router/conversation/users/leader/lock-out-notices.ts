@@ -17,13 +17,8 @@ import { call, commit, concurrently, eachPage, retry } from '#kernel/leader/step
 import { idle, type Steps, type Task, untilNewTable } from '#kernel/leader/tasks.ts'
 import { slotRowKey, slotRowName } from '#kernel/state/rows/row-keys.ts'
 import type { UserRef } from '#kernel/state/sessions/sessions.ts'
-import {
-  historyOf,
-  isNoticePending,
-  lockOutCommands,
-  nobodyInformed,
-  noticeOf
-} from '../state/lock-outs.ts'
+import { isNoticePending, lockOutCommands, noticeOf } from '../state/lock-out-commands.ts'
+import { historyOf, nobodyInformed } from '../state/lock-outs.ts'
 
 /** How long a ban waits for the other sets, before it is answered as partial. */
 const waitMaxMs = 2_000

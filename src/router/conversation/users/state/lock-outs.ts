@@ -12,23 +12,11 @@
  *   *history* in which it was sent, and each set sends its notices again in a new history.
  */
 
-import { crc32OfString, list, oneOf, struct, uint, type ValueOf } from '@ringset/base/encoding'
-import {
-  type LockOutNotice,
-  lockOutNotice,
-  lockOutStates,
-  noticesPerPacket,
-  uid as uidField
-} from '@ringset/protocol/packets'
-import { encodeValue, isPermanentBan, keyIn, teamRecords } from '@ringset/protocol/records'
-import { featureLevels, type RoutingTable } from '@ringset/routing-table'
-import type { RouterState } from '#conversation/router-state.ts'
-import { type AppliedEntry, commandsFor, namesIn, owned } from '#kernel/state/commands/command.ts'
+import { crc32OfString, oneOf, struct, uint, type ValueOf } from '@ringset/base/encoding'
+import { type LockOutNotice, lockOutStates } from '@ringset/protocol/packets'
+import type { RoutingTable } from '@ringset/routing-table'
 import { type Row, type RowCatalog, storedAs } from '#kernel/state/rows/row-kind.ts'
 import { type RowReader, SetWideTable } from '#kernel/state/rows/row-table.ts'
-import type { UserRef } from '#kernel/state/sessions/sessions.ts'
-
-const { command, ownerCommand } = commandsFor<RouterState>()
 
 interface NoticeRow extends Row, Omit<LockOutNotice, 'uid'> {
   history: number
@@ -38,7 +26,7 @@ interface NoticeRow extends Row, Omit<LockOutNotice, 'uid'> {
  * The last round in which a set has sent all its notices: a hash of the history and the sets, and
  * the epoch in which the newest of its slots had arrived.
  */
-const round = struct({ audience: uint(), slotEpoch: uint() })
+export const round = struct({ audience: uint(), slotEpoch: uint() })
 type Round = ValueOf<typeof round>
 
 /** Stands for the time before the first round. */
@@ -105,86 +93,4 @@ export class LockOuts {
   setInformed(rows: RowReader, { audience, slotEpoch }: Round): void {
     this.#informed.touch(Object.assign(this.#informed.ofGroup(rows), { audience, slotEpoch }))
   }
-}
-
-/** The notice for a user of this set. */
-export function noticeOf(
-  { access, erasureView }: RouterState,
-  rows: RowReader,
-  user: UserRef
-): LockOutNotice {
-  const { slot, uid } = user
-  const changes = access.changes(rows, slot, uid)
-  const bannedSinceMs = access.bannedSinceMs(rows, slot, uid)
-  if (bannedSinceMs === 0) return { uid, changes, state: 'admitted' }
-  const isErased = isPermanentBan({
-    bannedSinceMs,
-    isBeingErased: erasureView.of(rows, user) !== undefined,
-    erasedAtMs: erasureView.finishedAtMs(rows, user),
-    hasTombstone: false
-  })
-  return { uid, changes, state: isErased ? 'erased' : 'banned' }
-}
-
-const pendingKey = (uid: string): string => keyIn(teamRecords.pendingNotice, uid)
-
-/** Whether some set may lack the current notice of a user of this set. */
-export function isNoticePending(
-  { records }: RouterState,
-  rows: RowReader,
-  { slot, uid }: UserRef
-): boolean {
-  return records.get(rows, { slot, owner: uid }, pendingKey(uid)) !== undefined
-}
-
-/** Called by each entry that changes `noticeOf`. */
-export function queueNotice(state: RouterState, entry: AppliedEntry, { slot, uid }: UserRef): void {
-  if (!state.lockOuts.isQueueing(entry.rows)) return
-  const content = { value: encodeValue({}), dueAtMs: 0, isTask: false }
-  state.records.put(entry, { slot, owner: uid }, pendingKey(uid), content)
-  state.listener.noticeQueued?.()
-}
-
-const level = featureLevels.lockOutNotices
-
-export const lockOutCommands = {
-  /** Executes LOCK_OUTS. */
-  storeNotices: command({
-    number: 181,
-    level,
-    isHousekeeping: true,
-    layout: struct({ history: uint(), notices: list(lockOutNotice, noticesPerPacket) }),
-    example: { history: 7, notices: [{ uid: 'ann', state: 'banned', changes: 2 }] },
-    apply({ lockOuts }, { history, notices }, { rows }) {
-      for (const notice of notices) lockOuts.store(rows, notice, history)
-      return {}
-    }
-  }),
-
-  /** Records that all sets have the notice with this count of changes. */
-  confirmNotice: ownerCommand({
-    number: 182,
-    level,
-    isHousekeeping: true,
-    names: namesIn.uid,
-    layout: struct({ ...owned, uid: uidField, changes: uint() }),
-    apply({ access, records }, { slot, uid, changes }, entry) {
-      const done = access.changes(entry.rows, slot, uid) === changes
-      if (done) records.put(entry, { slot, owner: uid }, pendingKey(uid), undefined)
-      return { done }
-    }
-  }),
-
-  /** Sets `LockOuts.informed`. From the first such entry on, the set queues notices. */
-  setInformed: command({
-    number: 183,
-    level,
-    isHousekeeping: true,
-    layout: round,
-    example: nobodyInformed,
-    apply({ lockOuts }, fields, { rows }) {
-      lockOuts.setInformed(rows, fields)
-      return {}
-    }
-  })
 }

@@ -15,7 +15,7 @@ import { type AppliedEntry, commandError, namesIn, owned } from '#kernel/state/c
 import type { UserRef } from '#kernel/state/sessions/sessions.ts'
 import { isBan } from './access.ts'
 import { accountIdOf } from './account-id.ts'
-import { queueNotice } from './lock-outs.ts'
+import { queueNotice } from './lock-out-commands.ts'
 
 const registrationFields = { ...owned, uid, route, issuedAtMs: uint(), devicesMax: u8() }
 const registration = struct(registrationFields)

@@ -5,7 +5,7 @@ import {
   shownState,
   userOf
 } from '#conversation/messages/leader/user-views.ts'
-import { isNoticePending } from '#conversation/users/state/lock-outs.ts'
+import { isNoticePending } from '#conversation/users/state/lock-out-commands.ts'
 import type { ErasureTerm } from './erasure-term.ts'
 
 /** Builds the response to USER_DATA. Runs in the user's set. */

@@ -17,7 +17,7 @@ import { noBody } from '#conversation/messages/state/amendments.ts'
 import { logRecall } from '#conversation/revocations/state/session-revocations.ts'
 import { logErasure, withRevocationLog } from '#conversation/revocations/state/user-revocations.ts'
 import type { RouterState } from '#conversation/router-state.ts'
-import { queueNotice } from '#conversation/users/state/lock-outs.ts'
+import { queueNotice } from '#conversation/users/state/lock-out-commands.ts'
 import { appendOwnMessage, beginEra } from '#kernel/state/commands/append.ts'
 import {
   type AppliedEntry,
@@ -77,7 +77,7 @@ export const erasureCommands = {
       queueNotice(state, entry, { slot, uid })
       // The entry points suspend what the user has created, without waiting for the erasure.
       if (state.lockOuts.isQueueing(rows)) {
-        const key = keyIn(teamRecords.deactivationChange)
+        const key = keyIn(teamRecords.creationReview)
         state.records.put(entry, { slot, owner: uid }, key, taskAt(wallMs))
       }
       return done
@@ -165,7 +165,9 @@ export const erasureCommands = {
     }
   }),
 
-  /** Stores the slots that an erasure has yet to reach. `beginsAtMs` is 0 for a finished erasure. */
+  /**
+   * Stores the slots that an erasure has yet to reach. `beginsAtMs` is 0 for a finished erasure.
+   */
   postponeRooms: ownerCommand({
     number: 191,
     isHousekeeping: false,

@@ -106,9 +106,9 @@ export class Factors {
       needsProof: !mayChange(account, ticket),
       isRequired: this.#isRequired(uid, account),
       recoveryCodesLeft: factorSecrets?.recovery.length ?? 0,
-      totp: { secret, uri: totpUri(secret, this.#options.cluster, uid) },
+      totp: { secret, uri: totpUri(secret, this.#options.cluster, account.userName ?? uid) },
       passkeyOrigins: [...new Set(known.map(({ origin }) => origin))],
-      ...passkeyOptions(uid, request.headers.origin ?? '', challenge, known)
+      ...passkeyOptions(account.userName ?? uid, request.headers.origin ?? '', challenge, known)
     }
   }
 

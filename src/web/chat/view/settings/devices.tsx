@@ -105,6 +105,15 @@ interface PasswordFormProps {
 
 function PasswordForm({ own, notices, uid, minLength, onChange }: PasswordFormProps) {
   const isBusy = useSignal(false)
+  const userName = useSignal(userNameOf(uid))
+  useEffect(() => {
+    own.userName().then(
+      name => {
+        userName.value = name ?? userName.value
+      },
+      () => {}
+    )
+  }, [uid])
   const change = async (form: HTMLFormElement): Promise<void> => {
     const values = new FormData(form)
     await own
@@ -124,9 +133,9 @@ function PasswordForm({ own, notices, uid, minLength, onChange }: PasswordFormPr
     <section>
       <h3>{t.signIn.password}</h3>
       <form class="fields" onSubmit={submit}>
-        <p class="hint">{t.accounts.signsInAs(userNameOf(uid))}</p>
+        <p class="hint">{t.accounts.signsInAs(userName.value)}</p>
         {/* This hidden field is for password managers. */}
-        <input name="user" autocomplete="username" defaultValue={userNameOf(uid)} hidden readOnly />
+        <input name="user" autocomplete="username" value={userName.value} hidden readOnly />
         <div class="field">
           <label for="current-password">{t.accounts.currentPassword}</label>
           <input

@@ -21,7 +21,14 @@ export function InvitationForm({ account, offer, form }: MethodProps) {
     const action = form.problem.value === '' ? undefined : t.common.tryAgain
     return <SignInForm form={form} action={action} onSubmit={load} />
   }
-  const { uid, name, isReset, teamName = location.host, inviter = '' } = invited.value
+  const {
+    uid,
+    userName = userNameOf(uid),
+    name,
+    isReset,
+    teamName = location.host,
+    inviter = ''
+  } = invited.value
   const accept = async (values: FormData): Promise<void> => {
     const typed = `${values.get('name') ?? ''}`.trim()
     chosenName.value = typed === '' || typed === name ? undefined : { uid, name: typed }
@@ -36,7 +43,7 @@ export function InvitationForm({ account, offer, form }: MethodProps) {
           <b>{teamTexts().invitedTo(isolated(teamName), isolated(inviter))}</b>
         </p>
       )}
-      <p>{isReset ? texts.reset : texts.welcome(isolated(name || userNameOf(uid)))}</p>
+      <p>{isReset ? texts.reset : texts.welcome(isolated(name || userName))}</p>
       {!isReset && (
         <label>
           {texts.fullName}
@@ -52,7 +59,7 @@ export function InvitationForm({ account, offer, form }: MethodProps) {
       )}
       <label>
         {texts.userName}
-        <input name="user" autocomplete="username" value={userNameOf(uid)} readOnly />
+        <input name="user" autocomplete="username" value={userName} readOnly />
       </label>
       <NewPassword minLength={offer.passwordMinLength!} autofocus={!asksName} />
     </SignInForm>

@@ -233,8 +233,8 @@ function DemoteDialog({ chat, onChange }: Changing) {
 function GuestItem({ chat, guest, onChange }: Changing & { readonly guest: Guest }) {
   const texts = guestTexts()
   const { notices } = useOverlay()
-  const { uid, state, untilMs, groups } = guest
-  const name = guest.name || uid
+  const { uid, userName = uid, state, untilMs, groups } = guest
+  const name = guest.name || userName
   const lastDay = new Date(untilMs - 1).toLocaleDateString(locale.value, { dateStyle: 'medium' })
   const facts = [
     state !== 'active' && texts.states[state],
@@ -257,7 +257,7 @@ function GuestItem({ chat, guest, onChange }: Changing & { readonly guest: Guest
   return (
     <li>
       <p>
-        <b dir="auto">{name}</b> {name !== uid && <bdi class="hint">{uid}</bdi>}
+        <b dir="auto">{name}</b> {name !== userName && <bdi class="hint">{userName}</bdi>}
       </p>
       <p class="hint">{facts.filter(Boolean).join(' · ')}</p>
       <div class="buttons">
@@ -267,7 +267,7 @@ function GuestItem({ chat, guest, onChange }: Changing & { readonly guest: Guest
         {button(texts.promote, () => confirmAction(texts.promoteQuestion(isolated(name)), promote))}
         {state === 'invited' &&
           groups.length > 0 &&
-          button(newLink, () => notices.attempt(() => invite(chat, uid, { groups })))}
+          button(newLink, () => notices.attempt(() => invite(chat, userName, { groups })))}
         {state === 'invited' &&
           button(revokeVerb, () => confirmAction(revokeQuestion(isolated(name)), revoke))}
       </div>

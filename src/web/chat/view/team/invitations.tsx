@@ -140,19 +140,23 @@ function PendingInvitations({ chat, changes, invite }: PendingProps) {
     <section class="guest-list">
       <h3>{texts.pending}</h3>
       <ul>
-        {pending.map(({ uid, name, state }) => (
+        {pending.map(({ uid, userName = uid, name, state }) => (
           <li key={uid}>
             <p>
-              <b dir="auto">{name || uid}</b> {name && <bdi class="hint">{uid}</bdi>}
+              <b dir="auto">{name || userName}</b> {name && <bdi class="hint">{userName}</bdi>}
               {state === 'expired' && <span class="hint"> · {texts.linkExpired}</span>}
             </p>
             <div class="buttons">
-              <ItemButton verb={texts.newLink} name={name || uid} onClick={() => renew(uid)} />
+              <ItemButton
+                verb={texts.newLink}
+                name={name || userName}
+                onClick={() => renew(userName)}
+              />
               <ItemButton
                 verb={texts.revoke}
-                name={name || uid}
+                name={name || userName}
                 onClick={() =>
-                  confirmAction(texts.revokeQuestion(isolated(name || uid)), () => revoke(uid))
+                  confirmAction(texts.revokeQuestion(isolated(name || userName)), () => revoke(uid))
                 }
               />
             </div>

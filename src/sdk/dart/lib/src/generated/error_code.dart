@@ -681,6 +681,9 @@ extension type const ErrorCode(String name) {
   /// The API key has expired.
   static const apiKeyExpired = ErrorCode('API_KEY_EXPIRED');
 
+  /// The API key is suspended, because its creator has left or is no longer an administrator.
+  static const apiKeySuspended = ErrorCode('API_KEY_SUSPENDED');
+
   /// The API key lacks the scope required by this method.
   static const scopeMissing = ErrorCode('SCOPE_MISSING');
 
