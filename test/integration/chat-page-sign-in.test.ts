@@ -201,14 +201,10 @@ it('built-in accounts: invitation, devices, new password, reset, second factors'
   await submit(phone, 'Sign in', { Username: 'ANN@example.org', Password: first })
   await isSignedIn(phone)
 
-  for (const words of [
-    ['ban', 'Ann@example.org'],
-    ['erase', 'ann', '--yes']
-  ]) {
-    const { code, stderr } = await cli.run('user', ...words)
-    expect(code).not.toBe(0)
-    expect(stderr).toMatch(/did\s+you\s+mean\s+ann@example.org/)
-  }
+  const { uid } = await cli.json<{ uid: string }>('user', 'show', 'Ann@example.org')
+  const mistaken = await cli.run('user', 'erase', 'ann', '--yes')
+  expect(mistaken.code).not.toBe(0)
+  expect(mistaken.stderr.replace(/\s+/g, ' ')).toContain(`did you mean ${uid}`)
   const unknown = await cli.run('user', 'ban', 'bot')
   expect(unknown.code).not.toBe(0)
   expect(unknown.stderr).toContain('bot has no account')
@@ -223,7 +219,7 @@ it('built-in accounts: invitation, devices, new password, reset, second factors'
     await get(`${url}/v1/me`, { authorization: `Bearer ${tokens.token}` })
   ]
   expect(refusals.map(({ body }) => body.code)).toEqual(['TOKEN_REVOKED', 'TOKEN_REVOKED'])
-  const thief = test.client('ann@example.org', { token: tokens.token })
+  const thief = test.client(uid, { token: tokens.token })
   await expect(thief.connect()).rejects.toMatchObject({ code: 'TOKEN_REVOKED' })
 
   await submit(phone, 'Sign in', { Username: 'ann@example.org', Password: first })

@@ -275,7 +275,7 @@ async function findFile({ people }: TeamStory): Promise<void> {
 
 async function deactivate({ admin, people: [bob, cid] }: TeamStory): Promise<void> {
   await admin.choose('Deactivate Bob Berg', 'Confirm')
-  await shows(admin, 'cid@example.com now owns Design')
+  await shows(admin, /Cid Cruz \(@cid\) now owns Design/)
   await shows(bob!, 'has been deactivated')
   await shows(admin, /^Reactivate$/)
   await inspect(admin, 'people')

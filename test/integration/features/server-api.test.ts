@@ -109,9 +109,17 @@ describe('the server API', () => {
       { online: true, devices: [{ deviceId: 'phone' }] },
       { online: false, devices: [] }
     ])
-    expect(await call('ban-user', { uid: 'cy' })).toEqual({ changed: true, connections: 1 })
+    expect(await call('ban-user', { uid: 'cy' })).toEqual({
+      changed: true,
+      connections: 1,
+      isPartial: false
+    })
     expect((await call('get-users', { uids: ['cy'] })).users[0].bannedSinceMs).toBeGreaterThan(0)
-    expect(await call('unban-user', { uid: 'cy' })).toEqual({ changed: true, connections: 0 })
+    expect(await call('unban-user', { uid: 'cy' })).toEqual({
+      changed: true,
+      connections: 0,
+      isPartial: false
+    })
   })
 
   it('manages groups and rooms', async () => {
@@ -349,7 +357,7 @@ describe('administration', () => {
   }
 
   it('refuses a user name that is not the uid, and records all callers', async () => {
-    const typed = { uid: 'Dana@example.org' }
+    const typed = { uid: 'Dana' }
     const { uid } = await operator().inviteAccount(typed)
     await call('update-profile', typed)
     for (const method of ['ban-user', 'erase-user', 'sign-out-user', 'export-user']) {
@@ -554,7 +562,7 @@ const restrictions = /^(Remove|Mute|Unmute)GroupMembers|^DeclineGroupRequests/
 
 /** Other tests cover these. */
 const withoutNames = [
-  /^(CreateTeamLink|SetAccountRole)$/,
+  /^(CreateTeamLink|SetAccountRole|ListCreations|TakeOverCreation)$/,
   ...[...(await featureCoverage()).values()].flatMap(coverage => coverage.withoutNames ?? [])
 ]
 

@@ -56,7 +56,12 @@ describe('built-in accounts', () => {
     const replaced = await accounts.invite(uid, { name: 'Bob', role: 'administrator' }, dayMs)
     const { code } = await accounts.invite(uid, {}, dayMs)
     expect(await codeOf(onboarding.invitation(replaced.code))).toBe('INVITATION_INVALID')
-    expect(await onboarding.invitation(code)).toEqual({ uid, name: 'Bob', isReset: false })
+    expect(await onboarding.invitation(code)).toEqual({
+      uid,
+      userName: uid,
+      name: 'Bob',
+      isReset: false
+    })
     expect(await codeOf(onboarding.accept(code, 'short'))).toBe('PASSWORD_WEAK')
     const both = await Promise.allSettled([1, 2].map(() => onboarding.accept(code, password)))
     const accepted = both.flatMap(result => (result.status === 'fulfilled' ? result.value : []))
