@@ -370,7 +370,7 @@ it('no operation works for a suspended tenant', { timeout }, async () => {
  * this order.
  */
 const destructive =
-  /Remove|RevokeGroup|Recall|Leave|Delete|Dissolve|SignOut|Reset|Ban|Deactivate|Erase|Promote/
+  /Remove|RevokeGroup|Recall|Leave|Dissolve|Delete|SignOut|Reset|Ban|Deactivate|Erase|Promote/
 
 async function attackWithKeys(chosen: readonly Operation[]): Promise<void> {
   const places = [world.pair, world.room, world.groups[0]!]
