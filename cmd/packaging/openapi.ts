@@ -13,7 +13,7 @@ import {
 } from '@bufbuild/protobuf'
 import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt'
 import { nodeFeatures } from '@ringset/features/node'
-import { deduplicated, max_items, required, scope, values } from '@ringset/net/proto/api'
+import { max_items, required, scope, values } from '@ringset/net/proto/api'
 import { isStruct, isValue } from '@ringset/net/rpc'
 import {
   actorFieldOf,
@@ -144,7 +144,6 @@ function operationOf(method: DescMethod, comment: string): object {
     description: `${comment}\n\n${notes.filter(Boolean).join(' ')}`.trim(),
     security: [{ key: needed === '' ? [] : [needed] }, ...principals.map(name => ({ [name]: [] }))],
     ...(hasEffects(method) && { parameters: [ref('parameters', 'IdempotencyKey')] }),
-    ...(getOption(method, deduplicated) && { 'x-deduplicated': true }),
     'x-entry-access': entryAccessOf(method),
     requestBody: { required: true, content: json(method.input) },
     responses: {
@@ -244,7 +243,7 @@ function commonComponents(): object {
         name: 'Idempotency-Key',
         in: 'header',
         description:
-          'A value such as a UUID that is unique to the change and is reused in every retry.',
+          'A value such as a UUID that is unique to the change and is reused in every retry. If it is only for the retries of one call, begin it with `ringset-retry-`.',
         schema: { type: 'string', minLength: 1, maxLength: 255 }
       }
     },

@@ -65,6 +65,8 @@ export const featureLevels = {
   opaqueUids: 12,
   /** A replica that cannot apply an entry asks the others, and a log entry marks a damaged row. */
   damageMarks: 12,
+  /** Routers keep the retry ids of server API clients for minutes, apart from idempotency keys. */
+  retryIds: 12,
   /** A comparison records its replicas and disputes, and a leader can compare single key ranges. */
   disputes: 12,
   /** Groups and namespaces decide what former members keep. The table lists older namespaces. */

@@ -1,6 +1,5 @@
-import { getOption } from '@bufbuild/protobuf'
 import { nodeFeatures } from '@ringset/features/node'
-import { deduplicated, ServerApi } from '@ringset/net/proto/api'
+import { ServerApi } from '@ringset/net/proto/api'
 import { hasEffects, loadMethods } from '@ringset/services/api'
 import { expect, it } from 'vitest'
 import { readText } from './files.ts'
@@ -21,11 +20,11 @@ it('each method of the server API with effects has a title for the audit log', (
   expect(untitled.map(({ name }) => name)).toEqual([])
 })
 
-it('api.proto tells gRPC clients how each method is retried', () => {
-  for (const method of ServerApi.methods) {
-    const changing = getOption(method, deduplicated) ? 'routers' : 'stored'
-    expect(methods.get(method).retry, method.name).toBe(hasEffects(method) ? changing : 'safe')
-  }
+it('a method that only reads needs no key', () => {
+  const reads = ServerApi.methods.filter(method => !hasEffects(method))
+  expect(
+    reads.filter(method => methods.get(method).retry !== 'safe').map(({ name }) => name)
+  ).toEqual([])
 })
 
 it('docs/operate/security.md has the callers of each method: run `npm run docs`', () => {

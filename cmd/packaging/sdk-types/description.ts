@@ -20,7 +20,6 @@ export interface Operation {
   readonly description: string
   readonly security: readonly object[]
   readonly parameters?: readonly object[]
-  readonly 'x-deduplicated'?: true
   readonly requestBody: Body
   readonly responses: { readonly 200: Body }
 }
@@ -32,7 +31,3 @@ export interface Description {
 
 export const nameOf = ({ $ref = '' }: Schema): string => $ref.split('/').at(-1)!
 export const schemaOf = (body: Body): string => nameOf(body.content['application/json'].schema)
-
-/** Whether a call may be retried although its outcome is unknown. */
-export const isRepeatable = (operation: Operation): boolean =>
-  operation.parameters === undefined || operation['x-deduplicated'] === true

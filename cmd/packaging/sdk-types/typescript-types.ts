@@ -1,6 +1,6 @@
 /** Derives the types and the method table of `createApiClient` from the OpenAPI description. */
 
-import { type Description, isRepeatable, nameOf, type Schema, schemaOf } from './description.ts'
+import { type Description, nameOf, type Schema, schemaOf } from './description.ts'
 
 const header = '// `npm run gen` writes this file. Do not edit it.\n'
 
@@ -48,7 +48,7 @@ export function typeScriptFiles(openApi: string): Record<string, string> {
   })
   const rows = calls.map(
     ({ path, post }) =>
-      `  ${post.operationId}: { path: '${path}', hasKey: ${post.parameters !== undefined}, isRepeatable: ${isRepeatable(post)} }`
+      `  ${post.operationId}: { path: '${path}', hasKey: ${post.parameters !== undefined} }`
   )
   return {
     'backend/api/api-types.gen.ts': `${header}\n${types.join('\n')}\n/** The methods of the server API. */\nexport interface Methods<Options> {\n${methods.join('')}}\n`,

@@ -214,7 +214,7 @@ export const requestErrors = {
   ),
   TOO_MANY_KEYS: refusal(
     622,
-    'The sender has reached the limit of unexpired idempotency keys in this conversation.',
+    'The sender has reached the limit of unexpired idempotency keys in this conversation, or for other changes.',
     'Retry after older keys have expired. Operators can raise `limits.idempotencyKeys` or shorten `limits.idempotencyWindowMs`.'
   ),
   OUT_OF_ORDER: causedBy(

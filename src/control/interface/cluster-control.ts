@@ -1,7 +1,8 @@
 import { randomUUID } from 'node:crypto'
 import { type ErrorCode, RingsetError } from '@ringset/base'
-import { within } from '@ringset/base/async'
+import { pause, within } from '@ringset/base/async'
 import { apiCalls } from '@ringset/net/rpc'
+import { retryIdPrefix } from '@ringset/protocol'
 import { nodesInUse, type RoutingTable } from '@ringset/routing-table'
 import { ControlClient, defaultTimeoutMs } from './control-client.ts'
 import type { NodeStatus } from './control-source.ts'
@@ -82,13 +83,23 @@ const timeoutsPerAnswer = 5
  * The timeout multiplier for a second attempt, used if no node responded or refused the connection.
  */
 const silentSlowdown = 4
+/** How often a call asks whether its earlier attempt has ended. */
+const earlierAttemptMs = 500
 
 /** The control clients of all nodes of a cluster. */
 export class ClusterControl {
-  /** The server API, through any node. All attempts of a call have one idempotency key. */
-  readonly api = apiCalls((method, request) => {
-    const key = randomUUID()
-    return this.any(node => node.callApi(method, request, key), apiTimeoutsMax)
+  /** The server API, through any node. All attempts of a call have one retry id. */
+  readonly api = apiCalls(async (method, request) => {
+    const key = retryIdPrefix + randomUUID()
+    for (;;) {
+      try {
+        return await this.any(node => node.callApi(method, request, key), apiTimeoutsMax)
+      } catch (error) {
+        // An attempt that has timed out is still running, or its node has crashed a moment ago.
+        if ((error as RingsetError).code !== 'IDEMPOTENCY_KEY_IN_USE') throw error
+        await pause(earlierAttemptMs)
+      }
+    }
   })
   /** Maps a node id to a client for each known address, starting with the last to respond. */
   readonly #clients = new Map<string, ControlClient[]>()

@@ -1,10 +1,12 @@
 import { RingsetError } from '@ringset/base'
 import { limiterEnv } from '@ringset/limits'
+import { idempotencyHeader } from '@ringset/net/rpc'
 import { isBotUid } from '@ringset/protocol'
 import type { ServiceContext } from '@ringset/services/foundation'
 import { ParserThread, parserProgram } from '@ringset/services/parsing'
 import {
   type EntryService,
+  keyInHeader,
   type ServedMethods,
   ServiceRoutes,
   serveMethods
@@ -88,8 +90,9 @@ function addPosts(routes: ServiceRoutes, webhooks: IncomingWebhooks, parser: Pos
         ? [params.group, params.secret]
         : params.secret.split('.')
       const body = (request.body as Buffer | undefined) ?? Buffer.alloc(0)
-      const type = request.headers['content-type']
-      const unreached = await webhooks.post(parser, { group, secret }, body, type)
+      const contentType = request.headers['content-type']
+      const key = keyInHeader(request.headers[idempotencyHeader]?.toString())
+      const unreached = await webhooks.post(parser, { group, secret }, body, { contentType, key })
       // Keep warnings out of the response body, which programs compare with `ok`.
       if (unreached.length > 0) {
         const names = unreached.map(name => encodeURIComponent(name.slice(0, 64).toWellFormed()))

@@ -136,13 +136,14 @@ export class IncomingWebhooks {
 
   /**
    * @param request the request body. It is parsed only if the webhook URL is valid.
+   * @param options `key` is the post's idempotency key.
    * @returns the mentions that notify no one. The message is stored without them.
    */
   async post(
     parser: PostParser,
     { group: encodedGroup, secret }: { group: string; secret: string },
     request: Buffer,
-    contentType = ''
+    { contentType = '', key }: { contentType?: string | undefined; key?: string | undefined } = {}
   ): Promise<string[]> {
     const { asUser, config } = this.#context
     const group = Buffer.from(encodedGroup, 'base64url').toString()
@@ -174,10 +175,16 @@ export class IncomingWebhooks {
     const mentions = found.filter(member => member !== undefined)
     const unreached = wanted.mentions.filter((_, i) => found[i] === undefined)
     const append = (mentionsAll: true | undefined) =>
-      asUser(uid).append(
-        { session, body: { text, mentions, mentionsAll } },
-        { onBehalfOf: manager }
-      )
+      asUser(uid)
+        .append(
+          { session, body: { text, mentions, mentionsAll }, ...(key !== undefined && { key }) },
+          { onBehalfOf: manager }
+        )
+        .catch(error => {
+          throw error.code === 'MESSAGE_ID_REUSED'
+            ? new RingsetError('IDEMPOTENCY_KEY_REUSED')
+            : error
+        })
     if (wanted.mentionsAll) {
       if (await append(true).catch(ignoring('NOT_ADMIN'))) return unreached
       unreached.push('channel')

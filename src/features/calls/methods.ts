@@ -112,7 +112,7 @@ const methods = {
     callers: [],
     reveals: 'anything',
     names: { place: place => callTargetOf(place).names },
-    retry: 'stored',
+    retry: 'revokes',
     paging: 'none',
     example: { request: ({ group }) => ({ place: groupSession(group) }) },
     audit: { of: 'all', title: ({ place }) => `End the call in ${place}` },

@@ -13,7 +13,7 @@ export const importMethods = {
       prefix: 'name',
       users: users => users.flatMap(({ uid }) => uid ?? [])
     },
-    retry: 'stored',
+    retry: 'safe',
     paging: 'whole',
     example: { request: ({ name }) => ({ source: 'example', users: [{ id: name, name }] }) },
     audit: {
@@ -40,7 +40,7 @@ export const importMethods = {
       title: 'text',
       description: 'text'
     },
-    retry: 'stored',
+    retry: 'safe',
     paging: 'whole',
     example: {
       request: ({ name, uid, peer }) => ({
@@ -66,7 +66,7 @@ export const importMethods = {
       session: 'session',
       messages: messages => messages.flatMap(one => [...uidsOf(one), ...(one.unreadBy ?? [])])
     },
-    retry: 'stored',
+    retry: 'safe',
     paging: 'whole',
     example: {
       after: 'importConversation',

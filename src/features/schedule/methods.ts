@@ -1,4 +1,4 @@
-import { createHash, randomBytes } from 'node:crypto'
+import { randomBytes } from 'node:crypto'
 import { RingsetError } from '@ringset/base'
 import { checkUid, namesOfSession } from '@ringset/protocol'
 import {
@@ -13,11 +13,8 @@ import {
 } from '@ringset/services/api'
 import { Schedule, type Visibility } from './schedule.ts'
 
-/**
- * The id of a new item. Each retry of a call with an `Idempotency-Key` has the same id, at any
- * server.
- */
-function newId({ caller, idempotency }: Call, chosen: string | undefined): string {
+/** The id of a new item. */
+function newId({ caller }: Call, chosen: string | undefined): string {
   if (chosen !== undefined) {
     // Keys may not choose ids, because guessing ids would reveal items outside their tenant.
     if (caller.actsAs && /^[\w-]{1,64}$/.test(chosen)) return chosen
@@ -26,8 +23,7 @@ function newId({ caller, idempotency }: Call, chosen: string | undefined): strin
       'only a user can choose an id, which must be 1 to 64 characters from A-Za-z0-9_-'
     )
   }
-  const seed = idempotency?.contentId ?? randomBytes(16)
-  return createHash('sha256').update(seed).digest('hex').slice(0, 24)
+  return randomBytes(12).toString('hex')
 }
 
 /** A key with a tenant gets only the items within that tenant. */
@@ -44,7 +40,7 @@ export const scheduleMethods = {
     callers: ['user', 'page', 'guest'],
     reveals: 'conversation',
     names: { from: 'actor', ...place, ...time },
-    retry: 'stored',
+    retry: 'once',
     paging: 'none',
     example: { request: given => ({ from: given.name, to: given.uid, ...later(given) }) },
     audit: {
@@ -67,7 +63,7 @@ export const scheduleMethods = {
     callers: ['user', 'page', 'guest'],
     reveals: 'own',
     names: { uid: 'actor', about: ({ session }) => namesOfSession(session), ...time },
-    retry: 'stored',
+    retry: 'once',
     paging: 'none',
     example: { request: given => ({ uid: given.name, ...later(given) }) },
     audit: { of: 'people', title: ({ uid }) => `Set a reminder for ${uid}` },
@@ -125,7 +121,7 @@ export const scheduleMethods = {
     callers: ['user', 'page', 'guest'],
     reveals: 'own',
     names: { uid: 'actor' },
-    retry: 'stored',
+    retry: 'revokes',
     paging: 'none',
     example: { after: 'createReminder', request: ({ name, id }) => ({ uid: name, id }) },
     audit: { of: 'people', title: ({ uid }) => `Cancel a scheduled item of ${uid}` },

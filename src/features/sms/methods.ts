@@ -22,7 +22,7 @@ export const smsApi: ApiExtension<SmsGateway> = {
       callers: [],
       reveals: 'anything',
       names: { to: 'text' },
-      retry: 'stored',
+      retry: 'once',
       paging: 'none',
       example: { needs: 'an SMS provider', request: ({ text }) => ({ to: '+12025550100', text }) },
       audit: { of: 'people', title: ({ to }) => `Send an SMS to ${maskedNumber(to)}` },

@@ -109,3 +109,4 @@ export {
 
 /** @public */
 export { exporters } from '../records/declaration.ts'
+export { receiptRecords } from '../records/receipt-records.ts'

@@ -51,7 +51,8 @@ export function triedChange(request: {
 export const groupKinds = {
   /**
    * Changes a group. `id` is random and stays the same across retries. `digest` is present if `id`
-   * stands for an idempotency key. The sender computes it, because a logic may rewrite the change.
+   * stands for an idempotency key, and 0 for a retry id. The sender computes it, because a logic
+   * may rewrite the change.
    *
    * In the response, `msgid` is the event's msgid, or the newest msgid if nothing `changed`. It is
    * 0 if the user may not read that message.

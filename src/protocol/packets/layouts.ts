@@ -415,5 +415,8 @@ export const batchSlots = optional(list(u16(), 0xffff))
  */
 export const hookMs = added(optional(uint()), undefined)
 
-/** True if the clientMsgId stands for an idempotency key that the application may replay later. */
+/**
+ * True if the clientMsgId stands for an idempotency key that the application may replay later, and
+ * false if it stands for a retry id. Absent for an id whose sender limits what it has in flight.
+ */
 export const hasKey = added(optional(bool()), undefined)

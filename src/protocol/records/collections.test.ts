@@ -33,6 +33,7 @@ it('the stored keys of the collections do not change', () => {
     s/group-name/
     u/local-deactivation/
     s/retired-uid/
+    s/local-pending-notice/
     s/deactivation-change/
     s/deactivation-notice/
     u/local-guest/
@@ -67,6 +68,8 @@ it('the stored keys of the collections do not change', () => {
     s/open-alert/
     s/past-alert/
     s/stopped-task/
+    s/receipt/
+    s/user-receipt/
     s/revocation/
     s/revocation-count/"
   `)

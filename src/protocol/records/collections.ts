@@ -14,6 +14,7 @@ import { fileRecords } from './file-records.ts'
 import { indexRecords } from './index-records.ts'
 import { operatorRecords } from './operator-records.ts'
 import { personalRecords } from './personal-records.ts'
+import { receiptRecords } from './receipt-records.ts'
 import { scheduleRecords } from './schedule-records.ts'
 import { teamRecords } from './team-records.ts'
 
@@ -35,6 +36,7 @@ export const collections = [
   storedSessionRecords,
   indexRecords,
   operatorRecords,
+  receiptRecords,
   revocationRecords,
   ofFeatures
 ].flatMap(group => Object.values<Declaration<unknown>>(group))

@@ -1,4 +1,4 @@
-import { defaultWindow, firstKeyId } from '@ringset/protocol'
+import { defaultWindow, firstKeyId, isRetryId } from '@ringset/protocol'
 import * as rules from '@ringset/protocol/arguments'
 import { type Body, contentHeader, encodeBody, sentTypes } from '@ringset/protocol/content'
 import { hardLimits, plainHeader } from '@ringset/protocol/packets'
@@ -115,7 +115,7 @@ function sessionAt(uid: string, place: { readonly to?: unknown }, call: string):
 export function idScopeOf({ minWindow, hasKey }: BackendMessage): IdScope {
   // Only the ids that the application chooses have a `minWindow`.
   if (minWindow !== undefined) return 'shared'
-  return hasKey ? 'device' : 'call'
+  return hasKey === undefined ? 'call' : 'device'
 }
 
 /** The largest difference between two successive message ids. */
@@ -159,7 +159,7 @@ export class AppendIdentity {
         this.#usedKeys.clear()
       }
       this.#usedKeys.add(used)
-      return { deviceId: this.#keyDeviceId, clientMsgId, hasKey: true }
+      return { deviceId: this.#keyDeviceId, clientMsgId, hasKey: !isRetryId(key) }
     }
     if (this.#lastId + idStepMax >= firstKeyId) this.renew()
     this.#lastId += 1 + process.hrtime()[1]
@@ -204,7 +204,13 @@ export class AppendIdentity {
     }
     if (deviceId !== undefined && clientMsgId !== undefined) {
       // The application may retry a call even after that call has completed.
-      return { ...place, deviceId, clientMsgId, hasKey: checked.hasKey, minWindow: defaultWindow }
+      return {
+        ...place,
+        deviceId,
+        clientMsgId,
+        hasKey: checked.hasKey || undefined,
+        minWindow: defaultWindow
+      }
     }
     const missing = deviceId === undefined ? 'deviceId' : 'clientMsgId'
     throw rules.invalid(

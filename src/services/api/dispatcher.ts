@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto'
 import type { DescMethod } from '@bufbuild/protobuf'
 import { MethodOptions_IdempotencyLevel } from '@bufbuild/protobuf/wkt'
 import { faultOf, type Log, type Metrics, RingsetError, reasonOf } from '@ringset/base'
@@ -25,6 +24,7 @@ import type { AuditLog } from '../foundation/audit/audit-log.ts'
 import type { InputMeter } from '../foundation/budgets/budgets.ts'
 import type { CallWork } from '../foundation/budgets/call-work.ts'
 import { consoleIsOff } from '../foundation/callers/callers.ts'
+import { idempotencyOf, keyInHeader, needsReceipt } from '../foundation/routes/idempotency.ts'
 import type { EntryCall } from '../foundation/routes/service.ts'
 import { type AnswerFormat, encodeAnswer } from './answers/answer-pieces.ts'
 import {
@@ -39,12 +39,12 @@ import {
   secretOf,
   UserCallers
 } from './callers.ts'
-import type { AnyMethod, ApiPorts, Call, Idempotency, Origin } from './method.ts'
+import type { AnyMethod, ApiPorts, Call, Origin } from './method.ts'
 import type { MethodTable } from './methods/methods.ts'
 import { namesOf, targetsOf } from './names.ts'
 import { defaultsOf, type Invocation, Pipeline, requireCaller } from './pipeline.ts'
 import { problemOf } from './problem.ts'
-import { RememberedAnswers } from './remembered-answers.ts'
+import { type Answered, withReceipt } from './receipts.ts'
 import { binaryOf, jsonOf, type RequestFormat, requestOfBinary, requestOfJson } from './wire.ts'
 
 /** A call, as a transport has received it. */
@@ -56,11 +56,6 @@ export interface Incoming {
   /** Receives the request. It is called only for a caller who may use the method. */
   receive(work: CallWork, meter: InputMeter | undefined, caller: KeyCaller): Promise<Buffer>
   readonly connection: Origin['connection']
-}
-
-interface Answered {
-  readonly answer: object
-  readonly isReplayed?: boolean
 }
 
 export interface PlannedCall {
@@ -115,7 +110,6 @@ export class Dispatcher {
   readonly #options: DispatcherOptions
   /** The actors and titles of recent audit log entries about test users. */
   readonly #probeEntries = new LRUCache<string, true>({ max: 100, ttl: 600_000 })
-  readonly #answers = new RememberedAnswers()
   readonly #failures: FailureLog
   readonly #bugs: FailureLog
 
@@ -201,7 +195,7 @@ export class Dispatcher {
     const invocation = { ...this.#invocation(caller, method), isAtEntry: true }
     const read = () =>
       requestOfJson(method.input, JSON.stringify({ ...json, ...defaultsOf(invocation) }))
-    return await this.#answer(invocation, read, asAdministrator ? undefined : idempotencyKey)
+    return await this.#answer(invocation, read, idempotencyKey)
   }
 
   /** Throws UNSUPPORTED. */
@@ -360,7 +354,9 @@ export class Dispatcher {
     const { methods } = this.#options
     const { caller, described, method } = invocation
     const { actsAs } = caller
-    const idempotency = idempotencyOf(described, request, idempotencyKey)
+    const key = hasEffects(described) ? keyInHeader(idempotencyKey) : undefined
+    const idempotency =
+      key === undefined ? key : idempotencyOf(described.name, jsonOf(described.input, request), key)
     const { asUser, asBackend } = this.#ports
     const actor = actsAs === undefined ? asBackend() : asUser(actsAs)
     const call: Call = {
@@ -370,7 +366,6 @@ export class Dispatcher {
       keyStamp: caller.keyStamp?.(),
       idempotency,
       origin,
-      isPartial: false,
       textSender: phone => methods.textSender(phone, call, this.#ports)
     }
     const run = async (): Promise<object> => {
@@ -378,10 +373,20 @@ export class Dispatcher {
       return (await method.run(request, call, methods.stateFor(described, this.#ports))) ?? {}
     }
     const title = this.#auditTitle(method, request, caller)
-    if (title === undefined) return await this.#once(call, described, run)
     const { audit, nodeId: node } = this.#options
-    const facts = { actor: caller.name, via: caller.via, node, title }
-    return await this.#once(call, described, () => audit.record(facts, run))
+    const audited = (): Promise<object> =>
+      title === undefined
+        ? run()
+        : audit.record({ actor: caller.name, via: caller.via, node, title }, run)
+    const { retry } = method
+    if (idempotency === undefined || !needsReceipt(retry, idempotency)) {
+      const answer = await audited()
+      return { answer, isReplayed: 'duplicate' in answer && answer.duplicate === true }
+    }
+    const keyed = { caller, retry, idempotency, names: namesOf(method.names, request) }
+    return await withReceipt(this.#ports, keyed, async () =>
+      jsonOf(described.output, await audited())
+    )
   }
 
   /** Test users from drills and `roll` share one audit entry, so that they do not flood the log. */
@@ -401,40 +406,4 @@ export class Dispatcher {
     this.#probeEntries.set(key, true)
     return title
   }
-
-  async #once(call: Call, { output }: DescMethod, run: () => Promise<object>): Promise<Answered> {
-    // Do not cache responses for users, which would evict those for back ends. The routers
-    // deduplicate users' requests by key.
-    const isUser = call.caller.actsAs !== undefined && call.caller.bot === undefined
-    if (call.idempotency === undefined || isUser) return { answer: await run() }
-    const { id, contentId } = call.idempotency
-    const owner = call.caller.key?.hash ?? 'operators'
-    const earlier = this.#answers.begin(owner, id, contentId, call.clock.nowMs())
-    if (earlier !== undefined) return { answer: JSON.parse(earlier), isReplayed: true }
-    let answer: object | undefined
-    try {
-      answer = jsonOf(output, await run())
-      return { answer }
-    } finally {
-      this.#answers.end(owner, id, call.isPartial ? undefined : answer && JSON.stringify(answer))
-    }
-  }
 }
-
-function idempotencyOf(
-  method: DescMethod,
-  request: object,
-  header: string | undefined
-): Idempotency | undefined {
-  // Strip optional quotes: the IETF draft quotes the value, but most clients do not.
-  const given = header?.replace(/^"(.*)"$/, '$1')
-  if (given === undefined || !hasEffects(method)) return undefined
-  if (!/^[ -~]{1,255}$/.test(given)) {
-    throw new RingsetError('BAD_REQUEST', 'an Idempotency-Key must be 1 to 255 ASCII characters')
-  }
-  const id = hashOf(['api', method.name, given])
-  return { given, id, contentId: hashOf([id, jsonOf(method.input, request)]) }
-}
-
-const hashOf = (parts: readonly unknown[]): string =>
-  createHash('sha256').update(JSON.stringify(parts)).digest('base64url')

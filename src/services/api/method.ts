@@ -8,6 +8,7 @@ import type { KeyStamp } from '@ringset/routing-table/access'
 import type { ServiceContext } from '../foundation/context/context.ts'
 import type { NodeBackend } from '../foundation/context/node-backend.ts'
 import type { UserRequest } from '../foundation/context/user-gateway.ts'
+import type { Idempotency, Retry } from '../foundation/routes/idempotency.ts'
 import type { Caller } from './callers.ts'
 import type { Example } from './example.ts'
 import type { Names } from './names.ts'
@@ -76,8 +77,6 @@ export interface Call extends ApiPorts {
   readonly origin: Origin | undefined
   /** Throws unless the caller may send texts to this number, and UNSUPPORTED if nobody can. */
   textSender(phone: string): SendText
-  /** Set by a method whose response must not be returned to a retry. */
-  isPartial: boolean
 }
 
 /** The request details that a long-polling call needs. */
@@ -87,18 +86,6 @@ export interface Origin {
   readonly connection: SyncConnection
   /** Rejects if the secret is not valid anymore. */
   verify(): Promise<unknown>
-}
-
-/** Identifiers that are stable across retries of a call, on any server. */
-export interface Idempotency {
-  /** The value of the `Idempotency-Key` header. */
-  readonly given: string
-  /**
-   * Derived from the method and the header. Use it where routers compare the content themselves.
-   */
-  readonly id: string
-  /** Like `id`, but also derived from the request content. */
-  readonly contentId: string
 }
 
 /** How the audit log records the calls of a method. */
@@ -149,14 +136,6 @@ export const participants = ['user', 'guest', 'bot'] as const
  * - `anything`: whatever the caller owns. Users and bots can never call such a method.
  */
 export type Revealed = 'own' | 'conversation' | 'profiles' | 'directory' | 'anything'
-
-/**
- * What makes it safe to retry a call.
- * - `safe`: a second call has no further effect, so it needs no key.
- * - `routers`: the method passes `Call.idempotency` on, and the routers deduplicate the change.
- * - `stored`: the pipeline stores the response under the call's `Idempotency-Key`.
- */
-export type Retry = 'safe' | 'routers' | 'stored'
 
 type ListField<Response> = {
   [Field in keyof Response]-?: Response[Field] extends readonly unknown[] ? Field : never

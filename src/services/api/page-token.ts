@@ -1,25 +1,15 @@
-import { createCipheriv, createDecipheriv, createHmac, randomBytes } from 'node:crypto'
 import { RingsetError } from '@ringset/base'
 import type { ApiPorts } from './method.ts'
+import { openText, sealText } from './sealed-text.ts'
 
-const cipherName = 'aes-256-gcm'
-const nonceBytes = 12
-const authTagLength = 16
-
-const keyOf = (secret: Buffer): Buffer =>
-  createHmac('sha256', secret).update('ringset page token').digest()
+const purpose = 'page token'
 
 /**
  * Encrypts a page cursor, because it can name a conversation outside the caller's tenant.
  * @param list identifies the list. `pageCursorOf` accepts the token only for the same list.
  */
 export function pageTokenOf({ tokenKeys }: ApiPorts, position: string, list = ''): string {
-  const nonce = randomBytes(nonceBytes)
-  const cipher = createCipheriv(cipherName, keyOf(tokenKeys.value[0]!), nonce).setAAD(
-    Buffer.from(list)
-  )
-  const text = [cipher.update(position), cipher.final()]
-  return Buffer.concat([nonce, ...text, cipher.getAuthTag()]).toString('base64url')
+  return sealText({ secrets: tokenKeys.value, purpose, subject: list }, position)
 }
 
 /**
@@ -43,17 +33,7 @@ export function pageCursorOf(
   list = ''
 ): string {
   if (!token) return ''
-  const bytes = Buffer.from(token, 'base64url')
-  for (const secret of tokenKeys.value) {
-    try {
-      const nonce = bytes.subarray(0, nonceBytes)
-      const cipher = createDecipheriv(cipherName, keyOf(secret), nonce, { authTagLength })
-      cipher.setAAD(Buffer.from(list)).setAuthTag(bytes.subarray(-authTagLength))
-      const text = [cipher.update(bytes.subarray(nonceBytes, -authTagLength)), cipher.final()]
-      return Buffer.concat(text).toString()
-    } catch {
-      // Try the next secret, which may match during a rotation.
-    }
-  }
+  const cursor = openText({ secrets: tokenKeys.value, purpose, subject: list }, token)
+  if (cursor !== undefined) return cursor
   throw new RingsetError('BAD_REQUEST', 'pageToken must come from a previous response')
 }

@@ -5,7 +5,7 @@
  * 1. `requireCaller`: may this caller use the method? The request has not been read yet.
  * 2. `admit`: may it use these names? No step here reads a name that is outside the caller's scope,
  *    so a refusal does not reveal whether that name exists.
- * 3. The dispatcher answers a retry from its key, and opens the audit log entry.
+ * 3. The dispatcher answers a retry from its receipt, and opens the audit log entry.
  * 4. `checkUsers`: do the users exist, and may they act? A retry is not checked again, because the
  *    first attempt may have changed the answer.
  * 5. The method runs. Whatever it does as a user passes `authorize` in the protocol package, like a

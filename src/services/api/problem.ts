@@ -46,6 +46,7 @@ export const statusCodes: Readonly<Record<number, readonly ErrorCode[]>> = {
   ],
   409: [
     'IDEMPOTENCY_KEY_IN_USE',
+    'CALL_INTERRUPTED',
     'SYNC_INTERRUPTED',
     'DEVICE_REPLACED',
     'HANDLER_REFUSED',

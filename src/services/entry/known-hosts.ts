@@ -15,7 +15,7 @@ export async function refuseForeignPages(
   await app.register(cors, {
     origin: true,
     methods: ['GET', 'POST', 'PUT', 'PATCH', 'DELETE'],
-    allowedHeaders: ['authorization', 'content-type'],
+    allowedHeaders: ['authorization', 'content-type', 'idempotency-key'],
     maxAge: 600
   })
   const refused = new FailureLog(log, 'origin_refused')

@@ -205,7 +205,7 @@ describe('the server API', () => {
     const first = await call('send-message', message, admin, 'k1')
     const again = await post('send-message', message, admin, 'k1')
     expect([again.body, again.headers.get('idempotent-replayed')]).toEqual([first, 'true'])
-    expect((await post('send-message', { ...message, to: 'x' }, admin, 'k1')).status).toBe(422)
+    expect((await post('send-message', { ...message, text: 'x' }, admin, 'k1')).status).toBe(422)
     const order = (fields: object) => ({ from: 'shop', to: 'uma', content: { text: 'x', fields } })
     const ordered = await call('send-message', order({ a: 1, b: { c: 2, d: 3 } }), admin, 'k0')
     const reordered = await call('send-message', order({ b: { d: 3, c: 2 }, a: 1 }), admin, 'k0')

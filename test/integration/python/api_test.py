@@ -37,14 +37,15 @@ class ApiTest(unittest.TestCase):
             api.call(method)
         return raised.exception.code, raised.exception.outcome
 
-    def test_retries_a_deduplicated_change_with_one_key(self):
+    def test_retries_a_change_with_one_retry_id(self):
         api = self.scripted(RESET, (502, "proxy"), (200, {"msgid": 7}))
         self.assertEqual(api.call("send-message"), {"msgid": 7})
         self.assertEqual((len(self.keys), len(set(self.keys))), (3, 1))
+        self.assertTrue(self.keys[0].startswith("ringset-retry-"))
 
-    def test_retries_another_change_only_if_it_had_no_effect(self):
+    def test_retries_a_request_to_a_handler_only_if_it_had_no_effect(self):
         api = self.scripted(BUSY, RESET)
-        self.assertEqual(self.failure(api, "create-team-link"), ("UNREACHABLE", "unknown"))
+        self.assertEqual(self.failure(api, "request"), ("UNREACHABLE", "unknown"))
         self.assertEqual(len(self.keys), 2)
 
     def test_a_refusal_does_not_hide_an_earlier_attempt(self):

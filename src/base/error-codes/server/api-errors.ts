@@ -47,6 +47,13 @@ export const apiErrors = {
       'Retry shortly to get the result.'
     )
   ),
+  CALL_INTERRUPTED: entry(
+    470,
+    'unknown',
+    false,
+    'An earlier call with this Idempotency-Key may have taken effect, but its response is not stored.',
+    'Check whether the change was made. If not, repeat the call with a new key.'
+  ),
   SYNC_INTERRUPTED: causedBy(
     'caller',
     entry(

@@ -24,7 +24,13 @@ export const retentionSubject = {
     return {
       shares: { policies },
       parts: [clock, policies.grace],
-      tasks: [{ run: () => logTime(term) }, policies, expiry, keyExpiry(term)],
+      tasks: [
+        { run: () => logTime(term) },
+        policies,
+        expiry,
+        keyExpiry(term, 'key'),
+        keyExpiry(term, 'retryId')
+      ],
       handlers: retentionHandlers(term),
       packets: {
         CLOCK: (from, received) => clock.take(from, received),

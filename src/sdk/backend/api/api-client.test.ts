@@ -1,6 +1,7 @@
 import { createServer, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { pagesOf } from '@ringset/base/async'
+import { isRetryId } from '@ringset/protocol'
 import { expect, it, onTestFinished } from 'vitest'
 import { createApiClient } from './api-client.ts'
 
@@ -29,21 +30,24 @@ async function scripted(...replies: Reply[]) {
   return { api: createApiClient({ url, key: 'rsk_1' }), keys }
 }
 
-it('retries a deduplicated change with one key, and uses a new key for the next call', async () => {
+it('retries a change with one retry id, and uses a new one for the next call', async () => {
   const sent = json(200, { msgid: 7 })
   const { api, keys } = await scripted(reset, problem('TIMEOUT', 'unknown', true), sent, sent)
   expect(await api.sendMessage(message)).toEqual({ msgid: 7 })
   await api.sendMessage(message)
   expect(keys.map(key => key === keys[0])).toEqual([true, true, true, false])
+  expect(isRetryId(`${keys[0]}`)).toBe(true)
 })
 
 it.each([
   ['a reset', reset],
   ['a proxy error', badGateway],
   ['a timeout', problem('TIMEOUT', 'unknown', true)]
-])('does not retry another change after %s', async (_, reply) => {
+])('does not retry a request to a handler after %s', async (_, reply) => {
   const { api, keys } = await scripted(problem('OVERLOADED', 'not-done', true), reply)
-  await expect(api.createTeamLink({ limit: 1 })).rejects.toMatchObject({ outcome: 'unknown' })
+  await expect(api.request({ uid: 'a', device: 'd', name: 'n' })).rejects.toMatchObject({
+    outcome: 'unknown'
+  })
   expect(keys).toHaveLength(2)
 })
 

@@ -4,6 +4,7 @@ import { backoffMs, type ErrorCode, errorCodes, RingsetError, withJitter } from 
 import { pause, signalWithTimeout } from '@ringset/base/async'
 import { parseJson } from '@ringset/base/input'
 import { retryAfterMsOf } from '@ringset/net/portable'
+import { retryIdMs, retryIdPrefix } from '@ringset/protocol'
 import * as rules from '@ringset/protocol/arguments'
 import { apiMethods } from './api-methods.gen.ts'
 import type { Methods, Problem } from './api-types.gen.ts'
@@ -22,7 +23,7 @@ export interface ApiClientOptions {
 export interface ApiCallOptions {
   /**
    * Makes a change take effect once even if the application repeats the call, such as after a
-   * crash. By default a random key covers only this call's own retries.
+   * crash. By default a retry id covers only this call's own retries.
    */
   readonly idempotencyKey?: string | undefined
   /** Aborts the call with CANCELLED. A change may still take effect. */
@@ -66,8 +67,8 @@ const callFields = rules.fields({
 })
 
 /**
- * Creates a client for the server API. It retries a call that had no effect, and one whose outcome
- * is unknown if that is safe: a read, or a change whose idempotency key the cluster stores.
+ * Creates a client for the server API. It retries a call after a temporary error, with an id that
+ * makes a change take effect once.
  * @throws INVALID_ARGUMENT
  * @example
  * ```ts
@@ -84,7 +85,11 @@ export function createApiClient(options: ApiClientOptions): ApiClient {
   const methods = Object.entries(apiMethods).map(([name, method]) => [
     name,
     async (request: { waitSeconds?: number } = {}, given: ApiCallOptions = {}) => {
-      const { idempotencyKey = crypto.randomUUID(), signal, timeoutMs } = callFields(given, name)
+      const {
+        idempotencyKey = retryIdPrefix + crypto.randomUUID(),
+        signal,
+        timeoutMs
+      } = callFields(given, name)
       const waitMs = name === 'sync' ? 1_000 * (request.waitSeconds ?? syncWaitSeconds) : 0
       const headers = {
         authorization: `Bearer ${key}`,
@@ -115,18 +120,19 @@ async function call(
 ): Promise<unknown> {
   const signal = signalWithTimeout(own, timeoutMs)
   const endMs = performance.now() + timeoutMs
+  // A handler decides by itself whether it runs a request twice.
+  const repeatUntilMs = method === apiMethods.request ? 0 : performance.now() + retryIdMs / 2
   let hasEffect = false
   let last: RingsetError | undefined
   for (let failures = 0; !signal.aborted; failures++) {
     const result = await attempt(url, { ...init, signal })
     if ('answer' in result) return result.answer
-    const isUnknown = result.error.outcome === 'unknown'
-    hasEffect ||= isUnknown
+    hasEffect ||= result.error.outcome === 'unknown'
     last = signal.aborted ? undefined : result.error
     const askedMs = Number(result.error.facts.retryAfterMs ?? 0)
     const ownMs = withJitter(backoffMs(failures, retryMs.first, retryMs.max), Math.random())
     const delayMs = Math.max(askedMs, ownMs)
-    const isSafe = !isUnknown || method.isRepeatable
+    const isSafe = !hasEffect || performance.now() + delayMs < repeatUntilMs
     if (!result.mayRetry || !isSafe || performance.now() + delayMs > endMs) break
     await pause(delayMs, signal)
   }

@@ -1,3 +1,4 @@
+import { isRetryId } from '@ringset/protocol'
 import type { PayloadOf } from '@ringset/protocol/packets'
 import { idOfKey } from '../sending/message-key.ts'
 
@@ -15,7 +16,8 @@ export function changeIds(
     const { action, uids, role, untilMs, invite } = change
     const settings = Object.entries(change.settings).filter(([, value]) => value !== undefined)
     const content = [action, uids.toSorted(), settings.sort(), role, untilMs, invite]
-    return { id: hash48(`${changes++}/${key}`), digest: hash48(JSON.stringify(content)) }
+    const digest = isRetryId(key) ? 0 : hash48(JSON.stringify(content))
+    return { id: hash48(`${changes++}/${key}`), digest }
   }
 }
 

@@ -11,7 +11,7 @@ from http.client import HTTPConnection, HTTPException, HTTPSConnection
 from typing import Any
 from urllib.parse import urlsplit
 
-from .api_methods import REPEATABLE, Method
+from .api_methods import Method
 from .error_codes import CODES
 from .errors import RingsetError
 
@@ -20,6 +20,8 @@ Json = dict[str, Any]
 _FIRST_RETRY_S = 0.1
 _RETRY_MAX_S = 2.0
 _SYNC_WAIT_S = 50
+_REPEAT_S = 300
+"""Half of the time for which the cluster remembers a retry id."""
 
 
 class _Failure(Exception):
@@ -36,8 +38,7 @@ class _Failure(Exception):
 class ApiClient:
     """Calls the server API. Calls block, and any number of threads may share a client.
 
-    It retries a call that had no effect, and one whose outcome is unknown if that is safe: a read,
-    or a change whose idempotency key the cluster stores.
+    It retries a call after a temporary error, with an id that makes a change take effect once.
     """
 
     def __init__(self, url: str, key: str, *, timeout_s: float = 30) -> None:
@@ -57,7 +58,7 @@ class ApiClient:
     ) -> Json:
         """Returns the response of a method such as "create-group", or raises RingsetError.
 
-        `key` is the idempotency key. By default a random one covers only this call's own retries.
+        `key` is the idempotency key. By default a retry id covers only this call's own retries.
         """
         request = dict(request or {})
         try:
@@ -67,10 +68,12 @@ class ApiClient:
         headers = {
             "Authorization": f"Bearer {self._key}",
             "Content-Type": "application/json",
-            "Idempotency-Key": str(uuid.uuid4()) if key is None else _header_value(key, "key"),
+            "Idempotency-Key": f"ringset-retry-{uuid.uuid4()}" if key is None else _header_value(key, "key"),
         }
         wait_s = request.get("waitSeconds", _SYNC_WAIT_S) if method == "sync" else 0
         end = time.monotonic() + (self._timeout_s + wait_s if timeout_s is None else timeout_s)
+        # A handler decides by itself whether it runs a request twice.
+        repeat_until = 0 if method == "request" else time.monotonic() + _REPEAT_S
         has_effect = False
         backoff_s = _FIRST_RETRY_S
         while True:
@@ -79,7 +82,7 @@ class ApiClient:
             except _Failure as failure:
                 has_effect |= failure.is_unknown
                 delay_s = max(failure.wait_s, backoff_s * random.uniform(0.5, 1))
-                is_safe = not failure.is_unknown or method in REPEATABLE
+                is_safe = not has_effect or time.monotonic() + delay_s < repeat_until
                 if not (failure.may_retry and is_safe) or time.monotonic() + delay_s > end:
                     # A refusal of the last attempt does not undo an earlier attempt.
                     refusal = RingsetError(failure.code, failure.text)

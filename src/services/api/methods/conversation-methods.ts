@@ -124,7 +124,7 @@ export const conversationMethods = {
     callers: participants,
     reveals: 'conversation',
     names: { uid: 'actor', ...place },
-    retry: 'stored',
+    retry: 'safe',
     paging: 'none',
     example: { request: ({ uid, group }) => ({ uid, group, typing: true }) },
     audit: { of: 'people', title: ({ uid }) => `Send a typing indicator as ${uid}` },

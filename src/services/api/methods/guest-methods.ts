@@ -210,7 +210,7 @@ export const guestMethods = {
     callers: ['administrator'],
     reveals: 'anything',
     names: { uid: 'user', groups: 'name', removedGroups: 'name' },
-    retry: 'stored',
+    retry: 'revokes',
     paging: 'none',
     example: { after: 'inviteGuest', request: ({ name }) => ({ uid: name, untilMs: 0 }) },
     audit: {
@@ -244,7 +244,7 @@ export const guestMethods = {
     callers: ['administrator'],
     reveals: 'anything',
     names: { uid: 'user', groups: 'name' },
-    retry: 'stored',
+    retry: 'revokes',
     paging: 'none',
     example: {
       after: 'inviteAccount',

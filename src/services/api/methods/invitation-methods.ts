@@ -35,7 +35,7 @@ export const invitationMethods = {
     callers: ['administrator'],
     reveals: 'anything',
     names: { uid: 'user' },
-    retry: 'stored',
+    retry: 'revokes',
     paging: 'none',
     example: newUserAfter('inviteAccount'),
     audit: { of: 'all', title: ({ uid }) => `Revoke the invitation of ${uid}` },

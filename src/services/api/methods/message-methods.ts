@@ -149,7 +149,6 @@ export const messageMethods = {
         )
       )
       const failed = results.filter(result => 'problem' in result).length
-      call.isPartial = failed > 0
       return { results, failed }
     }
   },
@@ -269,7 +268,7 @@ export const messageMethods = {
     callers: participants,
     reveals: 'conversation',
     names: { uid: 'actor', ...place },
-    retry: 'stored',
+    retry: 'prompt',
     paging: 'none',
     example: {
       after: 'sendMessage',
@@ -328,7 +327,7 @@ export const messageMethods = {
     callers: ['bot'],
     reveals: 'conversation',
     names: { from: 'actor', ...place, type: 'text' },
-    retry: 'stored',
+    retry: 'once',
     paging: 'none',
     example: {
       request: ({ name, uid }) => ({

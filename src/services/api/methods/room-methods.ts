@@ -6,7 +6,7 @@ export const roomMethods = {
     callers: [],
     reveals: 'anything',
     names: { room: 'name', from: 'actor' },
-    retry: 'routers',
+    retry: 'prompt',
     paging: 'none',
     example: { request: ({ group, uid, text }) => ({ room: group, from: uid, text }) },
     audit: { of: 'people', title: ({ from, room }) => `Send to room ${room} as ${from}` },
@@ -41,7 +41,7 @@ export const roomMethods = {
     callers: [],
     reveals: 'anything',
     names: { room: 'name', ban: 'restricted', unban: 'restricted' },
-    retry: 'stored',
+    retry: 'revokes',
     paging: 'whole',
     example: {
       after: 'inviteAccount',

@@ -87,7 +87,7 @@ export const syncMethods = {
     callers: ['user', 'bot'],
     reveals: 'own',
     names: { uid: 'actor' },
-    retry: 'stored',
+    retry: 'routers',
     paging: 'none',
     example: {
       needs: 'a handler',

@@ -67,13 +67,13 @@ const onUser = {
   callers: [],
   reveals: 'anything',
   names: { uid: 'target' },
-  retry: 'stored',
   paging: 'none'
 } as const
 
 function changing(change: UserChange, verb: string, effect: string): Methods['banUser'] {
   return {
     ...onUser,
+    retry: change === 'unban' ? 'stored' : 'revokes',
     example: newUserAfter(change === 'unban' ? 'banUser' : 'inviteAccount'),
     audit: { of: 'all', title: ({ uid }) => `${verb} ${uid}` },
     confirmation: {
@@ -96,8 +96,7 @@ function changing(change: UserChange, verb: string, effect: string): Methods['ba
       const permitted = call.caller.key?.tenant ? byTenant(change) : change
       const answer = await call.asBackend().changeUser(uid, permitted)
       if (change === 'ban') await revokeBotKey(call, uid)
-      call.isPartial = answer.isPartial === true
-      return { ...answer, isPartial: call.isPartial }
+      return { ...answer, isPartial: answer.isPartial === true }
     }
   }
 }
@@ -132,6 +131,7 @@ function activationText(
 function activating(change: 'deactivate' | 'reactivate', verb: string): Methods['deactivateUser'] {
   return {
     ...onUser,
+    retry: change === 'reactivate' ? 'stored' : 'revokes',
     paging: 'whole',
     example: newUserAfter(change === 'reactivate' ? 'deactivateUser' : 'inviteAccount'),
     audit: { of: 'all', title: ({ uid }) => `${verb} ${uid}` },
@@ -346,7 +346,7 @@ export const userMethods = {
     callers: [],
     reveals: 'anything',
     names: { uid: 'target' },
-    retry: 'stored',
+    retry: 'revokes',
     paging: 'none',
     example: newUserAfter('inviteAccount'),
     audit: { of: 'all', title: ({ uid }) => `Erase ${uid}` },

@@ -7,6 +7,7 @@ import {
   workOfValue
 } from '@ringset/protocol/packets'
 import type { Host } from '#conversation/host.ts'
+import { changeKeysMax } from '#conversation/messages/leader/append-check.ts'
 import { sessionRowOf } from '#conversation/messages/leader/user-views.ts'
 import type { StorageQuota } from '#conversation/retention/leader/storage-quota.ts'
 import type { TenantQuota } from '#conversation/retention/leader/tenant-quota.ts'
@@ -59,7 +60,10 @@ export class ChangeBudget {
   #isRetry(payload: PayloadOf<'GROUP_CHANGE'>): boolean {
     const { machine, rows } = this.#term
     return (
-      new ChangeIds(machine, rows, sessionRowOf(this.#term, payload.session), payload).find() !== 0
+      new ChangeIds(machine, rows, sessionRowOf(this.#term, payload.session), {
+        ...payload,
+        keysMax: changeKeysMax(this.#term, payload)
+      }).find() !== 0
     )
   }
 

@@ -9,7 +9,7 @@ import {
 } from '@ringset/protocol/packets'
 import { featureLevels, hasLevel } from '@ringset/routing-table'
 import { isClosedTo } from '@ringset/routing-table/access'
-import { hasDeactivated } from '#conversation/messages/leader/append-check.ts'
+import { changeKeysMax, hasDeactivated } from '#conversation/messages/leader/append-check.ts'
 import type { Term } from '#conversation/term.ts'
 import { propose } from '#kernel/leader/steps.ts'
 import type { Steps } from '#kernel/leader/tasks.ts'
@@ -119,7 +119,13 @@ export class GroupRequests {
     const targetSets = this.targetSets({ slot, session }, slotEpoch)
     const routing = { slot, slotEpoch, targetSets, ...this.#placement(slots) }
     const sizes = { membersMax: groupLimits.members, largeAbove: limits.largeGroupAbove }
-    const fields = { ...routing, ...payload, ...sizes, keysMax: limits.idempotencyKeys, caller }
+    const fields = {
+      ...routing,
+      ...payload,
+      ...sizes,
+      keysMax: changeKeysMax(this.#term, payload),
+      caller
+    }
     const isProposed = proposals.propose(groupCommands.attributedGroupChange, fields, result => {
       this.#end(session, unapplied)
       const changed = !isCommandError(result) && result.changed

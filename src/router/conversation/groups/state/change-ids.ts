@@ -5,10 +5,13 @@ import type { RouterState } from '#conversation/router-state.ts'
 import type { AppliedEntry } from '#kernel/state/commands/command.ts'
 import type { RowReader } from '#kernel/state/rows/row-table.ts'
 import { keyWindow } from '#kernel/state/sessions/dedup.ts'
+import { keyHolder } from '#kernel/state/sessions/kept-keys.ts'
 import type { SessionRow } from '#kernel/state/sessions/sessions.ts'
 
 type Tables = Pick<RouterState, 'dedup' | 'keptKeys'>
-type Change = Pick<PayloadOf<'GROUP_CHANGE'>, 'uid' | 'id' | 'digest'>
+type Change = Pick<PayloadOf<'GROUP_CHANGE'>, 'uid' | 'id' | 'digest'> & {
+  readonly keysMax?: number
+}
 
 /**
  * The offset added to change ids in `KeptKeys`. It gives all ids the same number of digits, and
@@ -25,19 +28,21 @@ export class ChangeIds {
   readonly #rows: RowReader
   readonly #group: SessionRow
   readonly #change: Change
+  readonly #holder: string
 
   constructor(tables: Tables, rows: RowReader, group: SessionRow, change: Change) {
     this.#tables = tables
     this.#rows = rows
     this.#group = group
     this.#change = change
+    this.#holder = keyHolder(change.uid, change.keysMax)
   }
 
   /** The msgid that an earlier attempt returned; 0 if the change is new. */
   find(): number | 'MESSAGE_ID_REUSED' {
     const { dedup, keptKeys } = this.#tables
-    const { uid, id, digest } = this.#change
-    const kept = keptKeys.get(this.#rows, this.#group, uid, keptIdBase + id)
+    const { id, digest } = this.#change
+    const kept = keptKeys.get(this.#rows, this.#group, this.#holder, keptIdBase + id)
     if (kept)
       return digest === undefined || digest === kept.digest ? kept.msgid : 'MESSAGE_ID_REUSED'
     const recent = this.#recent()
@@ -49,23 +54,24 @@ export class ChangeIds {
   }
 
   /** Whether the change has an idempotency key, and its sender has reached the key limit. */
-  isFull(keysMax = 0): boolean {
-    const { uid, digest } = this.#change
+  isFull(): boolean {
+    const { digest, keysMax = 0 } = this.#change
     return (
-      digest !== undefined && this.#tables.keptKeys.count(this.#rows, this.#group, uid) >= keysMax
+      digest !== undefined &&
+      this.#tables.keptKeys.count(this.#rows, this.#group, this.#holder) >= keysMax
     )
   }
 
   /** Records the change after it has been applied. */
   add({ rows, wallMs: atMs }: AppliedEntry): void {
     const { dedup, keptKeys } = this.#tables
-    const { uid, id, digest } = this.#change
+    const { id, digest } = this.#change
     const msgid = this.#group.latest
     const recent = this.#recent()
     dedup.add(recent, this.#recentId(), msgid, keyWindow)
     dedup.save(recent)
     if (digest === undefined) return
-    keptKeys.add(rows, this.#group, uid, { id: keptIdBase + id, msgid, atMs, digest })
+    keptKeys.add(rows, this.#group, this.#holder, { id: keptIdBase + id, msgid, atMs, digest })
   }
 
   /**

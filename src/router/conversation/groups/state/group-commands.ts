@@ -310,7 +310,7 @@ function changeGroup(
   const request = { ...fields, wallMs }
   const event = decide(at, request)
   if (typeof event === 'string') return commandError(event)
-  if (ids.isFull(fields.keysMax)) return commandError('TOO_MANY_KEYS')
+  if (ids.isFull()) return commandError('TOO_MANY_KEYS')
   if (event !== undefined && groups.info(rows, row).isLarge) {
     beginEra(state, entry, row, targetSets)
     if (isBeingRestated(at)) return commandError(retryLater)

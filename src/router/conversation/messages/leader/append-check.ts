@@ -3,11 +3,13 @@ import { ByteWriter } from '@ringset/base/encoding'
 import { firstKeyId, isBreak, isGroup } from '@ringset/protocol'
 import { isRecalled } from '@ringset/protocol/content'
 import { isAmendment, type Message, messageKinds, type PayloadOf } from '@ringset/protocol/packets'
+import { featureLevels, hasLevel } from '@ringset/routing-table'
 import { isTooSoon } from '#conversation/groups/state/group-rules.ts'
 import type { Host } from '#conversation/host.ts'
 import { contentRefusal } from '#conversation/threads/state/thread-rules.ts'
 import type { SessionRoute } from '#kernel/leader/session-routes.ts'
 import type { ArchivedTarget } from '#kernel/state/commands/append-layout.ts'
+import { keyHolder, retryIdsMax } from '#kernel/state/sessions/kept-keys.ts'
 import { readMessage } from '#kernel/state/sessions/timelines.ts'
 import { reviewAmendment } from '../state/amendment-rules.ts'
 import { rulesOf } from '../state/session-rules.ts'
@@ -41,9 +43,20 @@ export function hasDeactivated({ machine, rows }: Host, uids: readonly string[])
   return uids.some(uid => machine.records.deactivated.includes(rows, uid))
 }
 
-/** Whether a message's id belongs in `KeptKeys`. */
-export function keepsKey({ hasKey, clientMsgId }: Sent): boolean {
-  return hasKey === true && clientMsgId >= firstKeyId
+/** The `keysMax` of a command whose id is a retry id; undefined if the cluster keeps none yet. */
+function retryIdLimit({ env }: Host): number | undefined {
+  return hasLevel(env.table().table, featureLevels.retryIds) ? retryIdsMax : undefined
+}
+
+/** The most ids that the sender may have in `KeptKeys`; undefined if this one is not kept. */
+export function keysMaxOf(host: Host, { hasKey, clientMsgId }: Sent): number | undefined {
+  if (hasKey === undefined || clientMsgId < firstKeyId) return undefined
+  return hasKey ? host.limits.idempotencyKeys : retryIdLimit(host)
+}
+
+/** Like `keysMaxOf`, for the change of a group. */
+export function changeKeysMax(host: Host, { digest }: PayloadOf<'GROUP_CHANGE'>): number {
+  return (digest === 0 ? retryIdLimit(host) : undefined) ?? host.limits.idempotencyKeys
 }
 
 /** Dry-runs the `append` command for a user's message, skipping the ordering check. */
@@ -57,9 +70,10 @@ export function checkAppend(
   const { machine, rows, env } = host
   const { session, uid, clientMsgId, header } = sent
   const row = machine.sessions.get(rows, route.slot, session)
+  const keysMax = keysMaxOf(host, sent)
   const earlier =
     machine.dedup.find(machine.dedup.get(rows, row, senderOf(sent)), clientMsgId) ??
-    (keepsKey(sent) ? machine.keptKeys.find(rows, row, uid, clientMsgId) : undefined)
+    (keysMax ? machine.keptKeys.find(rows, row, keyHolder(uid, keysMax), clientMsgId) : undefined)
   if (earlier === 'expired') return 'DUPLICATE_EXPIRED'
   if (earlier !== undefined) return retry(earlier, readMessage(rows, row, earlier), sent)
 

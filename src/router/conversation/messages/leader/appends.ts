@@ -42,7 +42,7 @@ import {
 } from '#kernel/state/commands/append.ts'
 import type { ArchivedTarget } from '#kernel/state/commands/append-layout.ts'
 import { isCommandError } from '#kernel/state/commands/command.ts'
-import { blocksAtHome, hasDeactivated, keepsKey } from './append-check.ts'
+import { blocksAtHome, hasDeactivated, keysMaxOf } from './append-check.ts'
 import { withMarkedRecall } from './marked-recall.ts'
 import type { MessagePlans } from './message-plans.ts'
 import type { Quotas } from './quotas.ts'
@@ -225,7 +225,7 @@ export class Appends {
     const { storage, tenantQuota } = this.#term
     const isFull = !isFree && storage.isExceeded(payload.header?.onBehalfOf ?? payload.uid, length)
     const ofTenant = isFull || isRecall ? undefined : tenantQuota.refusal(route.slot, length)
-    const { editWindowMs, idempotencyKeys } = this.#term.limits
+    const { editWindowMs } = this.#term.limits
     const isToDeactivated = !isFree && hasDeactivated(this.#term, route.members)
     const permissions = {
       isBackEnd: isExempt,
@@ -234,7 +234,7 @@ export class Appends {
       isToDeactivated,
       statesLifetime: true,
       editWindowMs,
-      keysMax: keepsKey(payload) ? idempotencyKeys : undefined,
+      keysMax: keysMaxOf(this.#term, payload),
       archived
     }
     const header = withheld ? { ...(payload.header ?? plainHeader), withheld } : payload.header

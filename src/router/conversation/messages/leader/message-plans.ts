@@ -8,7 +8,8 @@ import type { SessionRoute } from '#kernel/leader/session-routes.ts'
 import type { PlannedMessage } from '#kernel/state/commands/command.ts'
 import { planMessage } from '#kernel/state/commands/message-rows.ts'
 import { backEndSender } from '#kernel/state/sessions/dedup.ts'
-import { blocksAtHome, hasDeactivated, senderOf } from './append-check.ts'
+import { keyHolder } from '#kernel/state/sessions/kept-keys.ts'
+import { blocksAtHome, hasDeactivated, keysMaxOf, senderOf } from './append-check.ts'
 
 /**
  * The largest group whose members are prefetched. Members of larger groups are looked up over
@@ -38,7 +39,7 @@ export class MessagePlans {
   /** Prefetches the rows for a message whose home is this set. */
   readFor(from: EndpointId, payload: PayloadOf<'APPEND'>, route: SessionRoute): Readiness {
     const { env, machine, replica } = this.#term
-    const isPlain = payload.header === undefined && !payload.hasKey
+    const isPlain = payload.header === undefined && payload.hasKey === undefined
     if (isPlain && machine.sessions.isWarm(payload.session)) return ready
     const reads = replica.readAhead(this.#ofAppend(from, payload, route))
     if (!reads.isReady) env.metrics.count('router_uncached_messages_total')
@@ -60,9 +61,10 @@ export class MessagePlans {
     const stored = this.ofMessage(message, route)
     return attempt => {
       stored(attempt)
-      if (payload.hasKey) {
+      if (payload.hasKey !== undefined) {
+        const holder = keyHolder(uid, keysMaxOf(this.#term, payload))
         attempt(() =>
-          this.#term.machine.keptKeys.find(this.#term.rows, message, uid, payload.clientMsgId)
+          this.#term.machine.keptKeys.find(this.#term.rows, message, holder, payload.clientMsgId)
         )
       }
       if (isGroup(session))

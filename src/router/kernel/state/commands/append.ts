@@ -46,6 +46,7 @@ import type { Rows } from '@ringset/raft'
 import { featureLevels } from '@ringset/routing-table'
 import type { KernelState } from '../kernel-state.ts'
 import type { EarlierAttempt } from '../sessions/dedup.ts'
+import { keyHolder } from '../sessions/kept-keys.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
 import { advanceStream, orderRefusal } from '../sessions/streams.ts'
 import {
@@ -132,9 +133,11 @@ export const appendKeyed: Handler<KernelState> = {
   },
   plan(planning, reader, data) {
     const { state, rows, attempt } = planning
-    keyedFields.read(reader)
+    const { keysMax } = keyedFields.read(reader)
     const sent = readAppend(reader, data)
-    attempt(() => state.keptKeys.find(rows, sent, uidOf(sent), sent.clientMsgId))
+    attempt(() =>
+      state.keptKeys.find(rows, sent, keyHolder(uidOf(sent), keysMax), sent.clientMsgId)
+    )
     planAppend(planning, sent)
   }
 }
@@ -234,9 +237,10 @@ function executeAppend(
   // Duplicates, and the sender's order.
   const { 0: sender, 1: streamOwner } = sendersOf(sent)
   const seen = dedup.get(rows, row, sender)
+  const holder = keysMax > 0 ? keyHolder(uidOf(sent), keysMax) : ''
   const earlier: EarlierAttempt =
     dedup.find(seen, clientMsgId) ??
-    (keysMax > 0 ? keptKeys.find(rows, row, uidOf(sent), clientMsgId) : undefined)
+    (keysMax > 0 ? keptKeys.find(rows, row, holder, clientMsgId) : undefined)
   if (earlier === 'expired') return commandError('DUPLICATE_EXPIRED')
   const streams = streamOwner === sender || !order ? seen : dedup.get(rows, row, streamOwner)
   const outOfTurn = order === undefined ? undefined : orderRefusal(streams, order, wallMs)
@@ -255,7 +259,7 @@ function executeAppend(
   if (refusal !== undefined) return commandError(refusal)
   const verdict = rules.review(entry, row, sent, archived)
   if (typeof verdict === 'string') return commandError(verdict)
-  const hasAllKeys = keysMax > 0 && keptKeys.count(rows, row, uidOf(sent)) >= keysMax
+  const hasAllKeys = keysMax > 0 && keptKeys.count(rows, row, holder) >= keysMax
   if (hasAllKeys && kind !== messageKinds.recall) return commandError('TOO_MANY_KEYS')
   const takeClaims = rules.claim(entry, row, sent)
   if (typeof takeClaims === 'string') return commandError(takeClaims)
@@ -276,7 +280,7 @@ function executeAppend(
   // What a retry and the sender's next message will be checked against.
   dedup.add(seen, clientMsgId, msgid, order?.window ?? defaultWindow)
   if (keysMax > 0 && !hasAllKeys) {
-    keptKeys.add(rows, row, uidOf(sent), { id: clientMsgId, msgid, atMs: wallMs })
+    keptKeys.add(rows, row, holder, { id: clientMsgId, msgid, atMs: wallMs })
   }
   if (order !== undefined) advanceStream(streams, order, wallMs)
   dedup.save(seen)

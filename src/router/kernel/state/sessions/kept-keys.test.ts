@@ -1,4 +1,4 @@
-import { firstKeyId, parseSession } from '@ringset/protocol'
+import { firstKeyId, parseSession, retryIdMs } from '@ringset/protocol'
 import { blankChange } from '@ringset/protocol/packets'
 import { UserWorld } from '@ringset/test/support/user-world.ts'
 import { expect, it } from 'vitest'
@@ -92,6 +92,26 @@ it('stores no more rows for generated ids', () => {
   expect(rowsOf('s1')).toEqual([])
 })
 
+/** Lets minutes pass in few steps. */
+function passRoughly(world: UserWorld, ms: number): void {
+  for (let passedMs = 0; passedMs < ms; passedMs += 500) {
+    for (const { env } of world.nodes.values()) env.now += 490
+    world.pass(10)
+  }
+}
+
+it('keeps retry ids for minutes, apart from the quota of keys', () => {
+  const { world, send, sendAll, rowsOf, moveTo } = setUp({ idempotencyKeys: 1 })
+  expect(sendAll(batch, { hasKey: false })).toEqual(batch)
+  expect([send(1_000), send(1_001)]).toEqual([batch.length + 1, 'TOO_MANY_KEYS'])
+  moveTo('s2')
+  passRoughly(world, retryIdMs - 30_000)
+  expect(sendAll(batch, { hasKey: false })).toEqual(batch)
+  passRoughly(world, 150_000)
+  expect(rowsOf('s2')).toHaveLength(2)
+  expect(send(1_001)).toBe('TOO_MANY_KEYS')
+})
+
 function setUpGroup(...options: Parameters<typeof setUp>) {
   const { world, ann, bob } = setUp(...options)
   const change = (action: 'create' | 'add' | 'remove', id: number, digest?: number) => {
@@ -126,4 +146,12 @@ it('never reports a different group change under a used key as done', () => {
   world.pass(15_000)
   expect(change('add', 1, 7)).toBe(1)
   expect(isMember()).toBe(false)
+})
+
+it('keeps the retry ids of group changes apart from the quota of keys', () => {
+  const { change, isMember } = setUpGroup({ idempotencyKeys: 1 })
+  for (const id of batch) expect(change(id % 2 ? 'add' : 'remove', id, 0)).toBeTypeOf('number')
+  change('add', 1, 0)
+  expect(isMember()).toBe(false)
+  expect(change('add', 2_000, 7)).toBeTypeOf('number')
 })

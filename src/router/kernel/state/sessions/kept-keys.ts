@@ -10,6 +10,9 @@
  * An index orders the set's buckets by their oldest key, so `keyExpiry` visits only those that are
  * due. Buckets move with their slot, and the index is updated to match.
  *
+ * A sender's *retry ids* form a second tree, with an index of its own. They expire after minutes,
+ * and have no quota.
+ *
  * Invariants:
  * - Only `expire` removes a key. Retention, recalls and other keys never do.
  * - A bucket has exactly one index row while it has keys.
@@ -56,14 +59,26 @@ const indexRows = {
 } as const
 const indexPrefix = `${groupPrefix}/${indexRows.name}/`
 
+/** In a command, this value of `keysMax` says that the id is a retry id. */
+export const retryIdsMax = 2 ** 32
+/** No uid contains it. */
+const retryMark = '\0'
+
+/** The name of the tree that has an id of this sender. */
+export const keyHolder = (uid: string, keysMax: number | undefined): string =>
+  keysMax === retryIdsMax ? uid + retryMark : uid
+
+export type KeyKind = 'key' | 'retryId'
+
 /** The index rows of buckets whose oldest key is from before `atMs` sort below this key. */
-export const keyIndexAt = (atMs: number): string => `${indexPrefix}${sortable(atMs)}/`
+export const keyIndexAt = (kind: KeyKind, atMs: number): string =>
+  `${indexPrefix}${kind === 'key' ? '' : '~'}${sortable(atMs)}/`
 
 /** The id of the bucket that an index row refers to. */
 export const bucketOfIndex = (key: string): string =>
   key.slice(key.indexOf('/', indexPrefix.length) + 1)
 
-/** See the top of this file. The id of a bucket is `<session>/<escaped uid>/<path>`. */
+/** See the top of this file. The id of a bucket is `<session>/<escaped holder>/<path>`. */
 export class KeptKeys {
   readonly #buckets: SlotTable<Row & Bucket>
 
@@ -83,17 +98,17 @@ export class KeptKeys {
   }
 
   /** The number of keys that a sender has in a session. */
-  count(rows: RowReader, at: SessionRef, uid: string): number {
-    return this.#buckets.ofSlot(rows, at.slot, rootOf(at, uid)).count
+  count(rows: RowReader, at: SessionRef, holder: string): number {
+    return this.#buckets.ofSlot(rows, at.slot, rootOf(at, holder)).count
   }
 
   /** The msgid of the message with this key; undefined if the key is unknown. */
-  find(rows: RowReader, at: SessionRef, uid: string, id: number): number | undefined {
-    return this.get(rows, at, uid, id)?.msgid
+  find(rows: RowReader, at: SessionRef, holder: string, id: number): number | undefined {
+    return this.get(rows, at, holder, id)?.msgid
   }
 
-  get(rows: RowReader, at: SessionRef, uid: string, id: number): KeptKey | undefined {
-    const rootId = rootOf(at, uid)
+  get(rows: RowReader, at: SessionRef, holder: string, id: number): KeptKey | undefined {
+    const rootId = rootOf(at, holder)
     const { depth } = this.#buckets.ofSlot(rows, at.slot, rootId)
     for (let level = 0; level <= depth; level++) {
       const { keys } = this.#buckets.ofSlot(rows, at.slot, rootId + pathOf(id, level))
@@ -104,8 +119,8 @@ export class KeptKeys {
   }
 
   /** Adds a key, which must not be present yet. */
-  add(rows: Rows, at: SessionRef, uid: string, key: KeptKey): void {
-    const rootId = rootOf(at, uid)
+  add(rows: Rows, at: SessionRef, holder: string, key: KeptKey): void {
+    const rootId = rootOf(at, holder)
     const root = this.#buckets.ofSlot(rows, at.slot, rootId)
     let level = 0
     let bucket = root
@@ -134,7 +149,8 @@ export class KeptKeys {
   }
 }
 
-const rootOf = ({ session }: SessionRef, uid: string): string => `${session}/${escapeUid(uid)}/`
+const rootOf = ({ session }: SessionRef, holder: string): string =>
+  `${session}/${escapeUid(holder)}/`
 
 const pathOf = (id: number, level: number): string =>
   level === 0 ? '' : id.toString(16).slice(-level)
@@ -145,6 +161,7 @@ function oldestIn(stored: Buffer | undefined): KeptKey | undefined {
 
 /** Moves the index row of a bucket whose oldest key has changed. */
 function reindex(rows: Rows, bucketId: string, before?: KeptKey, after?: KeptKey): void {
-  if (before) rows.delete(keyIndexAt(before.atMs) + bucketId)
-  if (after) rows.put(keyIndexAt(after.atMs) + bucketId, Buffer.of(indexRows.version))
+  const kind = bucketId.includes(retryMark) ? 'retryId' : 'key'
+  if (before) rows.delete(keyIndexAt(kind, before.atMs) + bucketId)
+  if (after) rows.put(keyIndexAt(kind, after.atMs) + bucketId, Buffer.of(indexRows.version))
 }

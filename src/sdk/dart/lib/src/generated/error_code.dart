@@ -117,7 +117,8 @@ extension type const ErrorCode(String name) {
   /// The message id or idempotency key has already been used with different content.
   static const messageIdReused = ErrorCode('MESSAGE_ID_REUSED');
 
-  /// The sender has reached the limit of unexpired idempotency keys in this conversation.
+  /// The sender has reached the limit of unexpired idempotency keys in this conversation, or for
+  /// other changes.
   static const tooManyKeys = ErrorCode('TOO_MANY_KEYS');
 
   /// The message arrived before its predecessor was stored, or a newer connection from the same
@@ -698,6 +699,10 @@ extension type const ErrorCode(String name) {
 
   /// A call with this Idempotency-Key is still in progress.
   static const idempotencyKeyInUse = ErrorCode('IDEMPOTENCY_KEY_IN_USE');
+
+  /// An earlier call with this Idempotency-Key may have taken effect, but its response is not
+  /// stored.
+  static const callInterrupted = ErrorCode('CALL_INTERRUPTED');
 
   /// The wait was interrupted by another call from this device, by the device limit, or by an
   /// operator.
