@@ -31,7 +31,6 @@ import {
   type Packet,
   type PayloadOf,
   packet,
-  plainHeader,
   type RequestRouted,
   type RequestWith,
   requestsWith,
@@ -229,13 +228,7 @@ export class Logic implements Role {
     // A scheduled message has a permit. Its size was checked when it was scheduled.
     if (body.length > this.#options.bodyLimitBytes && !message.header?.permit)
       throw new RingsetError('BODY_TOO_LARGE')
-    checkMessage(message)
-    const { notice, rewritten, previewOf, onBehalfOf, permit } = message.header ?? plainHeader
-    if (notice || rewritten) throw new RingsetError('UNSUPPORTED_MESSAGE')
-    // Only the server's own services may set these fields. With them, a device could change text
-    // without marking it as edited, or use the quota of another user.
-    if ((previewOf ?? onBehalfOf ?? permit) && !isFrom(from, 'control'))
-      throw new RingsetError('FORBIDDEN')
+    checkMessage(message, isFrom(from, 'control') ? 'service' : 'user')
     return routingKey
   }
 

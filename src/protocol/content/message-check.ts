@@ -3,7 +3,15 @@ import { platformBytes } from '@ringset/base/encoding'
 import { isFileId } from '../files.ts'
 import { conversationLimits } from '../packets/conversation-layouts.ts'
 import type { Message } from '../packets/layouts.ts'
-import { isAmendment, messageKinds } from '../packets/message-header.ts'
+import {
+  fieldsIn,
+  type HeaderSetter,
+  headerRules,
+  headerSetters,
+  isAmendment,
+  type MessageHeader,
+  messageKinds
+} from '../packets/message-header.ts'
 import { checkUid } from '../session.ts'
 
 /**
@@ -26,38 +34,42 @@ export function checkContent(type: number, body: Buffer): void {
   }
 }
 
+/** Applies the declared rules of each field: who may set it, and on which kind of message. */
+function checkFields(header: MessageHeader, sender: HeaderSetter): void {
+  const { kind } = header
+  for (const name of fieldsIn(header)) {
+    const { setBy, on } = headerRules[name]
+    if (headerSetters.indexOf(setBy) > headerSetters.indexOf(sender)) {
+      throw new RingsetError(setBy === 'service' ? 'FORBIDDEN' : 'UNSUPPORTED_MESSAGE')
+    }
+    if (on !== 'any' && kind !== messageKinds[on]) {
+      throw new RingsetError('BAD_PACKET', `only a message of the kind ${on} can have ${name}`)
+    }
+  }
+}
+
 /**
- * Checks a message that a user or a back end sends. Throws UNSUPPORTED_MESSAGE for a kind or a
- * field that only routers or later releases create, BAD_UID for an invalid mention, and BAD_PACKET
- * for content that does not fit its kind.
+ * Checks a message in a request. Throws UNSUPPORTED_MESSAGE or FORBIDDEN for a kind or a field that
+ * this sender cannot create, BAD_UID for an invalid mention, and BAD_PACKET for content that does
+ * not fit its kind.
  */
-export function checkMessage(message: Pick<Message, 'type' | 'header' | 'body'>): void {
+export function checkMessage(
+  message: Pick<Message, 'type' | 'header' | 'body'>,
+  sender: Exclude<HeaderSetter, 'router'>
+): void {
   const { type, header, body } = message
   checkContent(type, body)
   if (header === undefined) return
-  const { kind, target, mentions, withheld, status, late, unknownFields } = header
+  const { kind, target, mentions } = header
   const isKnown = kind === messageKinds.content || isAmendment(kind)
-  const isOfRouter =
-    withheld || status || late || header.replies || header.indexed || header.thread?.author
-  if (
-    !isKnown ||
-    isOfRouter ||
-    header.importedAtMs ||
-    header.lifetimeMs ||
-    unknownFields !== undefined
-  ) {
+  if (!isKnown || header.thread?.author || header.unknownFields !== undefined) {
     throw new RingsetError('UNSUPPORTED_MESSAGE', undefined, { kind })
   }
+  checkFields(header, sender)
   if (isAmendment(kind) !== target > 0) {
     throw new RingsetError(
       'BAD_PACKET',
       'an amendment must have a target, and a content message must not'
-    )
-  }
-  if ((header.notice || header.thread || header.mentionsAll) && kind !== messageKinds.content) {
-    throw new RingsetError(
-      'BAD_PACKET',
-      'only a content message can be a notice or a reply, or mention @all'
     )
   }
   if (header.uncounted && (!header.notice || header.thread))
@@ -65,21 +77,10 @@ export function checkMessage(message: Pick<Message, 'type' | 'header' | 'body'>)
       'BAD_PACKET',
       'only a notice in the main timeline can be excluded from unread counts'
     )
-  if ((header.deferred || header.permit) && kind !== messageKinds.content)
-    throw new RingsetError('BAD_PACKET', 'only a content message can be deferred or carry a permit')
   if (header.reminder && (!header.notice || header.thread || header.uncounted))
     throw new RingsetError('BAD_PACKET', 'a reminder must be a notice that counts as unread')
-  if (header.previewOf && kind !== messageKinds.edit)
-    throw new RingsetError('BAD_PACKET', 'only an edit can add a preview')
-  if (
-    header.files !== undefined &&
-    (kind !== messageKinds.content || !header.files.every(isFileId))
-  ) {
-    throw new RingsetError(
-      'BAD_PACKET',
-      'only a content message can have attachments, and each file id must be 32 hex digits'
-    )
-  }
+  if (header.files?.every(isFileId) === false)
+    throw new RingsetError('BAD_PACKET', 'each file id must be 32 hex digits')
   if (header.onBehalfOf !== undefined) checkUid(header.onBehalfOf)
   for (const uid of mentions) checkUid(uid)
   if (kind === messageKinds.content || kind === messageKinds.edit) return

@@ -145,6 +145,7 @@ export {
   noticesPerPacket
 } from '../packets/lock-out-kinds.ts'
 export {
+  asFirstAttempt,
   editTimeOf,
   headerLimits,
   isAmendment,

@@ -140,31 +140,87 @@ export interface MessageHeader {
 /** Default values for omitted header fields. */
 export const plainHeader: MessageHeader = { ordinalOffset: 0, kind: 0, target: 0, mentions: [] }
 
-/** The fields after the first four. A decoded header omits those that have default values. */
-const rareFields = {
-  withheld: bool(),
-  status: optional(messageStatus),
-  notice: bool(),
-  rewritten: bool(),
-  files: list(text(fileLimits.idBytes), 2 * fileLimits.filesPerMessage),
-  late: optional(list(uint(), headerLimits.edits)),
-  thread: optional(threadLink),
-  replies: optional(replySummary),
-  mentionsAll: bool(),
-  indexed: bool(),
-  importedAtMs: optional(uint()),
-  previewOf: optional(record({ asOf: uint(), editedAtMs: uint() })),
-  onBehalfOf: optional(text(64)),
-  uncounted: bool(),
-  deferred: bool(),
-  permit: optional(id48()),
-  reminder: bool(),
-  lifetimeMs: optional(uint())
+/**
+ * Who may set a field in a request. Each may also set the fields of those before it.
+ * - `user`: any client.
+ * - `service`: a service of the cluster that acts for a user. With these fields, a device could
+ *   change a text without marking it as edited, or use the quota of another user.
+ * - `backEnd`: a trusted sender that reaches the routers directly.
+ * - `router`: nobody. Only the stored message has the field.
+ */
+export const headerSetters = ['user', 'service', 'backEnd', 'router'] as const
+export type HeaderSetter = (typeof headerSetters)[number]
+
+type RareName = Exclude<
+  keyof MessageHeader,
+  'ordinalOffset' | 'kind' | 'target' | 'mentions' | 'unknownFields'
+>
+
+interface HeaderRule {
+  readonly codec: Field<unknown>
+  readonly setBy: HeaderSetter
+  /** The kind of message that may have it in a request. */
+  readonly on: 'content' | 'edit' | 'any'
+  /** False if a retry may differ in it, or if the home set changes it. */
+  readonly isCompared: boolean
 }
-const rareNames = Object.keys(rareFields) as (keyof typeof rareFields)[]
+
+/**
+ * The fields after the first four, in the order of their encoding: append new ones. A decoded
+ * header omits those that have default values.
+ */
+export const headerRules: { readonly [Name in RareName]-?: HeaderRule } = {
+  withheld: { codec: bool(), setBy: 'router', on: 'any', isCompared: false },
+  status: { codec: optional(messageStatus), setBy: 'router', on: 'any', isCompared: true },
+  notice: { codec: bool(), setBy: 'backEnd', on: 'content', isCompared: true },
+  rewritten: { codec: bool(), setBy: 'backEnd', on: 'any', isCompared: true },
+  files: {
+    codec: list(text(fileLimits.idBytes), 2 * fileLimits.filesPerMessage),
+    setBy: 'user',
+    on: 'content',
+    isCompared: true
+  },
+  late: {
+    codec: optional(list(uint(), headerLimits.edits)),
+    setBy: 'router',
+    on: 'any',
+    isCompared: false
+  },
+  thread: { codec: optional(threadLink), setBy: 'user', on: 'content', isCompared: false },
+  replies: { codec: optional(replySummary), setBy: 'router', on: 'any', isCompared: true },
+  mentionsAll: { codec: bool(), setBy: 'user', on: 'content', isCompared: true },
+  indexed: { codec: bool(), setBy: 'router', on: 'any', isCompared: false },
+  importedAtMs: { codec: optional(uint()), setBy: 'router', on: 'any', isCompared: true },
+  previewOf: {
+    codec: optional(record({ asOf: uint(), editedAtMs: uint() })),
+    setBy: 'service',
+    on: 'edit',
+    isCompared: true
+  },
+  onBehalfOf: { codec: optional(text(64)), setBy: 'service', on: 'any', isCompared: true },
+  uncounted: { codec: bool(), setBy: 'backEnd', on: 'content', isCompared: true },
+  deferred: { codec: bool(), setBy: 'user', on: 'content', isCompared: false },
+  permit: { codec: optional(id48()), setBy: 'service', on: 'content', isCompared: true },
+  reminder: { codec: bool(), setBy: 'backEnd', on: 'content', isCompared: true },
+  lifetimeMs: { codec: optional(uint()), setBy: 'router', on: 'any', isCompared: false }
+}
+const rareNames = Object.keys(headerRules) as RareName[]
+const rareFields = Object.fromEntries(
+  rareNames.map(name => [name, headerRules[name].codec])
+) as Record<RareName, Field<unknown>>
+const uncompared = rareNames.filter(name => !headerRules[name].isCompared)
 
 const isSet = (name: string, value: unknown): boolean =>
   Boolean(name === 'files' ? (value as string[] | undefined)?.length : value)
+
+/** The names of the fields after the first four that a header has. */
+export const fieldsIn = (header: MessageHeader): RareName[] =>
+  rareNames.filter(name => isSet(name, header[name]))
+
+/** A retry's header, with the values of the first attempt wherever the two may differ. */
+export function asFirstAttempt(retry: MessageHeader, first: MessageHeader): MessageHeader {
+  return { ...retry, ...Object.fromEntries(uncompared.map(name => [name, first[name]])) }
+}
 
 /**
  * Encodes a header as a length followed by its fields. Trailing fields with default values are

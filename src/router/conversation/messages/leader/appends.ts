@@ -105,7 +105,7 @@ export class Appends {
       throw new RingsetError('BODY_TOO_LARGE')
     // Validate the message here too, because logic clients send requests directly, bypassing the
     // logic's checks.
-    checkMessage(payload)
+    checkMessage(payload, 'backEnd')
     checkGroupFields(payload)
     if (payload.header?.reminder && payload.session !== p2pSession(payload.uid, payload.uid))
       throw new RingsetError('BAD_PACKET', "a reminder must be sent to the user's own notes")

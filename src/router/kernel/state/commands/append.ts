@@ -34,6 +34,7 @@ import {
 } from '@ringset/protocol'
 import { decodeMessage, encodeMessage, isRecalled } from '@ringset/protocol/content'
 import {
+  asFirstAttempt,
   type Message,
   type MessageHeader,
   messageKinds,
@@ -345,15 +346,13 @@ function duplicateResult(
   // based on what it knows about the target at that time.
   const isRecall = again.header?.kind === messageKinds.recall
   const notice = (isRecall ? first : again).header?.notice
-  // Ignore `deferred` too. A client sets it once a message has been delayed, which may happen after
-  // the first attempt.
-  const header = { ...(again.header ?? plainHeader), notice, deferred: first.header?.deferred }
+  const header = asFirstAttempt(
+    { ...(again.header ?? plainHeader), notice },
+    first.header ?? plainHeader
+  )
   // Ignore the device id, because another of the user's devices may retry with the same idempotency
   // key.
-  const repeated = withHomeFields(
-    { ...again, header, deviceId: first.deviceId },
-    first.header ?? {}
-  )
+  const repeated = { ...again, header, deviceId: first.deviceId }
   const isErased = isRecalled(first) || first.header?.kind === messageKinds.hidden
   const isComparable = !isErased && first.header?.rewritten !== true
   if (isComparable && !encodeMessage(repeated).equals(kept))
