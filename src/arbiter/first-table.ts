@@ -70,6 +70,7 @@ export function firstTable(
     clusterId,
     epoch: 1,
     level: highestLevel,
+    firstLevel: highestLevel,
     slotCount,
     runs,
     pins: [],

@@ -11,7 +11,7 @@ const file = loadConfig('cluster-configs/single.yaml')
 const listOf = (values: object) =>
   Object.entries(values).map(([name, value]) => ({ name, json: JSON.stringify(value) }))
 
-function startNode() {
+function startNode(fields = {}) {
   const settings = new LiveSettings(file)
   const metrics = createMetrics()
   const keeper = createTableKeeper({ onConflict() {} })
@@ -19,7 +19,9 @@ function startNode() {
   let version = 0
   const publish = (values: object): void => {
     const next = { version: ++version, values: listOf(values) }
-    keeper.adopt(encodeTable({ ...twoSetTable().table!, epoch: version, settings: next }))
+    keeper.adopt(
+      encodeTable({ ...twoSetTable().table!, ...fields, epoch: version, settings: next })
+    )
   }
   return { settings, metrics, publish }
 }
@@ -38,6 +40,19 @@ describe('live settings', () => {
     expect(file.limits.bodyBytes).toBe(65_536)
     publish({})
     expect(options.bytes).toBe(65_536)
+  })
+
+  it.each([
+    [undefined, false],
+    [12, true]
+  ])('isolate the tenants by default if the first level was %s: %s', (firstLevel, isolates) => {
+    const { settings, publish } = startNode({ firstLevel })
+    publish({})
+    expect(settings.config.cluster.isolateTenants).toBe(isolates)
+    publish({ 'cluster.isolateTenants': !isolates })
+    expect(settings.config.cluster.isolateTenants).toBe(!isolates)
+    publish({})
+    expect(settings.config.cluster.isolateTenants).toBe(isolates)
   })
 
   it('ignore unknown fields, and stay as they are if a version is invalid here', () => {

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { type Log, type Metrics, reasonOf } from '@ringset/base'
 import { type ClusterConfig, settableFields, withOverrides } from '@ringset/control/config'
-import type { Settings, TableKeeper } from '@ringset/routing-table'
+import { noSettings, type Settings, type TableKeeper } from '@ringset/routing-table'
 
 type Fields = Record<string, unknown>
 
@@ -15,10 +15,12 @@ export class LiveSettings {
   readonly config: ClusterConfig
   readonly #listeners: (() => void)[] = []
   #version = 0
+  /** Whether the cluster began before 6.0.0, and so keeps the defaults of that time. */
+  #isOlder = false
 
   constructor(file: ClusterConfig) {
     this.file = file
-    this.config = structuredClone(file)
+    this.config = this.#resolved(structuredClone(file))
   }
 
   /** Applies the settings from the current routing table, and from every later table. */
@@ -26,10 +28,14 @@ export class LiveSettings {
     metrics.gauge('settings_version', 0)
     metrics.gauge('settings_refused_version', 0)
     const adopt = (): void => {
-      const settings = keeper.view().table?.settings
-      if (settings === undefined || settings.version === this.#version) return
+      const { table } = keeper.view()
+      if (table === undefined) return
+      const { settings = noSettings, firstLevel } = table
       const { version } = settings
+      const isOlder = firstLevel === undefined
+      if (version === this.#version && isOlder === this.#isOlder) return
       this.#version = version
+      this.#isOlder = isOlder
       const isApplied = this.#apply(settings, log)
       if (isApplied) metrics.gauge('settings_version', version)
       metrics.gauge('settings_refused_version', isApplied ? 0 : version)
@@ -64,11 +70,17 @@ export class LiveSettings {
       log.error('settings_refused', { version, reason: reasonOf(error) })
       return false
     }
-    update(this.config, next)
+    update(this.config, this.#resolved(next))
     for (const listener of this.#listeners) listener()
     const unknown = values.filter(value => !known.includes(value)).map(({ name }) => name)
-    log.info('settings_applied', { version, ...(unknown.length > 0 && { unknown }) })
+    if (version > 0)
+      log.info('settings_applied', { version, ...(unknown.length > 0 && { unknown }) })
     return true
+  }
+
+  #resolved(config: ClusterConfig): ClusterConfig {
+    if (config.cluster.isolateTenants !== 'auto') return config
+    return { ...config, cluster: { ...config.cluster, isolateTenants: !this.#isOlder } }
   }
 }
 

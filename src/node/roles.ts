@@ -461,7 +461,7 @@ class RoleBuilder implements NodeRoles {
           readBytesPerSecond: limits.readBytesPerSecondPerUser,
           bodyBytes: limits.bodyBytes,
           editWindowMs: limits.editWindowMs,
-          isolatesTenants: cluster.isolateTenants,
+          isolatesTenants: cluster.isolateTenants !== false,
           policy: policyOf(this.#parts.config)
         })),
         times: settings.derive(() => ({
@@ -645,7 +645,7 @@ function routerLimits(config: ClusterConfig) {
     joinsPerHour: config.limits.joinsPerHour,
     refusesUnknownUsers: refusesUnknownUsers(config),
     hasTeamPresence: config.directory.presence === 'team',
-    isolatesTenants: config.cluster.isolateTenants,
+    isolatesTenants: config.cluster.isolateTenants !== false,
     policy: policyOf(config),
     storedBytesPerUser: config.limits.storedBytesPerUser,
     retention: config.retention,

@@ -65,6 +65,8 @@ export const featureLevels = {
   opaqueUids: 12,
   /** A replica that cannot apply an entry asks the others, and a log entry marks a damaged row. */
   damageMarks: 12,
+  /** The routing table records the level at which its cluster began. */
+  firstLevel: 12,
   /** Routers keep the retry ids of server API clients for minutes, apart from idempotency keys. */
   retryIds: 12,
   /** A comparison records its replicas and disputes, and a leader can compare single key ranges. */

@@ -423,6 +423,7 @@ function write(table: RoutingTable, pool = new StringPool()): ByteWriter {
   if (table.level >= featureLevels.creations) {
     creationsField.write(writer, table.creations && [...table.creations])
   }
+  if (table.level >= featureLevels.firstLevel) writer.varint(table.firstLevel ?? 0)
   return writer
 }
 
@@ -457,6 +458,7 @@ function read(reader: ByteReader, pool: StringPool): RoutingTable {
   const leakedKeys = level >= featureLevels.leakedKeys ? leakedKeysField.read(reader) : undefined
   const olderNamespaces = level >= featureLevels.formerMembers ? namespacesField.read(reader) : []
   const creations = level >= featureLevels.creations ? creationsField.read(reader) : undefined
+  const firstLevel = level >= featureLevels.firstLevel ? reader.varint() : 0
   const moves = [...table.moves, ...further]
   return {
     ...table,
@@ -471,6 +473,7 @@ function read(reader: ByteReader, pool: StringPool): RoutingTable {
     ...(leakedKeys && { leakedKeys }),
     ...(olderNamespaces.length > 0 && { olderNamespaces }),
     ...(creations && { creations }),
+    ...(firstLevel > 0 && { firstLevel }),
     ...(cutoffs && { cutoffs }),
     ...(resumptions && { resumptions })
   }

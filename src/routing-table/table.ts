@@ -39,6 +39,11 @@ export interface RoutingTable {
    * feature-level.ts.
    */
   readonly level: number
+  /**
+   * The level of the cluster's first table; missing if that was before 6.0. A default that has
+   * changed applies only to the clusters that began afterwards.
+   */
+  readonly firstLevel?: number | undefined
   /** The number of original slots: a power of two that never changes. See also `splits`. */
   readonly slotCount: number
   /** The owners of all slots, run-length encoded: ascending and without gaps. */

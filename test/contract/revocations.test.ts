@@ -16,6 +16,7 @@ const tableFields: Record<keyof RoutingTable, boolean> = {
   clusterId: false,
   epoch: false,
   level: false,
+  firstLevel: false,
   slotCount: false,
   runs: false,
   pins: false,

@@ -99,7 +99,7 @@ describe('a valid file', () => {
       proxies: [],
       proxyProtocolFrom: [],
       relays: [],
-      isolateTenants: false,
+      isolateTenants: 'auto',
       faultControl: false
     })
     expect(config.nodes[0]?.host).toBe('127.0.0.1')

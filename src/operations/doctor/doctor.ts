@@ -47,7 +47,7 @@ import {
 } from './machine-checks.ts'
 import { isHere, ports } from './port-checks.ts'
 import { publicReach } from './public-checks.ts'
-import { secretFiles } from './security-checks.ts'
+import { secretFiles, tenantIsolation } from './security-checks.ts'
 import { inspectMachines, type RunScript } from './stopped-machines.ts'
 
 /** A feature's active probes. They are skipped while the cluster is failing. */
@@ -266,6 +266,7 @@ async function clusterFindings(
     const issued = await issuedTable(control, sample)
     return [
       ...examineCluster(sample, { ...around, issued, dueEpoch: first.table?.epoch }),
+      ...(await tenantIsolation(control, sample)),
       ...(await certificates(encryptedAddresses(sample))),
       ...(await publicReach(sample))
     ]

@@ -2,8 +2,9 @@ import { existsSync, statSync } from 'node:fs'
 import { RingsetError } from '@ringset/base'
 import { type DataFolder, readSecret } from '@ringset/control/config'
 import { expiry, type Finding, renewRemedy } from '@ringset/control/health'
+import type { ClusterControl, ClusterSample } from '@ringset/control/interface'
 import { loadCredential, Pki } from '@ringset/control/pki'
-import { fail, orOk, warn } from './finding.ts'
+import { fail, ok, orOk, warn } from './finding.ts'
 
 const copyRemedy =
   'copy it from another machine of the cluster, or from where `deploy pki init` ran'
@@ -37,4 +38,26 @@ export function secretFiles(folder: DataFolder): Finding[] {
     }
   })
   return orOk(found, 'secrets', isUsed ? 'valid, and readable only by their owner' : 'none yet')
+}
+
+/** Says whether the cluster's tenants are isolated. Nothing if it has none, or no node can tell. */
+export async function tenantIsolation(
+  control: ClusterControl,
+  { table, nodes }: ClusterSample
+): Promise<Finding[]> {
+  const node = nodes.find(({ status }) => status !== undefined)
+  if (node === undefined || !table?.tenants.length) return []
+  const answer = await control
+    .node(node.id)
+    .calls.getSettings({})
+    .catch(() => undefined)
+  const setting = answer?.settings.find(({ name }) => name === 'cluster.isolateTenants')
+  if (setting === undefined) return []
+  if (setting.json === 'true') return [ok('tenants', 'isolated from each other')]
+  const text =
+    'tenants are not isolated: users can write to other tenants, and join and read their open groups'
+  const isChosen = setting.overridden || setting.fileJson === 'false'
+  const remedy =
+    'run `ringset config set cluster.isolateTenants true`, or set it to false if this is intended'
+  return [isChosen ? ok('tenants', text) : warn('tenants', text, remedy)]
 }

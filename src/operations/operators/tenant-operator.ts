@@ -270,11 +270,9 @@ export class TenantOperator {
       const entries: { tenant?: string }[] = setting(name)
       return entries.some(({ tenant }) => tenant === id)
     })
-    const idleSettings = [
-      hasRetention && 'retention.tenants',
-      ...namingSettings,
-      isIsolated && next.tenants.length === 0 && 'cluster.isolateTenants'
-    ].filter(name => name !== false)
+    const idleSettings = [hasRetention && 'retention.tenants', ...namingSettings].filter(
+      name => name !== false
+    )
     const finds = { findsDividedGroups: joins && isIsolated, findsTakenHandles: leaves }
     const names = joins || leaves ? await this.#survey(prefix, finds) : undefined
     const hasNames = names !== undefined && names.users + names.groups + names.invited > 0

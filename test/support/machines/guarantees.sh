@@ -46,7 +46,6 @@ echo '== Configuration'
 tenants='s/^cluster:/&\n  tenants: [{ id: acme, prefix: acme-, slots: 8 }]/'
 edit "$tenants"
 refused '`cluster.tenants` cannot change after the first start' ringset deploy install
-refused 'has no tenants' ringset config set cluster.isolateTenants true
 refused 'no tenant acme' ringset config set retention.tenants '[{ tenant: acme, maxCount: 5 }]' --yes
 refused 'ringset deploy domain' ringset config set entry.publicUrl https://other.example.com
 undo

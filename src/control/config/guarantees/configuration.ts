@@ -134,12 +134,6 @@ function tenantIn(
 }
 
 const dependencies: readonly Dependency[] = [
-  {
-    field: 'cluster.isolateTenants',
-    isSerious: true,
-    missing: (_, tenants) =>
-      tenants.length === 0 && 'the cluster has no tenants; `ringset tenant add` adds one'
-  },
   { field: 'retention.quotas', isSerious: true, missing: tenantIn(it => it.retention.quotas) },
   { field: 'retention.tenants', isSerious: true, missing: tenantIn(it => it.retention.tenants) },
   { field: 'entry.rules', isSerious: true, missing: tenantIn(it => it.entry.rules) },

@@ -153,12 +153,6 @@ describe('the configuration', () => {
     ])
   })
 
-  it('isolates only the tenants that the cluster has, whatever its file says', () => {
-    const isolated = inCluster(`${tenants}\n  isolateTenants: true`)
-    expect(idleChanges(before, isolated, foundationOf(isolated))).toEqual([])
-    expect(idleChanges(before, isolated, foundationOf(before)).join()).toContain('has no tenants')
-  })
-
   it('refuses a new setting for a missing part, but not one that it had before', () => {
     const withHook = (fields: string) => configOf(text => `${text}hook: { ${fields} }\n`)
     expect(idleChanges(before, withHook('rooms: false'), undefined).join()).toContain('no hook')

@@ -15,6 +15,7 @@ import {
   settable,
   text,
   word,
+  yesNoOrAuto,
   yesOrNo
 } from './fields.ts'
 import { relay } from './relay-schema.ts'
@@ -90,9 +91,9 @@ export const cluster = z.strictObject({
       'More slots balance the load better, and make each move smaller. Fewer slots make the routing table smaller.'
   }),
   tenants: z.array(tenant).max(64).default([]),
-  isolateTenants: yesOrNo(false, {
+  isolateTenants: yesNoOrAuto({
     about:
-      'Whether users can reach only the users, groups and rooms of [their own tenant](../operate/sign-in.md#tenants). Users without a tenant count as one more tenant.',
+      'Whether users can reach only the users, groups and rooms of [their own tenant](../operate/sign-in.md#tenants). Users without a tenant count as one more tenant. `auto` is yes, except in a cluster that began before 6.0.0.',
     tradeOff: "Group and room names must then start with the tenant's prefix.",
     isSettable: true
   }),

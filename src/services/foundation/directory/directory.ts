@@ -49,7 +49,7 @@ const retiredHandlePrefix = 'deleted.'
 export interface DirectoryOptions {
   readonly records: Records
   /** The live settings, which are updated in place. */
-  readonly cluster: { readonly isolateTenants: boolean }
+  readonly cluster: { readonly isolateTenants: boolean | 'auto' }
   wallMs(): number
   /** Sorted by prefix. Undefined without a routing table. */
   tenants(): readonly Tenant[] | undefined
@@ -417,7 +417,7 @@ export class Directory {
   }
 
   #isIsolated(viewer: Viewer): boolean {
-    return viewer !== undefined && this.#options.cluster.isolateTenants
+    return viewer !== undefined && this.#options.cluster.isolateTenants !== false
   }
 
   /** @param isConfined omitted for handles, which a confined user cannot look up at all. */

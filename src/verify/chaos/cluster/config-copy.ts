@@ -70,7 +70,7 @@ export async function copyOf(
       slotCount,
       carry,
       tenants,
-      isolateTenants: isolateTenants && tenantCount === 0
+      isolateTenants: tenantCount === 0 && isolateTenants
     },
     entry: { signIn: 'demo' },
     files: { reserveBytes: 0 }
