@@ -167,9 +167,9 @@ it('a replay destroys nothing by itself, and continues after a failure without i
   await former.cli.json('config', 'set', 'cluster.origins', '["https://bob.test"]')
   await former.cli.json('user', 'sign-out', '--yes', '--all')
   await former.api.updateRoom({ room: 'full', unban: hecklers, ban: ['latecomer'] })
-  await former.api.addGroupMembers({ group, uids: ['heir'] })
+  await former.api.addGroupMembers({ group, uids: ['heir'], exact: true })
   await former.api.setGroupRole({ group, uids: ['heir'], role: 'owner' })
-  await former.api.leaveGroup({ group, uid: 'owner' })
+  await former.api.leaveGroup({ group, uid: 'owner', exact: true })
   await erase(former, 'erased')
   await former.test.killAll()
 
@@ -204,7 +204,7 @@ it('a replay destroys nothing by itself, and continues after a failure without i
   await expect(
     site.api.updateGroup({ group, settings: { status: 'active' } })
   ).rejects.toMatchObject(archived)
-  await site.api.addGroupMembers({ group, uids: ['heir'] })
+  await site.api.addGroupMembers({ group, uids: ['heir'], exact: true })
   await expect(site.api.sendMessage({ from: 'heir', group, text: 'a' })).rejects.toMatchObject(
     archived
   )
@@ -270,14 +270,14 @@ it('a replay spares what another history has created under the same name', async
   const site = await Site.start()
   const [group, uid] = ['twin', 'namesake']
   const create = async (text: string) => {
-    await site.api.createGroup({ group, owner: 'owner', members: ['member'] })
+    await site.api.createGroup({ group, owner: 'owner', members: ['member'], exact: true })
     await site.api.inviteAccount({ uid })
     return await site.api.sendMessage({ from: 'ann', to: 'bob', text })
   }
   const snapshot = await site.snapshotAll()
   const { msgid } = await create('abandoned')
   await site.api.recallMessage({ from: 'ann', to: 'bob', msgid })
-  await site.api.removeGroupMembers({ group, uids: ['member'] })
+  await site.api.removeGroupMembers({ group, uids: ['member'], exact: true })
   await site.api.dissolveGroup({ group })
   await site.api.deleteGroup({ group })
   // The chosen history never has this group, but must not give its name out again.
@@ -304,7 +304,7 @@ it('a block holds if the set of the blocked user goes back, and nothing newer su
   const [uid] = (await site.test.usersOf('s1', 1)) as [string]
   const [from] = (await site.test.usersOf('s2', 1)) as [string]
   const snapshot = site.snapshotSet()
-  await site.api.createGroup({ group: from, owner: from, members: [uid] })
+  await site.api.createGroup({ group: from, owner: from, members: [uid], exact: true })
   await site.api.sendMessage({ from, group: from, text: 'the other set witnesses this' })
   await site.api.sendMessage({ from, to: uid, text: 'welcome' })
   await site.api.updateConversation({ uid, to: from, settings: { blocked: true } })

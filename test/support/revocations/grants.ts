@@ -134,7 +134,7 @@ const userUntil = (
 const inGroup = (facts: Omit<GrantKind, 'create'>, create: GrantKind['create']): GrantKind => ({
   ...facts,
   async create(site, group) {
-    await site.api.createGroup({ group, owner: 'owner', members: ['member'] })
+    await site.api.createGroup({ group, owner: 'owner', members: ['member'], exact: true })
     const isIntact = async ({ api }: Site) => {
       const { owner, dissolved, settings } = await api.getGroup({ group })
       return owner === 'owner' && !dissolved && settings?.status === 'active'
@@ -316,8 +316,8 @@ const userKinds: Record<string, GrantKind> = {
     isObserved: true,
     create: async (_, room) => ({
       use: async ({ api }) => !JSON.stringify(await api.getRoom({ room })).includes('heckler'),
-      end: ({ api }) => api.updateRoom({ room, ban: ['heckler'] }),
-      reverse: ({ api }) => api.updateRoom({ room, unban: ['heckler'] })
+      end: ({ api }) => api.updateRoom({ room, ban: ['heckler'], exact: true }),
+      reverse: ({ api }) => api.updateRoom({ room, unban: ['heckler'], exact: true })
     })
   },
   'erased-text': textUntil(erase),
@@ -332,14 +332,14 @@ const userKinds: Record<string, GrantKind> = {
 const groupKinds: Record<string, GrantKind> = {
   membership: inGroup(ofRoster, async (_, group) => ({
     use: site => post(site, group),
-    end: ({ api }) => api.removeGroupMembers({ group, uids: ['member'] }),
-    reverse: ({ api }) => api.addGroupMembers({ group, uids: ['member'] })
+    end: ({ api }) => api.removeGroupMembers({ group, uids: ['member'], exact: true }),
+    reverse: ({ api }) => api.addGroupMembers({ group, uids: ['member'], exact: true })
   })),
   'group-history': inGroup(ofRoster, async (site, uid) => {
     const kept = `${uid}-kept`
     await join(site, site.api.inviteAccount({ uid }))
-    await site.api.addGroupMembers({ group: uid, uids: [uid] })
-    await site.api.createGroup({ group: kept, owner: 'owner', members: [uid] })
+    await site.api.addGroupMembers({ group: uid, uids: [uid], exact: true })
+    await site.api.createGroup({ group: kept, owner: 'owner', members: [uid], exact: true })
     await site.api.sendMessage({ from: 'owner', group: uid, text: 'a secret' })
     return {
       use: async site =>
@@ -351,14 +351,14 @@ const groupKinds: Record<string, GrantKind> = {
   }),
   'later-member': inGroup({ ...ofRoster, storedIn: ['group-outsider'] }, async ({ api }, group) => {
     await api.updateGroup({ group, settings: { joining: 'open' } })
-    const visitor = { group, uid: 'visitor' }
+    const visitor = { group, uid: 'visitor', exact: true }
     let hasEnded = false
     return {
       // An earlier attempt would leave the visitor in the roster of the backup.
       use: async ({ api }) => !hasEnded || (await api.joinGroup(visitor)),
       async end({ api }) {
         await api.joinGroup(visitor)
-        await api.removeGroupMembers({ group, uids: [visitor.uid] })
+        await api.removeGroupMembers({ group, uids: [visitor.uid], exact: true })
         hasEnded = true
       }
     }
@@ -378,7 +378,7 @@ const groupKinds: Record<string, GrantKind> = {
     { storedIn: ['timers'], isObserved: true, reverts: true },
     async ({ api }, group) => {
       const uid = group
-      await api.addGroupMembers({ group, uids: [uid] })
+      await api.addGroupMembers({ group, uids: [uid], exact: true })
       await api.setGroupRole({ group, uids: [uid], role: 'admin' })
       return {
         use: site =>
@@ -425,9 +425,9 @@ const groupKinds: Record<string, GrantKind> = {
   ownership: inGroup(ofRoster, async (_, group) => ({
     use: async ({ api }) => (await api.getGroup({ group })).owner === 'owner',
     async end({ api }) {
-      await api.addGroupMembers({ group, uids: ['heir'] })
+      await api.addGroupMembers({ group, uids: ['heir'], exact: true })
       await api.setGroupRole({ group, uids: ['heir'], role: 'owner' })
-      for (const uid of ['owner', 'member']) await api.leaveGroup({ group, uid })
+      for (const uid of ['owner', 'member']) await api.leaveGroup({ group, uid, exact: true })
     },
     isIntact: async ({ api }) => !(await api.getGroup({ group })).dissolved
   })),
@@ -437,11 +437,11 @@ const groupKinds: Record<string, GrantKind> = {
     async create({ api }, uid) {
       const [group, uids] = ['everybody', [uid]]
       await api.createGroup({ group, owner: 'owner' })
-      await api.addGroupMembers({ group, uids })
+      await api.addGroupMembers({ group, uids, exact: true })
       return {
         use: ({ api }) => api.sendMessage({ from: uid, group, text: 'a' }),
-        end: ({ api }) => api.leaveGroup({ group, uid }),
-        reverse: ({ api }) => api.addGroupMembers({ group, uids })
+        end: ({ api }) => api.leaveGroup({ group, uid, exact: true }),
+        reverse: ({ api }) => api.addGroupMembers({ group, uids, exact: true })
       }
     }
   },
