@@ -274,7 +274,9 @@ it('a replay spares what another history has created under the same name', async
     await site.api.inviteAccount({ uid })
     return await site.api.sendMessage({ from: 'ann', to: 'bob', text })
   }
+  await site.api.createGroup({ group: 'common', owner: 'owner' })
   const snapshot = await site.snapshotAll()
+  await site.api.deleteGroup({ group: 'common' })
   const { msgid } = await create('abandoned')
   await site.api.recallMessage({ from: 'ann', to: 'bob', msgid })
   await site.api.removeGroupMembers({ group, uids: ['member'], exact: true })
@@ -293,7 +295,7 @@ it('a replay spares what another history has created under the same name', async
     messages: [{ text: 'chosen' }]
   })
   expect((await site.api.getErasure({ uid })).state).toBe('none')
-  for (const group of ['Lost', 'lost']) {
+  for (const group of ['common', 'Lost', 'lost']) {
     const creation = site.api.createGroup({ ...lost, group })
     await expect(creation).rejects.toMatchObject({ code: 'GROUP_NAME_TAKEN' })
   }
