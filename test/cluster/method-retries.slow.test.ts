@@ -12,6 +12,7 @@ import {
   prepareExample
 } from '../support/method-examples.ts'
 import { type OneNode, startOneNode } from '../support/one-node.ts'
+import { teamPassword } from '../support/team.ts'
 
 let node: OneNode
 let apiKey = ''
@@ -52,7 +53,6 @@ beforeAll(async () => {
   const words = ['app', 'key', 'create', 'all', '--scope', 'all,accounts:roles']
   apiKey = (await cli.json<{ key: string }>(...words)).key
   for (const uid of ['ann', 'bob']) await api().inviteAccount({ uid })
-  await api().setAccountRole({ uid: 'ann', role: 'administrator' })
   await api().createGroup({ group: 'team', owner: 'ann', members: ['bob'] })
   await api().sendMessage({ from: 'ann', group: 'team', text: 'hello' })
 })
@@ -95,6 +95,16 @@ async function examples(): Promise<[string, Attempt][]> {
   return attempts
 }
 
+async function administratorToken(): Promise<string> {
+  const { code } = await api().inviteAccount({ uid: 'root', role: 'administrator' })
+  const accepted = await node.post('entry', '', 'invitation/accept', {
+    code,
+    password: teamPassword
+  })
+  const { body } = await node.post('entry', '', 'token', { renewal: accepted.body.renewal })
+  return `${body.token}`
+}
+
 /** The number of messages and group events that the set has stored. */
 async function storedMessages(): Promise<number | undefined> {
   return (await control().node('n1').status()).routers[0]!.history?.messages
@@ -106,7 +116,7 @@ it('each change takes effect once, and its retry gets the same answer', async ()
   const ban = () => post(atApi('ban-user'), apiKey, 'ban', { uid: 'bob' })
   await ban()
   await api().unbanUser({ uid: 'bob' })
-  const token = node.test.token('ann')
+  const token = await administratorToken()
   const invite = () => post(atEntry('admin/invite-account'), token, 'invite', { uid: 'cy' })
   const invited = await invite()
   const { url } = await api().createWebhook({
