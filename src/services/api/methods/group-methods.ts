@@ -265,18 +265,17 @@ export const groupMethods = {
     paging: 'none',
     example: { after: 'createGroup', request: ofNewGroup },
     audit: { of: 'all', title: ({ group }) => `Create an invitation to group ${group}` },
-    // No idempotency key: a retry generates a new random code, which must be stored.
     run: ({ group, expiresAtMs }, { actor }) => actor.group(group).invite({ expiresAtMs })
   },
   revokeGroupInvitation: {
     callers: ['user'],
     reveals: 'conversation',
     names: { group: 'group' },
-    retry: 'routers',
+    retry: 'revokes',
     paging: 'none',
     example: { after: 'createGroupInvitation', request: ofNewGroup },
     audit: { of: 'all', title: ({ group }) => `Revoke the invitation to group ${group}` },
-    run: (request, call) => groupOf(request, call).revokeInvitation()
+    run: ({ group }, { actor }) => actor.group(group).revokeInvitation()
   },
   dissolveGroup: {
     callers: ['user'],

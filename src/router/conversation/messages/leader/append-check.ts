@@ -54,9 +54,21 @@ export function keysMaxOf(host: Host, { hasKey, clientMsgId }: Sent): number | u
   return hasKey ? host.limits.idempotencyKeys : retryIdLimit(host)
 }
 
+/** The changes that end somebody's access, which the quota of keys must not block. */
+const revoking: readonly PayloadOf<'GROUP_CHANGE'>['change']['action'][] = [
+  'remove',
+  'leave',
+  'mute',
+  'dissolve',
+  'delete'
+]
+
 /** Like `keysMaxOf`, for the change of a group. */
-export function changeKeysMax(host: Host, { digest }: PayloadOf<'GROUP_CHANGE'>): number {
-  return (digest === 0 ? retryIdLimit(host) : undefined) ?? host.limits.idempotencyKeys
+export function changeKeysMax(host: Host, { digest, change }: PayloadOf<'GROUP_CHANGE'>): number {
+  const ofRetryId = digest === 0 ? retryIdLimit(host) : undefined
+  return (
+    ofRetryId ?? (revoking.includes(change.action) ? retryIdsMax - 1 : host.limits.idempotencyKeys)
+  )
 }
 
 /** Dry-runs the `append` command for a user's message, skipping the ordering check. */

@@ -140,7 +140,7 @@ it('never reports a different group change under a used key as done', () => {
   const { world, change, isMember } = setUpGroup({ idempotencyWindowMs: 5_000, idempotencyKeys: 1 })
   change('add', 1, 7)
   expect(change('remove', 1, 8)).toBe('MESSAGE_ID_REUSED')
-  expect(change('remove', 2, 8)).toBe('TOO_MANY_KEYS')
+  expect(change('add', 2, 8)).toBe('TOO_MANY_KEYS')
   world.pass(15_000)
   expect(change('remove', 1, 8)).toBe(2)
   world.pass(15_000)
@@ -154,4 +154,10 @@ it('keeps the retry ids of group changes apart from the quota of keys', () => {
   change('add', 1, 0)
   expect(isMember()).toBe(false)
   expect(change('add', 2_000, 7)).toBeTypeOf('number')
+})
+
+it('removes a member although the sender has reached the limit of keys', () => {
+  const { change, isMember } = setUpGroup({ idempotencyKeys: 1 })
+  change('add', 1, 7)
+  expect([change('remove', 2, 8), isMember()]).toEqual([2, false])
 })
