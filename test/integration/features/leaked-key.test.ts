@@ -225,7 +225,11 @@ describe('other ways to gain access', { timeout }, () => {
     const key = await newKey(site, 'shop')
     const [group, uids] = ['g', ['bob']]
     const calls: [method: string, body: object, title?: string][] = [
-      ['create-group', { group, owner: 'ann', members: ['bob', 'cy', 'di'], exact: true }, 'Create group g'],
+      [
+        'create-group',
+        { group, owner: 'ann', members: ['bob', 'cy', 'di'], exact: true },
+        'Create group g'
+      ],
       ['update-group', { group, settings: { title: 'Routine' } }],
       ['update-group', { group, settings: { posting: 'admins' } }, 'Change group g'],
       ['set-group-role', { group, uids, role: 'member' }, 'Make bob member of group g'],
