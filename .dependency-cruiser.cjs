@@ -286,7 +286,9 @@ const layers = {
     'control/pki'
   ],
   'operations/doctor': [
-    'services/adapters',
+    'services/adapters/archive',
+    'services/adapters/handlers',
+    'services/adapters/hooks',
     'control/health',
     'base',
     'routing-table',

@@ -1,5 +1,5 @@
 import { accountUid } from '@ringset/base/input'
-import { isAddress } from '../foundation/directory/addresses.ts'
+import { isAddress } from '../foundation/records/addresses.ts'
 import { uidForAddress } from '../foundation/users/retired-uids.ts'
 import type { Caller } from './callers.ts'
 import type { AnyMethod, ApiPorts } from './method.ts'

@@ -12,7 +12,7 @@ import {
 } from '@ringset/protocol/records'
 import { featureLevels, hasLevel, type TableView } from '@ringset/routing-table'
 import { isLeaked } from '@ringset/routing-table/access'
-import { Addresses } from '../directory/addresses.ts'
+import { Addresses } from '../records/addresses.ts'
 import type { Collection } from '../records/collection.ts'
 import { type Records, taskRetryMs } from '../records/records.ts'
 import { readAvailable } from '../records/sets.ts'

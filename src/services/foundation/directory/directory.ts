@@ -5,10 +5,10 @@ import { nameWords, type Profile, type ProfileChange } from '@ringset/protocol/f
 import { directoryRecords, type StoredProfile } from '@ringset/protocol/records'
 import { noTenant, type Tenant, type TenantSplit, tenantOf } from '@ringset/routing-table'
 import { LRUCache } from 'lru-cache'
+import { Addresses } from '../records/addresses.ts'
 import type { Collection } from '../records/collection.ts'
 import { type Records, taskRetryMs } from '../records/records.ts'
 import { readAvailable } from '../records/sets.ts'
-import { Addresses } from './addresses.ts'
 import {
   checkedHandle,
   checkedName,

@@ -8,7 +8,7 @@ import { checkUid, userNameOf } from '@ringset/protocol'
 import { isPermanentBan, teamRecords, uidsOfName } from '@ringset/protocol/records'
 import { featureLevels, hasLevel } from '@ringset/routing-table'
 import type { ServiceContext } from '../context/context.ts'
-import { isAddress } from '../directory/addresses.ts'
+import { isAddress } from '../records/addresses.ts'
 import { isTaken } from './known-users.ts'
 
 async function bannedSinceMsOf({ asBackend }: ServiceContext, uid: string): Promise<number> {

@@ -11,9 +11,9 @@ import { randomBytes } from 'node:crypto'
 import { userNameOf } from '@ringset/protocol'
 import { accountRecords } from '@ringset/protocol/records'
 import type { TableView } from '@ringset/routing-table'
-import { compareAndSet, conflict } from '../records/compare-and-set.ts'
-import { placedId } from '../records/placed-id.ts'
-import type { Records } from '../records/records.ts'
+import { compareAndSet, conflict } from './compare-and-set.ts'
+import { placedId } from './placed-id.ts'
+import type { Records } from './records.ts'
 
 /** A uid that was chosen for an invitation is forgotten after this time, if that has failed. */
 const reservedMs = 600_000
