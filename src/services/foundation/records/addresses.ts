@@ -10,7 +10,6 @@
 import { randomBytes } from 'node:crypto'
 import { userNameOf } from '@ringset/protocol'
 import { accountRecords } from '@ringset/protocol/records'
-import type { TableView } from '@ringset/routing-table'
 import { compareAndSet, conflict } from './compare-and-set.ts'
 import { placedId } from './placed-id.ts'
 import type { Records } from './records.ts'
@@ -19,6 +18,12 @@ import type { Records } from './records.ts'
 const reservedMs = 600_000
 /** The lengths of a uid, of the part that `placedId` chooses, and of all its random digits. */
 const [uidLength, placedLength, randomLength] = [64, 12, 32]
+
+/** The part of a routing table that places a uid. */
+interface Slots {
+  readonly table: { readonly slotCount: number } | undefined
+  slotOf(name: string): number
+}
 
 export const isAddress = (userName: string): boolean => userName.indexOf('@') > 0
 
@@ -48,7 +53,7 @@ export class Addresses {
    * @param prefix that of the address's tenant.
    * @param retired the address's present uid, if that is being erased.
    */
-  reserve(address: string, prefix: string, view: TableView, retired?: string): Promise<string> {
+  reserve(address: string, prefix: string, view: Slots, retired?: string): Promise<string> {
     const digits = Math.min(randomLength, uidLength - prefix.length) - placedLength
     const start = prefix + randomBytes(randomLength).toString('hex').slice(0, Math.max(digits, 0))
     const dueAtMs = this.#records.wallMs() + reservedMs
