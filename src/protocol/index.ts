@@ -51,7 +51,7 @@ export {
   readersOf,
   slowModeSeconds
 } from './group-settings.ts'
-export { firstKeyId, isRetryId, retryIdMs, retryIdPrefix } from './message-key.ts'
+export { firstKeyId } from './message-key.ts'
 export {
   type AppendOrder,
   appendOrder,

@@ -1,7 +1,7 @@
 /* Calls each method that changes something twice with one key, before and after a crash. */
 
+import { retryIdPrefix } from '@ringset/base'
 import { ServerApi } from '@ringset/net/proto/api'
-import { retryIdPrefix } from '@ringset/protocol'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { CommandLine } from '../support/command-line.ts'
 import { eventually } from '../support/eventually.ts'

@@ -1,4 +1,5 @@
-import { defaultWindow, firstKeyId, isRetryId } from '@ringset/protocol'
+import { isRetryId } from '@ringset/base'
+import { defaultWindow, firstKeyId } from '@ringset/protocol'
 import * as rules from '@ringset/protocol/arguments'
 import { type Body, contentHeader, encodeBody, sentTypes } from '@ringset/protocol/content'
 import { hardLimits, plainHeader } from '@ringset/protocol/packets'

@@ -1,5 +1,4 @@
-import { RingsetError, silentLog } from '@ringset/base'
-import { retryIdMs, retryIdPrefix } from '@ringset/protocol'
+import { RingsetError, retryIdMs, retryIdPrefix, silentLog } from '@ringset/base'
 import { MemoryRecords } from '@ringset/test/support/memory-records.ts'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { idempotencyOf, type Retry } from '../foundation/routes/idempotency.ts'

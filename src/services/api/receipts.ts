@@ -15,8 +15,8 @@
  */
 
 import { randomInt } from 'node:crypto'
-import { type ErrorCode, RingsetError, reasonOf } from '@ringset/base'
-import { isRetryId, isUid, retryIdMs } from '@ringset/protocol'
+import { type ErrorCode, isRetryId, RingsetError, reasonOf, retryIdMs } from '@ringset/base'
+import { isUid } from '@ringset/protocol'
 import { afterEffect, recordLimits } from '@ringset/protocol/packets'
 import { receiptRecords, type ValueOfCollection } from '@ringset/protocol/records'
 import { currentWork, stepBytes, uncharged } from '../foundation/budgets/call-work.ts'

@@ -1,7 +1,7 @@
 import { createServer, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { isRetryId } from '@ringset/base'
 import { pagesOf } from '@ringset/base/async'
-import { isRetryId } from '@ringset/protocol'
 import { expect, it, onTestFinished } from 'vitest'
 import { createApiClient } from './api-client.ts'
 

@@ -1,10 +1,17 @@
 /* A typed client for the server API, over HTTP. Its types are generated from api.proto. */
 
-import { backoffMs, type ErrorCode, errorCodes, RingsetError, withJitter } from '@ringset/base'
+import {
+  backoffMs,
+  type ErrorCode,
+  errorCodes,
+  RingsetError,
+  retryIdMs,
+  retryIdPrefix,
+  withJitter
+} from '@ringset/base'
 import { pause, signalWithTimeout } from '@ringset/base/async'
 import { parseJson } from '@ringset/base/input'
 import { retryAfterMsOf } from '@ringset/net/portable'
-import { retryIdMs, retryIdPrefix } from '@ringset/protocol'
 import * as rules from '@ringset/protocol/arguments'
 import { apiMethods } from './api-methods.gen.ts'
 import type { Methods, Problem } from './api-types.gen.ts'

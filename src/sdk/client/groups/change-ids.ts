@@ -1,4 +1,4 @@
-import { isRetryId } from '@ringset/protocol'
+import { isRetryId } from '@ringset/base'
 import type { PayloadOf } from '@ringset/protocol/packets'
 import { idOfKey } from '../sending/message-key.ts'
 

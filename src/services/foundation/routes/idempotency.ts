@@ -10,8 +10,7 @@
  */
 
 import { createHash } from 'node:crypto'
-import { RingsetError } from '@ringset/base'
-import { isRetryId, retryIdPrefix } from '@ringset/protocol'
+import { isRetryId, RingsetError, retryIdPrefix } from '@ringset/base'
 
 /**
  * What makes it safe to retry a call.

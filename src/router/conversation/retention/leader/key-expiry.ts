@@ -1,4 +1,4 @@
-import { retryIdMs } from '@ringset/protocol'
+import { retryIdMs } from '@ringset/base'
 import type { Host } from '#conversation/host.ts'
 import type { Term } from '#conversation/term.ts'
 import { commit, readPage } from '#kernel/leader/steps.ts'

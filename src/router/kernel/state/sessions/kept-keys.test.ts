@@ -1,4 +1,5 @@
-import { firstKeyId, parseSession, retryIdMs } from '@ringset/protocol'
+import { retryIdMs } from '@ringset/base'
+import { firstKeyId, parseSession } from '@ringset/protocol'
 import { blankChange } from '@ringset/protocol/packets'
 import { UserWorld } from '@ringset/test/support/user-world.ts'
 import { expect, it } from 'vitest'
