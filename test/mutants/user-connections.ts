@@ -110,6 +110,19 @@ export const connectionMutants: readonly Mutant[] = [
     })
   },
   {
+    name: 'ban-stays-local',
+    breaks: "Other sets confirm a ban without storing it, and the user's gateway misses it.",
+    noticedBy: ['lock-outs'],
+    world: { ...operators, sets: 2, mixed: false },
+    tamper: () => ({
+      packet: sent => {
+        if (sent.kind === 'EVICT') return undefined
+        if (sent.kind !== 'LOCK_OUTS') return sent
+        return { ...sent, payload: { ...sent.payload, notices: [] } }
+      }
+    })
+  },
+  {
     name: 'stays-online',
     breaks: 'A gateway does not report that a connection has ended.',
     noticedBy: ['presence'],

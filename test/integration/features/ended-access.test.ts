@@ -4,7 +4,7 @@
  * marker or the address. The tests share one cluster, and run in order.
  */
 
-import { readdirSync, readFileSync } from 'node:fs'
+import { globSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { routerGroup } from '@ringset/node'
 import { Schedule } from '@ringset/sdk/client'
@@ -282,7 +282,18 @@ it('an erasure leaves neither the marker nor the address, even if a set was down
   const isOfContent = (name: string) => name !== 'creations' && name !== 'audit'
   await expect.poll(marked, retried).toEqual(Object.keys(interfaces).filter(isOfContent))
 
+  // A group that is deleted, and a backup that the erasure cannot reach.
+  const [ended] = (await test.usersOf(await test.setOf(bob.uid), 1, 'case')) as [string]
+  const [far] = (await test.usersOf(otherSet, 1, 'far')) as [string]
+  const settings = { title: marker, description: marker }
+  await api().createGroup({ group: ended, owner: bob.uid, members: [far], settings, exact: true })
+  await api().sendMessage({ from: bob.uid, group: ended, text: `about ${marker}` })
+  await inConsole(bob, 'run', { do: 'backup' })
+  const backups = join(test.directory, 'backups')
+  await expect.poll(() => globSync('*/manifest.json', { cwd: backups }), retried).toHaveLength(1)
+
   await test.cluster.killNode(`${otherSet}-a`)
+  await api().deleteGroup({ group: ended })
   expect(await api().eraseUser({ uid: address })).toMatchObject({ isPartial: true })
   await test.cluster.startNode(`${otherSet}-a`)
   await expect
@@ -294,6 +305,9 @@ it('an erasure leaves neither the marker nor the address, even if a set was down
   expect((await post(`${urls.entry}/v1/login`, { user: address, password })).isOk).toBe(false)
 
   await expect.poll(marked, retried).toEqual([])
+
+  const { leftovers } = await cli.json<{ leftovers: object[] }>('user', 'erase', ann.uid, '--yes')
+  expect(leftovers).toMatchObject([{ path: expect.stringContaining(backups) }])
 
   // The databases and the search index keep deleted bytes until they are compacted.
   const markedFiles = () =>

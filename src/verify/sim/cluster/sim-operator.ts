@@ -20,9 +20,17 @@ export class SimOperator extends RouteRole {
    * @param done called with whether the change definitely took effect. Not called if the node
    * crashes first.
    */
-  change(uid: string, change: UserChange, deadlineMs: number, done: (ok: boolean) => void): void {
-    const onDone = (result: object): void => done(!(result instanceof RingsetError))
-    this.#users.change(uid, change, { deadlineMs, onDone })
+  change(
+    uid: string,
+    change: UserChange,
+    deadlineMs: number,
+    done: (ok: boolean, isPartial?: boolean) => void
+  ): void {
+    this.#users.change(uid, change, {
+      deadlineMs,
+      onDone: result =>
+        result instanceof RingsetError ? done(false) : done(true, result.payload.isPartial)
+    })
   }
 
   /**

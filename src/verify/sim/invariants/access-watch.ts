@@ -18,6 +18,8 @@ interface Access {
    * user may connect after that time.
    */
   bannedMs: number | undefined
+  /** Like `bannedMs`, but only once every set has confirmed the ban. */
+  lockedOutMs: number | undefined
   /** The time from which all of the user's devices may connect. */
   allowedMs: number | undefined
   changing: boolean
@@ -61,15 +63,15 @@ export class AccessWatch {
    * @returns a function to call when it ends, or undefined if another change to the user is in
    *   progress.
    */
-  begin(uid: string, change: UserChange): ((ok: boolean) => void) | undefined {
+  begin(uid: string, change: UserChange): ((ok: boolean, isPartial?: boolean) => void) | undefined {
     const access = this.#of(uid)
     if (access.changing) return undefined
     access.changing = true
     if (change === 'kick') access.kicked = true
     else if (change === 'ban') access.allowedMs = undefined
-    else access.bannedMs = undefined
+    else Object.assign(access, { bannedMs: undefined, lockedOutMs: undefined })
     let ended = false
-    return ok => {
+    return (ok, isPartial = false) => {
       if (ended) return
       ended = true
       access.changing = false
@@ -77,6 +79,7 @@ export class AccessWatch {
       const nowMs = this.#world.kernel.nowMs()
       this.#world.trace.tell(nowMs, uid, () => `${change} ${ok ? 'done' : 'got no response'}`)
       if (ok && change === 'ban') access.bannedMs = nowMs
+      if (ok && change === 'ban' && !isPartial) access.lockedOutMs ??= nowMs
       if (ok && change === 'unban') access.allowedMs = nowMs
     }
   }
@@ -115,6 +118,20 @@ export class AccessWatch {
     throw new SimFailure('bans', `${device} is served although it was banned at ${bannedMs}`)
   }
 
+  /**
+   * Checks that no set stores a message of a user after all have confirmed the user's ban.
+   * @param sentMs when the application sent it.
+   */
+  stored(uid: string, device: string, sentMs: number): void {
+    const { lockedOutMs } = this.#of(uid)
+    if (lockedOutMs === undefined || sentMs <= lockedOutMs) return
+    // The previous release sends no notices, and a set that is added later gets them in a while.
+    const { mixed, faults } = this.#world.swarm
+    if (mixed || faults.some(({ kind }) => kind === 'changeSets')) return
+    const text = `a message of ${device} from ${sentMs} is stored despite a ban at ${lockedOutMs}`
+    throw new SimFailure('lock-outs', text)
+  }
+
   /** Checks that a kicked device's user was really kicked by an operator. */
   kicked(uid: string, device: string): void {
     if (!this.#of(uid).kicked)
@@ -125,6 +142,7 @@ export class AccessWatch {
   #of(uid: string): Access {
     return getOrInsert(this.#users, uid, () => ({
       bannedMs: undefined,
+      lockedOutMs: undefined,
       allowedMs: 0,
       changing: false,
       kicked: false

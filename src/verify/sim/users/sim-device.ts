@@ -395,6 +395,7 @@ export class SimDevice implements ClientEnd {
     history.add(process, 'invoke', 'send', session, sent)
     this.#unfinished++
     this.#world.contactWatch.sends(uid, session)
+    const sentMs = kernel.nowMs()
     const deadlineAtMs =
       kernel.nowMs() + (clientMsgId % 16 === 0 ? shortDeadlineMs : sendDeadlineMs)
     const keyId = clientMsgId % 5 === 0 ? firstKeyId + clientMsgId : 0
@@ -409,6 +410,7 @@ export class SimDevice implements ClientEnd {
         this.#world.sendingOrder.stored(this.name, session, clientMsgId, msgid)
         this.#world.acked(session, msgid, clientMsgId)
         this.#world.contactWatch.stored(uid, session)
+        this.#world.accessWatch.stored(uid, this.name, sentMs)
         // A key outside the deduplication window counts as new.
         if (keyId === 0) this.#repeats.acknowledged(item, msgid)
         if (!this.onlyMessages) this.#reads.acknowledged(this.#core!, session)
