@@ -107,7 +107,6 @@ describe('conventions', () => {
     'group dissolve g',
     'node arbiter remove 1',
     'set replica remove s1 1',
-    'user erase ann',
     'user sign-out --all'
   ])('without a terminal, `%s` needs --yes', async line => {
     const run = program.parseAsync([...line.split(' '), '--json'], { from: 'user' })

@@ -106,8 +106,9 @@ describe('the status matrix', () => {
     const other = new RouterWorld(oneSetTable(), ['s1'], { rows: ownershipRows('sealed', 1) })
     const entry = world.groups.get('s1')!.log.at(-1)!.data
     const before = new Map(other.leader('s1').disk.rows)
-    // A leader's first entries record its branch, the witness check, and the time.
-    expect(other.groups.get('s1')!.proposals()).toHaveLength(3)
+    // A leader's first entries record its branch, the witness check, the time, and that it queues
+    // the notices of bans.
+    expect(other.groups.get('s1')!.proposals()).toHaveLength(4)
     other.leader('s1').replica.propose(entry, outcome => {
       expect(outcome).toEqual({ results: [{ error: 'SLOT_SEALED' }] })
     })

@@ -68,9 +68,9 @@ export const mayHandle = (scopes: readonly string[], name: string): boolean =>
     scope => scope === handlersScope || `${handlersScope}:${name}.`.startsWith(`${scope}.`)
   )
 
-/** Whether a scope lets a key create, take over, export or remove users. */
+/** Whether a scope lets a key create, act as, export or remove users. */
 export const isAdministrative = (scope: string): boolean =>
-  /^(accounts:(write|roles)|users:(write|export|erase)|import|bots)$/.test(scope)
+  /^(accounts:(write|roles)|users:(write|export|erase)|import|bots|tokens)$/.test(scope)
 
 /** The scopes that `--scope all` grants. */
 export const usualScopes = Object.keys(apiScopes).filter(

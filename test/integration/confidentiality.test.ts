@@ -421,7 +421,7 @@ it('a key that deletes gets only the data of its scopes', { timeout }, async () 
  */
 const neverPermitted = [
   /\/(admin|console)\/|\/login$|^PUT \/v1\/files/,
-  /^(REQUEST|Request|SetAccountRole|InviteGuest|DemoteMember)$/,
+  /^(REQUEST|Request|SetAccountRole|InviteGuest|DemoteMember|ListCreations|TakeOverCreation)$/,
   ...[...(await featureCoverage()).values()].flatMap(coverage => coverage.neverPermitted ?? [])
 ]
 

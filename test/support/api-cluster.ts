@@ -24,7 +24,12 @@ export async function startApiCluster(
   const entryPort = ports.pop()!
   const node = (id: string) => ({ id, peerPort: ports.pop()!, controlPort: ports.pop()! })
   const test = await TestCluster.startIn(mkdtempSync(join(tmpdir(), 'ringset-api-')), {
-    cluster: { name: 'api', slotCount: 64, tenants: [{ id: 'acme', prefix: 'acme-', slots: 4 }] },
+    cluster: {
+      name: 'api',
+      slotCount: 64,
+      isolateTenants: false,
+      tenants: [{ id: 'acme', prefix: 'acme-', slots: 4 }]
+    },
     sets: [{ id: 's1' }],
     nodes: [
       {

@@ -17,6 +17,8 @@ it('the stored keys of the collections do not change', () => {
     s/handle/
     s/person/
     u/account/
+    u/user-name/
+    s/opaque-uid/
     s/account-list/
     u/local-address/
     u/passkey/
@@ -34,6 +36,7 @@ it('the stored keys of the collections do not change', () => {
     u/local-deactivation/
     s/retired-uid/
     s/local-pending-notice/
+    s/creation-review/
     s/deactivation-change/
     s/deactivation-notice/
     u/local-guest/

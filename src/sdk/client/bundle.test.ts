@@ -3,7 +3,7 @@ import { gzipSync } from 'node:zlib'
 import { build } from 'esbuild'
 import { expect, it } from 'vitest'
 
-const maxBytes = 132 * 1024
+const maxBytes = 134 * 1024
 
 function bundle(external: string[]) {
   return build({

@@ -69,10 +69,11 @@ export async function withReceipt(
     const earlier = await uncharged(() => receipt.claim())
     if (earlier !== undefined) return { answer: earlier, isReplayed: true }
   } catch (error) {
-    // A call without names needs no particular set, and a retry id alone must not change that.
-    const isOptional = isRetryId(call.idempotency.given) && !call.names.some(isUid)
-    const isUnstorable = error instanceof RingsetError && unstorable.includes(error.code)
-    if (isUnstorable && (call.retry === 'revokes' || isOptional)) return { answer: await run() }
+    const { code } = error as RingsetError
+    // A call without names needs no particular set (I-5), and its key must not change that.
+    const needsNoSet = call.caller.actsAs === undefined && !call.names.some(isUid)
+    const mayRun = call.retry === 'revokes' || (needsNoSet && code === 'SET_UNAVAILABLE')
+    if (mayRun && unstorable.includes(code)) return { answer: await run() }
     throw error
   }
   const renewal = uncharged(() => setInterval(() => receipt.renew(), claimMs / 3))

@@ -5,7 +5,7 @@
  */
 
 import { globSync, readdirSync, readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { routerGroup } from '@ringset/node'
 import { Schedule } from '@ringset/sdk/client'
 import { Bots, Files } from '@ringset/sdk/internal/client'
@@ -86,7 +86,7 @@ async function createSecrets(person: Person, id: string) {
   const key = async (name: string, scopes: string[]): Promise<string> =>
     (await inConsole(person, 'issue', { do: 'key', name, scopes, tenant: '', days: 0 })).secret
   const powerful = await key(`${id}-admin`, ['accounts:roles', 'accounts:write', 'bots', 'tokens'])
-  const plain = await key(`${id}-plain`, ['messages:read', 'tokens'])
+  const plain = await key(`${id}-plain`, ['messages:read'])
   const sink = { name: `${id}-feed`, isNew: true, url: receiver.url, types: [], prefixes: [] }
   await inConsole(person, 'issue', { do: 'sink', ...sink })
   await api().addGroupMembers({ group, uids: [person.uid] })
@@ -282,6 +282,9 @@ it('an erasure leaves neither the marker nor the address, even if a set was down
   const isOfContent = (name: string) => name !== 'creations' && name !== 'audit'
   await expect.poll(marked, retried).toEqual(Object.keys(interfaces).filter(isOfContent))
 
+  // Its plan lists what the person has created, so the command asks only once it has a cluster.
+  expect((await cli.run('user', 'erase', ann.uid)).stderr).toContain('PLAN_UNCONFIRMED')
+
   // A group that is deleted, and a backup that the erasure cannot reach.
   const [ended] = (await test.usersOf(await test.setOf(bob.uid), 1, 'case')) as [string]
   const [far] = (await test.usersOf(otherSet, 1, 'far')) as [string]
@@ -306,7 +309,12 @@ it('an erasure leaves neither the marker nor the address, even if a set was down
 
   await expect.poll(marked, retried).toEqual([])
 
-  const { leftovers } = await cli.json<{ leftovers: object[] }>('user', 'erase', ann.uid, '--yes')
+  const { leftovers } = await cli.json<{ leftovers: { path: string }[] }>(
+    'user',
+    'erase',
+    ann.uid,
+    '--yes'
+  )
   expect(leftovers).toMatchObject([{ path: expect.stringContaining(backups) }])
 
   // The databases and the search index keep deleted bytes until they are compacted.
@@ -315,7 +323,9 @@ it('an erasure leaves neither the marker nor the address, even if a set was down
       .filter(entry => entry.isFile() && !/\/nodes\/[^/]+\/(db|search)\b/.test(entry.parentPath))
       .map(entry => join(entry.parentPath, entry.name))
       .filter(path => isMarked(readFileSync(path)))
-  await expect.poll(markedFiles, patiently).toEqual([])
+  // Only the leftover that the erasure has named still has the marker.
+  const markedFolders = () => [...new Set(markedFiles().map(path => dirname(path)))]
+  await expect.poll(markedFolders, patiently).toEqual([leftovers[0]!.path])
 
   await test.stop()
   for (const set of ['s1', 's2']) {

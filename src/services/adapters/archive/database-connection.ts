@@ -27,7 +27,7 @@ interface Tls {
 }
 
 /** The server answered, but not with what the default `sslmode` requires. */
-class UnverifiedServer extends Error {}
+class UnverifiedArchive extends Error {}
 
 /** The settings of a pool for this URL. Throws if its TLS parameters are invalid. */
 export function connectionSettings(url: string, env = process.env): pg.PoolConfig {
@@ -73,7 +73,7 @@ export async function tryVerification(
     socket.destroy()
     return 'passed'
   } catch (error) {
-    return error instanceof UnverifiedServer ? { problem: error.message } : 'unreachable'
+    return error instanceof UnverifiedArchive ? { problem: error.message } : 'unreachable'
   } finally {
     clearTimeout(timer)
   }
@@ -153,6 +153,6 @@ async function open(host: string, port: number, tls: Tls, placeholder: Socket): 
 }
 
 const unverified = (host: string, reason: string, remedy: string): Error =>
-  new UnverifiedServer(
+  new UnverifiedArchive(
     `the archive at ${host} cannot be verified: ${reason}. ${remedy} to its URL, after \`?\` or \`&\``
   )
