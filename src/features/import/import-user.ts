@@ -91,12 +91,23 @@ async function chooseUser(context: ServiceContext, person: Person) {
     const uid =
       config.entry.signIn === 'oidc'
         ? await userOfAddress(records, email)
-        : accountUid(prefix + email)
+        : await uidOfAddress(context, accountUid(prefix + email))
     if (isUsable(uid)) return { uid, isComplete: await isTaken(context, uid) }
   }
   const named = accountUid(`${prefix}${handle}@${source}`)
   const isFree = isUsable(named) && !(await isTaken(context, named))
   return { uid: isFree ? named : `${prefix}${uniqueName(person)}@${source}`, isComplete: false }
+}
+
+/**
+ * The uid of the account that was invited by this address, or else the address. An erased address
+ * remains the uid, so that the next holder of the address does not get the erased user's history.
+ */
+async function uidOfAddress(context: ServiceContext, address: string | undefined) {
+  const opaque = address && (await context.accounts.addresses.uidOf(address))
+  if (!address || !opaque) return address
+  const erased = await new ErasedUsers(context, [address]).check()
+  return erased.length > 0 ? address : opaque
 }
 
 function becomesGuest({ guest = false, bot }: Person): boolean {

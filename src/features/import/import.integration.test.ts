@@ -39,7 +39,10 @@ const cdn = createServer(({ headers }, response) => {
   response.end(headers.authorization ?? 'from Slack')
 })
 const patient = { timeout: 30_000 }
-const [ann, bob, cy, eve] = ['ann@a.test', 'bob@a.test', 'cy@a.test', 'eve@a.test'] as const
+const annAddress = 'ann@a.test'
+/** Opaque, because she is invited by address before the first import. */
+let ann: string
+const [bob, cy, eve] = ['bob@a.test', 'cy@a.test', 'eve@a.test'] as const
 const ts = (second: number): string => `${1_500_000_000 + second}.000100`
 const say = (second: number, user: string, text: string, more = {}) => ({
   ts: ts(second),
@@ -62,6 +65,7 @@ beforeAll(async () => {
     }
   })
   api = cluster.cluster.control.api
+  ann = (await api.inviteAccount({ uid: annAddress, name: 'Ann Lee' })).uid
 })
 afterAll(async () => {
   for (const server of [slack, cdn]) server.close().closeAllConnections()
@@ -80,7 +84,12 @@ async function run(
     deleted: name === 'eve',
     profile: { email: `${name}@A.test` }
   }))
-  const impostor = { id: 'Ux', name: 'x', is_email_confirmed: false, profile: { email: ann } }
+  const impostor = {
+    id: 'Ux',
+    name: 'x',
+    is_email_confirmed: false,
+    profile: { email: annAddress }
+  }
   await writeZip(
     path,
     Object.entries({ 'users.json': [...users, impostor], ...files }).map(([name, content]) => [
@@ -150,7 +159,6 @@ const lists = () =>
   )
 
 it('imports a team with its original times, and leaves nothing unread', async () => {
-  await api.inviteAccount({ uid: ann, name: 'Ann Lee' })
   await api.createGroup({ group: 'board', owner: 'spy' })
   const client = cluster.client(ann)
   const notified: string[] = []
@@ -210,6 +218,38 @@ it('imports a team with its original times, and leaves nothing unread', async ()
   expect((await api.listThreads({ uid: ann })).threads).toEqual([])
   await api.sendMessage({ from: bob, group: 'dev', text: 'news' })
   await expect.poll(() => notified, patient).toEqual(['news'])
+})
+
+it('matched and new people sign in by address as the users who have the history', async () => {
+  const roles = cluster.cluster.config.nodes.flatMap(node => node.roles)
+  const { httpPort } = roles.find(role => role.role === 'entry')!
+  const post = async (path: string, body: object) => {
+    const response = await fetch(`http://127.0.0.1:${httpPort}/v1/${path}`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify(body)
+    })
+    return (await response.json()) as { uid: string }
+  }
+  const password = 'a long and unusual phrase'
+  for (const [user, uid] of Object.entries({ [annAddress]: ann, [bob]: bob })) {
+    const { code } = await api.inviteAccount({ uid: user })
+    await post('invitation/accept', { code, password })
+    expect(await post('login', { user, password })).toMatchObject({ uid })
+    expect(await textsOf(uid, 'dev')).toContain('**root**')
+  }
+})
+
+it('the next holder of an erased address does not get its history', async () => {
+  const email = 'max@a.test'
+  await api.importUsers({ source: 'irc', users: [{ id: 'max', email }] })
+  await api.eraseUser({ uid: email })
+  await expect
+    .poll(() => api.getErasure({ uid: email }), patient)
+    .toMatchObject({ state: 'finished' })
+  expect((await api.inviteAccount({ uid: email })).uid).not.toBe(email)
+  const { users } = await api.importUsers({ source: 'chat', users: [{ id: 'max', email }] })
+  expect(users).toMatchObject([{ uid: email, state: 'erased' }])
 })
 
 it('a rerun undoes nothing, and a later export adds only its new messages', async () => {
@@ -422,7 +462,7 @@ it('the history of a channel that has become private does not go into its open g
 })
 
 it('a user map names the account however it is spelled, and the plan shows pairs and merges', async () => {
-  await api.inviteAccount({ uid: 'joy@a.test' })
+  const joy = await api.inviteAccount({ uid: 'joy@a.test' })
   const users = [
     { id: 'Uk0', name: 'kim.old', deleted: true },
     ...Array.from({ length: 10 }, (_, i) => ({ id: `Ub${i}`, name: `b${i}`, is_bot: true })),
@@ -437,7 +477,7 @@ it('a user map names the account however it is spelled, and the plan shows pairs
   await expect(withMap('slack,uid')).rejects.toThrow('line 1: the export has 0 users')
   const { plan } = await withMap('joy Joy@A.test\nkim.old -> <kim@a.test>\nUk1 KIM@a.test # new')
   expect(plan.pairs).toEqual([
-    { slack: 'joy (Uj)', uid: 'joy@a.test', state: 'matched' },
+    { slack: 'joy (Uj)', uid: joy.uid, state: 'matched' },
     { slack: 'kim.old (Uk0)', uid: 'kim@a.test', state: 'new' },
     { slack: 'kim (Uk1)', uid: 'kim@a.test', state: 'new' }
   ])

@@ -1,5 +1,6 @@
 import { RingsetError } from '@ringset/base'
 import { getOrInsert } from '@ringset/base/collections'
+import { accountUid } from '@ringset/base/input'
 import type { ApiResponse } from '@ringset/net/rpc'
 import { parseSession } from '@ringset/protocol'
 import { groupLimits } from '@ringset/protocol/packets'
@@ -144,8 +145,13 @@ class SlackImport {
     }
     for (const user of this.#source.users.values()) {
       const { uid, state, role } = this.#users.get(user.id)!
-      if (state === 'matched' && ['viewer', 'administrator'].includes(role))
-        warn(withRole, `${uid} (${role}; ${user.handle} in Slack)`)
+      if (state === 'matched' && ['viewer', 'administrator'].includes(role)) {
+        // The operator must recognize the account, whose uid may be opaque.
+        const { prefix, uids } = this.#options
+        const given = uids.get(user.id)?.name ?? prefix + user.email
+        const name = (signIn === 'accounts' && accountUid(given)) || uid
+        warn(withRole, `${name} (${role}; ${user.handle} in Slack)`)
+      }
       if (state === 'erased') warn('the messages of erased users are left out', user.id)
       if (user.isGuest && role !== 'guest' && ['matched', 'known'].includes(state))
         warn('Slack guests become full members; see `ringset user guest --demote`', uid)
@@ -257,12 +263,24 @@ class SlackImport {
       const isDoubtful = state === 'new' && kind === 'uid'
       const { similarUid } = isDoubtful ? await this.#options.api.checkUser({ uid }) : {}
       if (similarUid !== undefined) {
-        const advice = `did you mean ${similarUid}? If not, put it in double quotes`
+        const advice = `did you mean ${await this.#userNameOf(similarUid)}? If not, put it in double quotes`
         throw refusedLine(line, `${uid} has no account; ${advice}`)
       }
       pairs.push({ slack: this.#labelOf(id), uid, state })
     }
     return pairs
+  }
+
+  /** The address behind an opaque uid. Any other uid is returned as it is. */
+  async #userNameOf(uid: string): Promise<string> {
+    let pageToken: string | undefined
+    do {
+      const page = await this.#options.api.listAccounts({ pageToken })
+      const account = page.accounts.find(one => one.uid === uid)
+      if (account !== undefined) return account.userName ?? uid
+      pageToken = page.nextPageToken
+    } while (pageToken)
+    return uid
   }
 
   #merges(): ImportPlan['merges'] {
