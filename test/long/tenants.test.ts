@@ -63,7 +63,7 @@ describe('a tenant for users who exist', () => {
       .flatMap(({ roles }) => roles)
       .find(one => one.role === 'entry')!
     cluster = await TestCluster.start({
-      cluster: { name: 'tenants', slotCount },
+      cluster: { name: 'tenants', slotCount, isolateTenants: false },
       sets: sets.map(set => ({ ...set, zone: set.id === 's3' ? 'warsaw' : 'paris' })),
       nodes: threeNodes(config).map((node, i) => ({ ...node, zone: sites[i] }))
     })

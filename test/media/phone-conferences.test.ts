@@ -60,6 +60,7 @@ function withCluster(services: ('api' | 'entry')[][], ofPhone = {}): void {
     test = await TestCluster.start({
       cluster: {
         name: 'dial',
+        isolateTenants: false,
         slotCount: 16,
         tenants: [{ id: 'acme', prefix: 'acme-', slots: 1 }]
       },

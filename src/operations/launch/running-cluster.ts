@@ -203,7 +203,8 @@ export class RunningCluster {
       onProgress?.(progress)
       // Require several consecutive samples. Nodes respond at different moments, so one sample of a
       // starting group may mislead.
-      stoppedPolls = needsOperator(progress.status) ? stoppedPolls + 1 : 0
+      const isStopped = needsOperator(progress.status) || hasDamagedTable(sample)
+      stoppedPolls = isStopped ? stoppedPolls + 1 : 0
       if (progress.ready || stoppedPolls > 1) return progress
       for (const { id } of this.config.nodes) await this.#mustLive(id)
       if (signal?.aborted) throw new RingsetError('CANCELLED', 'stopped while starting')
@@ -236,6 +237,7 @@ export class RunningCluster {
    * arbiters change nothing in that state.
    */
   async #mustAgree(sample: ClusterSample): Promise<void> {
+    if (hasDamagedTable(sample)) return
     const givenUp = sample.nodes.some(({ status }) => status?.metrics.arbiter_state_lost)
     const issued = givenUp ? await issuedTable(this.control, sample) : undefined
     const foreign = issued && foreignTables(sample, issued)
@@ -465,4 +467,12 @@ export function placesOf({ nodes }: ClusterConfig): NodePlace[] {
     id,
     controlAddress: hostPort(host, controlPort)
   }))
+}
+
+/** Whether the arbiters cannot read their table. The nodes must keep running for a recovery. */
+function hasDamagedTable({ nodes }: ClusterSample): boolean {
+  const arbiters = nodes.flatMap(({ status }) => status?.arbiters ?? [])
+  return arbiters.some(
+    ({ stateLost, epoch, raft }) => stateLost && epoch === 0 && raft?.damagedRows
+  )
 }

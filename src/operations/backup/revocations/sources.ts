@@ -119,8 +119,17 @@ function readReplica(
   )
 }
 
-const tablesIn = (replicas: readonly ReplicaData[]): RoutingTable[] =>
-  replicas.flatMap(({ set, rows }) => (set === '' && tableIn(rows)) || [])
+/** Skips a table that cannot be decoded, because a recovery is what replaces it. */
+function tablesIn(replicas: readonly ReplicaData[]): RoutingTable[] {
+  return replicas.flatMap(({ set, rows }) => {
+    try {
+      return (set === '' && tableIn(rows)) || []
+    } catch (error) {
+      if (!(error instanceof RingsetError)) throw error
+      return []
+    }
+  })
+}
 
 /**
  * The node directories in a path, which may be a node directory, their parent, or a data directory.
