@@ -23,8 +23,8 @@ it('a set that keeps serving drops the copies that conflict with the chosen hist
   }
   const sessions = [groupSession(group), p2pSession(ann, bob)] as const
   const unread = (count: number) => Object.fromEntries(sessions.map(session => [session, count]))
-  await api.createGroup({ group, owner: ann, members: [bob] })
-  await api.createGroup({ group: extended, owner: ann, members: [bystander] })
+  await api.createGroup({ group, owner: ann, members: [bob], exact: true })
+  await api.createGroup({ group: extended, owner: ann, members: [bystander], exact: true })
   await say('common')
   await expect.poll(() => conversationsOf(bob), patience).toEqual(unread(1))
 
@@ -40,7 +40,7 @@ it('a set that keeps serving drops the copies that conflict with the chosen hist
   await test.cluster.startNode(first!)
   await expect.poll(async () => (await site.cli.run('status')).code, patience).toBe(0)
 
-  await api.addGroupMembers({ group, uids: [cid] })
+  await api.addGroupMembers({ group, uids: [cid], exact: true })
   const withdrawn = await api.sendMessage({ from: ann, group, text: 'withdrawn' })
   await api.recallMessage({ from: ann, group, msgid: withdrawn.msgid })
   const msgids = await say('abandoned')

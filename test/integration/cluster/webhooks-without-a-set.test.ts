@@ -15,7 +15,7 @@ it('webhooks and new team links work while the other set is down', async () => {
   const test = await TestCluster.start({
     nodes: smallNodes(layout),
     entry: { signIn: 'accounts' },
-    cluster: { name: 'alerts', slotCount: 64, tenants }
+    cluster: { name: 'alerts', slotCount: 64, tenants, isolateTenants: false }
   })
   onTestFinished(() => test.close())
   const { api } = test.cluster.control
