@@ -137,9 +137,20 @@ it('each change takes effect once, and its retry gets the same answer', async ()
   }
   expect((await ban()).status).toBe(200)
   expect((await api().getUsers({ uids: ['bob'] })).users[0]!.bannedSinceMs).toBeUndefined()
-  expect(await invite()).toEqual(invited)
+  expect(await invite()).toEqual({ ...invited, isReplayed: true })
   expect([(await notify()).status, (await notify('other')).status]).toEqual([200, 422])
   expect(await storedMessages()).toBe(before)
+})
+
+it('a key holds at another address of the entry points', async () => {
+  const url = atEntry('create-webhook')
+  const other = url.replace('127.0.0.1', 'localhost')
+  const create = (at: string, name: string) =>
+    post(at, node.test.token('ann'), 'hook', { group: 'team', name })
+  const first = await create(url, 'builds')
+  expect(first).toMatchObject({ status: 200, isReplayed: false })
+  expect(await create(other, 'builds')).toEqual({ ...first, isReplayed: true })
+  expect((await create(other, 'alerts')).status).toBe(422)
 })
 
 it("a client's retry ids take effect once, and use up no keys", async () => {

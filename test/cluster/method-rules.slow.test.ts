@@ -7,6 +7,7 @@ import { pagesOf } from '@ringset/base/async'
 import { fieldsWith } from '@ringset/services/api'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { CommandLine } from '../support/command-line.ts'
+import { eventually } from '../support/eventually.ts'
 import {
   type CallMethod,
   type DeclaredMethod,
@@ -113,6 +114,75 @@ describe('a user who does not exist', () => {
     await api().unbanUser({ uid: 'ghost' })
     await api().addGroupMembers({ group: 'team', uids: ['bob eve'], exact: true })
     await api().removeGroupMembers({ group: 'team', uids: ['bob eve'] })
+  })
+})
+
+describe('a back end', () => {
+  const file = { name: 'a.txt', type: 'text/plain', sizeBytes: 1 }
+
+  beforeAll(async () => {
+    for (const uid of ['erased', 'idle']) await api().inviteAccount({ uid })
+    await api().deactivateUser({ uid: 'idle' })
+    await api().eraseUser({ uid: 'erased' })
+    await eventually('the erasure', 60_000, async () => {
+      return (await api().getErasure({ uid: 'erased' })).state === 'finished'
+    })
+  })
+
+  it('can upload only where it can send, unless it imports', async () => {
+    const words = ['app', 'key', 'create', 'writer', '--scope', 'messages:write']
+    const writer = (await cli.json<{ key: string }>(...words)).key
+    const create = (group: string, settings = {}) =>
+      api().createGroup({ group, owner: 'ann', members: ['bob'], settings })
+    await create('archived', { status: 'archived' })
+    await create('read-only', { posting: 'admins' })
+    await create('slow', { slowMode: '1h' })
+    await create('dissolved')
+    await api().dissolveGroup({ group: 'dissolved' })
+    for (const [place, code] of [
+      [{ group: 'archived' }, 'GROUP_ARCHIVED'],
+      [{ group: 'read-only' }, 'GROUP_MUTED'],
+      [{ group: 'dissolved' }, 'GROUP_DISSOLVED'],
+      [{ group: 'missing' }, 'GROUP_NOT_FOUND'],
+      [{ group: 'slow', from: 'stranger' }, 'NOT_MEMBER'],
+      [{ session: 'p2p/ann/idle' }, 'FORBIDDEN'],
+      [{ to: 'ann', from: 'erased' }, 'UID_RETIRED'],
+      [{ group: 'slow' }, 'ok'],
+      [{ to: 'idle' }, 'ok'],
+      [{ to: 'stranger' }, 'ok']
+    ] as const) {
+      const request = { from: 'bob', ...place }
+      const answers = [
+        await node.post('api', writer, 'send-message', { ...request, text: 'a' }),
+        await node.post('api', writer, 'create-upload', { ...request, ...file })
+      ]
+      const codes = answers.map(answer => answer.code)
+      expect.soft(codes, JSON.stringify(place)).toEqual([code, code])
+    }
+    const imported = { from: 'stranger', group: 'archived', ...file }
+    expect((await node.post('api', key, 'create-upload', imported)).code).toBe('ok')
+    await api().createUpload(imported)
+  })
+
+  it.each([
+    ['add-group-members', { group: 'team', uids: ['erased'] }],
+    ['add-group-members', { group: 'team', uids: [...range(249, 'x'), 'erased'], exact: true }],
+    ['set-group-role', { group: 'team', uids: ['erased'], role: 'owner' }],
+    ['create-group', { group: 'haunted', owner: 'erased' }],
+    ['create-group', { group: 'haunted', owner: 'ann', members: ['erased'] }]
+  ])('cannot bring an erased user into a group: %s %#', async (path, request) => {
+    const { version } = await api().getGroup({ group: 'team' })
+    expect((await node.post('api', key, path, request)).code).toBe('UID_RETIRED')
+    expect(await api().getGroup({ group: 'team' })).toMatchObject({ version })
+  })
+
+  it('is told that a deleted group may have the name', async () => {
+    const request = { group: 'deleted', owner: 'ann' }
+    await api().createGroup(request)
+    await api().deleteGroup({ group: 'deleted' })
+    const { code, body } = await node.post('api', key, 'create-group', request)
+    expect(code).toBe('GROUP_NAME_TAKEN')
+    expect(JSON.stringify(body)).toContain('was deleted')
   })
 })
 

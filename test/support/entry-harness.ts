@@ -28,7 +28,9 @@ export class EntryHarness {
   /** The next entry point's port. Defaults to a free one. */
   port = 0
   services: readonly EntryService[] = []
-  callMethod: EntryContext['callMethod'] = async (call, name, request) => ({ call, name, request })
+  callMethod: EntryContext['callMethod'] = async (call, name, request) => ({
+    answer: { call, name, request }
+  })
   limits: HttpLimits = {
     connections: 100,
     connectionsPerAddress: 10,

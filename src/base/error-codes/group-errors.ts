@@ -10,7 +10,7 @@ export const groupErrors = {
   ),
   GROUP_NAME_TAKEN: refusal(
     317,
-    'A group that a user created, or a group with another spelling, has this name.',
+    'The name belongs to a group that a user created, that was deleted, or that has another spelling.',
     'Do not use that group as your own: choose another name. Reserve a prefix for the back end in `permissions.namespaces`.'
   ),
   GROUP_DISSOLVED: refusal(

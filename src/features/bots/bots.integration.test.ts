@@ -257,7 +257,9 @@ it('an admin takes over the webhooks of a deactivated person, but not of a forme
   const postAll = () => Promise.all(urls.map(url => post(url)))
   await api.eraseUser({ uid: 'erased' })
   await expect.poll(async () => (await api.getErasure({ uid: 'erased' })).state).toBe('finished')
-  await api.addGroupMembers({ group, uids: ['erased'] })
+  await expect(api.addGroupMembers({ group, uids: ['erased'] })).rejects.toMatchObject({
+    code: 'UID_RETIRED'
+  })
   await api.removeGroupMembers({ group, uids: ['removed'] })
   await api.leaveGroup({ group, uid: 'leaver' })
   await api.deactivateUser({ uid: 'gone' })

@@ -93,7 +93,7 @@ describe('the push service', () => {
     harness.callMethod = async ({ uid, signInId }, name, request) => {
       const call = { clock, caller: { actsAs: uid, signInId } }
       const { run } = pushApi.methods[name]!
-      return (await run({ ...request, uid } as never, call as never, service)) ?? {}
+      return { answer: (await run({ ...request, uid } as never, call as never, service)) ?? {} }
     }
     entry = await harness.start({})
   })

@@ -41,7 +41,7 @@ function entryHostOf({ config, node }: NodeParts): string | undefined {
 export function apiFiles(
   parts: NodeParts,
   routes: RouteHandler,
-  { asUser }: ServiceContext
+  { asBackend, asUser }: ServiceContext
 ): ApiFiles {
   const { config, node } = parts
   const files = openFiles(parts, routes)
@@ -58,7 +58,9 @@ export function apiFiles(
     async beginUpload(uid, file, caller) {
       const bot = caller.bot ? asUser(uid) : undefined
       const keyHash = caller.key?.hash
-      await bot?.checkUpload(file.session)
+      if (bot) await bot.checkUpload(file.session)
+      // An import also writes to archived groups, and in the name of former members.
+      else if (!caller.hasScope('import')) await asBackend().checkSender(uid, file.session)
       const id = await files.reserveForAnyone(uid, file, bot && (shown => bot.examine(shown)))
       const query = new URLSearchParams({
         session: file.session,

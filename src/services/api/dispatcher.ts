@@ -172,7 +172,7 @@ export class Dispatcher {
     { method, request, idempotencyKey }: EncodedCall
   ): Promise<Buffer> {
     const read = () => requestOfBinary(method.input, request)
-    const answer = await this.#answer(
+    const { answer } = await this.#answer(
       this.#invocation(operatorCaller(operator), method),
       read,
       idempotencyKey
@@ -184,15 +184,15 @@ export class Dispatcher {
    * Serves a call that an entry point has admitted: see `serveMethods`. Rejects with the same
    * errors as `serve`.
    */
-  async serveEntry(call: EntryCall, name: MethodName, json: object): Promise<object> {
-    const { uid, asAdministrator, idempotencyKey } = call
+  async serveEntry(call: EntryCall, name: MethodName, json: object): Promise<Answered> {
+    const { uid, asAdministrator, idempotencyKey, asSent } = call
     const method = ServerApi.method[name]
     if (asAdministrator && !this.#ports.config.console.enabled) throw consoleIsOff()
     // A chat page sign-in lasts for weeks, so it has fewer permissions than the console.
     const caller = asAdministrator
       ? operatorCaller({ name: uid, uid, isPerson: true, isOnChatPage: true, via: 'console' })
       : this.#userCallers.of(call)
-    const invocation = { ...this.#invocation(caller, method), isAtEntry: true }
+    const invocation = { ...this.#invocation(caller, method), isAtEntry: true, asSent }
     const read = () =>
       requestOfJson(method.input, JSON.stringify({ ...json, ...defaultsOf(invocation) }))
     return await this.#answer(invocation, read, idempotencyKey)
@@ -209,9 +209,9 @@ export class Dispatcher {
     try {
       requireCaller(invocation)
       const request = await this.#pipeline.admit(invocation, read())
-      const { answer } = await this.#execute(invocation, request, idempotencyKey)
+      const { answer, ...rest } = await this.#execute(invocation, request, idempotencyKey)
       this.#record(described.name, caller, startMs)
-      return jsonOf(described.output, answer)
+      return { ...rest, answer: jsonOf(described.output, answer) }
     } catch (error) {
       this.#record(described.name, caller, startMs, problemOf(error))
       throw error
@@ -355,8 +355,8 @@ export class Dispatcher {
     const { caller, described, method } = invocation
     const { actsAs } = caller
     const key = hasEffects(described) ? keyInHeader(idempotencyKey) : undefined
-    const idempotency =
-      key === undefined ? key : idempotencyOf(described.name, jsonOf(described.input, request), key)
+    const content = () => ({ ...jsonOf(described.input, request), ...invocation.asSent })
+    const idempotency = key === undefined ? key : idempotencyOf(described.name, content(), key)
     const { asUser, asBackend } = this.#ports
     const actor = actsAs === undefined ? asBackend() : asUser(actsAs)
     const call: Call = {

@@ -28,7 +28,7 @@ export interface ApiFiles {
   beginUpload(
     uid: string,
     file: Pick<FileRecord, 'session' | 'name' | 'type' | 'sizeBytes'>,
-    caller: Pick<Caller, 'bot' | 'key'>
+    caller: Pick<Caller, 'bot' | 'key' | 'hasScope'>
   ): Promise<{ id: string; url: string }>
 }
 

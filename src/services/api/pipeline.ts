@@ -39,6 +39,8 @@ export interface Invocation {
   readonly caller: Caller
   /** Whether an entry point has authenticated the caller. */
   readonly isAtEntry?: boolean
+  /** See `EntryCall.asSent`. */
+  readonly asSent?: object
 }
 
 /** Undefined for a key or an operator. */

@@ -59,7 +59,7 @@ CODES: dict[str, tuple[int, bool, bool, str, str]] = {
     "FORMAT_TOO_NEW": (211, False, False, "The data was written by a newer version of ringset. It has not been modified.", "Use that version or a later one."),
     "GROUP_NOT_FOUND": (300, False, False, "The group does not exist.", "Check its name, or create it."),
     "GROUP_EXISTS": (301, False, False, "This group name is already taken.", "Choose another name. Names are case-insensitive, and the name of a dissolved group cannot be reused."),
-    "GROUP_NAME_TAKEN": (317, False, False, "A group that a user created, or a group with another spelling, has this name.", "Do not use that group as your own: choose another name. Reserve a prefix for the back end in `permissions.namespaces`."),
+    "GROUP_NAME_TAKEN": (317, False, False, "The name belongs to a group that a user created, that was deleted, or that has another spelling.", "Do not use that group as your own: choose another name. Reserve a prefix for the back end in `permissions.namespaces`."),
     "GROUP_DISSOLVED": (302, False, False, "The group was dissolved.", "Its members can still read its messages. Create a new group to continue."),
     "NOT_MEMBER": (303, False, False, "The user is not a member of the group.", "Join the group, or ask an admin to add the user."),
     "NOT_ADMIN": (304, False, False, "Only a group admin can do this.", "Ask an admin, or ask the owner to make you an admin."),

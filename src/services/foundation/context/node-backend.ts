@@ -1,5 +1,12 @@
+import { ignoring, RingsetError } from '@ringset/base'
+import { parseSession } from '@ringset/protocol'
 import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/protocol/packets'
-import { allAnswered, BackendCalls, type BackendLink } from '@ringset/sdk/internal/backend'
+import {
+  AppendIdentity,
+  allAnswered,
+  BackendCalls,
+  type BackendLink
+} from '@ringset/sdk/internal/backend'
 import type { ReadPage } from '@ringset/sdk/internal/client'
 import { chargedRequest } from '../budgets/call-work.ts'
 
@@ -42,6 +49,18 @@ export class NodeBackend extends BackendCalls {
   /** One session's newest msgid; 0 if it has no messages. */
   async latestOf(session: string): Promise<number> {
     return allAnswered(await this.latest([session]))[0]!.msgid
+  }
+
+  /** Rejects as a back end's message in the name of this user would. Nothing is stored. */
+  async checkSender(uid: string, session: string): Promise<void> {
+    const parts = parseSession(session)
+    if (parts.type === 'p2p' && !parts.members.includes(uid)) throw new RingsetError('FORBIDDEN')
+    if ((await this.erasure(uid)).state !== 'none') throw new RingsetError('UID_RETIRED')
+    const message = new AppendIdentity().message({ uid, session, body: '' })
+    // The router answers as for a user, but checks last the rules from which a back end is exempt.
+    await this.request(parts.routingKey, 'APPEND_CHECK', message).catch(
+      ignoring('SLOW_MODE', 'USER_DEACTIVATED', 'STORAGE_QUOTA_EXCEEDED')
+    )
   }
 
   /** Whether a user is banned. Deactivated and erased users count as banned. */

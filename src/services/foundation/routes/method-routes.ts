@@ -8,7 +8,7 @@ import { readFileSync } from 'node:fs'
 import { assert, RingsetError } from '@ringset/base'
 import { packagePath } from '@ringset/control/machine'
 import { idempotencyHeader, type MethodName } from '@ringset/net/rpc'
-import type { FastifyRequest } from 'fastify'
+import type { FastifyReply, FastifyRequest } from 'fastify'
 import { z } from 'zod'
 import type { Caller } from '../callers/callers.ts'
 import type { EntryContext } from './service.ts'
@@ -36,7 +36,8 @@ export function serveMethods(
   for (const { name, path, summary, access, input, output } of describe(methods)) {
     const asAdministrator = access === 'administrator'
     const { fields, complete } = methods[name]!
-    const run = async (caller: Caller, given: Json, http: FastifyRequest) => {
+    const run = async (caller: Caller, given: Json, reply: FastifyReply) => {
+      const http = reply.request
       if (Object.keys(given).some(field => !fields.includes(field)))
         throw new RingsetError(
           'BAD_REQUEST',
@@ -44,7 +45,12 @@ export function serveMethods(
         )
       const request = (await complete?.(given, caller, http)) ?? given
       const idempotencyKey = http.headers[idempotencyHeader]?.toString()
-      return await callMethod({ ...caller, asAdministrator, idempotencyKey }, name, request)
+      const completed = Object.keys(request).filter(field => request[field] !== given[field])
+      const asSent = Object.fromEntries(completed.map(field => [field, given[field]]))
+      const call = { ...caller, asAdministrator, idempotencyKey, asSent }
+      const { answer, isReplayed } = await callMethod(call, name, request)
+      if (isReplayed) reply.header('idempotent-replayed', 'true')
+      return answer
     }
     const properties = Object.fromEntries(fields.map(field => [field, input.properties[field]]))
     const required = input.required?.filter(field => fields.includes(field)) ?? []
@@ -58,7 +64,7 @@ export function serveMethods(
         body: z.looseObject({}).meta({ ...input, properties, required }),
         answer: z.unknown().meta(output)
       },
-      ({ caller, body, request }) => run(caller, body, request)
+      ({ caller, body, reply }) => run(caller, body, reply)
     )
   }
 }

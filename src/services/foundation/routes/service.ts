@@ -11,6 +11,11 @@ import type { ServiceRoutes } from './service-routes.ts'
 export interface EntryCall extends Caller {
   readonly asAdministrator: boolean
   readonly idempotencyKey: string | undefined
+  /**
+   * The fields that the entry point has added or changed, with the values that the caller sent. A
+   * retry is recognized by these values, because another entry point may fill in different ones.
+   */
+  readonly asSent: object
 }
 
 /** What an entry point gives to each of its services. */
@@ -23,7 +28,11 @@ export interface EntryContext {
   readonly devices: Devices
   readonly verifier: SignIn
   /** See `serveMethods`. The request and the response are JSON values. */
-  callMethod(call: EntryCall, name: MethodName, request: object): Promise<object>
+  callMethod(
+    call: EntryCall,
+    name: MethodName,
+    request: object
+  ): Promise<{ answer: object; isReplayed?: boolean }>
   /** Extends the deadline of an upload or download by a minute. */
   extendDeadline(request: FastifyRequest): void
 }

@@ -1,6 +1,6 @@
 import { RingsetError } from '@ringset/base'
 import { type EndpointId, isBackEnd, isGroup } from '@ringset/protocol'
-import { type Packet, triedChange } from '@ringset/protocol/packets'
+import { type GroupChange, type Packet, triedChange } from '@ringset/protocol/packets'
 import type { StorageQuota } from '#conversation/retention/leader/storage-quota.ts'
 import type { TenantQuota } from '#conversation/retention/leader/tenant-quota.ts'
 import type { Term } from '#conversation/term.ts'
@@ -39,7 +39,9 @@ export function groupHandlers(term: Ports) {
       reading: {
         admit: admitChange,
         refusal: ({ payload }, from) =>
-          deactivatedRefusal(term, triedChange(payload), !isBackEnd(from)),
+          isBackEnd(from) && bringsErased(term, triedChange(payload))
+            ? 'UID_RETIRED'
+            : deactivatedRefusal(term, triedChange(payload), !isBackEnd(from)),
         readLater: (request, done) => tryChange(term, request, done)
       },
       writing: {
@@ -101,6 +103,12 @@ function atHomeOrCopy(
   return { code: isOutsider ? 'NOT_MEMBER' : code, slot }
 }
 
+/** Whether a change would make an erased user a member or the owner. */
+function bringsErased(term: Ports, { action, role, uids }: GroupChange): boolean {
+  const applies = action === 'role' ? role === 'owner' : action === 'create' || action === 'add'
+  return applies && uids.some(uid => isErased(term, uid))
+}
+
 function changeGroup(
   term: Ports,
   budget: ChangeBudget,
@@ -115,6 +123,7 @@ function changeGroup(
   checkLevel(term, payload.change)
   if (!isUser && payload.change.action !== 'leave' && isErased(term, payload.uid))
     throw new RingsetError('UID_RETIRED')
+  if (!isUser && bringsErased(term, payload.change)) throw new RingsetError('UID_RETIRED')
   const refusal = admission.isBanned(from, payload.uid) ? 'BANNED' : admission.room()
   const charge =
     deactivatedRefusal(term, payload.change, isUser) ??

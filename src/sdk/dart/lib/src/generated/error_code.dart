@@ -186,7 +186,8 @@ extension type const ErrorCode(String name) {
   /// This group name is already taken.
   static const groupExists = ErrorCode('GROUP_EXISTS');
 
-  /// A group that a user created, or a group with another spelling, has this name.
+  /// The name belongs to a group that a user created, that was deleted, or that has another
+  /// spelling.
   static const groupNameTaken = ErrorCode('GROUP_NAME_TAKEN');
 
   /// The group was dissolved.
