@@ -416,7 +416,7 @@ export class Life {
   async #addSite(sets: readonly string[], backup?: string): Promise<Site> {
     const { url, secretFile } = this.#webhook
     const settings: Partial<ClusterConfigInput> = {
-      cluster: { name: 'life', slotCount: 16 },
+      cluster: { name: 'life', slotCount: 16, isolateTenants: false },
       files: { folder: this.#filesFolder },
       retention: { maxCount: keptMessages, graceMs: 0 },
       events: {
