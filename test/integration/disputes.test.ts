@@ -12,8 +12,8 @@ import { withOneSet } from '../support/one-set.ts'
 import { commandsIn, findingOf, runAdvised } from '../support/remedies.ts'
 import type { TestCluster } from '../support/test-cluster.ts'
 
-/** Deletes the message with this text on a stopped node. Returns its key. */
-async function deleteMessage(cluster: TestCluster, node: string, text: string) {
+/** Replaces the text of a message on a stopped node, or deletes the message. Returns its key. */
+async function tamper(cluster: TestCluster, node: string, text: string, newText?: string) {
   const directory = join(dataFolder(cluster.directory).nodeFolder(node), 'db')
   const clusterNodeIdentity = `${cluster.cluster.config.cluster.name}/${node}`
   await using database = await openAt(directory, { clusterNodeIdentity })
@@ -21,17 +21,19 @@ async function deleteMessage(cluster: TestCluster, node: string, text: string) {
   const { rows } = await new Promise<RowPage>(done =>
     store.readRange({ after: '', before: 'group', maxBytes: 2 ** 30 }, done)
   )
-  const [key] = rows.find(([key, row]) => key.includes('/timeline/') && row.includes(text)) ?? []
-  if (key === undefined) throw new Error(`${node} has not stored the message`)
-  const write = { rows: new Map([[key, undefined]]), applied: store.recovered.applied, sync: true }
+  const found = rows.find(([key, row]) => key.includes('/timeline/') && row.includes(text))
+  if (found === undefined) throw new Error(`${node} has not stored the message`)
+  const [key, row] = found
+  const value = newText && Buffer.from(row.toString('latin1').replace(text, newText), 'latin1')
+  const write = { rows: new Map([[key, value]]), applied: store.recovered.applied, sync: true }
   await new Promise<void>(done => store.write(write, done))
   return key
 }
 
-/** Restarts a node without one of its messages, and returns the key of that message. */
-async function loseMessage(cluster: TestCluster, node: string, text: string): Promise<string> {
+/** Restarts a node with one of its messages changed or lost, and returns the key of that message. */
+async function damage(cluster: TestCluster, node: string, text: string, newText?: string) {
   await cluster.cluster.stopNode(node)
-  const key = await deleteMessage(cluster, node, text)
+  const key = await tamper(cluster, node, text, newText)
   await cluster.cluster.startNode(node)
   return key
 }
@@ -57,7 +59,7 @@ async function writeNotes({ cluster, ringset }: ReturnType<typeof withOneSet>): 
 describe('a backup', () => {
   const set = withOneSet()
 
-  it('reports a message that its leader lacks, and then the dispute', async () => {
+  it('reports a dispute, and a message that its leader lacks', async () => {
     const { cluster, ringset } = set
     const work = mkdtempSync(join(tmpdir(), 'ringset-disputed-'))
     onTestFinished(() => rmSync(work, { recursive: true, force: true }))
@@ -70,43 +72,41 @@ describe('a backup', () => {
       const folders = { backupDirectory: join(work, name), dataDirectory: join(work, `of-${name}`) }
       return (await restoreBackup({ ...folders, configFile })).warnings.join('\n')
     }
-    const groupOf = async () => (await cluster.status()).sets[0]!.router
+    const compareUntil = (text: string) =>
+      eventually(`a pass reports "${text}"`, 60_000, async () => {
+        const result = await flat('set', 'replica', 'compare', 's1')
+        return result.text.includes(text) && result
+      })
     await writeNotes(set)
-    const leader = await cluster.leader('s1')
-    const wrong = cluster.routerNodes('s1').find(id => id !== leader)!
-    const key = await loseMessage(cluster, wrong, 'note 2')
-    const replica = (await groupOf()).replicas.find(({ node }) => node === wrong)!.id
-    await eventually(`${wrong} leads`, 60_000, async () => {
-      return (await flat('set', 'replica', 'hand-over', 's1', `--replica=${replica}`)).code === 0
-    })
-    expect((await flat('set', 'replica', 'compare', 's1', '--trust=1')).text).toContain(
-      'no dispute'
-    )
+    const trust = ['set', 'replica', 'compare', 's1', '--trust=1']
+    expect((await flat(...trust)).text).toContain('PLAN_UNCONFIRMED')
+    expect((await flat(...trust, '--yes')).text).toContain('no dispute')
 
+    // One replica is down in each part, so that no repair can remove the damage before the backup.
+    const [wrong, second, third] = cluster.routerNodes('s1') as [string, string, string]
+    await cluster.cluster.stopNode(third)
+    await damage(cluster, wrong, 'note 2', 'nope 2')
+    await compareUntil('differ')
+    const dispute = `the rows of set s1 were disputed on ${wrong}, ${second}`
+    for (const verb of ['create', 'verify']) {
+      const { code, text } = await flat('backup', verb, join(work, 'disputed'))
+      expect(text).toContain(dispute)
+      expect(code).toBe(0)
+    }
+
+    await cluster.cluster.stopNode(wrong)
+    const key = await tamper(cluster, third, 'note 3')
+    await cluster.cluster.stopNode(second)
+    await tamper(cluster, second, 'note 3')
+    await Promise.all([second, third].map(node => cluster.cluster.startNode(node)))
+    const compared = await compareUntil('are equal')
+    expect(compared.text).toContain(`without ${wrong}; the earlier verdict on ${wrong} stands`)
+    expect(compared.code).toBe(1)
     const missing = `${JSON.stringify(key)} is missing`
     for (const verb of ['create', 'verify']) {
       const { code, text } = await flat('backup', verb, join(work, 'broken'))
       expect(text).toContain(missing)
       expect(code).toBe(1)
-    }
-
-    await eventually(`${wrong} is outvoted`, 60_000, async () => {
-      return (await groupOf()).comparison!.last?.outvoted.includes(wrong)
-    })
-    await cluster.cluster.stopNode(wrong)
-    const compared = await eventually('a pass ends', 60_000, async () => {
-      const result = await flat('set', 'replica', 'compare', 's1')
-      return result.text.includes('are equal') && result
-    })
-    expect(compared.text).toContain(`without ${wrong}; the earlier verdict on ${wrong} stands`)
-    expect(compared.code).toBe(1)
-    expect((await flat('doctor')).text).toContain(`a majority contradicts ${wrong}`)
-
-    const dispute = `the rows of set s1 were disputed on ${wrong}`
-    for (const verb of ['create', 'verify']) {
-      const { code, text } = await flat('backup', verb, join(work, 'disputed'))
-      expect(text).toContain(dispute)
-      expect(code).toBe(0)
     }
     expect(await warningsOf('broken')).toContain(missing)
     expect(await warningsOf('disputed')).toContain(dispute)
@@ -121,7 +121,7 @@ describe('a dispute without a majority', () => {
     const groupOf = async () => (await cluster.status()).sets[0]!.router
     await writeNotes(set)
     for (const [at, node] of cluster.routerNodes('s1').entries()) {
-      await loseMessage(cluster, node, `note ${at + 1}`)
+      await damage(cluster, node, `note ${at + 1}`)
     }
     await eventually('a pass covers all replicas', 60_000, async () => {
       await ringset.run('set', 'replica', 'compare', 's1')
@@ -132,7 +132,9 @@ describe('a dispute without a majority', () => {
     const chosen = replicas.find(({ node }) => node !== leader)!
     const [command] = commandsIn((await findingOf(ringset, 'ReplicasDisagree')).remedy!)
     const filled = command!.replace('SET', 's1').replace('REPLICA', `${chosen.id}`)
-    expect((await runAdvised(ringset, filled)).stdout).toContain(`the trusted ${chosen.node}`)
+    const { stdout } = await runAdvised(ringset, `${filled} --yes`)
+    expect(stdout).toContain(`the trusted ${chosen.node}`)
+    // The two rebuilds are half a minute apart.
     await findingOf(ringset, 'ReplicaOutvoted')
     await eventually('the chosen replica leads', 60_000, async () => {
       return (await groupOf()).leader === chosen.node

@@ -9,10 +9,22 @@ import {
   withControl
 } from '@ringset/operations/cli'
 import { arbiterGroup, type ComparisonReport, ReplicaOperator } from '@ringset/operations/operators'
-import { exitCodes, note, print, printJson, withProgress } from '@ringset/operations/terminal'
+import {
+  exitCodes,
+  mustConfirm,
+  note,
+  print,
+  printJson,
+  withProgress,
+  withYes
+} from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 
-type Options = ClusterOptions & { readonly arbiters?: true; readonly trust?: number }
+interface Options extends ClusterOptions {
+  readonly arbiters?: true
+  readonly trust?: number
+  readonly yes?: true
+}
 
 /**
  * @json set replica compare: `{groups: [{set, endedAtMs, rows, differingRows, undecidedRows,
@@ -28,12 +40,16 @@ export function configureCompare(parent: Command): void {
       'settle a dispute: overwrite the replicas that differ with the rows of this one',
       wholeNumber(1, 255)
     )
-  withCluster(command, 'ringset set replica compare', 'ringset set replica compare s1')
+  withCluster(withYes(command), 'ringset set replica compare', 'ringset set replica compare s1')
   command.action(async (set: string | undefined, options: Options) => {
     if (set !== undefined && options.arbiters) command.error('specify a set or use --arbiters')
     const named = options.arbiters ? arbiterGroup : set
     if (named === undefined && options.trust !== undefined)
       command.error('--trust needs a set or --arbiters')
+    if (options.trust !== undefined) {
+      const plan = `Replica ${options.trust} wins in every differing row, even where the others agree against it, and they are overwritten. Its own wrong rows become permanent.`
+      await mustConfirm(options, plan)
+    }
     const groups = await withControl(options, async control =>
       compare(control, named === undefined ? await allGroups(control) : [named], options.trust)
     )
