@@ -1,4 +1,4 @@
-import { p2pSession } from '@ringset/protocol'
+import { p2pSession, wholeShare } from '@ringset/protocol'
 import { damagedKey, marksKey } from '@ringset/raft'
 import { RouterMachine } from '@ringset/router/rows'
 import { describe, expect, it } from 'vitest'
@@ -40,6 +40,20 @@ describe('a leader with a damaged row', () => {
     expect([codeOf(refusal), codeOf(read('cy', 'dan'))]).toEqual(['DATA_DAMAGED', 'OK'])
     expect(refusal.payload, 'the key can name another user').toMatchObject({ text: '' })
     expect(blamed()).toEqual([key])
+  })
+
+  it.each([undefined, garbage])('lets a device catch up beside a damaged message: %o', value => {
+    const { world, endpoint, key, blamed } = withDamage('/timeline/p2p/ann/bob/a2', value)
+    world.append(endpoint, 'cy', 'bob', 1)
+    const [damaged, sound] = [p2pSession('ann', 'bob'), p2pSession('bob', 'cy')]
+    const blank = { uid: 'bob', share: 0, cursors: [], fromNewest: false, skip: 0 }
+    const sync = (fields: object) =>
+      world.ask(endpoint, 'SYNC', { ...blank, ...fields }, world.routedBy('bob'))
+    const { pages, heads } = sync({ share: wholeShare }).payload
+    expect(pages.map(({ session }) => session)).toEqual([sound])
+    expect(heads).toContainEqual({ session: damaged, msgid: 3 })
+    expect(blamed()).toEqual([key])
+    expect(codeOf(sync({ cursors: [{ session: damaged, msgid: 0 }] }))).toBe('DATA_DAMAGED')
   })
 
   it('does not take an unreadable ban for none', () => {

@@ -13,6 +13,8 @@
  * - A change is either covered by the response, or comes after the returned position.
  * - The work of a response is bounded. A long SYNC has several *parts*: `next` says where the
  *   gateway continues.
+ * - A damaged message holds back only its session. The device gets the head without the messages,
+ *   and so reports that cursor again.
  */
 
 import { eraMessages, isInShare, p2pSession, wholeShare } from '@ringset/protocol'
@@ -223,21 +225,39 @@ export class DeviceSync {
     }
   }
 
-  /**
-   * Adds the messages after the cursor, one page at most. With `fromNewest`, a device that has no
-   * messages from the session gets an empty page, whose `first` moves its cursor to the latest
-   * message. It reports that cursor only if the session also has a head.
-   */
   *#compare(
     found: Found,
     request: Request,
     session: string,
     reported: number
   ): Generator<void, void> {
-    const { uid, fromNewest, startMs } = request
-    const participant = listedParticipant(this.#term, uid, session)
+    const participant = listedParticipant(this.#term, request.uid, session)
     if (participant === undefined) return
+    try {
+      yield* this.#addMissed(found, request, participant, reported)
+    } catch (error) {
+      const damage = this.#term.damage.report(error)
+      // A caller without a position would not learn from a head that it must ask again.
+      const asksOnce = request.position === undefined && request.share === noShare
+      if (asksOnce || this.#term.replica.awaitsRepair()) throw damage
+      found.heads.push({ session, msgid: participant.latest })
+    }
+  }
+
+  /**
+   * Adds the messages after the cursor, one page at most. With `fromNewest`, a device that has no
+   * messages from the session gets an empty page, whose `first` moves its cursor to the latest
+   * message. It reports that cursor only if the session also has a head.
+   */
+  *#addMissed(
+    found: Found,
+    request: Request,
+    participant: Participant,
+    reported: number
+  ): Generator<void, void> {
+    const { uid, fromNewest, startMs } = request
     const { row, latest } = participant
+    const { session } = row
     const cursor = this.#cursorOf(reported, latest)
     if (participant.member?.isShutOut && fromNewest && cursor === 0) return
     const needsReceipt = this.#takeReceipt(uid, row, cursor)
