@@ -1,6 +1,7 @@
-import { existsSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, utimesSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, afterEach, describe, expect, it } from 'vitest'
+import { closeLevel, crashesOf, openLevel } from '../../src/raft/storage/recovery/open-level.ts'
 import { LevelGroup } from '../support/level-group.ts'
 import { damageBlock, damageRows } from './level-damage.ts'
 import { TestFolder } from './level-harness.ts'
@@ -196,5 +197,21 @@ describe('a database with a damaged block', () => {
     expect(group.node(1).replica.status().quarantined).toBe(true)
     expect(existsSync(join(directory, 'level.damaged'))).toBe(true)
     await group.stop(1)
+  })
+})
+
+describe('the marker of an open database', () => {
+  it('counts crashes that follow each other, until a stop or a long run', async () => {
+    const directory = join(folder.sub(), 'level')
+    mkdirSync(directory, { recursive: true })
+    const crash = async () => {
+      await (await openLevel(directory, 2 ** 20)).close()
+      return await crashesOf(directory)
+    }
+    expect([await crashesOf(directory), await crash(), await crash()]).toEqual([0, 1, 2])
+    utimesSync(`${directory}.in-use`, 0, 0)
+    expect(await crashesOf(directory)).toBe(1)
+    await closeLevel(await openLevel(directory, 2 ** 20), directory)
+    expect(await crashesOf(directory)).toBe(0)
   })
 })

@@ -66,6 +66,6 @@ export function mustBeIntact(damage: readonly Damage[], preface: string): void {
   if (damage.length === 0) return
   throw new RingsetError('BACKUP_DAMAGED', `${preface}, but ${damageText(damage)}`, {
     remedy:
-      'The rest can be restored. Run `ringset set replica compare`, and back up again once the replicas are equal. If all of them have the damage, `--accept-loss` records it as lost.'
+      'The rest can be restored. Run `ringset set replica compare`, and back up again once the replicas are equal. If all of them have the damage, back up with `--accept-loss`; `verify` still names those rows.'
   })
 }

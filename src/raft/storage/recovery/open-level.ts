@@ -1,6 +1,6 @@
-import { readdir, rename, rm, stat, truncate, writeFile } from 'node:fs/promises'
+import { readdir, readFile, rename, rm, stat, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { type Log, RingsetError } from '@ringset/base'
+import { type Log, RingsetError, timeUnits } from '@ringset/base'
 import { createLevel, type Level } from '../level.ts'
 import { readMetaFile } from '../meta-file.ts'
 import { checkDurableEnd } from './durable-end.ts'
@@ -21,6 +21,8 @@ export interface LevelPlace {
 
 /** The time budget for checking tables at startup, newest first. The scrub checks the rest. */
 const tableCheckMs = 2_000
+/** A crash within this time of its start continues a series of crashes. */
+const seriesMs = 10 * timeUnits.m
 const tablesAtOnce = 8
 /** The block cache is small, because LevelDB itself rarely rereads a block: see `PointReads`. */
 const blockCacheBytes = 1024 * 1024
@@ -31,13 +33,22 @@ function inUsePath(directory: string): string {
   return `${directory}.in-use`
 }
 
+/** The number of crashes in the current series, which the marker file counts. 0 after a stop. */
+export async function crashesOf(directory: string): Promise<number> {
+  const path = inUsePath(directory)
+  const marker = await stat(path).catch(ignoreMissing)
+  if (marker === undefined) return 0
+  if (Date.now() - marker.mtimeMs > seriesMs) return 1
+  return (Number(await readFile(path, 'utf8')) || 0) + 1
+}
+
 export async function closeLevel(level: Level, directory: string): Promise<void> {
   await level.close()
   await rm(inUsePath(directory), { force: true })
 }
 
 export async function openLevel(directory: string, writeBufferBytes: number): Promise<Level> {
-  await writeFile(inUsePath(directory), '')
+  await writeFile(inUsePath(directory), String(await crashesOf(directory)))
   const level = createLevel(directory, {
     writeBufferSize: writeBufferBytes,
     cacheSize: blockCacheBytes
@@ -97,8 +108,7 @@ export async function mustBeOpenable(
     if (manifest === undefined) return
     const live = await manifest.liveFiles()
     // A sole replica starts anyway, because its intact rows may be the last copy.
-    const crashed = (await stat(inUsePath(directory)).catch(ignoreMissing)) !== undefined
-    await checkTables(live, crashed && soleGroups.size === 0)
+    await checkTables(live, soleGroups.size === 0 ? await crashesOf(directory) : 0)
     if (soleGroups.size > 0) await checkDurableEnd(live, watermark)
   } else if (names.some(name => name.endsWith('.ldb') || name.endsWith('.log'))) {
     throw new RingsetError('DATA_DAMAGED', "the database's CURRENT file is missing")
@@ -106,18 +116,19 @@ export async function mustBeOpenable(
 }
 
 /**
- * @param blocks if true, also checks the data blocks. LevelDB may have aborted because a compaction
- * parsed a damaged block, and would abort again after every start.
+ * After a crash, the data blocks are checked too. LevelDB may have aborted because a compaction or
+ * an iterator parsed a damaged block, and would abort again after every start. The time budget
+ * doubles with each crash of a series, so that the block is found in a database of any size.
  */
-async function checkTables({ tables }: LiveFiles, blocks: boolean): Promise<void> {
-  const untilMs = performance.now() + tableCheckMs
+async function checkTables({ tables }: LiveFiles, crashes: number): Promise<void> {
+  const untilMs = performance.now() + tableCheckMs * 2 ** Math.max(crashes - 1, 0)
   const waiting = [...tables.values()]
   const check = async (): Promise<void> => {
     while (performance.now() < untilMs) {
       const table = waiting.pop()
       if (table === undefined) return
       await checkTableFrame(table)
-      if (!blocks) continue
+      if (crashes === 0) continue
       for await (const _ of checkTable(table)) if (performance.now() >= untilMs) return
     }
   }
