@@ -75,6 +75,8 @@ export const featureLevels = {
   formerMembers: 12,
   /** Nodes delete the leftovers of restores, and old console backups. */
   leftoverExpiry: 12,
+  /** The directory indexes people under the current search terms. */
+  searchTerms: 12,
   /** A group can be deleted. */
   groupDeletion: 12
 } as const

@@ -3,6 +3,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { silentLog } from '@ringset/base'
 import type { Health } from '@ringset/control/health'
+import { p2pSession } from '@ringset/protocol'
+import { SearchQuery } from '@ringset/protocol/features'
 import { compileTable } from '@ringset/routing-table/codec'
 import { RouterArchive } from '@ringset/services/adapters'
 import { ArchiveSink } from '@ringset/services/events'
@@ -68,6 +70,46 @@ async function textsOf(uid: string, session: string, at = site): Promise<string[
     .map(({ type, text }) => (type === 'break' ? '…' : text))
     .filter(text => text !== 'filler')
 }
+
+it('the search keys of version 5.0.0 are migrated, and results are complete meanwhile', async () => {
+  const ann = await site.client('ann')
+  const session = p2pSession('ann', 'zoe')
+  const texts = {
+    علي: 'سلام علی',
+    4711: 'ORD004711',
+    '🍕': 'lunch 🍕',
+    donaudampf: 'Donau\u00addampf'
+  }
+  for (const text of Object.values(texts)) await ann.send(session, text)
+  await archiveAll(session)
+  const expectAllFound = async (): Promise<void> => {
+    for (const [words, text] of Object.entries(texts)) {
+      expect(await ann.search(words)).toMatchObject({ messages: [{ text }], partial: false })
+    }
+  }
+  const countKeyed = async (): Promise<number> => {
+    const keys = Object.keys(texts).flatMap(words => new SearchQuery(words).keys())
+    return (await postgres.query('SELECT FROM ringset.messages WHERE word_keys && $1', [keys]))
+      .length
+  }
+  // This lock holds the migration back.
+  const holder = new pg.Client(postgres.url)
+  await holder.connect()
+  await holder.query(`SELECT pg_advisory_lock(hashtext('ringset rekeying ringset'))`)
+  await holder.query('DELETE FROM ringset.rekeying')
+  for (const text of Object.values(texts)) {
+    const keys = new SearchQuery(text).formerKeys()
+    await holder.query('UPDATE ringset.messages SET word_keys = $2 WHERE text = $1', [text, keys])
+  }
+  expect(await countKeyed()).toBe(0)
+  await expectAllFound()
+  await holder.end()
+  const table = await site.cluster.newestTable()
+  const sink = new ArchiveSink(site.cluster.cluster.config.events.sinks[0]!, () => table)
+  onTestFinished(() => sink.close())
+  await poll(() => sink.upkeep().then(countKeyed)).toBe(4)
+  await expectAllFound()
+})
 
 it('a bot gets the messages that were archived while its receiver was down', async () => {
   const receiver = await new BotReceiver().start()

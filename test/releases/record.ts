@@ -77,6 +77,7 @@ const unrecorded = [
   'record dial-receipt',
   'record local-audit',
   'record stopped-task',
+  'record term-migration',
   'record trunk-refusal',
   'record wanted-handle',
   'restatements',

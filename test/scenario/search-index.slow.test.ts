@@ -165,3 +165,21 @@ test('an indexed search takes one call, and its work does not depend on hidden m
   expect(results).toHaveLength(1)
   expect(costBytes).toBeLessThan(2_000)
 })
+
+test('the index takes at most 70 bytes for each short message', () => {
+  const world = new SearchWorld()
+  const random = new Prng(1)
+  // Zipf's law over 20,000 words, most of which contain digits.
+  const word = (): string => (Math.floor(20_000 ** random.float()) * 7_919).toString(36)
+  const count = 12_000
+  for (let i = 0; i < count; i++)
+    world.write(
+      p2pSession(ann, ann),
+      ann,
+      Array.from({ length: 4 + random.below(17) }, word).join(' ')
+    )
+  expect(world.found(ann, { words: 'absent' })).toEqual([])
+  const { memoryBytes, diskBytes } = world.leader('s1').router.searchIndex()
+  expect((memoryBytes + diskBytes) / count).toBeGreaterThan(10)
+  expect((memoryBytes + diskBytes) / count).toBeLessThanOrEqual(70)
+})

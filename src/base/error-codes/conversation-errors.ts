@@ -89,6 +89,6 @@ export const conversationErrors = {
   BAD_SEARCH: refusal(
     475,
     'The search query is empty, or its page cursor is invalid.',
-    'Include at least one letter or digit in the query.'
+    'Include at least one letter, digit or emoji in the query.'
   )
 } as const

@@ -3,6 +3,8 @@
 export { fileText } from '../input/file-text.ts'
 export { foldName } from '../input/fold-name.ts'
 export { readWords, separator, splitList } from '../input/list.ts'
+export { normalized } from '../input/normal-form.ts'
+export { foldedWithBreaks, searchFolded, softBreak } from '../input/search-fold.ts'
 export { readTime, type TimeMeaning } from '../input/time.ts'
 export { Unreadable, unquoted } from '../input/unreadable.ts'
 export {

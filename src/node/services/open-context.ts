@@ -2,7 +2,7 @@ import { hookWants, policyOf } from '@ringset/control/config'
 import { postSignal } from '@ringset/route-client'
 import { isDrained } from '@ringset/routing-table'
 import { allows } from '@ringset/routing-table/access'
-import { Accounts, Directory } from '@ringset/services/accounts'
+import { Accounts, Directory, termEraOf } from '@ringset/services/accounts'
 import type { HookService } from '@ringset/services/adapters'
 import type { Files } from '@ringset/services/files'
 import {
@@ -59,6 +59,7 @@ export function openContext(
       wallMs: clock.wallMs,
       tenants,
       splits,
+      termEra: () => termEraOf(keeper.view().table),
       isVisible: (...question) => guestScopes.isVisible(...question),
       isConfined: () => !allows(policyOf(config), 'find', ''),
       guestContacts: viewer => guestContacts(context, viewer)

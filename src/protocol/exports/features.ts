@@ -41,8 +41,8 @@ export {
 export type { PushPayload } from '../push/payload.ts'
 export { isQuiet, type QuietHours, type Weekday, weekdays } from '../push/quiet-hours.ts'
 export type { Feature, OpenGroup, OwnProfile, Profile, ProfileChange } from '../records/profile.ts'
+export { formerNameWords } from '../search/former-terms.ts'
 export { addMessageKeys, keyBits, queryKeys, replacedKey } from '../search/index-keys.ts'
-export { normalized } from '../search/normal-form.ts'
 export {
   compare,
   parsePlace,
@@ -51,7 +51,8 @@ export {
   placeText,
   type SearchPosition
 } from '../search/position.ts'
-export { messageKeys, nameWords, SearchQuery } from '../search/words.ts'
+export { nameWords, termsOf, wordsOf } from '../search/terms.ts'
+export { messageKeys, SearchQuery } from '../search/words.ts'
 export {
   countedDays,
   type DayCounts,

@@ -14,6 +14,7 @@ it('the stored keys of the collections do not change', () => {
     u/profile-picture/
     s/profile-change/
     u/wanted-handle/
+    s/term-migration/
     s/handle/
     s/person/
     u/account/

@@ -102,6 +102,16 @@ export const directoryRecords = {
     erasure: 'owner',
     export: 'operational'
   }),
+  /** The task that migrates the people search index, and how far it has come. */
+  termMigration: collection({
+    name: 'term-migration',
+    schema: z.object({ prefix: z.string(), after: z.string().optional(), isDone: z.boolean() }),
+    holds: 'internal',
+    grantsAccess: false,
+    hasTasks: true,
+    erasure: 'service',
+    export: 'operational'
+  }),
   /** Maps a handle's skeleton (its normalized form) to the uid that has claimed it. */
   handle: collection({
     name: 'handle',

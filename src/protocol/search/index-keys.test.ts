@@ -5,6 +5,7 @@ import { SearchQuery } from './words.ts'
 
 const pieces = [
   ...'abcAB12 .,上海ｶﾞがΣςéßйİ한ㄱ𠮷𝐀😀กำـ',
+  ...'0٢-²🍕\u200c\u00ad',
   '\u0301',
   '\u11a8',
   '\ud800',

@@ -2,6 +2,7 @@ import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { encodeBody } from '../content/content.ts'
 import { messageTypes } from '../content/message-check.ts'
+import { addMessageKeys, queryKeys } from './index-keys.ts'
 import { indexKeys, messageKeys, SearchQuery, searchedText } from './words.ts'
 
 test.each([
@@ -34,11 +35,62 @@ test.each([
   ['„rotes Auto“ «très bien»', 'tres bien, rotes Auto', true],
   ['"red car', 'the carpet is red', true],
   ['「上海 iphone」', '在上海iPhone很贵', true],
-  ['「上海 iphone」', '在上海买iPhone了', false]
+  ['「上海 iphone」', '在上海买iPhone了', false],
+  ['10.0.1.0', 'ping 10.0.1.0/24', true],
+  ['10.0.1.0', '10.0.0.1', false],
+  ['10.0.1.0', '10.0.10.0', false],
+  ['order-3', 'Order #3 is late', true],
+  ['order-3', 'order-7 has 3 items', false],
+  ['order 3', 'order-7 has 3 items', true],
+  ['2027-03-04', '2027/03/04 at noon', true],
+  ['2027-03-04', '2027-04-03', false],
+  ['ann@example.org', 'ann@other.org and bob@example.org', false],
+  ['src/main.ts', 'main/src.ts', false],
+  ['e-mail', 'two e-mails', true],
+  ['v1.2.3', 'v1.3.2', false],
+  ['上海iphone', '在上海iPhone很贵', true],
+  ['上海iphone', '在上海买iPhone了', false],
+  ['علی', 'علي', true],
+  ['كتاب', 'کتاب', true],
+  ['مدرسه', 'مدرسة', true],
+  ['12345', '١٢٣٤٥', true],
+  ['۱۲۳۴۵', '12345', true],
+  ['2569', 'ปี๒๕๖๙', true],
+  ['42', '४२', true],
+  ['donaudampfer', 'Donau\u00addampfer', true],
+  ['ශ්රී', 'ශ්\u200dරී', true],
+  ['അവൻ', 'അവന്\u200d', true],
+  ['میخواهم', 'می\u200cخواهم', true],
+  ['می خواهم', 'می\u200cخواهم', true],
+  ['می\u200cخواهم', 'میخواهم', true],
+  ["o'zbek", 'Oʻzbekiston', true],
+  ['ᏣᎳᎩ', 'ꮳꮃꭹ', true],
+  ['20260317', '订单号A20260317已发货', true],
+  ['4711', 'ORD-2026-004711', true],
+  ['004711', 'ORD004711X', true],
+  ['2026-4711', 'ORD-2026-004711', true],
+  ['711', 'ORD-2026-004711', false],
+  ['h2o', 'H₂O', true],
+  ['10', '10²', true],
+  ['5kg', '5㎏', true],
+  ['go', 'Go™', true],
+  ['🍕', 'lunch🍕🍺?', true],
+  ['🍕', 'lunch 🍺', false],
+  ['lunch 🍕', 'lunch', false],
+  ['👍', '👍🏽', true],
+  ['❤️', 'I ❤ it', true],
+  ['👩‍💻', '👩 💻', false],
+  ['🇩🇪', '🇫🇷🇩🇪', true],
+  ['🇩🇪', '🇸🇩🇪🇸', false],
+  ['1️⃣', 'step 1️⃣', true],
+  ['"red car"', 'red 🚗 car', true]
 ])('%s in %s: %s', (words, text, isMatch) => {
   const query = new SearchQuery(words)
   expect(query.matches(text)).toBe(isMatch)
   if (isMatch) expect(indexKeys(text)).toEqual(expect.arrayContaining(query.keys()))
+  const keys: number[] = []
+  addMessageKeys({ from: 'ann', type: 0, body: Buffer.from(text) }, keys)
+  if (isMatch) expect(keys).toEqual(expect.arrayContaining(queryKeys(query)))
 })
 
 test('an ASCII text matches as any other text does', async () => {

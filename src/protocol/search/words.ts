@@ -1,69 +1,23 @@
 import { RingsetError } from '@ringset/base'
 import { emptyHash, extendHash, hashValue, platformBytes } from '@ringset/base/encoding'
+import { foldedWithBreaks, softBreak } from '@ringset/base/input'
 import { messageTypes } from '../content/message-check.ts'
 import { fileLimits } from '../files.ts'
 import type { Message } from '../packets/layouts.ts'
 import { searchLimits } from '../packets/user-data-kinds.ts'
-import { normalized } from './normal-form.ts'
+import { formerTerms } from './former-terms.ts'
 import { stringAtKey, stringsInList } from './pack-tokens.ts'
+import { type Term, termsOf, termsOfFolded, wholeTerms } from './terms.ts'
 
-/*
- * The rules for matching search queries. Archives store the results of `messageKeys`, and the
- * directory stores the results of `nameWords`, so a change of these rules needs a migration that
- * recomputes them.
- */
+/* How a query matches a message, and the keys under which an archive finds the candidates. */
 
-/** Scripts that do not separate all words by spaces. */
-const unspacedScripts = ['Han', 'Hiragana', 'Katakana', 'Hangul', 'Thai', 'Lao', 'Khmer', 'Myanmar']
-const unspaced = `[${unspacedScripts.map(script => `\\p{sc=${script}}`).join('')}ー]`
-const letter = '[\\p{L}\\p{N}\\p{M}]'
-const termPattern = new RegExp(`(?:(?=${letter})${unspaced})+|(?:(?!${unspaced})${letter})+`, 'gu')
-const runPattern = new RegExp(`^${unspaced}`, 'u')
-const letterPattern = new RegExp(`^${letter}`, 'u')
-/** Whether a character can be part of a term. */
-export const isLetter = (character: string): boolean => letterPattern.test(character)
-/** Whether a term is in an unspaced script. */
-export const isRun = (term: string): boolean => runPattern.test(term)
-const nonAscii = /[^\0-\x7f]/
-/**
- * Accents, optional vowel marks, variation selectors, and the stroke that stretches Arabic words.
- */
-const ignoredMarks = /(?=[\0-\u074f\u1aad-\u1aff\u1dbf-\u1e00\ufdff-\ufe30])\p{Mn}|\u0640/gu
-/** Letters that Unicode does not decompose, each with the letters that people type for it. */
-const plainLetters = new Map(
-  'ßss ςσ ıi ȷj łl øo đd ðd ħh ŧt ǥg ɨi ʉu ŋn þth æae œoe ɓb ɗd ɖd ƒf ƙk ƴy əe ɛe ɔo ґг'
-    .split(' ')
-    .map(entry => [entry[0]!, entry.slice(1)])
-)
-const specialLetters = new RegExp(`[${[...plainLetters.keys()].join('')}]`, 'g')
 /** The word prefix lengths that are indexed. A shorter query word matches only whole words. */
 const prefixLengths = [3, 4, 6, 8, 12, 16]
 export const prefixLengthMin = prefixLengths[0]!
-/**
- * The maximum length of a text after decomposition. A letter decomposes into at most four
- * characters, but some symbols expand to whole phrases.
- */
-const decomposedLength = 4 * searchLimits.textLength
 
-/** Folds case, accents and character width. */
-export function folded(text: string): string {
-  if (!nonAscii.test(text)) return text.toLowerCase()
-  const plain = normalized(text, 'NFKD')
-    .slice(0, decomposedLength)
-    .toLowerCase()
-    .replace(ignoredMarks, '')
-  const composed = plain.replace(specialLetters, one => plainLetters.get(one)!).normalize('NFC')
-  return composed.slice(0, searchLimits.textLength)
-}
+const nonAscii = /[^\0-\x7f]/
 
-/** Splits text into terms: words, or runs of characters in an unspaced script. */
-const termsOf = (foldedText: string): string[] => foldedText.match(termPattern) ?? []
-
-/** Splits a directory name into words. In unspaced scripts, each character is a word. */
-export function nameWords(name: string): string[] {
-  return termsOf(folded(name)).flatMap(term => (runPattern.test(term) ? [...term] : term))
-}
-
+type Token = Pick<Term, 'text' | 'kind'>
 type Body = Pick<Message, 'type' | 'body'>
 export type Searched = Body & Pick<Message, 'from'>
 
@@ -122,23 +76,27 @@ export function messageKeys(message: Searched): number[] {
   return [...indexKeys(text), ...keysOf(filterTokens(message.from, fileNames(message).length > 0))]
 }
 
-/** Signed 32-bit hashes of words and their prefixes, and of the characters and bigrams of runs. */
+/**
+ * Signed 32-bit hashes of words and their prefixes, and of the characters and bigrams of runs. They
+ * include the keys of the former terms, which add nothing to an ASCII text.
+ */
 export function indexKeys(text: string): number[] {
-  const keys: number[] = []
-  for (const term of new Set(termsOf(folded(text)))) {
-    if (!runPattern.test(term)) {
-      keys.push(keyOf(term), ...prefixesOf(term).map(prefix => keyOf(prefix)))
+  const keys = new Set<number>()
+  const terms = [...termsOf(text), ...(nonAscii.test(text) ? formerTerms(text) : [])]
+  for (const [term, kind] of new Map(terms.map(term => [term.text, term.kind]))) {
+    if (kind === 'word') {
+      for (const token of [term, ...prefixesOf(term)]) keys.add(keyOf(token))
       continue
     }
     let previous: number | undefined
     for (const token of term) {
       const state = extendHash(emptyHash, token)
-      keys.push(keyOf('', state))
-      if (previous !== undefined) keys.push(keyOf(token, previous))
+      keys.add(keyOf('', state))
+      if (previous !== undefined) keys.add(keyOf(token, previous))
       previous = state
     }
   }
-  return [...new Set(keys)]
+  return [...keys]
 }
 
 interface Filters {
@@ -147,62 +105,73 @@ interface Filters {
 }
 
 /**
- * The cost per character or byte in each step of a comparison. A unit takes at most about 5 ns,
- * even for the slowest texts.
+ * The cost per character, byte or term in each step of a comparison. A unit takes at most about
+ * 5 ns, even for the slowest texts.
  */
-const workOf = { scan: 1, unpack: 12, foldUnicode: 16, splitAscii: 8, splitUnicode: 40 } as const
+const workOf = { scan: 1, unpack: 12, foldUnicode: 32, split: 4, term: 16, compare: 4 } as const
 
 /** The pairs of quotation marks that keyboards and phones produce. */
-const quotation = /["“”„«»「『]([^"“”„«»「」『』]*)["“”«»」』]/g
+const quotation = /["“”„«»「『]([^"“”„«»「」『』]*)["“”«»」』]/
 
-/** Extracts the quoted phrases, in the form that `matches` looks for in a text's terms. */
-function phrasesOf(foldedWords: string): string[] {
-  return [...foldedWords.matchAll(quotation)].flatMap(([, quoted]) => {
-    const terms = termsOf(quoted!)
-    if (terms.length === 0) return []
-    // A run in an unspaced script may match inside a longer run.
-    const [before, after] = [terms[0]!, terms.at(-1)!].map(term =>
-      runPattern.test(term) ? '' : ' '
-    )
-    return `${before}${terms.join(' ')}${after}`
-  })
+/** Terms that must be consecutive in a text. */
+interface Phrase {
+  readonly terms: readonly Term[]
+  /** Whether the last word may be the beginning of a longer one. */
+  readonly isOpen: boolean
 }
 
-const isAsciiLetter = (unit: number): boolean =>
-  (unit >= 0x61 && unit <= 0x7a) || (unit >= 0x30 && unit <= 0x39)
+/** What is quoted, or typed without a space, is a phrase. Emoji stand alone. */
+function phrasesOf(words: string): Phrase[] {
+  const phrases = foldedWithBreaks(words)
+    .split(quotation)
+    .flatMap((part, i) => {
+      const isQuoted = i % 2 === 1
+      return (isQuoted ? [part] : part.split(/\s+/)).flatMap(text => {
+        const all = wholeTerms(text)
+        const emoji = all.filter(({ kind }) => kind === 'emoji').map(term => [term])
+        const lists = [all.filter(({ kind }) => kind !== 'emoji'), ...emoji]
+        return lists.filter(terms => terms.length > 0).map(terms => ({ terms, isOpen: !isQuoted }))
+      })
+    })
+  const idOf = ({ terms, isOpen }: Phrase): string => [isOpen, ...terms.map(one => one.text)].join()
+  return [...new Map(phrases.map(phrase => [idOf(phrase), phrase])).values()]
+}
 
-/** Whether a query word matches a word of a folded ASCII text. */
-function beginsAsciiWord(text: string, word: string): boolean {
-  for (let at = text.indexOf(word); at >= 0; at = text.indexOf(word, at + word.length)) {
-    if (isAsciiLetter(text.charCodeAt(at - 1))) continue
-    if (word.length >= prefixLengthMin || !isAsciiLetter(text.charCodeAt(at + word.length))) {
-      return true
-    }
+/** Whether a term of a text matches the term with this index in a phrase. */
+function fits({ text }: Term, { terms, isOpen }: Phrase, index: number): boolean {
+  const { text: wanted, kind } = terms[index]!
+  const isLast = index === terms.length - 1
+  if (kind === 'word') {
+    const isPrefix = isLast && isOpen && wanted.length >= prefixLengthMin
+    return isPrefix ? text.startsWith(wanted) : text === wanted
   }
-  return false
+  // A phrase may begin and end inside a run.
+  if (index === 0) return isLast ? text.includes(wanted) : text.endsWith(wanted)
+  return isLast ? text.startsWith(wanted) : text === wanted
 }
 
 /**
- * A search query. A text matches if each query word is a prefix of one of its words, and each run
- * of an unspaced script occurs in it. A quoted phrase must match whole, consecutive words.
+ * A search query. A text matches if it contains each of the query's phrases: see "Search" in
+ * docs/reference/rules.md.
  */
 export class SearchQuery {
-  readonly terms: readonly string[]
+  readonly terms: readonly Token[]
   readonly from: string
   readonly hasFiles: boolean
-  readonly #words: readonly string[]
-  readonly #phrases: readonly string[]
+  readonly #words: string
+  readonly #phrases: readonly Phrase[]
   #work = 0
 
   /** Parses a query. Throws BAD_SEARCH. */
   constructor(words: string, { from = '', hasFiles = false }: Filters = {}) {
     this.from = from
     this.hasFiles = hasFiles
-    this.terms = [...new Set(termsOf(folded(words)))]
+    this.#words = words
+    this.#phrases = phrasesOf(words)
+    const terms = this.#phrases.flatMap(phrase => phrase.terms)
+    this.terms = [...new Map(terms.map(term => [term.text, term])).values()]
     const hasOnlyFilters = words === '' && (from !== '' || hasFiles)
     if (this.terms.length === 0 && !hasOnlyFilters) throw new RingsetError('BAD_SEARCH')
-    this.#words = this.terms.filter(term => !runPattern.test(term))
-    this.#phrases = phrasesOf(folded(words))
   }
 
   /**
@@ -210,9 +179,20 @@ export class SearchQuery {
    * possible.
    */
   keys(): number[] {
-    const tokens = this.terms.flatMap(term => {
-      const pairs = runPattern.test(term) ? pairsOf(term) : []
-      return pairs.length > 0 ? pairs : (prefixesOf(term).at(-1) ?? term)
+    return this.#keysOf(this.terms)
+  }
+
+  /** The keys with which version 5.0.0 would search. */
+  formerKeys(): number[] {
+    const terms = formerTerms(this.#words)
+    return this.#keysOf(terms.length > 0 ? terms : this.terms)
+  }
+
+  #keysOf(terms: readonly Token[]): number[] {
+    const tokens = terms.flatMap(({ text, kind }) => {
+      if (kind === 'word') return prefixesOf(text).at(-1) ?? text
+      const pairs = pairsOf(text)
+      return pairs.length > 0 ? pairs : text
     })
     return keysOf([...tokens, ...filterTokens(this.from, this.hasFiles)])
   }
@@ -237,26 +217,34 @@ export class SearchQuery {
     this.#work += text.length * workOf.scan
     if (this.terms.length === 0) return true
     const isAscii = !nonAscii.test(text)
-    const plain = folded(text)
+    const plain = foldedWithBreaks(text, searchLimits.textLength)
     const length = Math.max(text.length, plain.length)
     if (!isAscii) this.#work += length * workOf.foldUnicode
-    if (!this.terms.every(term => this.#includes(plain, term))) return false
-    if (this.#words.length + this.#phrases.length === 0) return true
-    this.#work += length * (isAscii ? workOf.splitAscii : workOf.splitUnicode)
-    // Splitting the text would take most of the time to verify a result.
-    if (isAscii && this.#phrases.length === 0) {
-      this.#work += this.#words.length * length * workOf.scan
-      return this.#words.every(word => beginsAsciiWord(plain, word))
-    }
-    const spaced = ` ${termsOf(plain).join(' ')} `
-    if (!this.#phrases.every(phrase => this.#includes(spaced, phrase))) return false
-    return this.#words.every(word =>
-      this.#includes(spaced, word.length < prefixLengthMin ? ` ${word} ` : ` ${word}`)
-    )
+    // Most texts fail this test, which is much cheaper than splitting them.
+    const joined = isAscii ? plain : plain.replaceAll(softBreak, '')
+    if (!this.terms.every(term => this.#includes(joined, term.text))) return false
+    const terms = termsOfFolded(plain)
+    this.#work += length * workOf.split + terms.length * workOf.term
+    return this.#phrases.every(phrase => this.#hasPhrase(terms, phrase, length))
   }
 
   #includes(text: string, part: string): boolean {
     this.#work += text.length * workOf.scan
     return text.includes(part)
+  }
+
+  #hasPhrase(terms: readonly Term[], phrase: Phrase, length: number): boolean {
+    /** The positions at which the matches of the phrase's earlier terms end. */
+    let ends: Set<number> | undefined
+    for (let index = 0; index < phrase.terms.length; index++) {
+      this.#work += length * workOf.scan + terms.length * workOf.compare
+      const follows = (term: Term): boolean =>
+        fits(term, phrase, index) && (ends?.has(term.from) ?? true)
+      if (index === phrase.terms.length - 1) return terms.some(follows)
+      ends = new Set(terms.filter(follows).map(term => term.to))
+      this.#work += ends.size * workOf.term
+      if (ends.size === 0) break
+    }
+    return false
   }
 }

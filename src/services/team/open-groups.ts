@@ -1,6 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { ignoring } from '@ringset/base'
-import { nameWords, normalized, type OpenGroup } from '@ringset/protocol/features'
+import { foldedWithBreaks } from '@ringset/base/input'
+import { nameWords, type OpenGroup, termsOf, wordsOf } from '@ringset/protocol/features'
 import { teamRecords } from '@ringset/protocol/records'
 import { LRUCache } from 'lru-cache'
 import type { ServiceContext } from '../foundation/context/context.ts'
@@ -10,7 +11,7 @@ import { readAvailable } from '../foundation/records/sets.ts'
 const resultsMax = 50
 const pagesMax = 5
 /**
- * How many characters of a group's text are searched, after Unicode decomposition. The longest
+ * How many characters of a group's text are searched, after folding. The longest
  * texts in any language fit, but not texts made of characters that expand to whole phrases, such as
  * U+FDFA.
  */
@@ -33,8 +34,8 @@ function wordReader(): (text: string) => Promise<string> {
   return async text => {
     const known = wordsByText.get(text)
     if (known !== undefined) return known
-    const searched = normalized(text, 'NFKD').slice(0, searchedLength)
-    const words = ` ${nameWords(searched).join(' ')}`
+    const searched = foldedWithBreaks(text, searchedLength).slice(0, searchedLength)
+    const words = ` ${wordsOf(termsOf(searched)).join(' ')}`
     wordsByText.set(text, words)
     splitLength += searched.length
     if (splitLength >= turnLength) {
@@ -60,7 +61,7 @@ export async function findOpenGroups(
   // Without isolation, the groups of a tenant's users need not have its prefix.
   const range = config.cluster.isolateTenants ? { prefix: own, tenant: own } : {}
   const query = [...new Set(nameWords(text))].map(word => ` ${word}`)
-  const wordsOf = wordReader()
+  const readWords = wordReader()
   const names: string[] = []
   let next = after
   let isPartial = false
@@ -69,7 +70,7 @@ export async function findOpenGroups(
     for (const { key, value } of page.items) {
       if (![own, ''].includes(directory.prefixOf(key))) continue
       const words =
-        query.length > 0 ? await wordsOf(`${key} ${value.title} ${value.description}`) : ''
+        query.length > 0 ? await readWords(`${key} ${value.title} ${value.description}`) : ''
       if (query.every(start => words.includes(start))) names.push(key)
     }
     isPartial ||= page.isPartial

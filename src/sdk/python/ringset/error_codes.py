@@ -100,7 +100,7 @@ CODES: dict[str, tuple[int, bool, bool, str, str]] = {
     "CONVERSATION_EMPTY": (446, False, False, "The conversation has no messages.", "Send a message first."),
     "TOO_MANY_TIMERS": (620, False, False, "The conversation has reached its limit of 64 pending disappearing-message timers.", "Wait until earlier messages have disappeared. The timer can always be turned off."),
     "ARCHIVE_UNAVAILABLE": (447, False, False, "These messages are in the archive, which is not responding.", "Try again later. Newer messages can still be read."),
-    "BAD_SEARCH": (475, False, False, "The search query is empty, or its page cursor is invalid.", "Include at least one letter or digit in the query."),
+    "BAD_SEARCH": (475, False, False, "The search query is empty, or its page cursor is invalid.", "Include at least one letter, digit or emoji in the query."),
     "INVITATION_INVALID": (510, False, False, "The link was already used, has expired, or was replaced by a newer one.", "Sign in with your password, or ask an administrator for a new link."),
     "UID_RETIRED": (795, False, False, "The uid belongs to an erased user or a deleted bot, and is never reused.", "Use a different uid. Inviting the erased account's user name again creates a new uid."),
     "ACCOUNT_EXISTS": (515, False, False, "An account with this name already exists.", "Choose another name, or reset the existing account's password."),

@@ -1,8 +1,9 @@
 import type { CandidateQuery, Candidates } from '@ringset/router'
 import type { Snapshot } from './archive.ts'
 import { checkRanges, lastArchived, newestRows } from './archive-history.ts'
-import type { Sql } from './database.ts'
+import { arraysOf, type Sql } from './database.ts'
 import { gapsIn } from './gaps.ts'
+import { findUnmigrated, type Place } from './rekeying.ts'
 
 interface CandidateRow {
   readonly conversation: string
@@ -25,11 +26,12 @@ export async function searchArchive(
   const { ranges } = query
   await checkRanges(snapshot, ranges.map(lastArchived))
   const gaps = await gapsIn(sql, ranges)
-  const hasGaps = gaps.some(({ state }) => state !== 'deleted')
+  const unmigrated = await findUnmigrated(sql, query)
+  const hasGaps = unmigrated.isPartial || gaps.some(({ state }) => state !== 'deleted')
   const archivedTo = isOwn
     ? await newestRows(snapshot, [...new Set(ranges.map(({ session }) => session))])
     : new Map(ranges.map(({ session, first }) => [session, first - 1]))
-  const found = await findCandidates(sql, query)
+  const found = await findCandidates(sql, query, unmigrated.places)
   const rows = found.length === 0 ? [] : await readCandidates(sql, found)
   const candidates = found.slice(0, rows.at(-1)?.n ?? 0).map(row => ({
     session: row.conversation,
@@ -49,15 +51,25 @@ export async function searchArchive(
  * Considers only readable messages, because the page cursor would otherwise reveal that an
  * unreadable message matches.
  */
-function findCandidates(sql: Sql, query: CandidateQuery): Promise<CandidateRow[]> {
-  const { uid, keys, ranges, after, limit } = query
-  const follows = `AND (sent_at < $8 OR sent_at = $8 AND
-    (conversation COLLATE "C" > $9 OR conversation = $9 AND msgid < $10))`
+function findCandidates(
+  sql: Sql,
+  query: CandidateQuery,
+  unmigrated: readonly Place[]
+): Promise<CandidateRow[]> {
+  const { uid, keys, formerKeys, ranges, after, limit } = query
+  const follows = `AND (sent_at < $11 OR sent_at = $11 AND
+    (conversation COLLATE "C" > $12 OR conversation = $12 AND msgid < $13))`
+  const differs = formerKeys.join() !== keys.join()
   return sql<CandidateRow>(
     `WITH hits AS (
        SELECT conversation, msgid, target, sent_at FROM messages
        WHERE conversation = ANY ($1) AND (NOT withheld OR sender = $6)
-         AND word_keys @> $5::integer[]
+         AND (word_keys @> $5::integer[] OR word_keys @> $8::integer[])
+       UNION ALL
+       SELECT conversation, msgid, target, sent_at FROM messages
+       JOIN unnest($9::text[], $10::bigint[]) AS unmigrated (conversation, msgid)
+         USING (conversation, msgid)
+       WHERE NOT withheld OR sender = $6
      ), versions AS (
        SELECT conversation, msgid, sent_at, msgid AS version FROM hits WHERE target = 0
        UNION ALL
@@ -77,6 +89,8 @@ function findCandidates(sql: Sql, query: CandidateQuery): Promise<CandidateRow[]
       keys,
       uid,
       limit,
+      differs ? formerKeys : null,
+      ...arraysOf(unmigrated, 'conversation', 'msgid'),
       ...(after ? [new Date(after.atMs), after.session, after.msgid] : [])
     ]
   )

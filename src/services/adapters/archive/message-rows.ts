@@ -85,20 +85,23 @@ export async function putRows(
   )
 }
 
-/**
- * Returns the values by column. Computing a long text's search keys takes milliseconds, so this
- * yields between rows.
- */
+/** Returns the values by column. */
 async function valuesOf(rows: readonly Decoded[]): Promise<unknown[][]> {
-  const values = columns.map((): unknown[] => [])
+  const byRow = await mapInSlices(rows, row => columns.map(([, , valueIn]) => valueIn(row)))
+  return columns.map((_, i) => byRow.map(values => values[i]))
+}
+
+/** Like `map`, but yields between rows, because a long text's search keys take milliseconds. */
+export async function mapInSlices<T, R>(rows: readonly T[], map: (row: T) => R): Promise<R[]> {
+  const results: R[] = []
   let pauseAtMs = performance.now() + sliceMs
   for (const row of rows) {
-    for (const [i, [, , valueIn]] of columns.entries()) values[i]!.push(valueIn(row))
+    results.push(map(row))
     if (performance.now() < pauseAtMs) continue
     await nextTurn()
     pauseAtMs = performance.now() + sliceMs
   }
-  return values
+  return results
 }
 
 /** A statement that deletes the first rows of the given ranges, and returns them. */
@@ -146,7 +149,10 @@ export function abandonSome(
   return moveSome(sql, statements, ranges, formerOwner)
 }
 
-/** Undoes `abandonSome` for a former owner that takes the archive back. */
+/**
+ * Undoes `abandonSome` for a former owner that takes the archive back. The rows may have former
+ * search keys, so their migration starts again.
+ */
 export function reclaimSome(
   sql: Sql,
   ranges: readonly SessionRange[],
@@ -154,14 +160,19 @@ export function reclaimSome(
 ): Promise<boolean> {
   const statements = `removed AS (${removal('abandoned_messages', 'former_owner = $4')}),
     kept AS (INSERT INTO messages (${names})
-      SELECT ${names.replace('owner_checked', 'true')} FROM removed ON CONFLICT DO NOTHING)`
+      SELECT ${names.replace('owner_checked', 'true')} FROM removed ON CONFLICT DO NOTHING),
+    restarted AS (DELETE FROM rekeying WHERE EXISTS (SELECT FROM removed))`
   return moveSome(sql, statements, ranges, formerOwner)
 }
 
-/** The value of `word_keys`, as an array literal. */
-function keysColumn(message: Message): string | null {
+/** The value of `word_keys`. */
+export function wordKeys(message: Message): number[] {
   const hasText = isContent(message) || message.header!.kind === messageKinds.edit
-  const keys = hasText ? messageKeys(message) : []
+  return hasText ? messageKeys(message) : []
+}
+
+function keysColumn(message: Message): string | null {
+  const keys = wordKeys(message)
   return keys.length === 0 ? null : `{${keys.join()}}`
 }
 

@@ -72,6 +72,14 @@ const migrations: readonly (readonly string[])[] = [
       msgid bigint NOT NULL,
       PRIMARY KEY (conversation, root, msgid)
     )`
+  ],
+  [
+    `CREATE TABLE IF NOT EXISTS rekeying (
+      pass integer PRIMARY KEY,
+      conversation text NOT NULL DEFAULT '',
+      msgid bigint NOT NULL DEFAULT 0,
+      is_done boolean NOT NULL DEFAULT false
+    )`
   ]
 ]
 
@@ -86,7 +94,8 @@ const tables = [
   'gaps',
   'disappearances',
   'replies',
-  'abandoned_messages'
+  'abandoned_messages',
+  'rekeying'
 ]
 
 /** Throws ARCHIVE_UNSUITABLE unless the server can store every message durably. */

@@ -63,6 +63,7 @@ export class Exporter {
   #warning = ''
   #failedChecks = 0
   #checkAtMs = 0
+  #upkeepAtMs = 0
 
   constructor(options: ExporterOptions) {
     this.#options = options
@@ -88,7 +89,18 @@ export class Exporter {
       if (answer?.granted === false) this.#errors.fill('')
       this.#hasLease = hasLease
       if (hasLease && performance.now() >= this.#checkAtMs) void this.#check()
+      if (hasLease) void this.#upkeep()
     } while (await this.#wait(renewMs))
+  }
+
+  async #upkeep(): Promise<void> {
+    const { config, log, sink, isPaused } = this.#options
+    if (isPaused() || performance.now() < this.#upkeepAtMs) return
+    this.#upkeepAtMs = Number.POSITIVE_INFINITY
+    const reason = await sink.upkeep?.().then(() => undefined, reasonOf)
+    if (this.#stop.signal.aborted) return
+    if (reason !== undefined) log.warn('sink_upkeep_failed', { sink: config.id, reason })
+    this.#upkeepAtMs = reason === undefined ? 0 : performance.now() + checkEveryMs.failed
   }
 
   /**

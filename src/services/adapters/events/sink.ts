@@ -35,6 +35,8 @@ export interface Sink {
    * @param eventBytes the size of the largest event.
    */
   check?(eventBytes: number): Promise<void>
+  /** Does a bounded amount of background work on what the receiver stores. */
+  upkeep?(): Promise<void>
   close(): Promise<void>
 }
 

@@ -2,17 +2,18 @@ import { RingsetError } from '@ringset/base'
 import { MemoryRecords } from '@ringset/test/support/memory-records.ts'
 import { pngOf } from '@ringset/test/support/pictures.ts'
 import * as fc from 'fast-check'
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import type { RecordPort } from '../records/collection.ts'
 import { Records, taskRetryMs } from '../records/records.ts'
 import { Directory } from './directory.ts'
 import { checkedHandle, handlesFor } from './names.ts'
 import { checkedPicture } from './pictures.ts'
+import type { TermEra } from './term-migration.ts'
 
 const tenants = [{ id: 'acme', prefix: 'acme-', first: 1_000, count: 24 }]
 const withoutGuests = { isVisible: async () => true, guestContacts: async () => undefined }
 
-function setUp() {
+function setUp(upgrade: { era: TermEra } = { era: 'new' }) {
   const clock = { wallMs: 1_000 }
   const store = new MemoryRecords(() => clock.wallMs)
   const cluster = { isolateTenants: false }
@@ -22,16 +23,19 @@ function setUp() {
       records,
       cluster,
       wallMs: store.wallMs,
+      termEra: () => upgrade.era,
       tenants: () => tenants
     })
+  const onLayout = vi.spyOn(store.records, 'onLayout')
   const directory = open(store.records)
+  const startMigration = () => onLayout.mock.calls[0]![0](undefined as never)
   const find = async (text: string, prefix = '') =>
     (await directory.search(prefix, text)).profiles.map(({ uid }) => uid)
   const runTasks = () => {
     clock.wallMs += taskRetryMs
     return store.runDue()
   }
-  return { store, cluster, directory, open, find, runTasks }
+  return { store, cluster, directory, open, find, runTasks, startMigration }
 }
 
 const codeOf = (call: Promise<unknown>) =>
@@ -366,4 +370,47 @@ describe('a tenant that is added or removed', () => {
       ).toEqual([])
     }
   )
+})
+
+describe('the search terms of version 5.0.0', () => {
+  const people = { ali: 'علي رضا', sara: 'سارا کریمی', 'acme-007': 'Agent A007', ann: 'Ann Lee' }
+  const entriesOf = ({ store }: ReturnType<typeof setUp>): string[] =>
+    [...store.stored.values()]
+      .map(({ owner, key }) => `${owner} ${key}`)
+      .filter(entry => entry.includes('person/'))
+      .sort()
+  async function filled(upgrade: { era: TermEra }) {
+    const world = setUp(upgrade)
+    for (const [uid, name] of Object.entries(people)) await world.directory.ensure({ uid, name })
+    return world
+  }
+
+  it('are migrated after the finalization, and all people are found meanwhile', async () => {
+    const upgrade = { era: 'upgrading' as TermEra }
+    const [world, fresh] = [await filled(upgrade), await filled({ era: 'new' })]
+    const expectAllFound = async (): Promise<void> => {
+      for (const text of ['علی', 'علي']) expect(await world.find(text)).toEqual(['ali'])
+      for (const text of ['کریمی', 'كريمي']) expect(await world.find(text)).toEqual(['sara'])
+      for (const text of ['7', '٠٠٧']) expect(await world.find(text, 'acme-')).toEqual(['acme-007'])
+    }
+    await expectAllFound()
+    await expect(world.startMigration()).rejects.toThrow('not finalized')
+    upgrade.era = 'upgraded'
+    await world.startMigration()
+    await expectAllFound()
+    expect(entriesOf(world)).not.toEqual(entriesOf(fresh))
+    await world.runTasks()
+    expect(entriesOf(world)).toEqual(entriesOf(fresh))
+    await expectAllFound()
+    await world.startMigration()
+    expect([...world.store.stored.values()].filter(({ dueAtMs }) => dueAtMs > 0)).toEqual([])
+  })
+
+  it('are deleted with their profile, even before their migration', async () => {
+    const upgrade = { era: 'upgrading' as TermEra }
+    const world = await filled(upgrade)
+    upgrade.era = 'upgraded'
+    for (const uid of Object.keys(people)) await world.directory.remove(uid)
+    expect(entriesOf(world)).toEqual([])
+  })
 })

@@ -22,6 +22,7 @@ import {
 import { listTermOf, matches, spellingsOf } from './people-index.ts'
 import { checkedPicture, type Picture } from './pictures.ts'
 import { isFindable, ProfileStore, storedPicture } from './profile-store.ts'
+import { type TermEra, TermMigration } from './term-migration.ts'
 
 export const directoryLimits = {
   /**
@@ -59,6 +60,8 @@ export interface DirectoryOptions {
   isConfined?(): boolean
   /** Returns a guest's contacts, or undefined if the viewer is not a guest. */
   guestContacts(viewer: string): Promise<Contacts | undefined>
+  /** Default: `new`. */
+  termEra?(): TermEra
   /** The tenant splits of the routing table, if it has any. */
   splits?(): readonly TenantSplit[] | undefined
 }
@@ -91,6 +94,7 @@ type Viewer = string | undefined
 export class Directory {
   readonly #options: DirectoryOptions
   readonly #store: ProfileStore
+  readonly #migration: TermMigration
   readonly #wanted: Collection<{ wanted: string; given: string }>
   readonly #cache = new LRUCache<
     string,
@@ -99,10 +103,18 @@ export class Directory {
 
   constructor(options: DirectoryOptions) {
     this.#options = options
+    const era = options.termEra ?? ((): TermEra => 'new')
     this.#store = new ProfileStore({
       ...options,
+      termRules: () => (era() === 'upgrading' ? 'former' : 'current'),
       prefixOf: uid => this.prefixOf(uid),
       formerPrefixes: prefix => this.#formerPrefixes(prefix)
+    })
+    this.#migration = new TermMigration({
+      records: options.records,
+      store: this.#store,
+      era,
+      prefixes: () => this.#tenants().map(({ prefix }) => prefix)
     })
     options.records.onErase(uid => this.remove(uid))
     this.#wanted = options.records.collection(directoryRecords.wantedHandle)
@@ -207,7 +219,12 @@ export class Directory {
   ): Promise<People & { hasMore?: true }> {
     const query = nameWords(text)
     if (query.length === 0) return { profiles: [], isPartial: false }
-    let { uids, isPartial } = await this.#store.index.find(prefix, query, searchResults + 1)
+    const lookups = await Promise.all([
+      this.#store.index.find(prefix, query, searchResults + 1),
+      this.#migration.findUnmigrated(prefix, text, query, searchResults + 1)
+    ])
+    const uids = [...new Set(lookups.flatMap(lookup => lookup.uids))]
+    let isPartial = lookups.some(lookup => lookup.isPartial)
     const found: Profile[] = []
     do {
       const read = await readAvailable(uids.splice(0, searchResults), this.#listed)
@@ -218,7 +235,7 @@ export class Directory {
     isPartial ||= this.#formerPrefixes(prefix).length > 0
     const profiles = found
       .filter(({ uid }) => this.prefixOf(uid) === prefix)
-      .filter(profile => spellingsOf(profile).some(words => matches(query, words)))
+      .filter(profile => spellingsOf(profile, 'current').some(words => matches(query, words)))
       .sort((a, b) => isExact(b) - isExact(a))
     const hasMore = uids.length > 0 || profiles.length > searchResults
     return { profiles: profiles.slice(0, searchResults), isPartial, ...(hasMore && { hasMore }) }

@@ -1,7 +1,6 @@
 import { randomInt } from 'node:crypto'
 import { RingsetError } from '@ringset/base'
-import { namesOfAll } from '@ringset/base/input'
-import { normalized } from '@ringset/protocol/features'
+import { namesOfAll, normalized } from '@ringset/base/input'
 import unhomoglyph from 'unhomoglyph'
 
 /** The length limits, in characters. */

@@ -1,5 +1,10 @@
-import { nameWords } from '@ringset/protocol/features'
-import type { RecordChange } from '@ringset/protocol/packets'
+import {
+  formerNameWords,
+  nameWords,
+  termsOf as textTerms,
+  wordsOf
+} from '@ringset/protocol/features'
+import { type RecordChange, recordLimits } from '@ringset/protocol/packets'
 import { directoryRecords, splitPersonKey, termSeparator } from '@ringset/protocol/records'
 import anyAscii from 'any-ascii'
 import type { Records } from '../records/records.ts'
@@ -13,18 +18,37 @@ export const entriesRead = 200
 /** The prefix of the term that places a profile in the list of all people. No word contains it. */
 const listMark = '*'
 
+interface Named {
+  readonly name: string
+  readonly handle: string
+}
+
+/** The rules of version 5.0.0 apply until the upgrade is finalized. */
+export type TermRules = 'current' | 'former'
+
+/**
+ * The terms of a profile. One write holds the copies of its old terms under both rules, those of
+ * its new terms, and its picture, and must stay within `recordLimits.changes`.
+ */
+const termsMax = { current: 15, former: 16 } as const
+
 /**
  * The terms under which a profile is found: every rotation of the words in its name and in its
  * handle. `ann lee` and `lee ann` turn a two-word query into a single key range.
  */
-export function termsOf({ name, handle }: { name: string; handle: string }): string[] {
-  if (handle === '') return []
-  const terms = spellingsOf({ name, handle }).flatMap(all => {
+export function termsOf(profile: Named, rules: TermRules): string[] {
+  if (profile.handle === '') return []
+  const terms = spellingsOf(profile, rules).flatMap(all => {
     const words = all.slice(0, wordsMax)
     return words.map((_, i) => termOf([...words.slice(i), ...words.slice(0, i)]))
   })
-  return [...[...new Set(terms)].slice(0, 2 * wordsMax), listTermOf({ name, handle })]
+  return [...[...new Set(terms)].slice(0, termsMax[rules]), listTermOf(profile)]
 }
+
+/** The terms under which a profile may be stored. */
+export const possibleTermsOf = (profile: Named): string[] => [
+  ...new Set([...termsOf(profile, 'current'), ...termsOf(profile, 'former')])
+]
 
 /** Chinese family names whose pronunciation differs from the character's usual reading. */
 const familyNames = new Map(
@@ -33,22 +57,35 @@ const familyNames = new Map(
     .map(entry => [entry[0]!, entry.slice(1)])
 )
 
-/** Returns word lists: for the name, the handle, and the name in Latin letters. */
-export function spellingsOf({ name, handle }: { name: string; handle: string }): string[][] {
-  const words = nameWords(name)
-  const latin = words
-    .map((word, i) => (i === 0 && familyNames.get(word)) || nameWords(anyAscii(word)).join(''))
+/**
+ * Returns word lists: for the name, the handle, the name in Latin letters, and the parts of their
+ * words.
+ */
+export function spellingsOf({ name, handle }: Named, rules: TermRules): string[][] {
+  const split = rules === 'former' ? formerNameWords : nameWords
+  const words = split(name)
+  // The former words keep the letters that folding merges, which are read differently.
+  const latin = formerNameWords(name)
+    .map((word, i) => (i === 0 && familyNames.get(word)) || split(anyAscii(word)).join(''))
     .filter(word => word !== '')
-  const spellings = [words, nameWords(handle), latin]
-  if (latin.length < 2 || !/^[\p{sc=Han}\p{sc=Hangul}]/u.test(name)) return spellings
+  const spellings = [words, split(handle), latin]
   // Each syllable is a separate word, so add the joined forms that people type: `chen meiling` and
   // `chenmeiling`.
-  return [...spellings, [latin[0]!, latin.slice(1).join('')], [latin.join('')]]
+  if (latin.length >= 2 && /^[\p{sc=Han}\p{sc=Hangul}]/u.test(name))
+    spellings.push([latin[0]!, latin.slice(1).join('')], [latin.join('')])
+  return rules === 'former' ? spellings : [...spellings, ...[name, handle].map(partsOf)]
 }
 
-/** The list of all people is sorted by this term. */
-export function listTermOf({ name, handle }: { name: string; handle: string }): string {
-  return termOf([listMark, ...nameWords(`${name} ${handle}`)])
+/** The words of a name, with the parts of a word in its place. Empty if no word has parts. */
+function partsOf(name: string): string[] {
+  const terms = textTerms(name)
+  const split = terms.filter((term, i) => term.isPart || !terms[i + 1]?.isPart)
+  return terms.some(term => term.isPart) ? wordsOf(split) : []
+}
+
+/** The list of all people is sorted by this term. It is the same under both rules. */
+export function listTermOf({ name, handle }: Named): string {
+  return termOf([listMark, ...formerNameWords(`${name} ${handle}`)])
 }
 
 function termOf(words: readonly string[]): string {
@@ -90,7 +127,10 @@ export class PeopleIndex {
         : this.#index.entries.deleting(key)
       byOwner.set(owner, [...(byOwner.get(owner) ?? []), change])
     }
-    const writes = [...byOwner].map(([owner, changes]) => this.#records.write(owner, changes))
+    const writes = [...byOwner].map(async ([owner, changes]) => {
+      while (changes.length > 0)
+        await this.#records.write(owner, changes.splice(0, recordLimits.changes))
+    })
     // Let the writes to available sets finish even if one fails.
     await Promise.allSettled(writes)
     await Promise.all(writes)

@@ -1,13 +1,13 @@
 import { createHash, randomUUID } from 'node:crypto'
 import { ignoring, RingsetError } from '@ringset/base'
-import type { RecordChange } from '@ringset/protocol/packets'
+import { type RecordChange, recordLimits } from '@ringset/protocol/packets'
 import { directoryRecords, type Names, type StoredProfile } from '@ringset/protocol/records'
 import type { Collection, Item } from '../records/collection.ts'
 import { compareAndSet, conflict } from '../records/compare-and-set.ts'
 import { type Records, taskRetryMs } from '../records/records.ts'
 import { SharedIndex } from '../records/shared-index.ts'
 import { skeletonOf } from './names.ts'
-import { PeopleIndex, termsOf } from './people-index.ts'
+import { PeopleIndex, possibleTermsOf, type TermRules, termsOf } from './people-index.ts'
 import { type Picture, pictureIdOf } from './pictures.ts'
 
 /** Base64 characters per record. */
@@ -22,6 +22,7 @@ export interface ProfileStoreOptions {
    * Returns the former prefixes under which this prefix's users may still have claims and entries.
    */
   formerPrefixes(prefix: string): readonly string[]
+  termRules(): TermRules
 }
 
 /**
@@ -94,7 +95,7 @@ export class ProfileStore {
       if (isClaimed === undefined) return profile
       const changes = [
         this.#profiles.putting('', profile, { version }),
-        ...this.#copyChanges(this.#options.prefixOf(uid), uid, undefined, profile)
+        ...this.#copyChanges(this.#options.prefixOf(uid), uid, profile, profile)
       ]
       if (!isClaimed || !(await this.#options.records.write(uid, changes))) return conflict
       await this.#reconcile(uid, [{ name: profile.name, handle: profile.handle }])
@@ -175,13 +176,18 @@ export class ProfileStore {
     before?: StoredProfile,
     profile?: StoredProfile
   ): RecordChange[] {
+    const stored = isFindable(before) ? possibleTermsOf(before) : []
     const copying = (handle: string, value?: string) =>
       this.#handles.copying({ owner: claimOwner(prefix, handle), value })
     return [
-      ...this.index.copying(prefix, uid, listedTerms(before), listedTerms(profile)),
+      ...this.index.copying(prefix, uid, stored, this.#wantedTerms(profile)),
       ...(before?.handle && !holds(profile, before.handle) ? [copying(before.handle)] : []),
       ...(profile?.handle ? [copying(profile.handle, uid)] : [])
     ]
+  }
+
+  #wantedTerms(profile?: StoredProfile): string[] {
+    return isFindable(profile) ? termsOf(profile, this.#options.termRules()) : []
   }
 
   #pictureChanges(
@@ -247,10 +253,10 @@ export class ProfileStore {
   /** Reconciles the index and the claims with the current profile. */
   async #reconcile(uid: string, names: Names): Promise<void> {
     const prefix = this.#options.prefixOf(uid)
-    const touched = new Set(names.flatMap(termsOf))
+    const touched = new Set(names.flatMap(possibleTermsOf))
     let profile = await this.get(uid)
     return compareAndSet<void>(async () => {
-      const wanted = listedTerms(profile)
+      const wanted = this.#wantedTerms(profile)
       for (const term of wanted) touched.add(term)
       await this.index.write(prefix, uid, touched, wanted)
       const unused = names.filter(({ handle }) => handle !== '' && !holds(profile, handle))
@@ -283,7 +289,10 @@ export class ProfileStore {
       if (!(await this.#release(prefix, uid, handle))) return false
       changes.push(this.#handles.copying({ owner: claimOwner(prefix, handle) }))
     }
-    return changes.length === 0 || (await records.write(uid, changes))
+    while (changes.length > 0) {
+      if (!(await records.write(uid, changes.splice(0, recordLimits.changes)))) return false
+    }
+    return true
   }
 }
 
@@ -294,9 +303,6 @@ export function storedPicture({ id, type, bytes }: Picture): StoredProfile['pict
 
 export const isFindable = (profile?: StoredProfile): profile is StoredProfile =>
   profile?.isListed === true && !profile.isDeactivated
-
-const listedTerms = (profile?: StoredProfile): string[] =>
-  isFindable(profile) ? termsOf(profile) : []
 
 const partKeys = (count: number): string[] => Array.from({ length: count }, (_, i) => `${i}`)
 

@@ -1,4 +1,4 @@
-import { splitList } from '@ringset/base/input'
+import { searchFolded, splitList } from '@ringset/base/input'
 import { endsInCode } from './code-blocks.ts'
 
 /** A name that the user is typing after an `@`, a `#` or a colon. */
@@ -26,7 +26,7 @@ const noMatch = 4
 
 /** Whether one of the names equals the typed text, ignoring case and accents. */
 export function hasName(names: readonly string[], typed: string): boolean {
-  return names.some(name => folded(name) === folded(typed))
+  return names.some(name => searchFolded(name) === searchFolded(typed))
 }
 
 /**
@@ -34,9 +34,9 @@ export function hasName(names: readonly string[], typed: string): boolean {
  * accents. Equally good matches keep their order.
  */
 export function bestMatches<T>(items: readonly T[], namesOf: (item: T) => string[], typed: string) {
-  const wanted = folded(typed)
+  const wanted = searchFolded(typed)
   const rank = (name: string): number => {
-    const words = ` ${folded(name)}`
+    const words = ` ${searchFolded(name)}`
     if (name === typed) return 0
     if (words === ` ${wanted}`) return 1
     if (words.includes(` ${wanted}`)) return 2
@@ -53,13 +53,4 @@ export function bestMatches<T>(items: readonly T[], namesOf: (item: T) => string
 export function namesIn(text = ''): string[] {
   const names = splitList(text.normalize()).map(item => item.text)
   return [...new Set(names)].filter(name => name !== '@')
-}
-
-/** Folds case and strips accents. */
-export function folded(name: string): string {
-  return name
-    .normalize('NFKD')
-    .replace(/[\u0300-\u036f]/g, '')
-    .toLowerCase()
-    .replace(/[ıłøđðħ]/g, letter => 'iloddh'['ıłøđðħ'.indexOf(letter)]!)
 }

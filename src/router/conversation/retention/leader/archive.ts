@@ -33,6 +33,8 @@ export interface CandidateQuery {
   readonly uid: string
   /** The keys of the words to find: see `SearchQuery.keys`. */
   readonly keys: readonly number[]
+  /** See `SearchQuery.formerKeys`. */
+  readonly formerKeys: readonly number[]
   /** The readable ranges below `first`. Edits after `horizon` are hidden from the user. */
   readonly ranges: readonly (SessionRange &
     Pick<ArchiveQuery, 'first'> & { readonly horizon: number })[]

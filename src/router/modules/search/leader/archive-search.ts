@@ -73,7 +73,8 @@ export class ArchiveSearch {
     const ranges = archived.flatMap(({ session, first, horizon, ranges }) =>
       ranges.map(range => ({ ...range, session, first, horizon }))
     )
-    const request = { uid, keys: query.keys(), ranges, after, limit: limit + spareCandidates }
+    const keys = { keys: query.keys(), formerKeys: query.formerKeys() }
+    const request = { uid, ...keys, ranges, after, limit: limit + spareCandidates }
     const host = this.#host
     return yield* resultOf(done => host.archive!.search(request, archiveAnswer(host, done)))
   }

@@ -1,4 +1,5 @@
 import { signal } from '@preact/signals'
+import { searchFolded } from '@ringset/base/input'
 import {
   groupSession,
   type Message,
@@ -7,7 +8,7 @@ import {
   type SearchRange
 } from '@ringset/sdk/client'
 import { findTexts } from '../../language/find-texts.ts'
-import { bestMatches, folded } from '../../text/completion.ts'
+import { bestMatches } from '../../text/completion.ts'
 import type { Chat } from '../chat.ts'
 import { sessionOf } from '../destination.ts'
 import { explanation, PageError } from '../explanation.ts'
@@ -145,12 +146,13 @@ async function userOf({ people, uid }: Chat, typed: string): Promise<string | un
 }
 
 async function sessionNamed(chat: Chat, typed: string): Promise<string> {
-  const wanted = folded(typed.replace(/^#/, ''))
+  const wanted = searchFolded(typed.replace(/^#/, ''))
   const groups = typed[0] === '@' ? [] : chat.groups.all()
   const prefix = chat.people.own.peek()?.namePrefix ?? ''
   const group =
-    groups.find(({ name }) => [wanted, folded(prefix) + wanted].includes(folded(name))) ??
-    groups.find(({ title }) => folded(title) === wanted)
+    groups.find(({ name }) =>
+      [wanted, searchFolded(prefix) + wanted].includes(searchFolded(name))
+    ) ?? groups.find(({ title }) => searchFolded(title) === wanted)
   if (group) return groupSession(group.name)
   // Ask the cluster too, because the conversation list may not be fully loaded.
   const name = typed.replace(/^#/, '')
@@ -169,15 +171,19 @@ async function sessionNamed(chat: Chat, typed: string): Promise<string> {
 
 /** The excerpt around the search terms. The parts at odd indexes are the matches. */
 export function excerptOf(text: string, words: string): string[] {
-  const wordsOf = (some: string): string[] => some.match(/[\p{L}\p{N}\p{M}]+/gu) ?? []
+  const wordsOf = (some: string): string[] =>
+    some.match(
+      /[\p{L}\p{N}][\p{L}\p{N}\p{M}\p{DI}]*|\p{ExtPict}[\p{ExtPict}\p{EMod}\p{DI}]*|\p{RI}{2}/gu
+    ) ?? []
   const typed = wordsOf(words)
-  const withAccents = wordsOf(text).filter(
+  const otherSpellings = wordsOf(text).filter(
     word =>
-      folded(word) !== word.toLowerCase() && typed.some(one => folded(word).startsWith(folded(one)))
+      searchFolded(word) !== word.toLowerCase() &&
+      typed.some(one => searchFolded(word).startsWith(searchFolded(one)))
   )
   // The final pattern, `(?!)`, never matches.
   const terms = [
-    ...new Set([...withAccents, ...typed, ...typed.map(folded).flatMap(wordsOf)]),
+    ...new Set([...otherSpellings, ...typed, ...typed.map(searchFolded).flatMap(wordsOf)]),
     '(?!)'
   ]
   const pattern = new RegExp(`(${terms.join('|')})`, 'iu')
