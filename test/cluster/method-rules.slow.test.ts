@@ -87,7 +87,7 @@ describe('a user who does not exist', () => {
     for (const { method, field } of withTargets) {
       const example = await prepareExample(method, newStage(), call)
       const uid = `typo${count++}`
-      const request = { ...example, [field]: field === 'uid' ? uid : [uid] }
+      const request = { ...example, [field]: ['uid', 'owner'].includes(field) ? uid : [uid] }
       const codeOf = (more: object) =>
         call(method, { ...request, ...more }).then(
           () => 'ok',

@@ -203,7 +203,7 @@ export const botApi: ApiExtension<{ webhooks: IncomingWebhooks; commandReads: Li
       names: { uid: 'client', group: 'group' },
       retry: 'safe',
       paging: 'whole',
-      example: { after: 'createWebhook', request: ({ name }) => ({ uid: name, group: name }) },
+      example: { after: 'createWebhook', request: ({ name, uid }) => ({ uid, group: name }) },
       run: async ({ uid, group }, _, { webhooks }) => ({
         webhooks: await webhooks.list(uid, group)
       })
@@ -214,7 +214,7 @@ export const botApi: ApiExtension<{ webhooks: IncomingWebhooks; commandReads: Li
       names: { uid: 'client', group: 'group', entryUrl: 'text' },
       retry: 'once',
       paging: 'none',
-      example: { after: 'createGroup', request: ({ name }) => ({ uid: name, group: name, name }) },
+      example: { after: 'createGroup', request: ({ name, uid }) => ({ uid, group: name, name }) },
       audit: auditAs('Create an incoming webhook', 'all'),
       async run({ uid, group, name, entryUrl }, { config, keyStamp }, { webhooks }) {
         inRange('the length of name', name.length, 0, 1_024)
@@ -230,7 +230,7 @@ export const botApi: ApiExtension<{ webhooks: IncomingWebhooks; commandReads: Li
       paging: 'none',
       example: {
         after: 'createWebhook',
-        request: ({ name, id }) => ({ uid: name, group: name, id })
+        request: ({ name, uid, id }) => ({ uid, group: name, id })
       },
       audit: auditAs('Remove an incoming webhook'),
       async run({ uid, group, id }, _, { webhooks }) {

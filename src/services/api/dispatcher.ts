@@ -374,10 +374,17 @@ export class Dispatcher {
     }
     const title = this.#auditTitle(method, request, caller)
     const { audit, nodeId: node } = this.#options
-    const audited = (): Promise<object> =>
-      title === undefined
-        ? run()
-        : audit.record({ actor: caller.name, via: caller.via, node, title }, run)
+    const audited = async (): Promise<object> => {
+      const entry = title !== undefined && { actor: caller.name, via: caller.via, node, title }
+      await this.#pipeline.requireUsers(invocation, request, call).catch(async error => {
+        // An unknown name may be the address of an erased person, which must not be stored again.
+        const masked = entry && { ...entry, title: entry.title.replace(/\S+@\S+/g, 'an address') }
+        const refuse = () => Promise.reject(new RingsetError(error.code ?? 'INTERNAL'))
+        if (masked) await audit.record(masked, refuse).catch(() => {})
+        throw error
+      })
+      return await (entry ? audit.record(entry, run) : run())
+    }
     const { retry } = method
     if (idempotency === undefined || !needsReceipt(retry, idempotency)) {
       const answer = await audited()

@@ -5,9 +5,9 @@
  * 1. `requireCaller`: may this caller use the method? The request has not been read yet.
  * 2. `admit`: may it use these names? No step here reads a name that is outside the caller's scope,
  *    so a refusal does not reveal whether that name exists.
- * 3. The dispatcher answers a retry from its receipt, and opens the audit log entry.
- * 4. `checkUsers`: do the users exist, and may they act? A retry is not checked again, because the
+ * 3. The dispatcher answers a retry from its receipt. A retry is not checked again, because the
  *    first attempt may have changed the answer.
+ * 4. `requireUsers`: do the users exist? The audit log entry is opened. `checkUsers`: may they act?
  * 5. The method runs. Whatever it does as a user passes `authorize` in the protocol package, like a
  *    request from a device or an MQTT client. The routers decide what depends on membership.
  */
@@ -118,14 +118,19 @@ export class Pipeline {
     await this.#ports.guestScopes.requireReadable(uid, sessionsOf(method.names, request, uid))
   }
 
+  /** Rejects with USER_UNKNOWN. Users and bots skip this, because they must not learn who exists. */
+  async requireUsers({ method }: Invocation, request: object, call: Call): Promise<void> {
+    const isExact = 'exact' in request && request.exact === true
+    if (isExact || call.caller.actsAs !== undefined) return
+    await refuseMistakenUids(call, targetsOf(method.names, request))
+  }
+
   /**
-   * Rejects with USER_UNKNOWN, FORBIDDEN, BANNED, BANNED_BY_OPERATOR and TENANT_NOT_ISOLATED. Users
-   * and bots skip these checks: authentication covers them, and they must not learn who exists.
+   * Rejects with FORBIDDEN, BANNED, BANNED_BY_OPERATOR and TENANT_NOT_ISOLATED. Users and bots skip
+   * this, because authentication covers them.
    */
   async checkUsers({ described, method }: Invocation, request: object, call: Call): Promise<void> {
     if (call.caller.actsAs !== undefined) return
-    const isExact = 'exact' in request && request.exact === true
-    if (!isExact) await refuseMistakenUids(call, targetsOf(method.names, request))
     await refuseCreator(call, method, request)
     if (call.caller.key?.tenant) await this.#refuseBanned(authorsOf(described, method, request))
     for (const uid of valuesWith(method.names, ['client'], request)) await checkClient(call, uid)

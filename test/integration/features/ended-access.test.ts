@@ -307,6 +307,8 @@ it('an erasure leaves neither the marker nor the address, even if a set was down
   expect(await working()).toEqual([])
   expect((await post(`${urls.entry}/v1/login`, { user: address, password })).isOk).toBe(false)
 
+  // Repeating the command must not bring the address back, in the audit log or the node's log.
+  expect((await cli.run('user', 'erase', address, '--yes')).stderr).toContain('USER_UNKNOWN')
   await expect.poll(marked, retried).toEqual([])
 
   const { leftovers } = await cli.json<{ leftovers: { path: string }[] }>(

@@ -496,14 +496,14 @@ describe('administration', () => {
   it('gives a key that acts as a guest the limits of that guest', async () => {
     const uid = 'visitor'
     await call('invite-account', { uid: 'hidden' })
-    await call('create-group', { group: 'visited', owner: 'host' })
+    await call('create-group', { group: 'visited', owner: 'host', exact: true })
     expect((await post('invite-guest', { uid, groups: ['visited', 'typo'] })).body).toMatchObject({
       code: 'GROUP_NOT_FOUND',
       detail: expect.stringContaining('typo')
     })
     await call('invite-guest', { uid, groups: ['visited'] })
     const settings = { joining: 'open', history: 'all', reading: 'anyone' }
-    await call('create-group', { group: 'plaza', owner: 'host', settings })
+    await call('create-group', { group: 'plaza', owner: 'host', settings, exact: true })
     const { token } = await call('issue-token', { uid })
     const later = { text: 'x', atMs: Date.now() + 3_600_000 }
     for (const [method, request, code] of [

@@ -1846,7 +1846,7 @@ export interface CreateGroupRequest {
   readonly members?: ReadonlyArray<string> | undefined
   /** Its settings. */
   readonly settings?: GroupSettings | undefined
-  /** Like `exact` of `BanUser`, for `members`. */
+  /** Like `exact` of `BanUser`, for `owner` and `members`. */
   readonly exact?: boolean | undefined
 }
 

@@ -26,8 +26,11 @@ export const creationMethods = {
     example: { after: 'createBot', request: ({ bot }) => ({ kind: 'bot', id: bot }) },
     audit: { of: 'all', title: ({ kind, id }) => `Take over the ${kind} ${id}` },
     confirmation: {
-      effects: () => [
+      effects: ({ kind }) => [
         'It works again, and is no longer suspended with its creator.',
+        ...(kind === 'key'
+          ? ['So do the tokens, pending invitations, bots and webhooks that it has created.']
+          : []),
         'Its creator may still know the secret. Replace it when you can.'
       ],
       result: () => 'It is active.'

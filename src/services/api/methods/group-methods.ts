@@ -62,10 +62,10 @@ export const groupMethods = {
   createGroup: {
     callers: ['user'],
     reveals: 'conversation',
-    names: { group: 'group', owner: 'actor', members: 'target' },
+    names: { group: 'group', owner: 'subject', members: 'target' },
     retry: 'routers',
     paging: 'none',
-    example: { request: ({ name, uid }) => ({ group: name, owner: name, members: [uid] }) },
+    example: { request: ({ name, uid }) => ({ group: name, owner: uid, members: [uid] }) },
     audit: { of: 'all', title: ({ group }) => `Create group ${group}` },
     run(request, call) {
       const members = [...new Set([request.owner, ...request.members])]

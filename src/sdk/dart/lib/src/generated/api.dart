@@ -435,7 +435,7 @@ interface class Api {
   /// * [group]: Its name, which is unique in the cluster and never changes.
   /// * [members]: The other members. A group has at most 100,000.
   /// * [settings]: Its settings.
-  /// * [exact]: Like `exact` of `BanUser`, for `members`.
+  /// * [exact]: Like `exact` of `BanUser`, for `owner` and `members`.
   Future<GroupChange> createGroup({
     required String group,
     List<String> members = const [],

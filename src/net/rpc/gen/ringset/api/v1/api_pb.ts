@@ -2284,7 +2284,7 @@ export type CreateGroupRequest = Message$1<"ringset.api.v1.CreateGroupRequest"> 
   members: string[];
   /** Its settings. */
   settings?: GroupSettings | undefined;
-  /** Like `exact` of `BanUser`, for `members`. */
+  /** Like `exact` of `BanUser`, for `owner` and `members`. */
   exact?: boolean | undefined;
 };
 
