@@ -56,7 +56,9 @@ it('suspends the keys of a person whom the settings no longer name, the last aft
   await expect.poll(answers).toEqual(['ok', 'ok'])
 
   await cli.json('config', 'set', 'entry.administrators', '[]', '--yes')
-  await expect.poll(answers).toEqual(['API_KEY_SUSPENDED', 'ok'])
+  await expect
+    .poll(() => node.test.cluster.control.api.listCreations({}))
+    .toMatchObject({ creations: [{ state: 'suspended' }, { state: 'ending' }] })
   await clock.advanceTo(Date.now() + 6.9 * dayMs)
   expect(await answers()).toEqual(['API_KEY_SUSPENDED', 'ok'])
   await clock.advanceTo(Date.now() + 7.1 * dayMs)

@@ -159,7 +159,7 @@ const lists = () =>
   )
 
 it('imports a team with its original times, and leaves nothing unread', async () => {
-  await api.createGroup({ group: 'board', owner: 'spy' })
+  await api.createGroup({ group: 'board', owner: 'spy', exact: true })
   const client = cluster.client(ann)
   const notified: string[] = []
   client.on('notify', ({ text }) => void notified.push(text))

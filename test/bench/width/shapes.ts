@@ -122,7 +122,7 @@ export async function market(world: World): Promise<number> {
   const count = Math.ceil(world.size / 100)
   const create = (i: number) => {
     const members = [`buyer${i}`, `seller${world.random.below(count / 10)}`]
-    return world.api.HTTP.createGroup({ group: `deal${i}`, owner: 'market', members })
+    return world.api.HTTP.createGroup({ group: `deal${i}`, owner: 'market', members, exact: true })
   }
   await pMap(range(count), create, { concurrency: 16 })
   await sendMany(world, count, i => ({

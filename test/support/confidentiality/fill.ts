@@ -307,7 +307,7 @@ export class Filler {
     const { guestPlaces, people } = this.#world
     const { guest, otherGuest, removedGuest, expiredGuest } = people
     for (const place of guestPlaces) guest.joined.add(place)
-    await this.#api.createGroup({ group: otherGroup, owner: 'acme-host' })
+    await this.#api.createGroup({ group: otherGroup, owner: 'acme-host', exact: true })
     const names = guestPlaces.map(({ name }) => name)
     const groupsOf = {
       [guest.uid]: names,

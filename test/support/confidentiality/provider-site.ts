@@ -32,8 +32,13 @@ export class ProviderSite {
       entry: { oidc }
     }
     const site = new ProviderSite(await startProviderCluster(settings, {}, spawning))
-    await site.api.createGroup({ group: 'general', owner: 'vera', settings: { joining: 'open' } })
-    await site.api.createGroup({ group: 'project', owner: 'vera' })
+    await site.api.createGroup({
+      group: 'general',
+      owner: 'vera',
+      settings: { joining: 'open' },
+      exact: true
+    })
+    await site.api.createGroup({ group: 'project', owner: 'vera', exact: true })
     return site
   }
 

@@ -436,7 +436,7 @@ const groupKinds: Record<string, GrantKind> = {
     ...ofRoster,
     async create({ api }, uid) {
       const [group, uids] = ['everybody', [uid]]
-      await api.createGroup({ group, owner: 'owner' })
+      await api.createGroup({ group, owner: 'owner', exact: true })
       await api.addGroupMembers({ group, uids, exact: true })
       return {
         use: ({ api }) => api.sendMessage({ from: uid, group, text: 'a' }),
