@@ -422,7 +422,8 @@ it('with OpenID Connect, an invitation or a claim makes a guest', async () => {
   }
   const listed = async () =>
     Object.fromEntries((await api.listGuests({})).guests.map(one => [one.uid, one.groups]))
-  for (const group of ['all', 'project']) await api.createGroup({ group, owner: 'ann' })
+  for (const group of ['all', 'project'])
+    await api.createGroup({ group, owner: 'ann', exact: true })
   await api.inviteGuest({ uid: email, groups: ['project'] })
   expect(await listed()).toEqual({ 'kim@studio.example': ['project'] })
   expect((await signIn('eve')).code).toBe('NOT_ADMITTED')

@@ -22,7 +22,7 @@ type Access = Record<string, (site: Site) => Promise<unknown>>
 async function entrench(site: Site, key: string, name: string): Promise<Access> {
   const api = (method: string, body: object) => site.callApi(method, body, key)
   const [uid, group] = [`${name}-victim`, name]
-  await site.api.createGroup({ group, owner: uid })
+  await site.api.createGroup({ group, owner: uid, exact: true })
   const { token } = await api('issue-token', { uid, ttlSeconds: 31_536_000 })
   const bot = await api('create-bot', { uid: name })
   await api('add-group-members', { group, uids: [bot.uid] })
@@ -260,8 +260,8 @@ describe('other ways to gain access', { timeout }, () => {
       return (method: string, body: object) => site.call(`admin/${method}`, body, token)
     }
     const [ann, bob] = [await administrator('ann'), await administrator('bob')]
-    await site.api.createGroup({ group: 'secret', owner: 'ann' })
-    await site.api.createGroup({ group: 'own', owner: 'bob' })
+    await site.api.createGroup({ group: 'secret', owner: 'ann', exact: true })
+    await site.api.createGroup({ group: 'own', owner: 'bob', exact: true })
     await ann('invite-account', { uid: 'new' })
     await ann('invite-guest', { uid: 'kim', groups: ['secret'] })
     await site.api.sendMessage({ from: 'ann', to: 'new', text: 'a secret' })
@@ -284,7 +284,7 @@ describe('other ways to gain access', { timeout }, () => {
 
   it('the ban of an expired guest is logged, whichever port it comes from', async () => {
     const { api, control, test } = await Site.start()
-    await api.createGroup({ group: 'project', owner: 'ann' })
+    await api.createGroup({ group: 'project', owner: 'ann', exact: true })
     for (const uid of ['kim', 'lou', 'max']) {
       await api.inviteGuest({ uid, groups: ['project'] })
       let leftMs = 100

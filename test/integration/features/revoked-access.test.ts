@@ -125,7 +125,7 @@ describe('derived access', { timeout }, () => {
   it('ends with the administrator who has invited an address', async () => {
     const { api, signIn, url } = await startWithProvider()
     const { uid, renewal } = await signIn('boss')
-    await api.createGroup({ group: 'own', owner: uid })
+    await api.createGroup({ group: 'own', owner: uid, exact: true })
     const { token } = (await post(`${url}/v1/token`, { renewal })).body
     await post(
       `${url}/v1/admin/invite-guest`,
@@ -161,7 +161,7 @@ async function startWithProvider() {
   )
   onTestFinished(close)
   const { api } = test.cluster.control
-  await api.createGroup({ group: 'project', owner: 'ann' })
+  await api.createGroup({ group: 'project', owner: 'ann', exact: true })
   const signIn = async (subject = 'kim') => {
     const secret = subject.repeat(12)
     const started = await post(`${url}/v1/oidc/start`, { secret })
