@@ -68,7 +68,7 @@ it('messages that retention deletes during a slow backup stay deleted', async ()
   const deleted = new AbortController()
   // Read just often enough that the node keeps the snapshot open.
   const reading = messagesIn(slow.ofSet, () => pause(20_000, deleted.signal))
-  await cli.json('config', 'set', 'retention.maxAgeMs', '1000', '--yes')
+  await cli.json('config', 'set', 'retention.maxAgeMs', '1000', '--force', '--yes')
   const wait = { timeout: hangTimeoutMs(120_000), interval: 2_000 }
   await expect.poll(stored, wait).toBe(0)
   const compactions = async () =>

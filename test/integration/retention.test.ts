@@ -66,7 +66,7 @@ it('history continues into the archive, nothing leaves before it is there, and m
   const live = bob.conversation(pair)
   await live.open()
 
-  await cli.json('config', 'set', 'retention.maxAgeMs', '1000', '--yes')
+  await cli.json('config', 'set', 'retention.maxAgeMs', '1000', '--force', '--yes')
   // Pins work only on messages that are still on the routers.
   await poll(() => ann.unpin(to, recalled.msgid).catch(error => error.code)).toBe(
     'MESSAGE_NOT_FOUND'
@@ -116,7 +116,7 @@ it('a file stays while its message is in the archive, until that is recalled', a
   const other = await files.upload(session, new Blob(['other']))
   const recalled = await client.send(session, { text: 'regret', files: [other] })
   await client.send(session, 'newest')
-  await cli.json('config', 'set', 'retention.maxAgeMs', '1000', '--yes')
+  await cli.json('config', 'set', 'retention.maxAgeMs', '1000', '--force', '--yes')
   await poll(() => client.unpin(session, recalled.msgid).catch(error => error.code)).toBe(
     'MESSAGE_NOT_FOUND'
   )
@@ -147,7 +147,7 @@ it('a thread continues across the archive, and can begin at an archived root', a
   const kept = await thread.send('olld')
   const recalled = await thread.send('wrong')
   await ann.send(to, 'newest')
-  await cli.json('config', 'set', 'retention.maxAgeMs', '1000', '--yes')
+  await cli.json('config', 'set', 'retention.maxAgeMs', '1000', '--force', '--yes')
   await poll(() => ann.unpin(to, recalled.msgid).catch(error => error.code)).toBe(
     'MESSAGE_NOT_FOUND'
   )

@@ -57,10 +57,10 @@ it('search, export and erasure cover the messages that are only in the archive',
   const expected = ['我明天去上海开会', '上海 new']
   await poll(() => found(bob, '上海')).toEqual(expected)
 
-  expect((await cli.run('config', 'set', 'retention.maxAgeMs', '90')).stderr).toContain(
+  expect((await cli.run('config', 'set', 'retention.maxAgeMs', '90', '--force')).stderr).toContain(
     'DELETION_UNCONFIRMED'
   )
-  await cli.json('config', 'set', 'retention.maxAgeMs', '1000', '--yes')
+  await cli.json('config', 'set', 'retention.maxAgeMs', '1000', '--force', '--yes')
   // Pins work only on messages that are still on the routers.
   await poll(() => ann.unpin(to, recalled.msgid).catch(error => error.code)).toBe(
     'MESSAGE_NOT_FOUND'

@@ -116,6 +116,7 @@ function printField(doc: FieldDoc): void {
   printText(`${paint(doc.field, 'bold')}: ${doc.about}`)
   printText(`unit: ${doc.unit}; default: ${defaultOf(doc, 'none (required)')}`)
   if (doc.allowed !== '') printText(`allowed: ${doc.allowed}`)
+  if (doc.plausible) printText(`usually: ${doc.plausible.join(' to ')}`)
   if (doc.settable) printText('can be changed without a restart, with `config set`')
   printText(`trade-off: ${doc.tradeOff}`)
 }

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { counted, RingsetError } from '@ringset/base'
-import { checkSettable, typedValue } from '@ringset/control/config'
+import { checkSettable, refuseImplausible, typedValue } from '@ringset/control/config'
 import { type ClusterOptions, wholeNumber, withCluster, withControl } from '@ringset/operations/cli'
 import {
   type SettingsChange,
@@ -25,6 +25,7 @@ import { stringify } from 'yaml'
 interface ChangeOptions extends ClusterOptions {
   readonly comment?: string
   readonly yes?: boolean
+  readonly force?: boolean
 }
 
 /**
@@ -53,14 +54,18 @@ export function addSettingsCommands(config: Command): void {
     'change settings on all nodes, without a restart',
     'ringset config set limits.bodyBytes 16384',
     'ringset config set devices.mobile 2 devices.desktop 2'
-  ).action((field: string, value: string, more: string[], options: ChangeOptions) => {
-    const values = valuesOf([field, value, ...more])
-    return change(options, async (operator, yes) => {
-      const report = await operator.set(values, options.comment, yes)
-      if ('permissions.namespaces' in values && !options.json) await noteClosedDefault(operator)
-      return report
+  )
+    .option('--force', 'accept a duration or size outside its usual range')
+    .action((field: string, value: string, more: string[], options: ChangeOptions) => {
+      const values = valuesOf([field, value, ...more])
+      for (const [name, typed] of options.force ? [] : Object.entries(values))
+        refuseImplausible(name, typed, 'To set this value anyway, add --force.')
+      return change(options, async (operator, yes) => {
+        const report = await operator.set(values, options.comment, yes)
+        if ('permissions.namespaces' in values && !options.json) await noteClosedDefault(operator)
+        return report
+      })
     })
-  })
   changing(
     'unset <field...>',
     'revert to the value in the configuration file',

@@ -11,6 +11,7 @@ import {
 } from './checked-yaml.ts'
 import { configSchema } from './feature-settings.ts'
 import { parsedCopyOf } from './parsed-copy.ts'
+import { implausibleIn } from './plausible.ts'
 import { fileWarnings } from './rules/file-rules.ts'
 import { violations } from './rules/rules.ts'
 import { zoneWarnings } from './rules/zone-rules.ts'
@@ -62,7 +63,12 @@ export function checkConfigText(text: string): ConfigVerdict {
   const warnings =
     config === undefined
       ? []
-      : [...zoneWarnings(config), ...fileWarnings(config), ...guestWarnings(config)]
+      : [
+          ...zoneWarnings(config),
+          ...fileWarnings(config),
+          ...guestWarnings(config),
+          ...implausibleIn(config)
+        ]
   return {
     config,
     raw,

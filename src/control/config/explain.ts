@@ -21,6 +21,8 @@ export interface FieldDoc {
    * enough.
    */
   readonly allowed: string
+  /** For a duration or size, the range outside of which a value other than 0 must be forced. */
+  readonly plausible?: readonly [min: string, max: string]
   /** Whether `ringset config set` can change the field, or the list that contains it. */
   readonly settable?: boolean
   readonly tradeOff: string
@@ -38,6 +40,7 @@ interface JsonSchema {
   readonly maximum?: number
   readonly description?: string
   readonly unit?: string
+  readonly plausible?: readonly [string, string]
   readonly tradeOff?: string
   readonly optional?: boolean
 }
@@ -113,8 +116,9 @@ function row(doc: FieldDoc): string {
   const allowed = doc.unit === 'port' ? '' : doc.allowed
   const isObvious = obviousUnits.has(doc.unit) || typeof doc.initial === 'boolean'
   const range = `${allowed} ${isObvious ? '' : doc.unit}`.trim()
+  const usual = doc.plausible && `usually ${doc.plausible.join(' to ')}`
   const name = `\`${doc.field}\`${doc.settable ? ' *live*' : ''}`
-  return `| ${name} | ${doc.about} | ${[initial, range].filter(Boolean).join('; ')} |`
+  return `| ${name} | ${doc.about} | ${[initial, range, usual].filter(Boolean).join('; ')} |`
 }
 
 function collect(field: string, schema: JsonSchema, docs: FieldDoc[]): void {
@@ -147,6 +151,7 @@ function fieldDoc(field: string, schema: JsonSchema): FieldDoc {
     initial: schema.initial ?? schema.default,
     allowed: allowedOf(schema),
     tradeOff: schema.tradeOff ?? '',
+    ...(schema.plausible && { plausible: schema.plausible }),
     ...(schema.optional ? { optional: true } : {})
   }
 }

@@ -91,6 +91,7 @@ export {
   readPlacement,
   writePlacement
 } from '../config/placement-file.ts'
+export { refuseImplausible } from '../config/plausible.ts'
 export { raftSettings, raftTickMs } from '../config/raft-timing.ts'
 export { loadRelayFile, type RelayFile, relayFiles, relayFileText } from '../config/relay-file.ts'
 export { drillLimits, drillLimitsVariable } from '../config/rules/drill-limits.ts'

@@ -81,6 +81,7 @@ const phone = z.strictObject({
   }),
   maxDurationMs: milliseconds({
     range: { initial: 2 * hourMs, min: 60_000, max: 24 * hourMs },
+    plausible: ['1m', '1d'],
     about: 'Maximum duration of a phone call.',
     tradeOff: 'It limits the cost of a forgotten call.'
   }),

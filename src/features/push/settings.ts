@@ -59,12 +59,14 @@ export const push = z.strictObject({
   }),
   delayMs: milliseconds({
     range: { initial: 2_000, min: 0, max: 20_000 },
+    plausible: ['200ms', '20s'],
     about: 'Delay between a message and its notification.',
     tradeOff: 'A message that is read on another device within this time triggers no notification.',
     isSettable: true
   }),
   pauseMs: milliseconds({
     range: { initial: 10_000, min: 0, max: 300_000 },
+    plausible: ['1s', '5m'],
     about: 'Minimum time between two notifications to a user about the same conversation.',
     tradeOff:
       'A higher value merges more messages. Above 25 s, a leader change can lose notifications.',

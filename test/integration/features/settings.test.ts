@@ -39,7 +39,9 @@ it('a limit changes on running nodes, in both directions, and invalid values do 
   const ann = clientAt(0, 'ann')
   await ann.connect()
   const send = (bytes: number) => ann.send({ to: 'bob' }, 'x'.repeat(bytes))
-  expect(await cli.json('config', 'set', 'limits.bodyBytes', '100', '--comment', 'why')).toEqual({
+  expect(
+    await cli.json('config', 'set', 'limits.bodyBytes', '100', '--force', '--comment', 'why')
+  ).toEqual({
     version: 1,
     changed: true,
     pending: [],
@@ -48,6 +50,9 @@ it('a limit changes on running nodes, in both directions, and invalid values do 
   })
   await expect(send(101)).rejects.toMatchObject({ code: 'BODY_TOO_LARGE' })
 
+  const unusual = await cli.run('config', 'set', 'storage.searchIndexBytes', '2')
+  expect(unusual.code).toBe(1)
+  expect(unusual.stderr).toMatch(/is 2 bytes, .* if you mean 2GiB, write the unit\. .* --force/)
   const invalid = await cli.run('config', 'set', 'devices.web', '2', 'limits.bodyBytes', '1048576')
   expect(invalid).toMatchObject({ code: 1, stderr: expect.stringContaining('SETTING_INVALID') })
   expect(await cli.json('config', 'rollback')).toMatchObject({ version: 2, changed: true })
@@ -58,7 +63,7 @@ it('a limit changes on running nodes, in both directions, and invalid values do 
 })
 
 it('a change that deletes shows how much, needs --yes, and can be undone', async () => {
-  const change = ['config', 'set', 'retention.maxAgeMs', '90']
+  const change = ['config', 'set', 'retention.maxAgeMs', '90', '--force']
   const refused = await cli.run(...change)
   expect(refused.code).toBe(1)
   expect(refused.stderr.replaceAll(/\s+/g, ' ')).toContain(

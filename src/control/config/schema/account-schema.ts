@@ -34,11 +34,13 @@ export const accounts = z.strictObject({
   }),
   linkMs: milliseconds({
     range: { initial: 7 * dayMs, min: 60_000, max: 90 * dayMs },
+    plausible: ['1h', '90d'],
     about: 'Default lifetime of links created by `ringset user invite`.',
     tradeOff: 'Anyone who has an unused link can claim the account.'
   }),
   resetLinkMs: milliseconds({
     range: { initial: 4 * 3_600_000, min: 60_000, max: 3 * dayMs },
+    plausible: ['5m', '3d'],
     about: 'Default lifetime of links created by `ringset user reset`.',
     tradeOff: "Without a second factor, anyone who has an unused link can read the user's messages."
   })

@@ -60,6 +60,7 @@ const webhook = z.strictObject({
   }),
   timeoutMs: milliseconds({
     range: { initial: 5_000, min: 100, max: 30_000 },
+    plausible: ['500ms', '30s'],
     about: 'Timeout for requests to the sign-in service.',
     tradeOff: 'A longer timeout tolerates a slow service, but users wait longer for an error.'
   })
@@ -170,6 +171,7 @@ export const entry = z.strictObject({
   }),
   tokenMs: milliseconds({
     range: { initial: 60 * minuteMs, min: minuteMs, max: 7 * dayMs },
+    plausible: ['1m', '7d'],
     about: 'Lifetime of the connect tokens that entry points issue.',
     tradeOff:
       'A shorter lifetime limits the use of a stolen token, but clients renew it more often.',
@@ -177,18 +179,21 @@ export const entry = z.strictObject({
   }),
   signInMaxMs: milliseconds({
     range: { initial: 90 * dayMs, min: minuteMs, max: 365 * dayMs },
+    plausible: ['4h', '1y'],
     about: 'A sign-in expires after this time, even if it is in use.',
     tradeOff:
       'A shorter lifetime limits the use of a stolen device, but users must sign in more often.'
   }),
   hstsMs: milliseconds({
     range: { initial: 365 * dayMs, min: 0, max: 730 * dayMs },
+    plausible: ['1d', '2y'],
     about:
       'If `publicUrl` uses HTTPS, browsers refuse plain HTTP to its host for this time (HSTS). 0 sends no header.',
     tradeOff: 'HSTS applies to all ports of the host, and users cannot bypass certificate warnings.'
   }),
   renewalMs: milliseconds({
     range: { initial: 7 * dayMs, min: minuteMs, max: 365 * dayMs },
+    plausible: ['30m', '1y'],
     about:
       "How long after sign-in a client can renew its connect token without presenting credentials. The period ends early if the user's JWT expires. For built-in accounts, it restarts with each use.",
     tradeOff:

@@ -64,6 +64,7 @@ const sink = z.strictObject({
   }),
   unreadAfterMs: milliseconds({
     range: { initial: 0, min: 0, max: dayMs },
+    plausible: ['5s', '1d'],
     about:
       'If not 0, the sink receives only [`message.unread`](../build/events.md#unread-reminders), for messages that remain unread for this long.',
     tradeOff: 'Retention keeps each message for at least this long.'
@@ -80,6 +81,7 @@ const sink = z.strictObject({
   }),
   timeoutMs: milliseconds({
     range: { initial: 15_000, min: 100, max: 120_000 },
+    plausible: ['500ms', '2m'],
     about: 'Timeout for each request to the receiver.',
     tradeOff:
       'A shorter timeout detects failures sooner, but a slow receiver gets duplicate events.'
@@ -103,6 +105,7 @@ const webhook = sink.pick({ id: true, types: true, prefixes: true }).extend({
 const journal = z.strictObject({
   keepMs: milliseconds({
     range: { initial: 0, min: 0, max: 365 * dayMs },
+    plausible: ['1h', '1y'],
     about:
       'How long the [journal](../build/events.md) keeps an event for `ringset app events list` and for replays. With 0 and no sinks, there is no journal.',
     tradeOff: 'An event takes about 40 bytes on each replica of its set.',
@@ -110,6 +113,7 @@ const journal = z.strictObject({
   }),
   backlogMs: milliseconds({
     range: { initial: 7 * dayMs, min: 1_000, max: 365 * dayMs },
+    plausible: ['1h', '1y'],
     about:
       'How long the journal keeps an event that has not been delivered to a sink, if that is longer than `keepMs`. After that, the sink receives `journal.gap` instead.',
     tradeOff:

@@ -19,6 +19,16 @@ interface NumberNote extends FieldNote {
   readonly range: { readonly initial: number; readonly min: number; readonly max: number }
 }
 
+interface QuantityNote<U extends Units> extends NumberNote {
+  /**
+   * The least and the greatest value that an operator is likely to mean. Any other value but 0
+   * suggests a wrong unit: `config set` refuses it unless forced, and a file gets a warning.
+   */
+  readonly plausible: readonly [min: Quantity<U>, max: Quantity<U>]
+}
+
+type Quantity<U extends Units> = `${number}${keyof U & string}`
+
 export const kib = 1024
 export const mib = 1024 * kib
 
@@ -59,10 +69,12 @@ export const withUnits = (units: Units, schema: z.ZodNumber, scale = 1) =>
 const bounded = ({ range }: NumberNote) => z.int().min(range.min).max(range.max)
 
 /** A preprocessed field loses its default in the JSON schema, so `initial` repeats the default. */
-const quantity = (unit: Unit, units: Units) => (note: NumberNote) =>
-  withUnits(units, bounded(note))
-    .default(note.range.initial)
-    .meta({ ...meta(unit, note), initial: note.range.initial })
+const quantity =
+  <U extends Units>(unit: Unit, units: U) =>
+  (note: QuantityNote<U>) =>
+    withUnits(units, bounded(note))
+      .default(note.range.initial)
+      .meta({ ...meta(unit, note), initial: note.range.initial, plausible: note.plausible })
 
 export const milliseconds = quantity('milliseconds', timeUnits)
 export const bytes = quantity('bytes', sizeUnits)

@@ -57,12 +57,14 @@ export const files = z.strictObject({
   s3: s3.prefault({}),
   maxBytes: bytes({
     range: { initial: 256 * mib, min: kib, max: 5 * gib },
+    plausible: ['512KiB', '5GiB'],
     about: 'Maximum file size.',
     tradeOff: 'A failed upload restarts from the beginning.',
     isSettable: true
   }),
   bytesPerUser: bytes({
     range: { initial: 10 * gib, min: 0, max: 1024 * 1024 * gib },
+    plausible: ['20MiB', '5TiB'],
     about:
       'File storage quota per user. Each file counts as at least 16 KiB. 0 disables the limit.',
     tradeOff: 'Without a limit, one user can fill the store.',
@@ -77,6 +79,7 @@ export const files = z.strictObject({
   }),
   downloadBytesPerMinute: bytes({
     range: { initial: 512 * mib, min: kib, max: 1024 * gib },
+    plausible: ['1MiB', '256GiB'],
     about:
       'Average number of bytes per minute that may be downloaded through the signed URLs of one user.',
     tradeOff:
@@ -91,6 +94,7 @@ export const files = z.strictObject({
   }),
   reserveBytes: bytes({
     range: { initial: 2 * gib, min: 0, max: 1024 * 1024 * gib },
+    plausible: ['16MiB', '1TiB'],
     about:
       'Uploads to the directory are rejected if they would leave less than this much free disk ' +
       'space.',
@@ -99,18 +103,21 @@ export const files = z.strictObject({
   }),
   uploadMs: milliseconds({
     range: { initial: hourMs, min: 1_000, max: 24 * hourMs },
+    plausible: ['1m', '1d'],
     about: 'Timeout for each upload.',
     tradeOff: 'If an entry point crashes, its unfinished uploads remain this long.',
     isSettable: true
   }),
   unsentMs: milliseconds({
     range: { initial: 24 * hourMs, min: 1_000, max: 30 * 24 * hourMs },
+    plausible: ['10m', '30d'],
     about: 'An upload is deleted if it is not attached to a message within this time.',
     tradeOff: 'A device that is offline for longer cannot send its queued message.',
     isSettable: true
   }),
   addressMs: milliseconds({
     range: { initial: 10 * minuteMs, min: 2_000, max: 24 * hourMs },
+    plausible: ['10s', '1d'],
     about: 'Lifetime of a download URL.',
     tradeOff: 'Until it expires, anyone who has the URL can use it, including removed members.',
     isSettable: true

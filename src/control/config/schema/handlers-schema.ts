@@ -93,6 +93,7 @@ const service = z
 export const handlers = z.strictObject({
   silenceMs: milliseconds({
     range: { initial: 5_000, min: 2_000, max: 120_000 },
+    plausible: ['2s', '2m'],
     about:
       'A [handler](../build/handlers.md) instance that is silent for this long is considered lost.',
     tradeOff:

@@ -34,6 +34,7 @@ export const hook = z.strictObject({
   }),
   timeoutMs: milliseconds({
     range: { initial: 1_000, min: 10, max: 1_500 },
+    plausible: ['50ms', '1500ms'],
     about: 'Timeout for each hook call.',
     tradeOff: 'While the hook is unresponsive, each message waits this long.',
     isSettable: true

@@ -6,6 +6,7 @@ const dayMs = 86_400_000
 const policy = {
   maxAgeMs: milliseconds({
     range: { initial: 0, min: 0, max: 36_500 * dayMs },
+    plausible: ['12h', '100y'],
     about:
       'Messages are removed from the routers at this age. Without an archive they are then lost. 0 keeps them forever.',
     tradeOff:
@@ -35,6 +36,7 @@ const quota = z.strictObject({
   }),
   storedBytes: bytes({
     range: { initial: 2 ** 30, min: 1, max: 2 ** 50 },
+    plausible: ['16MiB', '1000GiB'],
     about:
       "Approximate total size of the tenant's messages, files and records, before replication.",
     tradeOff:
@@ -61,12 +63,14 @@ export const retention = z.strictObject({
   }),
   graceMs: milliseconds({
     range: { initial: 3_600_000, min: 0, max: 30 * dayMs },
+    plausible: ['1m', '30d'],
     about:
       'Delay before a configuration change that deletes messages or events takes effect. Deletion is also postponed by this long after a clock jump.',
     tradeOff: 'A higher value leaves more time to undo a mistake, but frees disk space later.'
   }),
   deduplicationMs: milliseconds({
     range: { initial: 7 * dayMs, min: 60_000, max: 365 * dayMs },
+    plausible: ['1h', '1y'],
     about:
       "How long a sender's message ids are remembered, at a minimum, after all of the sender's messages in a conversation have expired.",
     tradeOff: 'A retry that comes later is stored as a new message.'

@@ -4,17 +4,20 @@ import { bytes, count, kib, mib, milliseconds, word } from './fields.ts'
 export const raft = z.strictObject({
   heartbeatMs: milliseconds({
     range: { initial: 80, min: 5, max: 10_000 },
+    plausible: ['20ms', '2s'],
     about: 'Interval at which an idle leader sends heartbeats to its followers.',
     tradeOff: 'Longer intervals cost less but need a longer election timeout.'
   }),
   electionMinMs: milliseconds({
     range: { initial: 250, min: 20, max: 60_000 },
+    plausible: ['100ms', '20s'],
     about:
       'Minimum election timeout. Each follower waits a random time between this and twice this value.',
     tradeOff: 'A lower value speeds up failover, but replaces a slow leader more often.'
   }),
   balanceAfterMs: milliseconds({
     range: { initial: 10_000, min: 0, max: 3_600_000 },
+    plausible: ['1s', '1h'],
     about:
       'Delay before leaders are rebalanced. A node transfers leadership of one set if, for this long, it leads at least two more sets than a healthy peer that hosts the same sets. Sets with dedicated processes are balanced across machines after the same delay. 0 disables balancing.',
     tradeOff:
@@ -25,18 +28,21 @@ export const raft = z.strictObject({
 export const limits = z.strictObject({
   frameBytes: bytes({
     range: { initial: mib, min: 512 * kib, max: 16 * mib },
+    plausible: ['512KiB', '16MiB'],
     about:
       'Largest frame that a client may send. Stored messages are delivered whatever their size.',
     tradeOff: 'One client can occupy this much memory.'
   }),
   bodyBytes: bytes({
     range: { initial: 64 * kib, min: 64, max: mib },
+    plausible: ['1KiB', '1MiB'],
     about: 'Largest message body. Send a URL for larger content.',
     tradeOff: 'Large bodies delay the messages behind them, and fill the disk of every replica.',
     isSettable: true
   }),
   sendBytesPerSecondPerUser: bytes({
     range: { initial: 64 * kib, min: 0, max: 1024 * mib },
+    plausible: ['1KiB', '32MiB'],
     about:
       "Rate limit: bytes per second that one gateway receives from one user, across all connections. The same limit applies separately to each node's HTTP ports. Each packet has an additional cost, 128 bytes for a message. Above the limit, the user's requests are read more slowly. 0 disables the limit.",
     tradeOff: 'A lower value protects the other users of the set from one very active user.',
@@ -44,6 +50,7 @@ export const limits = z.strictObject({
   }),
   readBytesPerSecondPerUser: bytes({
     range: { initial: 2 * mib, min: 0, max: 1024 * mib },
+    plausible: ['16KiB', '1GiB'],
     about:
       "Rate limit: work per second for one user's requests at each gateway, and separately at each node's other ports. It counts response bytes, and the values and rows read to produce them. New messages do not count. Handler requests and HTTP or MQTT events each get a separate allowance of the same size. 0 disables the limit.",
     tradeOff:
@@ -52,6 +59,7 @@ export const limits = z.strictObject({
   }),
   workBytesPerSecondPerTenant: bytes({
     range: { initial: 4 * mib, min: 0, max: 1024 * mib },
+    plausible: ['16KiB', '1GiB'],
     about:
       'Rate limit: work per second that each process guarantees to the users and API keys of one tenant together, and to each key without a tenant. They can use more as long as that does not delay other callers. 0 disables the limit.',
     tradeOff:
@@ -60,6 +68,7 @@ export const limits = z.strictObject({
   }),
   storedBytesPerUser: bytes({
     range: { initial: 0, min: 0, max: 1024 * 1024 * mib },
+    plausible: ['1MiB', '1TiB'],
     about:
       'Message storage quota per user on the routers, counted from when a limit is first set. Each message adds 64 bytes of overhead. Back ends have no limit. 0 disables the limit.',
     tradeOff: 'A user at the limit can only recall messages, until old ones expire.',
@@ -67,6 +76,7 @@ export const limits = z.strictObject({
   }),
   editWindowMs: milliseconds({
     range: { initial: 0, min: 0, max: 31_536_000_000 },
+    plausible: ['10s', '1y'],
     about:
       'How long after sending a user may edit or recall a message. Group admins and back ends may recall at any time. 0 disables the limit.',
     tradeOff:
@@ -76,6 +86,7 @@ export const limits = z.strictObject({
   }),
   idempotencyWindowMs: milliseconds({
     range: { initial: 86_400_000, min: 1_000, max: 2_592_000_000 },
+    plausible: ['5m', '30d'],
     about:
       'Minimum time for which the routers remember the idempotency key of a message. The last 255 keys of a sender in a conversation are remembered longer. A change also applies to stored keys.',
     tradeOff:
@@ -145,6 +156,7 @@ export const limits = z.strictObject({
   }),
   handshakeMs: milliseconds({
     range: { initial: 5000, min: 100, max: 60_000 },
+    plausible: ['1s', '1m'],
     about: 'Authentication timeout for new connections.',
     tradeOff:
       'A higher value tolerates slower networks, but also lets attackers hold connections longer.',
@@ -152,6 +164,7 @@ export const limits = z.strictObject({
   }),
   pushBacklogHardBytes: bytes({
     range: { initial: 4 * mib, min: 64 * kib, max: 1024 * mib },
+    plausible: ['64KiB', '1GiB'],
     about:
       'Size of the send backlog at which a client connection is closed with SLOW_CONSUMER. Pushes pause at a quarter of this size.',
     tradeOff:
@@ -179,6 +192,7 @@ export const devices = z.strictObject({
 export const presence = z.strictObject({
   heartbeatMinMs: milliseconds({
     range: { initial: 10_000, min: 500, max: 3_600_000 },
+    plausible: ['1s', '1h'],
     about: 'Shortest heartbeat interval that a client may choose.',
     tradeOff:
       'A lower value detects dead connections and lost pushes sooner, but costs traffic and ' +
@@ -187,11 +201,13 @@ export const presence = z.strictObject({
   }),
   heartbeatMaxMs: milliseconds({
     range: { initial: 300_000, min: 1000, max: 3_600_000 },
+    plausible: ['5s', '1h'],
     about: 'Longest heartbeat interval that a client may choose.',
     tradeOff: 'A higher value saves battery, but a lost push is recovered later.',
     isSettable: true
   }),
   transferLeaseMs: milliseconds({
+    plausible: ['3s', '10m'],
     // Gateways renew the lease every second, and one renewal may be lost.
     range: { initial: 10_000, min: 3000, max: 600_000 },
     about:
@@ -204,11 +220,13 @@ export const presence = z.strictObject({
 export const arbiter = z.strictObject({
   announceMs: milliseconds({
     range: { initial: 500, min: 50, max: 60_000 },
+    plausible: ['100ms', '1m'],
     about: 'Interval at which each process sends a heartbeat to the arbiter.',
     tradeOff: 'A higher value costs less, but detects failures later.'
   }),
   downAfterMs: milliseconds({
     range: { initial: 3000, min: 200, max: 600_000 },
+    plausible: ['1s', '10m'],
     about:
       'Time without a heartbeat after which the arbiter marks a process as down, unless other nodes still reach it.',
     tradeOff:
@@ -224,6 +242,7 @@ export const cacheBytesMax = 2048 * mib
 export const storage = z.strictObject({
   cacheBytes: bytes({
     range: { initial: 0, min: 0, max: cacheBytesMax },
+    plausible: ['1MiB', '2GiB'],
     about:
       "Memory that a node uses for caches and write buffers, at least 8 MiB. The node's routers share this memory. With 0, the size is derived from the memory of the machine or container: see [memory](../operate/performance.md#memory).",
     tradeOff:
@@ -231,6 +250,7 @@ export const storage = z.strictObject({
   }).refine(sizeBytes => sizeBytes === 0 || sizeBytes >= 8 * mib, 'must be 0, or at least 8 MiB'),
   searchIndexBytes: bytes({
     range: { initial: 1024 * mib, min: 0, max: 1024 * 1024 * mib },
+    plausible: ['16MiB', '512GiB'],
     about:
       'Disk space that each router may use for the [search index](../operate/search.md), which takes about 50 bytes per message. With 0, the index stays in memory.',
     tradeOff: 'With a lower value, idle accounts leave the index sooner, and are indexed again.',
@@ -238,6 +258,7 @@ export const storage = z.strictObject({
   }),
   reserveBytes: bytes({
     range: { initial: 256 * mib, min: 0, max: 1024 * 1024 * mib },
+    plausible: ['16MiB', '200GiB'],
     about:
       'Free disk space below which routers reject messages with DISK_NEARLY_FULL and leaders transfer leadership. 0 disables the limit.',
     tradeOff:
@@ -247,12 +268,14 @@ export const storage = z.strictObject({
   }),
   scrubMs: milliseconds({
     range: { initial: 86_400_000, min: 0, max: 31_536_000_000 },
+    plausible: ['1h', '1y'],
     about:
       'Interval at which the checksums of all database files are verified. Damage is repaired from other replicas. 0 disables verification.',
     tradeOff: 'A lower value finds damage sooner, but reads more from the disk.'
   }),
   compareMs: milliseconds({
     range: { initial: 86_400_000, min: 0, max: 31_536_000_000 },
+    plausible: ['1h', '1y'],
     about:
       'Interval at which the replicas of each group compare all their rows. A replica that a majority contradicts is rebuilt. 0 compares only on request.',
     tradeOff: 'A lower value finds a wrong row sooner, but reads more from the disks.'
@@ -266,6 +289,7 @@ export const log = z.strictObject({
   }),
   fileBytes: bytes({
     range: { initial: 64 * mib, min: 4 * kib, max: 1024 * mib },
+    plausible: ['1MiB', '1GiB'],
     about: 'Size at which a node rotates its file `node.log` to `node.log.1`.',
     tradeOff: 'A higher value keeps a longer history, but uses more disk space.'
   })
@@ -307,6 +331,7 @@ const scaleLimit = (about: string, initial: number) =>
 /** An autoscaling period. It must be under an hour, because nodes keep metrics only that long. */
 const scaleTime = (about: string, minutes: number) =>
   milliseconds({
+    plausible: ['10s', '50m'],
     range: { initial: minutes * 60_000, min: 10_000, max: 50 * 60_000 },
     about,
     tradeOff: 'A lower value follows the load more closely, but reconnects users more often.'

@@ -29,6 +29,8 @@ const settingsAction = z.discriminatedUnion('do', [
     name: id,
     /** The value in YAML; if absent, the setting reverts to the file's value. */
     value: z.string().max(8_192, 'the value is too long: use at most 8,192 characters').optional(),
+    /** Accepts a duration or size outside its usual range. */
+    force: z.boolean().optional(),
     /** Whether the confirmed plan included a deletion. */
     deletes: z.boolean().optional()
   }),

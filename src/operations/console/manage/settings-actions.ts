@@ -2,6 +2,7 @@ import { RingsetError, reasonOf } from '@ringset/base'
 import {
   type ClusterConfig,
   checkSettable,
+  refuseImplausible,
   settableFields,
   settingOfYaml,
   withOverrides
@@ -121,6 +122,8 @@ async function changeSetting(scene: Scene, action: Of<'setting'>): Preparation {
   if (value?.includes('/…'))
     throw new RingsetError('BAD_REQUEST', 'an address is abbreviated: enter it in full')
   const json = value === undefined ? undefined : settingOfYaml(name, value).json
+  if (json !== undefined && !action.force)
+    refuseImplausible(name, JSON.parse(json), 'To set it anyway, select "Allow an unusual value".')
   const { values = [] } = scene.place.parts.keeper.view().table?.settings ?? {}
   const others = values.filter(value => value.name !== name)
   const deletion = await deletionOf(

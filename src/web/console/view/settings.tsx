@@ -86,16 +86,23 @@ function settingRow({ name, title, about, input, value, fileValue }: Setting) {
     <FormDialog
       title={title}
       action="Continue"
-      onSubmit={({ value }) => ({
+      onSubmit={({ value, force }) => ({
         do: 'setting',
         name,
-        value: input.kind === 'text' ? JSON.stringify(value) : value
+        value: input.kind === 'text' ? JSON.stringify(value) : value,
+        ...(force && { force: true })
       })}
     >
       <p>
         <Prose text={withoutCommands(about)} />
       </p>
       <ValueField input={input} value={value} />
+      {['duration', 'size', 'yaml'].includes(input.kind) && (
+        <label class="choice">
+          <input type="checkbox" name="force" />
+          Allow an unusual value
+        </label>
+      )}
     </FormDialog>
   )
   return [
