@@ -9,6 +9,7 @@ export { readTime, type TimeMeaning } from '../input/time.ts'
 export { Unreadable, unquoted } from '../input/unreadable.ts'
 export {
   accountUid,
+  isMistypedAddress,
   namesOfAll,
   readUser,
   readUsers,

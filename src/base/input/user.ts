@@ -50,6 +50,14 @@ export function userText(uid: string): string {
     : `"${uid.replaceAll('"', '""')}"`
 }
 
+/** Whether a text has an `@`, but stray punctuation or a missing part makes it no address. */
+export function isMistypedAddress(text: string): boolean {
+  const [local = '', domain, ...rest] = text.replace(/^@/, '').split('@')
+  if (domain === undefined) return false
+  const isDomain = /^[\p{L}\p{N}\p{M}_-]+(\.[\p{L}\p{N}\p{M}_-]+)*$/u.test(domain)
+  return rest.length > 0 || !isDomain || /^$|^[.([]|\.\.|\.$/.test(local)
+}
+
 function checked(name: string, offset: number): string {
   if (name === '') throw new Unreadable('a user is missing', offset)
   const control = name.search(/\p{Cc}|\p{Cs}/u)

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { writeZip } from '@ringset/test/support/zip.ts'
 import { afterAll, expect, it, onTestFinished } from 'vitest'
-import { SlackExport } from './slack-export.ts'
+import { SlackExport, slackFilesOf } from './slack-export.ts'
 import { slackOrigins } from './slack-files.ts'
 import { ZipArchive } from './zip-archive.ts'
 
@@ -182,5 +182,19 @@ it.each([
   expect([slackOrigins.files, slackOrigins.token].map(one => one.test(origin))).toEqual([
     downloads,
     getsToken
+  ])
+})
+
+it('the files of forwarded messages belong to the message, each once', () => {
+  const [own, shared, nested] = ['F1', 'F2', 'F3'].map(id => ({ id }))
+  const forward = {
+    is_share: true,
+    files: [shared],
+    message_blocks: [{ message: { files: [shared, nested] } }]
+  }
+  expect(slackFilesOf({ files: [own], attachments: [forward, null] })).toEqual([
+    own,
+    shared,
+    nested
   ])
 })

@@ -74,8 +74,19 @@ export function positionOfTs(ts: unknown): number {
   return isPast ? Number(seconds + fraction.padEnd(6, '0')) : 0
 }
 
-export const slackFilesOf = ({ files, file, subtype }: JsonFields): JsonFields[] =>
-  (subtype === 'file_share' && file ? [file] : asList(files)).map(asFields)
+/** The files of a message, and of the messages that it forwards. */
+export function slackFilesOf(fields: JsonFields): JsonFields[] {
+  const forwarded = asList(fields.attachments)
+    .map(asFields)
+    .flatMap(one => [
+      one,
+      ...asList(one.message_blocks).map(part => asFields(asFields(part).message))
+    ])
+  const all = [fields, ...forwarded].flatMap(({ files, file, subtype }) =>
+    (subtype === 'file_share' && file ? [file] : asList(files)).map(asFields)
+  )
+  return [...new Map(all.map(file => [asText(file.id) || file, file])).values()]
+}
 
 export const reactorsOf = (reaction: unknown): string[] =>
   asList(asFields(reaction).users).map(asText).filter(isId)

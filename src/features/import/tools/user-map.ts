@@ -1,5 +1,11 @@
 import { RingsetError } from '@ringset/base'
-import { readUser, splitList, type TypedUser, Unreadable } from '@ringset/base/input'
+import {
+  isMistypedAddress,
+  readUser,
+  splitList,
+  type TypedUser,
+  Unreadable
+} from '@ringset/base/input'
 import type { ApiCalls } from '@ringset/net/rpc'
 import type { SlackUser } from './slack-export.ts'
 
@@ -13,6 +19,16 @@ export type UserMap = ReadonlyMap<string, MappedUser>
 
 export const refusedLine = (line: number, problem: string): RingsetError =>
   new RingsetError('USAGE', `--user-map, line ${line}: ${problem}`)
+
+/** What spreadsheets and people write for a missing value, and a number that lost its digits. */
+const placeholder =
+  /^(0([.,]0+)?|[-–—?_.]+|#.*|n\/?a|nan|none|null|false|true|tbd|unknown|\d[.,]\d+e\+\d+)$/i
+
+/** Why nobody is likely to have this uid; undefined if it is plausible. */
+function doubtAbout(uid: string): string | undefined {
+  if (placeholder.test(uid)) return 'stands for a missing value: remove the line'
+  return isMistypedAddress(uid) ? 'is not a valid address: correct it' : undefined
+}
 
 /** Reads lines such as `ann.lee ann@example.org`. Throws USAGE, with the line. */
 export function readUserMap(text: string): UserMap {
@@ -42,6 +58,13 @@ export function readUserMap(text: string): UserMap {
         throw error instanceof Unreadable ? refusedLine(line, error.problem) : error
       }
     })
+    // A spreadsheet may quote all cells, so quotes count only if the Slack name has none.
+    const doubt =
+      user!.kind === 'exact' && slack!.kind !== 'exact' ? undefined : doubtAbout(user!.name)
+    if (doubt !== undefined) {
+      const advice = 'or put only the uid in double quotes if you mean it'
+      throw refusedLine(line, `${JSON.stringify(user!.name)} ${doubt}, ${advice}`)
+    }
     const earlier = map.get(slack!.name)
     if (earlier !== undefined && earlier.name !== user!.name)
       throw refusedLine(line, `line ${earlier.line} has another uid for ${slack!.name}`)
