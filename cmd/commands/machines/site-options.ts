@@ -76,7 +76,10 @@ export function withStore(command: Command): Command {
     .option('--seaweedfs', 'keep files in a replicated SeaweedFS on the first three machines')
     .option('--files-folder <path>', 'keep files in a folder that all machines mount')
     .option('--s3 <url>', 'keep files in this bucket: https://HOST/BUCKET')
-    .option('--s3-key <file>', 'file with two lines: the access key id and the secret key')
+    .option(
+      '--s3-key <file>',
+      "file with the access key id and the secret key, or the provider's download"
+    )
     .option('--s3-region <name>', 'its region')
 }
 

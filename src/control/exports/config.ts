@@ -104,6 +104,7 @@ export {
   twoSitesWarning,
   zonesIn
 } from '../config/rules/zone-rules.ts'
+export { readS3Key } from '../config/s3-key.ts'
 export { type BackupSettings, backup } from '../config/schema/backup-schema.ts'
 export { refusesUnknownUsers } from '../config/schema/directory-schema.ts'
 export { entry } from '../config/schema/entry-schema.ts'

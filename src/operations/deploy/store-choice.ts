@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { RingsetError } from '@ringset/base'
-import { installed, readKeyFile } from '@ringset/control/config'
+import { installed, readS3Key } from '@ringset/control/config'
 import { changeSetup, pathsOf, write } from './deploy-folder.ts'
 import type { ConfigEdit } from './edits.ts'
 import { bucket, storeKeyName, storePorts } from './seaweedfs.ts'
@@ -30,12 +30,7 @@ export function storeFields(
   if (choice.kind === 'folder') return { folder: choice.path }
   if (choice.kind === 's3') {
     const { url, region, keyFile } = choice
-    if (readKeyFile(keyFile).split(/\s+/).length !== 2) {
-      throw new RingsetError(
-        'USAGE',
-        `${keyFile} must have two lines: the access key id and the secret key`
-      )
-    }
+    readS3Key(keyFile)
     return { s3: { url, region, credentialsFile: `${installed.secrets}/${s3KeyName}` } }
   }
   if (hosts.length < storeMachines)
@@ -54,7 +49,7 @@ export function storeFields(
  */
 export function addStore(directory: string, choice: StoreChoice, hosts: readonly string[]): void {
   const { otherSecrets } = pathsOf(directory)
-  if (choice.kind === 's3') write(join(otherSecrets, s3KeyName), `${readKeyFile(choice.keyFile)}\n`)
+  if (choice.kind === 's3') write(join(otherSecrets, s3KeyName), `${readS3Key(choice.keyFile)}\n`)
   if (choice.kind !== 'seaweedfs') return
   const path = join(otherSecrets, storeKeyName)
   if (!existsSync(path)) write(path, `ringset\n${randomBytes(32).toString('hex')}\n`)

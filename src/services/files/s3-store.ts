@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream'
 import { RingsetError } from '@ringset/base'
-import { type ClusterConfig, readKeyFile } from '@ringset/control/config'
+import { type ClusterConfig, readS3Key } from '@ringset/control/config'
 import {
   type BucketPlace,
   type HttpAnswer,
@@ -41,7 +41,7 @@ export class S3Store implements RawStore {
     this.location = settings.url!
     this.#client = new S3Client({
       region: settings.region,
-      credentials: () => readKeyFile(settings.credentialsFile!),
+      credentials: () => readS3Key(settings.credentialsFile!),
       silenceMs,
       answerBytes: answerBytesMax,
       backoff,

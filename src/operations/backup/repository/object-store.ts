@@ -10,7 +10,7 @@ import {
 import { lchown } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { RingsetError } from '@ringset/base'
-import { type BackupSettings, readKeyFile } from '@ringset/control/config'
+import { type BackupSettings, readS3Key } from '@ringset/control/config'
 import { replaceFile, syncFolder } from '@ringset/control/machine'
 import { type BucketPlace, S3Client, type S3Failure } from '@ringset/net/http'
 import { mustHaveRoom } from '../backup-folder.ts'
@@ -43,7 +43,7 @@ export function openObjectStore(settings: BackupSettings, reserveBytes = 0): Obj
       'a bucket requires credentials and an http or https URL'
     )
   }
-  return new Bucket(new URL(to), region, readKeyFile(credentialsFile))
+  return new Bucket(new URL(to), region, readS3Key(credentialsFile))
 }
 
 /**
