@@ -7,6 +7,7 @@ import {
   clean,
   cutLine,
   durationText,
+  paint,
   reportFailure,
   tableLines
 } from '@ringset/operations/terminal'
@@ -105,7 +106,9 @@ describe('terminal', () => {
 
   it('ignores control characters in text of users, and cuts lines by visible characters', () => {
     expect(clean('a\u001b[2Jb\u0000c\nd\u009be')).toBe('a [2Jb c d e')
-    expect(cutLine('\u001b[31mred\u001b[0m and more', 5)).toBe('\u001b[31mred\u001b[0m a')
+    expect(cutLine(`${paint('red', 'red', true)} and more`, 5)).toBe(
+      `${paint('red', 'red', true)} a`
+    )
     expect(cutLine('short', 80)).toBe('short')
   })
 

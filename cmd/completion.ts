@@ -1,4 +1,5 @@
 import { withExample } from '@ringset/operations/cli'
+import { emit } from '@ringset/operations/terminal'
 import type { Argument, Command, Option } from 'commander'
 
 /**
@@ -48,7 +49,7 @@ export function configureCompletion(command: Command): void {
     'ringset completion fish > ~/.config/fish/completions/ringset.fish'
   )
   command.action((name: keyof typeof scripts) => {
-    process.stdout.write(`${scripts[name]}\n`)
+    emit(process.stdout, `${scripts[name]}\n`)
   })
 }
 

@@ -1,6 +1,7 @@
 import { RingsetError, version } from '@ringset/base'
 import {
   columnsOf,
+  emit,
   print,
   program as programName,
   refusePastedSecrets,
@@ -49,7 +50,12 @@ function rootCommand(): Command {
     .version(version)
     .showSuggestionAfterError()
     .exitOverride()
-    .configureOutput({ outputError: () => {}, getOutHelpWidth: () => columnsOf() })
+    .configureOutput({
+      writeOut: text => emit(process.stdout, text),
+      writeErr: text => emit(process.stderr, text),
+      outputError: () => {},
+      getOutHelpWidth: () => columnsOf()
+    })
     .configureHelp({
       minWidthToWrap: 20,
       // Omit "[options]", because nearly every command has options.

@@ -1,4 +1,4 @@
-import { outliveTerminal, reportFailure, requireDecoded } from '@ringset/operations/terminal'
+import { emit, outliveTerminal, reportFailure, requireDecoded } from '@ringset/operations/terminal'
 import { refuseGuessedCommand } from './command-words.ts'
 import { createProgram } from './program.ts'
 
@@ -13,7 +13,7 @@ async function main(words: readonly string[]): Promise<void> {
   const program = await createProgram(given)
   if (isCompletion) {
     const { completions } = await import('./completion.ts')
-    for (const line of await completions(program, given)) process.stdout.write(`${line}\n`)
+    for (const line of await completions(program, given)) emit(process.stdout, `${line}\n`)
   } else if (words.length === 0) program.outputHelp()
   else await program.parseAsync(given, { from: 'user' })
 }

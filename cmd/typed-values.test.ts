@@ -113,7 +113,7 @@ describe('a command', () => {
   it('does not repeat a control character in any refused value', async () => {
     const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
     onTestFinished(() => write.mockRestore())
-    const text = 'a\u001b[2J\u009b\u202e\rb'
+    const text = 'a\u001b[2J\u001b[8m\u009b\u202e\rb'
     for (const value of values) {
       try {
         parse(value, text)

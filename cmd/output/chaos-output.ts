@@ -9,6 +9,7 @@ import {
   paint,
   print,
   printText,
+  redrawLine,
   tableLines,
   widthOf,
   wrap
@@ -107,11 +108,11 @@ export function showProgress(progress: ChaosProgress): void {
     return
   }
   // Truncate the line, because it could not be erased if the terminal wrapped it.
-  process.stderr.write(`\r\u001b[K${cutLine(words.join(' · '), columnsOf(process.stderr) - 1)}`)
+  redrawLine(process.stderr, cutLine(words.join(' · '), columnsOf(process.stderr) - 1))
 }
 
 export function eraseLine(): void {
-  if (canRedraw(process.stderr)) process.stderr.write('\r\u001b[K')
+  redrawLine(process.stderr)
 }
 
 const findingIndent = ' '.repeat('unknown  '.length)

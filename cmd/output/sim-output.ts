@@ -1,5 +1,5 @@
 import { grouped } from '@ringset/base'
-import { canRedraw, clean, paint, print } from '@ringset/operations/terminal'
+import { canRedraw, clean, paint, print, redrawLine } from '@ringset/operations/terminal'
 import { type CoveragePoint, type SimOptions, type SimVerdict, simulate } from '@ringset/verify/sim'
 
 /** A seed that violated an invariant, and the command that reproduces it. */
@@ -97,11 +97,11 @@ export function printCoverage({ marks, missing }: SimSummary): void {
 export function showProgress(summary: SimSummary): void {
   if (!canRedraw(process.stderr)) return
   const { failures } = summary
-  process.stderr.write(`\r\u001b[K${totalsText(summary)}, ${failures.length} failed`)
+  redrawLine(process.stderr, `${totalsText(summary)}, ${failures.length} failed`)
 }
 
 function eraseProgress(): void {
-  if (canRedraw(process.stderr)) process.stderr.write('\r\u001b[K')
+  redrawLine(process.stderr)
 }
 
 function totalsText({ seeds, virtualSeconds, realSeconds }: SimSummary): string {

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { RingsetError } from '@ringset/base'
+import { RingsetError, shellWord } from '@ringset/base'
 import { type JsonOptions, withExample, withFoundData, withJson } from '@ringset/operations/cli'
 import {
   addRecoveryKey,
@@ -45,7 +45,7 @@ async function makeKey(file: string, { json }: JsonOptions): Promise<void> {
   const recipient = await addRecoveryKey(file)
   if (json) return printJson({ file, recipient })
   note(
-    `${keepKeyText(file)}\nAdd this public key to \`backup.recipients\`, and then run \`ringset backup signing-key ${file}\`:`
+    `${keepKeyText(file)}\nAdd this public key to \`backup.recipients\`, and then run \`ringset backup signing-key ${shellWord(file)}\`:`
   )
   print(recipient)
 }

@@ -1,5 +1,5 @@
 import { existsSync, mkdirSync, readdirSync, rmdirSync } from 'node:fs'
-import { RingsetError } from '@ringset/base'
+import { RingsetError, shellWord } from '@ringset/base'
 import {
   dataFolder,
   defaultDeployDirectory,
@@ -233,7 +233,7 @@ async function complete(
   if (recoveryKey !== undefined) printText(keepKeyText(recoveryKey))
   if (trial) return
   const { to } = settingsOf({ data }).settings
-  const where = data === foundDataDirectories().join() ? '' : ` --data ${data}`
+  const where = data === foundDataDirectories().join() ? '' : ` --data ${shellWord(data)}`
   print(`Back it up now: ringset backup ${to ? 'run' : `create backup-${clusterId}`}${where}`)
 }
 

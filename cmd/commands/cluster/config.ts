@@ -11,6 +11,7 @@ import {
 } from '@ringset/control/config'
 import { type JsonOptions, withExample, withJson } from '@ringset/operations/cli'
 import {
+  emit,
   exitCodes,
   note,
   paint,
@@ -94,7 +95,7 @@ type ExplainOptions = JsonOptions & { readonly markdown?: true }
 
 function explain(field: string | undefined, { json, markdown }: ExplainOptions): void {
   const docs = field === undefined ? fieldDocs() : found(field)
-  if (markdown) process.stdout.write(configurationPage())
+  if (markdown) emit(process.stdout, configurationPage())
   else if (json) printJson(docs)
   else if (docs.length === 1) printField(docs[0]!)
   else printFields(docs)

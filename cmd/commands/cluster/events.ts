@@ -1,4 +1,4 @@
-import { counted, RingsetError } from '@ringset/base'
+import { counted, RingsetError, shellWord } from '@ringset/base'
 import { pause } from '@ringset/base/async'
 import { eventTypes, matchesType } from '@ringset/control/config'
 import type { ClusterControl } from '@ringset/control/interface'
@@ -283,7 +283,7 @@ async function resolveRefused(
   if (unknown > 0) {
     throw new RingsetError(
       'USAGE',
-      `${result}; ${unknown} not found in \`ringset app events refused ${sink}\``
+      `${result}; ${unknown} not found in \`ringset app events refused ${shellWord(sink)}\``
     )
   }
   if (options.json) printJson({ sink, count })

@@ -1,7 +1,7 @@
 import { type ErrorCode, errorCodes, RingsetError } from '@ringset/base'
 import { nearest } from '@ringset/control/config'
 import { type JsonOptions, withExample, withJson } from '@ringset/operations/cli'
-import { paint, print, printJson, printText, tableLines } from '@ringset/operations/terminal'
+import { emit, paint, print, printJson, printText, tableLines } from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 import { errorPage } from '../../output/error-page.ts'
 
@@ -18,7 +18,7 @@ const codes = Object.keys(errorCodes) as ErrorCode[]
 type ExplainOptions = JsonOptions & { readonly markdown?: true }
 
 function explain(word: string | undefined, { json, markdown }: ExplainOptions): void {
-  if (markdown) process.stdout.write(errorPage())
+  if (markdown) emit(process.stdout, errorPage())
   else if (word === undefined) {
     if (json) printJson(codes.map(facts))
     else printAll()

@@ -9,9 +9,10 @@ import {
   withControl,
   wordList
 } from '@ringset/operations/cli'
-import { type KeyChange, KeyOperator } from '@ringset/operations/operators'
+import { type KeyChange, KeyOperator, keyNameOrId } from '@ringset/operations/operators'
 import {
   clean,
+  endText,
   mustConfirm,
   note,
   print,
@@ -69,7 +70,7 @@ export function configureKey(command: Command): void {
   )
   const revoking = command
     .command('revoke <name>')
-    .description('revoke a key on all nodes')
+    .description('revoke a key on all nodes, by its name, its id or its text')
     .option(
       '--leaked',
       'also disable the tokens, bots, webhooks, accounts and links that it created'
@@ -120,6 +121,7 @@ async function create(name: string, options: CreateOptions): Promise<void> {
   if (options.json) return printJson({ key: secret, ...shown(key), pending })
   print(secret)
   note(`created the key ${name}; it cannot be shown again`)
+  if (key.expiresAtMs > 0) note(`it expires at ${endText(key.expiresAtMs)}`)
   notePending(created)
 }
 
@@ -151,7 +153,8 @@ async function list(options: ClusterOptions): Promise<void> {
   for (const line of tableLines(titles, rows)) print(line)
 }
 
-async function revoke(name: string, options: LeakOptions & { leaked?: true }): Promise<void> {
+async function revoke(typed: string, options: LeakOptions & { leaked?: true }): Promise<void> {
+  const name = keyNameOrId(typed)
   if (options.leaked) {
     const { revokeLeaked } = await import('./leaked-key.ts')
     const pending = await revokeLeaked(name, options)
@@ -164,8 +167,8 @@ async function revoke(name: string, options: LeakOptions & { leaked?: true }): P
     `This revokes the key ${name}: back ends that use it are refused at once.`
   )
   const revoked = await withControl(options, control => new KeyOperator(control).revoke(name))
-  if (options.json) return printJson({ name, pending: revoked.pending })
-  print(`revoked the key ${name}`)
+  if (options.json) return printJson({ name: revoked.key.name, pending: revoked.pending })
+  print(`revoked the key ${revoked.key.name}`)
   note(
     `Tokens, bots and accounts that it created stay valid. If the key has leaked, run \`ringset app key revoke ${keyIdOf(revoked.key.hash)} --leaked\`.`
   )

@@ -1,6 +1,6 @@
 /* `ringset app key revoke --leaked`. */
 
-import { RingsetError } from '@ringset/base'
+import { RingsetError, shellWord } from '@ringset/base'
 import { LeakOperator, type LeakReport } from '@ringset/operations/backup'
 import { type ClusterOptions, withControl } from '@ringset/operations/cli'
 import {
@@ -51,7 +51,7 @@ function listLines(title: string, { key, sinceMs, disabled }: LeakReport): strin
 
 function nextSteps({ key, disabled, mayGrantRoles }: LeakReport): string[] {
   const steps = [
-    `Review \`ringset app audit --actor ${key.name}\`. Its messages, bans and changes to groups remain.`,
+    `Review \`ringset app audit --actor ${shellWord(key.name)}\`. Its messages, bans and changes to groups remain.`,
     disabled.accounts &&
       'Send each real user a link from `ringset user reset NAME --second-factor`.',
     (disabled['bot keys'] ?? disabled['bot webhooks']) &&

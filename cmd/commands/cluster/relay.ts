@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { RingsetError } from '@ringset/base'
+import { RingsetError, shellWord } from '@ringset/base'
 import { dataFolder, loadConfig } from '@ringset/control/config'
 import {
   type DataOptions,
@@ -66,7 +66,7 @@ async function writeFolder(id: string, options: InitOptions): Promise<void> {
   }
   for (const warning of warnings) note(`${paint('warning', 'yellow')}: ${warning}`)
   print(`Copy ${folder} to the machine of the relay, and run its install.sh as root.`)
-  print(`Without systemd: ${withProgram(`ringset deploy relay run ${folder}`)}`)
+  print(`Without systemd: ${withProgram(`ringset deploy relay run ${shellWord(folder)}`)}`)
 }
 
 async function runHere(folder: string): Promise<void> {

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs'
-import { hostPort, RingsetError } from '@ringset/base'
+import { hostPort, RingsetError, shellWord } from '@ringset/base'
 import { pause } from '@ringset/base/async'
 import { parseJson } from '@ringset/base/input'
 import {
@@ -241,7 +241,7 @@ function welcome(
   status: ClusterStatus,
   tookMs: number
 ): string[] {
-  const where = data === defaultDataDirectory ? '' : ` --data ${data}`
+  const where = data === defaultDataDirectory ? '' : ` --data ${shellWord(data)}`
   const led = status.sets.filter(({ router }) => router.leader !== null)
   const gateways = led.map(({ id, router, transfers }) => {
     const addresses = transfers.flatMap(transfer => transfer.addresses).join(' ')

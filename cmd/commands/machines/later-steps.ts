@@ -1,3 +1,4 @@
+import { shellWord } from '@ringset/base'
 import { defaultDeployDirectory } from '@ringset/control/config'
 import { withExample, withJson } from '@ringset/operations/cli'
 import { hostsOf, readDeployment } from '@ringset/operations/deploy'
@@ -84,10 +85,10 @@ async function pull(
 function domain(url: string, options: ChangeOptions & CertificateOptions): Promise<void> {
   const certificate = certificateOf(options)
   const files = certificate
-    ? ` --certificate ${certificate.certificate} --key ${certificate.key}`
+    ? ` --certificate ${shellWord(certificate.certificate)} --key ${shellWord(certificate.key)}`
     : ''
   return change(
-    `deploy domain ${url}${files}`,
+    `deploy domain ${shellWord(url)}${files}`,
     { add: [], remove: [], domain: { url, certificate } },
     options
   )

@@ -1,3 +1,4 @@
+import { shellWord } from '@ringset/base'
 import { defaultDeployDirectory } from '@ringset/control/config'
 import {
   inMaintenance,
@@ -99,8 +100,8 @@ export function withPlan(command: Command, example: string): Command {
 export function change(words: string, hosts: Request, options: ChangeOptions): Promise<void> {
   const { data, abandon = false, json } = options
   const request = { ...hosts, zone: options.site, store: storeOf(options) }
-  const where = options.site === undefined ? '' : ` --site ${options.site}`
-  const place = data === defaultDeployDirectory ? '' : ` --data ${data}`
+  const where = options.site === undefined ? '' : ` --site ${shellWord(options.site)}`
+  const place = data === defaultDeployDirectory ? '' : ` --data ${shellWord(data)}`
   return atSite(data, options, async site => {
     await mustBeCurrent(site, request, abandon)
     const absent = await removedReplicas(site, request.remove)

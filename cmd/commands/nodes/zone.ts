@@ -1,4 +1,4 @@
-import { counted } from '@ringset/base'
+import { counted, shellWord } from '@ringset/base'
 import type { ClusterControl } from '@ringset/control/interface'
 import { type ClusterOptions, withCluster, withControl, withExample } from '@ringset/operations/cli'
 import {
@@ -86,7 +86,7 @@ async function runDrain(name: string, options: DrainOptions): Promise<void> {
   print(
     `zone ${name} ${state}: no leader, connection or export is left, ${done.seconds.toFixed(1)} s`
   )
-  note(`next: ringset node zone undrain ${name}`)
+  note(`next: ringset node zone undrain ${shellWord(name)}`)
 }
 
 function printPlan({ zone, nodes, work, obstacles }: DrainPlan): void {

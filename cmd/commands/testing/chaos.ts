@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { counted, RingsetError } from '@ringset/base'
+import { counted, RingsetError, shellWord } from '@ringset/base'
 import { loadConfig } from '@ringset/control/config'
 import {
   type DataOptions,
@@ -436,13 +436,15 @@ async function runScenario(
     if (done.verdict !== 'pass' && !shrinks) noteSchedule(scenario, seed)
     if (report !== undefined) noteText(`report: ${report}/report.html`)
     if (report !== undefined && done.verdict === 'fail') {
-      noteText(`to see what happened to a message: ringset chaos follow ${report} MESSAGE`)
+      noteText(
+        `to see what happened to a message: ringset chaos follow ${shellWord(report)} MESSAGE`
+      )
     }
     if (shrinks) await shrinkFailure(drill, done)
   } finally {
     if (kept !== undefined) {
-      note(`the cluster is kept: ringset status --data ${kept}`)
-      note(`to remove it: ringset down --data ${kept} && rm -r ${kept}`)
+      note(`the cluster is kept: ringset status --data ${shellWord(kept)}`)
+      note(`to remove it: ringset down --data ${shellWord(kept)} && rm -r ${shellWord(kept)}`)
     }
   }
 }

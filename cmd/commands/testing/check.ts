@@ -3,12 +3,12 @@ import { grouped, RingsetError } from '@ringset/base'
 import { type JsonOptions, withExample, withJson } from '@ringset/operations/cli'
 import {
   type Colour,
-  canRedraw,
   clean,
   exitCodes,
   paint,
   print,
-  printJson
+  printJson,
+  redrawLine
 } from '@ringset/operations/terminal'
 import {
   type Judgement,
@@ -79,13 +79,11 @@ function* chunksOf(file: string): Generator<Uint8Array> {
       if (count === 0) break
       yield buffer.subarray(0, count)
       done += count
-      if (canRedraw(process.stderr)) {
-        process.stderr.write(`\rreading ${Math.min(100, Math.round((100 * done) / size))} %`)
-      }
+      redrawLine(process.stderr, `reading ${Math.min(100, Math.round((100 * done) / size))} %`)
     }
   } finally {
     closeSync(handle)
-    if (canRedraw(process.stderr)) process.stderr.write('\r\u001b[K')
+    redrawLine(process.stderr)
   }
 }
 

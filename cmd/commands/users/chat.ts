@@ -12,7 +12,7 @@ import {
   withExample,
   withTarget
 } from '@ringset/operations/cli'
-import { canRedraw, note, paint, print, requireDecoded } from '@ringset/operations/terminal'
+import { note, paint, print, redrawLine, requireDecoded } from '@ringset/operations/terminal'
 import {
   type BasicClient,
   Bots,
@@ -115,7 +115,7 @@ function unescaped(line: string): string {
 
 /** Prints above the input line. */
 function above(screen: Interface | undefined, line: string): void {
-  if (canRedraw(process.stdout)) process.stdout.write('\r\u001b[K')
+  redrawLine(process.stdout)
   print(line)
   if (process.stdout.isTTY) screen?.prompt(true)
 }

@@ -21,6 +21,7 @@ import {
 import {
   clean,
   destructive,
+  endText,
   note,
   print,
   printJson,
@@ -271,6 +272,11 @@ function endOf(options: GroupOptions): number | undefined {
   return options.for && Math.ceil(Date.now() + options.for * 1000)
 }
 
+function noteEnd(options: GroupOptions): void {
+  const endMs = endOf(options)
+  if (endMs && !options.json) note(`it ends at ${endText(endMs)}`)
+}
+
 function withGroup<T>(
   name: string,
   options: GroupOptions,
@@ -295,6 +301,7 @@ function onChange(command: Command, change: Change): void {
     if (options.json) printJson({ group: name, ...result })
     else if (result.changed) print(`done: #${result.msgid} in ${groupSession(name)}`)
     else print(`nothing has changed in ${groupSession(name)}`)
+    noteEnd(options)
   })
 }
 
@@ -306,6 +313,7 @@ async function invite(name: string, options: GroupOptions): Promise<void> {
   })
   if (options.json) printJson({ group: name, invitation })
   else print(invitation?.code ?? `${name} no longer has an invitation`)
+  noteEnd(options)
 }
 
 async function listAll(options: ClusterOptions): Promise<void> {

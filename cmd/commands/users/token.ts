@@ -1,5 +1,5 @@
 import { type ClusterOptions, wholeTime, withCluster, withControl } from '@ringset/operations/cli'
-import { print, printJson } from '@ringset/operations/terminal'
+import { endText, note, print, printJson } from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 
 type TokenOptions = ClusterOptions & { readonly ttl: number }
@@ -25,6 +25,8 @@ async function token(uid: string, options: TokenOptions): Promise<void> {
     control.api.issueToken({ uid, ttlSeconds: options.ttl })
   )
   const expires = new Date(issued.expiresAtMs).toISOString()
-  if (options.json) printJson({ token: issued.token, expires })
-  else print(issued.token)
+  if (options.json) return printJson({ token: issued.token, expires })
+  print(issued.token)
+  // Scripts call this often, and cron mails all that a job prints.
+  if (process.stderr.isTTY) note(`it expires at ${endText(issued.expiresAtMs)}`)
 }

@@ -1,4 +1,4 @@
-import { counted } from '@ringset/base'
+import { counted, shellWord } from '@ringset/base'
 import type { ClusterControl } from '@ringset/control/interface'
 import type { ApiResponse } from '@ringset/net/rpc'
 import {
@@ -13,6 +13,7 @@ import {
   withEntry
 } from '@ringset/operations/cli'
 import {
+  endText,
   exitCodes,
   note,
   print,
@@ -138,7 +139,8 @@ async function createLink(
   else if (isOpaque) note(`The user signs in with this address, and has the uid ${uid}.`)
   else if (userNameOf(uid) !== uid) note(`An erased user had this name, so the new uid is ${uid}.`)
   if (options.secondFactor) note('The second factors are deleted too.')
-  if (isBanned) note(`warning: ${uid} is banned, so the link needs \`ringset user unban ${uid}\`.`)
+  if (isBanned)
+    note(`warning: ${uid} is banned, so the link needs \`ringset user unban ${shellWord(uid)}\`.`)
   if (isUnsent) note(`The mail was not sent: ${plain(mailError ?? 'the nodes are too old')}`)
   if (phone && !texted) note(`The SMS was not sent: ${plain(smsError ?? 'the nodes are too old')}`)
   const delivery =
@@ -147,6 +149,7 @@ async function createLink(
       : `Send this link to ${isOpaque ? user : userNameOf(uid)}`
   const usage = code ? `It works once, until ${expires}` : 'The guest signs in with this address'
   note(`${delivery}. ${usage}.`)
+  if (options.until) note(`The access ends at ${endText(options.until)}.`)
   print(link)
 }
 

@@ -8,7 +8,15 @@ import { type ExportPage, pause, waitUntil, writeExport } from '@ringset/base/as
 import { HttpConnections } from '@ringset/net'
 import type { ApiCalls } from '@ringset/net/rpc'
 import { type ClusterOptions, withApi, withCluster } from '@ringset/operations/cli'
-import { clean, exitCodes, note, print, printJson, withYes } from '@ringset/operations/terminal'
+import {
+  clean,
+  emit,
+  exitCodes,
+  note,
+  print,
+  printJson,
+  withYes
+} from '@ringset/operations/terminal'
 import { checkUid, isFileId } from '@ringset/protocol'
 import type { Command } from 'commander'
 import { saveFile } from './files.ts'
@@ -56,7 +64,7 @@ async function printExport(
   { exact, saveFiles: files }: ExportOptions
 ): Promise<void> {
   const write = async (text: string): Promise<void> => {
-    if (!process.stdout.write(text)) await once(process.stdout, 'drain')
+    if (!emit(process.stdout, text)) await once(process.stdout, 'drain')
   }
   const read = async (pageToken?: string): Promise<ExportPage> => {
     const page = await api.exportUser({ uid, exact, pageToken })

@@ -6,7 +6,7 @@ import {
   withApi,
   withCluster
 } from '@ringset/operations/cli'
-import { clean, print, printJson, tableLines } from '@ringset/operations/terminal'
+import { clean, endText, note, print, printJson, tableLines } from '@ringset/operations/terminal'
 import { type Command, Option } from 'commander'
 
 interface GuestOptions extends ClusterOptions {
@@ -62,6 +62,7 @@ async function changeGuest(uid: string, options: GuestOptions): Promise<void> {
   if (options.json) printJson({ uid, isGuest: !promote })
   else if (demote) print(`${uid} is a guest of ${groups.join(', ')}`)
   else print(promote ? `${uid} is a member` : `Updated the access of ${uid}`)
+  if (untilMs && !options.json) note(`The access ends at ${endText(untilMs)}.`)
 }
 
 async function listGuests(options: ClusterOptions): Promise<void> {

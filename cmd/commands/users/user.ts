@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/base'
+import { RingsetError, shellWord } from '@ringset/base'
 import { ArbiterCalls, operatorTimeoutMs, type ResponseOf } from '@ringset/control/interface'
 import {
   type ClusterOptions,
@@ -110,7 +110,8 @@ async function signOutUsers(
   if (json) return printJson({ tenant: tenant ?? null, change: 'sign-out', pending })
   print(`all users of ${tenant === undefined ? 'the cluster' : `tenant ${tenant}`} are signed out`)
   note('Passwords, links, API keys and bot keys still work.')
-  if (tenant !== undefined) note(`To stop those too, run \`ringset tenant suspend ${tenant}\`.`)
+  if (tenant !== undefined)
+    note(`To stop those too, run \`ringset tenant suspend ${shellWord(tenant)}\`.`)
 }
 
 async function changeUser(uid: string, change: UserChange, options: UidOptions): Promise<void> {
@@ -132,7 +133,7 @@ function changeText(
   const ended = `${connections} ${connections === 1 ? 'connection' : 'connections'} closed`
   if (change === 'kick') return `${uid}: ${ended}`
   if (change === 'sign-out' && isBotUid(uid)) {
-    return `the key of ${uid} is revoked; \`ringset app bot update ${uid} --new-key\` creates a new one`
+    return `the key of ${uid} is revoked; \`ringset app bot update ${shellWord(uid)} --new-key\` creates a new one`
   }
   if (change === 'sign-out') return `${uid} is signed out: ${ended}`
   return `${uid} is banned${changed ? '' : ' already'}: ${ended}`

@@ -1,4 +1,4 @@
-import { counted } from '@ringset/base'
+import { counted, shellWord } from '@ringset/base'
 import { getOrInsert, Tally } from '@ringset/base/collections'
 import type { HandlerOutcome } from '@ringset/protocol/features'
 import { serviceOfHandler } from '@ringset/routing-table/handlers'
@@ -177,7 +177,7 @@ function problems(code: string): Pick<CheckBody, 'find' | 'impact'> {
 }
 
 function startRemedy(name: string): string {
-  return `start its instances. If the handler is retired: ringset app canary forget ${name}`
+  return `start its instances. If the handler is retired: ringset app canary forget ${shellWord(name)}`
 }
 
 /** @param version the failing version, or an empty string if there is no release to undo. */

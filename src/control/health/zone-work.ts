@@ -1,4 +1,4 @@
-import { counted } from '@ringset/base'
+import { counted, shellWord } from '@ringset/base'
 import { nodeOfZone } from '@ringset/routing-table'
 import type { ClusterSample } from '../interface/cluster-control.ts'
 import { clusterStatus, listedSets } from '../interface/cluster-status.ts'
@@ -64,5 +64,5 @@ export function workIn(sample: ClusterSample, nodes: readonly string[]): string[
 /** The command that ends the drain of a zone, or of a node under the name `zoneOfNode`. */
 export function undrainCommand(zone: string): string {
   const nodeId = nodeOfZone(zone)
-  return `ringset node ${nodeId === undefined ? `zone undrain ${zone}` : `undrain ${nodeId}`}`
+  return `ringset node ${nodeId === undefined ? `zone undrain ${shellWord(zone)}` : `undrain ${nodeId}`}`
 }

@@ -12,7 +12,7 @@ export const isInteractive = ({ json }: { readonly json?: boolean | undefined })
 export async function askYesOrNo(question: string): Promise<boolean> {
   using terminal = createInterface({ input: process.stdin, output: process.stderr })
   try {
-    return /^y(es)?$/i.test((await terminal.question(`${question} [y/N] `)).trim())
+    return /^y(es)?$/i.test((await terminal.question(`${clean(question)} [y/N] `)).trim())
   } catch (error) {
     // Ctrl-C or Ctrl-D.
     if ((error as Error).name === 'AbortError') return false

@@ -1,3 +1,4 @@
+import { inspect } from 'node:util'
 import { type ErrorCode, lacksDescriptors, RingsetError } from '@ringset/base'
 import { Unreadable } from '@ringset/base/input'
 import { diskFaultAt, diskFaultText, diskRemedy } from '@ringset/control/machine'
@@ -59,7 +60,7 @@ export function reportFailure(error: unknown, json: boolean): number {
     const text = lines.length > 1 ? summary : sentence(lines[0]!)
     note(`${paint(`error ${code}`, 'red', coloured(process.stderr))}: ${text} ${remedy}`)
   }
-  if (process.env.RINGSET_DEBUG === '1') console.error(error)
+  if (process.env.RINGSET_DEBUG === '1') note(inspect(error))
   return exitCodeOf(code)
 }
 

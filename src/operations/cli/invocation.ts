@@ -1,3 +1,5 @@
+import { shellWord } from '@ringset/base'
+
 let call: RegExp | undefined
 
 /** Tells `withProgram` which words after `ringset` are commands. */
@@ -11,7 +13,8 @@ export function registerCommandNames(names: readonly string[]): void {
  */
 export function program(): string {
   const { npm_command: npm, RINGSET_PROGRAM: path } = process.env
-  return path ?? (npm === undefined ? 'ringset' : 'npx ringset')
+  if (path !== undefined) return shellWord(path)
+  return npm === undefined ? 'ringset' : 'npx ringset'
 }
 
 /** Rewrites the commands in a string, such as `ringset up`, so that the reader can copy them. */

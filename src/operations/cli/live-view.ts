@@ -1,4 +1,6 @@
+import { colourCodes, emit, harmless } from './emit.ts'
 import { widthOf } from './wrap.ts'
+
 /** Redraws a few lines in place on a terminal. Earlier output stays visible. */
 export class LiveView {
   readonly #stream: NodeJS.WriteStream
@@ -13,14 +15,13 @@ export class LiveView {
     const columns = this.#stream.columns || 80
     const rows = this.#stream.rows || 24
     const shown = lines.slice(0, Math.max(1, rows - 1)).map(line => cutLine(line, columns))
-    const up = this.#height === 0 ? '' : `\u001b[${this.#height}A`
-    this.#stream.write(`${up}\r\u001b[J${shown.join('\n')}\n`)
+    emit(this.#stream, `${shown.join('\n')}\n`, { erasedAbove: this.#height })
     this.#height = shown.length
   }
 
   /** Removes the drawn lines. */
   clear(): void {
-    if (this.#height > 0) this.#stream.write(`\u001b[${this.#height}A\r\u001b[J`)
+    if (this.#height > 0) emit(this.#stream, '', { erasedAbove: this.#height })
     this.#height = 0
   }
 }
@@ -31,9 +32,9 @@ export class LiveView {
 export function cutLine(line: string, columns: number): string {
   let shown = 0
   let cut = ''
-  // biome-ignore lint/suspicious/noControlCharactersInRegex: the escape of a colour.
-  for (const part of line.split(/(\u001b\[\d+m)/)) {
-    if (part.startsWith('\u001b[')) cut += part
+  const parts = harmless(line).split(new RegExp(`(${colourCodes.source})`))
+  for (const [i, part] of parts.entries()) {
+    if (i % 2 === 1) cut += part
     else {
       for (const character of part) {
         shown += widthOf(character)

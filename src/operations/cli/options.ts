@@ -1,6 +1,6 @@
 import { accessSync, constants } from 'node:fs'
 import { resolve } from 'node:path'
-import { parseQuantity, RingsetError, timeUnits } from '@ringset/base'
+import { parseQuantity, RingsetError, shellWord, timeUnits } from '@ringset/base'
 import {
   dataFolder,
   defaultDataDirectory,
@@ -64,7 +64,7 @@ function findData(command: Command): void {
       const remedy = `For the local cluster, run \`${lineWithData(found)}\`. For the deployment, run \`${lineWithData(other)}\`.`
       throw new RingsetError('USAGE', text, { remedy })
     }
-    const warning = `this applies to the local cluster in ${found}, not to the deployment: for that, add --data ${other}`
+    const warning = `this applies to the local cluster in ${found}, not to the deployment: for that, add --data ${shellWord(other)}`
     if (json) noteJson({ warning })
     else note(`warning: ${warning}`)
   }
@@ -85,10 +85,6 @@ function lineWithData(data: string): string {
   const words = process.argv.slice(2)
   const at = words.includes('--') ? words.indexOf('--') : words.length
   return ['ringset', ...words.toSpliced(at, 0, '--data', data).map(shellWord)].join(' ')
-}
-
-function shellWord(word: string): string {
-  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`
 }
 
 /**

@@ -1,5 +1,6 @@
 import { expect, it, vi } from 'vitest'
-import { clean, print, printJson, tableLines } from './terminal.ts'
+import { LiveView } from './live-view.ts'
+import { clean, paint, print, printJson, printText, tableLines, writeOut } from './terminal.ts'
 
 function printed(write: () => void): string {
   const stdout = vi.spyOn(process.stdout, 'write').mockReturnValue(true)
@@ -26,6 +27,23 @@ it('escapes in JSON the control characters that JSON allows', () => {
 })
 
 it('prints other languages, emoji and colours unchanged', () => {
-  const text = '\u001b[31mzoë\u001b[0m 你好 שלום می\u200cخواهم 🙂 ❤\ufe0f 👩\u200d👧'
-  expect(printed(() => print(text))).toBe(`${text}\n`)
+  const text = '你好 שלום می\u200cخواهم 🙂 ❤\ufe0f 👩\u200d👧'
+  expect(printed(() => print(paint(text, 'red', true)))).toBe(`\u001b[31m${text}\u001b[0m\n`)
 })
+
+it.each(['[8m', '[31m', '[2J', ']0;title\u0007', ']8;;https://example.org\u001b\\'])(
+  'shows the escape sequence %j as text, in every kind of output',
+  sequence => {
+    const text = `a\u001b${sequence}b`
+    const view = new LiveView(process.stdout)
+    const output = printed(() => {
+      print(text)
+      printText(text)
+      tableLines(['about'], [[text]]).forEach(print)
+      void writeOut(text)
+      view.draw([text])
+    })
+    expect(output.replace('\r\u001b[J', '').replaceAll('\n', '')).not.toMatch(/\p{Cc}/u)
+    expect(output.split(`a ${sequence.slice(0, 3)}`)).toHaveLength(6)
+  }
+)

@@ -3,6 +3,7 @@
 import { isatty } from 'node:tty'
 import { hidden, visibleJson } from '@ringset/base'
 import { ignoreHangUp } from '#launch/at-exit.ts'
+import { colourCode, emit, harmless } from './emit.ts'
 import { withProgram } from './invocation.ts'
 import { requestStop } from './stop-signals.ts'
 import { columnsOf, longestWord, widthOf, wrap, wrapLines } from './wrap.ts'
@@ -24,7 +25,7 @@ export function coloured(stream: NodeJS.WriteStream = process.stdout): boolean {
 }
 
 export function paint(text: string, colour: Colour, on = coloured()): string {
-  return on ? `\u001b[${codes[colour]}m${text}\u001b[0m` : text
+  return on ? colourCode(codes[colour]) + text + colourCode(0) : text
 }
 
 /**
@@ -55,13 +56,13 @@ export function noteJson(value: unknown): void {
   write(process.stderr, withProgram(visibleJson(value)), false)
 }
 
-/** Control characters other than newlines, tabs and the start of a colour code. */
-// biome-ignore lint/suspicious/noControlCharactersInRegex: removes these characters.
-const strayControls = /(?![\n\t]|\u001b\[[\d;]*m)\p{Cc}/gu
-
 function write(stream: NodeJS.WriteStream, text: string, isWrapped = stream.isTTY): void {
-  const shown = text.replaceAll(hidden, ' ').replaceAll(strayControls, ' ')
-  stream.write(`${isWrapped ? wrapLines(shown, columnsOf(stream)).join('\n') : shown}\n`)
+  emit(stream, `${isWrapped ? wrapLines(harmless(text), columnsOf(stream)).join('\n') : text}\n`)
+}
+
+/** Replaces the cursor's line, or erases it. Does nothing unless the stream can be redrawn. */
+export function redrawLine(stream: NodeJS.WriteStream, text = ''): void {
+  if (canRedraw(stream)) emit(stream, text, { erasedAbove: 0 })
 }
 
 /**
@@ -93,12 +94,13 @@ export function outliveTerminal(): void {
 }
 
 /**
- * Writes raw text to stdout. Resolves once this and all earlier output has been flushed. The result
+ * Writes text to stdout, without a newline. Resolves once all output has been flushed. The result
  * is false if writing fails, for example because the reader has exited.
  */
 export function writeOut(text = ''): Promise<boolean> {
-  const { stdout } = process
-  return new Promise(resolve => stdout.write(text, error => resolve(!error && !hasOutputFailed)))
+  return new Promise(resolve =>
+    emit(process.stdout, text, { onWritten: error => resolve(!error && !hasOutputFailed) })
+  )
 }
 
 /** Prints an indented JSON document. */
@@ -178,11 +180,7 @@ export function clean(text: string): string {
 }
 
 /** Like `clean`, but keeps colour codes. */
-function cleanCell(text: string): string {
-  // biome-ignore lint/suspicious/noControlCharactersInRegex: removes these characters.
-  const controls = /\u001b(?!\[\d{1,2}m)|[\u0000-\u001a\u001c-\u001f\u007f-\u009f]/g
-  return text.replaceAll(controls, ' ').replaceAll(hidden, ' ')
-}
+const cleanCell = (text: string): string => harmless(text).replaceAll(/[\n\t]/g, ' ')
 
 /** Formats a size, such as `3.2 MiB`. */
 export function bytesText(bytes: number): string {
@@ -194,6 +192,12 @@ export function bytesText(bytes: number): string {
     unit += 1
   }
   return `${value >= 100 || unit === 0 ? Math.round(value) : value.toFixed(1)} ${units[unit]}`
+}
+
+/** Formats an end that was typed as a duration, so that `6m` shows that it means minutes. */
+export function endText(atMs: number): string {
+  const time = `${new Date(atMs).toISOString().slice(0, 19)}Z`
+  return atMs > Date.now() ? `${time} (in ${durationText(atMs - Date.now())})` : time
 }
 
 /** Formats a duration, such as `45 s`, `12 min`, `3.5 h` or `2.1 d`. */

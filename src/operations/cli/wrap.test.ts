@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { tableLines } from './terminal.ts'
+import { paint, tableLines } from './terminal.ts'
 import { wrap, wrapLines } from './wrap.ts'
 
 describe('wrapping', () => {
@@ -17,9 +17,9 @@ describe('wrapping', () => {
   })
 
   it('does not count colours, and continues them', () => {
-    expect(wrap('\u001b[31mab cd ef\u001b[0m', 5)).toEqual([
-      '\u001b[31mab cd\u001b[0m',
-      '\u001b[31mef\u001b[0m'
+    expect(wrap(paint('ab cd ef', 'red', true), 5)).toEqual([
+      paint('ab cd', 'red', true),
+      paint('ef', 'red', true)
     ])
   })
 

@@ -1,5 +1,6 @@
 /** Line breaks for text with colour codes. */
 import { createRequire } from 'node:module'
+import { colourCode, colourCodes } from './emit.ts'
 
 const require = createRequire(import.meta.url)
 
@@ -21,8 +22,7 @@ export function columnsOf(stream: NodeJS.WriteStream = process.stdout): number {
  * two.
  */
 export function widthOf(text: string): number {
-  // biome-ignore lint/suspicious/noControlCharactersInRegex: the escape of a colour.
-  const plain = text.replaceAll(/\u001b\[\d+m/g, '')
+  const plain = text.replaceAll(colourCodes, '')
   if (/^[ -~·×–…→─-◻✓✗]*$/.test(plain)) return plain.length
   // Load the library lazily, because it would add 10% to the startup time of every command and
   // node.
@@ -53,12 +53,11 @@ export function wrap(text: string, columns: number, indent = ''): string[] {
   let colour = ''
   for (const word of text.match(words) ?? []) {
     if (line !== '' && widthOf(line + word) > columns) {
-      lines.push(colour === '' ? line : `${line}\u001b[0m`)
+      lines.push(colour === '' ? line : line + colourCode(0))
       line = indent + colour + word.trimStart()
     } else line += word
-    // biome-ignore lint/suspicious/noControlCharactersInRegex: the escape of a colour.
-    const last = word.match(/\u001b\[\d+m/g)?.at(-1)
-    if (last !== undefined) colour = last === '\u001b[0m' ? '' : last
+    const last = word.match(colourCodes)?.at(-1)
+    if (last !== undefined) colour = last === colourCode(0) ? '' : last
   }
   return [...lines, line]
 }

@@ -1,5 +1,5 @@
 import { existsSync, readdirSync, statfsSync } from 'node:fs'
-import { RingsetError } from '@ringset/base'
+import { RingsetError, shellWord } from '@ringset/base'
 import {
   type ClusterConfig,
   checkConfigText,
@@ -123,7 +123,7 @@ export function configuration(path: string): {
     return { config: undefined, findings: [fail('configuration', error.message, error.remedy)] }
   }
   const { config, problems, warnings } = checkConfigText(text)
-  const remedy = `ringset config check ${path} lists all problems`
+  const remedy = `ringset config check ${shellWord(path)} lists all problems`
   const findings = [
     ...problems.slice(0, problemsShown).map(problem => {
       return fail('configuration', describeProblem(path, problem), remedy)
@@ -135,7 +135,7 @@ export function configuration(path: string): {
         warn(
           'configuration',
           describeProblem(path, warning),
-          `ringset config explain ${warning.field.split('[')[0]}`
+          `ringset config explain ${shellWord(warning.field.split('[')[0]!)}`
         )
       )
   ]

@@ -1,5 +1,5 @@
 import { existsSync, statSync } from 'node:fs'
-import { RingsetError } from '@ringset/base'
+import { RingsetError, shellWord } from '@ringset/base'
 import { type DataFolder, readSecret } from '@ringset/control/config'
 import { expiry, type Finding, renewRemedy } from '@ringset/control/health'
 import type { ClusterControl, ClusterSample } from '@ringset/control/interface'
@@ -24,7 +24,7 @@ export function secretFiles(folder: DataFolder): Finding[] {
     // Installed secrets belong to root, and the node has access through its group.
     if ((mode & (uid === 0 && gid !== 0 ? 0o007 : 0o077)) !== 0) {
       const text = `${path} is readable by other users (mode ${(mode & 0o777).toString(8)})`
-      return [fail('secrets', text, `chmod 600 ${path}`)]
+      return [fail('secrets', text, `chmod 600 ${shellWord(path)}`)]
     }
     try {
       if (path === secretFile) readSecret(path)

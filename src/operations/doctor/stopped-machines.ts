@@ -3,7 +3,7 @@
  * operating system instead: the state of the units, the free disk space, and the last error.
  */
 
-import { RingsetError } from '@ringset/base'
+import { RingsetError, shellWord } from '@ringset/base'
 import { type ClusterConfig, installed, type NodeConfig } from '@ringset/control/config'
 import type { Finding } from '@ringset/control/health'
 import { unitOf } from '../deploy/units.ts'
@@ -66,7 +66,7 @@ function unitFinding({ id, host }: NodeConfig, unit: string, output: string, sta
   const [state, ...log] = output.split('\n')
   const error = lastError(log)
   const text = `${unit} of node ${id} on ${host} is ${state || 'unknown'}${error ? `; its last error: ${error}` : ''}`
-  const read = `\`journalctl -u ${unit}\` on ${host}`
+  const read = `\`journalctl -u ${shellWord(unit)}\` on ${host}`
   // A node that waits for its disk is active too.
   if (state === 'active' && !output.trimEnd().split('\n').at(-1)!.includes('waiting_for_disk')) {
     return fail(

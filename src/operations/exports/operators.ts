@@ -6,7 +6,7 @@ export {
   type CanaryReport,
   type RuleView
 } from '../operators/canary-operator.ts'
-export { type KeyChange, KeyOperator } from '../operators/key-operator.ts'
+export { type KeyChange, KeyOperator, keyNameOrId } from '../operators/key-operator.ts'
 export { bytesOf, type PlannedMove, usualMs } from '../operators/move-sizes.ts'
 export {
   type Pinned,

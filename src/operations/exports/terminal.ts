@@ -11,6 +11,7 @@ export {
   withPlanOptions,
   withYes
 } from '../cli/confirm.ts'
+export { emit } from '../cli/emit.ts'
 export { exitCodeOf, exitCodes, reportFailure, withDiskFault } from '../cli/failure.ts'
 export { inputText, requireDecoded } from '../cli/input/decoded-input.ts'
 export { refusePastedSecrets, withoutSecrets } from '../cli/input/secrets-in-text.ts'
@@ -26,6 +27,7 @@ export {
   clean,
   coloured,
   durationText,
+  endText,
   note,
   noteJson,
   noteText,
@@ -35,6 +37,7 @@ export {
   printJson,
   printJsonLine,
   printText,
+  redrawLine,
   tableLines,
   tableRows,
   writeOut

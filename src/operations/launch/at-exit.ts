@@ -7,6 +7,7 @@
 import type { ChildProcess } from 'node:child_process'
 import { rmSync } from 'node:fs'
 import { constants } from 'node:os'
+import { visibleJson } from '@ringset/base'
 
 /** The signals that ask a command to stop. */
 export const stopSignalNames = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
@@ -75,7 +76,7 @@ function runCleanups(): void {
     try {
       cleanup()
     } catch (error) {
-      process.stderr.write(`warning: cleanup failed: ${error}\n`)
+      process.stderr.write(`warning: cleanup failed: ${visibleJson(`${error}`)}\n`)
     }
   }
 }

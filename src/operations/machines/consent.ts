@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { isDeepStrictEqual } from 'node:util'
-import { RingsetError } from '@ringset/base'
+import { RingsetError, shellWord } from '@ringset/base'
 import {
   type ClusterConfig,
   changedFields,
@@ -163,7 +163,7 @@ function idleEdits(
     ...idleChanges(before, after, foundation),
     ...overridden.map(
       ({ name }) =>
-        `\`${name}\` has no effect, because a setting overrides the file: first run \`ringset config unset ${name}\``
+        `\`${name}\` has no effect, because a setting overrides the file: first run \`ringset config unset ${shellWord(name)}\``
     )
   ]
 }

@@ -1,4 +1,4 @@
-import { ignoring, RingsetError } from '@ringset/base'
+import { ignoring, RingsetError, shellWord } from '@ringset/base'
 import { pagesOf } from '@ringset/base/async'
 import type { ClusterConfig } from '@ringset/control/config'
 import type { ClusterControl } from '@ringset/control/interface'
@@ -22,6 +22,6 @@ export async function inviteAdministrator(
     if (accounts.some(one => one.uid === uid && one.role === 'administrator')) return undefined
   }
   const text = `the cluster is running, but ${uid} has an account and is no administrator`
-  const remedy = `Choose another name, or run \`ringset user role ${uid} administrator\`.`
+  const remedy = `Choose another name, or run \`ringset user role ${shellWord(uid)} administrator\`.`
   throw new RingsetError('ACCOUNT_EXISTS', text, { remedy })
 }

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { compareVersions, RingsetError, version } from '@ringset/base'
+import { compareVersions, RingsetError, shellWord, version } from '@ringset/base'
 import {
   type ClusterConfig,
   dataFolder,
@@ -130,7 +130,7 @@ export function mustKeepDomain({ directory }: Site, surveys: readonly Survey[]):
   throw new RingsetError(
     'USAGE',
     `\`entry.publicUrl\` is currently ${urls[0]}: change it with \`ringset deploy domain ` +
-      `${wanted}\``
+      `${shellWord(`${wanted}`)}\``
   )
 }
 

@@ -6,12 +6,21 @@ import {
   operatorTimeoutMs
 } from '@ringset/control/interface'
 import { createApiKey, hashOfApiKey } from '@ringset/net'
-import type { ApiKey } from '@ringset/routing-table/access'
+import { type ApiKey, keyIdOf } from '@ringset/routing-table/access'
 
 export interface KeyChange {
   readonly key: ApiKey
   /** Nodes that do not respond, or have not received the change yet. */
   readonly pending: readonly string[]
+}
+
+/**
+ * Replaces the text of a key by its id, so that the secret is never printed or sent. The text may
+ * be copied with its surroundings, such as `Bearer`. A name or an id stays as it is.
+ */
+export function keyNameOrId(typed: string): string {
+  const secret = /rsk_[\w-]{43}(?![\w-])/.exec(typed)?.[0]
+  return secret === undefined ? typed : keyIdOf(hashOfApiKey(secret))
 }
 
 /** Creates, lists and revokes the server API keys. */
@@ -49,12 +58,13 @@ export class KeyOperator {
   }
 
   async #named(name: string): Promise<ApiKey> {
-    const key = (await this.list()).find(key => key.name === name)
+    const keys = await this.list()
+    const key = keys.find(key => key.name === name) ?? keys.find(key => keyIdOf(key.hash) === name)
     if (key === undefined) throw new RingsetError('API_KEY_UNKNOWN', `there is no key ${name}`)
     return key
   }
 
-  /** Throws API_KEY_UNKNOWN. */
+  /** Revokes a key by its name or id. Throws API_KEY_UNKNOWN. */
   async revoke(name: string): Promise<KeyChange> {
     const key = await this.#named(name)
     const { epoch } = await this.#arbiters.ask(({ calls }) => calls.revokeApiKey(key))

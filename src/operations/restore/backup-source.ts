@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
-import { RingsetError, reasonOf } from '@ringset/base'
+import { RingsetError, reasonOf, shellWord } from '@ringset/base'
 import { BackupReader } from '#backup/backup-folder.ts'
 import { decryptFolder, encryptedBackupIn } from '#backup/repository/encrypted-folder.ts'
 import {
@@ -42,7 +42,10 @@ export const isBackupName = (text: string): boolean => /^(latest|[\dT.-]+Z-[0-9a
 export function backupFolder(path: string): string {
   refuseStoredBackup(path)
   if (!existsSync(join(path, 'backups')) || encryptedBackupIn(path)) return resolve(path)
-  throw new RingsetError('USAGE', `${path} is a repository: use \`latest --repository ${path}\``)
+  throw new RingsetError(
+    'USAGE',
+    `${path} is a repository: use \`latest --repository ${shellWord(path)}\``
+  )
 }
 
 /**
@@ -52,7 +55,7 @@ export function backupFolder(path: string): string {
 export function refuseStoredBackup(path: string): void {
   const [name, above] = [basename(resolve(path)), dirname(resolve(path))]
   if (basename(above) !== 'backups' || !/^[\dT.-]+Z-[0-9a-f]+$/.test(name)) return
-  const text = `${path} is part of a repository: restore \`${name} --repository ${dirname(above)}\``
+  const text = `${path} is part of a repository: restore \`${name} --repository ${shellWord(dirname(above))}\``
   throw new RingsetError('USAGE', text)
 }
 

@@ -12,7 +12,7 @@
 
 import { existsSync, mkdirSync, mkdtempSync, readdirSync } from 'node:fs'
 import { basename, resolve } from 'node:path'
-import { RingsetError } from '@ringset/base'
+import { RingsetError, shellWord } from '@ringset/base'
 import { dataFolder } from '@ringset/control/config'
 import type { ClusterControl } from '@ringset/control/interface'
 import { markLeftover } from '@ringset/control/machine'
@@ -116,10 +116,10 @@ export async function planRestore(run: RestoreRun): Promise<Restore> {
 function commandOf(request: RestoreRequest): string {
   const { backup, configFile, secretsDirectory, hosts, isTrial, isBreakIn } = request
   const words = [
-    backup,
-    configFile && `--config ${configFile}`,
-    secretsDirectory && `--secrets ${secretsDirectory}`,
-    hosts && `--hosts ${hosts}`,
+    shellWord(backup),
+    configFile && `--config ${shellWord(configFile)}`,
+    secretsDirectory && `--secrets ${shellWord(secretsDirectory)}`,
+    hosts && `--hosts ${shellWord(`${hosts}`)}`,
     isTrial && '--trial',
     isBreakIn && '--break-in',
     request.adoptsSecret && '--adopt-secret'

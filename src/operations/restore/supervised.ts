@@ -7,7 +7,7 @@
 
 import { createHash } from 'node:crypto'
 import { join } from 'node:path'
-import { RingsetError } from '@ringset/base'
+import { RingsetError, shellWord } from '@ringset/base'
 import { dataFolder, loadConfig } from '@ringset/control/config'
 import { textOf } from '@ringset/control/machine'
 import { modeOf } from '@ringset/routing-table'
@@ -76,7 +76,7 @@ export async function planMachineRestore(
   if (running !== undefined)
     throw new RingsetError('ALREADY_RUNNING', `first stop node ${running.id}`)
 
-  const command = `${request.backup} --label ${machine.label}`
+  const command = `${shellWord(request.backup)} --label ${shellWord(machine.label)}`
   const { journal } = await stage(run, command, async () => ({ ...machine, nodeIds, clusterId }))
   return {
     journal,

@@ -247,8 +247,23 @@ describe('other ways to gain access', { timeout }, () => {
     expect(entries.map(({ action }) => action).reverse()).toEqual(
       calls.flatMap(([, , title]) => (title ? expect.stringContaining(title) : []))
     )
-    await site.cli.json('app', 'key', 'revoke', 'shop', '--leaked', '--yes')
+    await site.cli.json('app', 'key', 'revoke', key, '--leaked', '--yes')
     expect((await site.api.listBots({})).bots[0]!.webhookError).toContain('leaked API key')
+    const made = await site.cli.run(
+      'app',
+      'key',
+      'create',
+      'k',
+      '--scope',
+      'all',
+      '--expires',
+      '6m'
+    )
+    expect(made.stderr).toMatch(/it expires at \S+Z \(in 6 min\)/)
+    const secret = made.stdout.trim()
+    const revoked = await site.cli.run('app', 'key', 'revoke', `Bearer ${secret}`, '--yes')
+    expect(revoked.stdout).toBe('revoked the key k\n')
+    expect(revoked.stderr).not.toContain(secret)
   })
 
   it("the chat page replaces only its own administrator's invitations", async () => {

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
+import { shellWord } from '@ringset/base'
 import { declaredTenants, type RoutingTable, reserveSlots } from '@ringset/routing-table'
 import { parse } from 'yaml'
 import { fromFeatureSettings } from '../feature-settings.ts'
@@ -41,7 +42,9 @@ export function judgeConfiguration(facts: ConfigurationFacts): Judgement[] {
     ),
     ...idleSettings(config, foundation)
       .filter(({ isSerious }) => isSerious)
-      .map(({ field, text }) => broken(text, `remove it, or run \`ringset config unset ${field}\``))
+      .map(({ field, text }) =>
+        broken(text, `remove it, or run \`ringset config unset ${shellWord(field)}\``)
+      )
   ]
   const waiting = changed.filter(name => !fixed.some(({ field }) => field === name))
   if (waiting.length > 0) {

@@ -1,4 +1,4 @@
-import { counted, isLoopback } from '@ringset/base'
+import { counted, isLoopback, shellWord } from '@ringset/base'
 import { missingFileStore } from '../rules/file-rules.ts'
 import { hasSites } from '../rules/zone-rules.ts'
 import { type ClusterConfig, setOfRole } from '../schema/schema.ts'
@@ -129,7 +129,7 @@ function survival(subject: string, machines: readonly Machine[]): Judgement {
 export function replaceAdvice(hosts: readonly string[]): string {
   const successors = hosts.map((_, i) => (hosts.length === 1 ? 'NEW' : `NEW${i + 1}`))
   const subject = hosts.length === 1 ? 'the machine is' : 'the machines are'
-  return `if ${subject} lost, run \`ringset deploy machine replace ${hosts} ${successors}\``
+  return `if ${subject} lost, run \`ringset deploy machine replace ${shellWord(hosts.join())} ${shellWord(successors.join())}\``
 }
 
 /** The remedy for machines that are down. */

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/base'
+import { RingsetError, shellWord } from '@ringset/base'
 import { waitUntil } from '@ringset/base/async'
 import type { ClusterControl } from '@ringset/control/interface'
 import type { OpenChanges } from '@ringset/operations/launch'
@@ -60,7 +60,7 @@ export async function putBack(control: ClusterControl, changes: OpenChanges): Pr
     return drainedIn(changes).length === 0
   }
   if (!(await waitUntil(areUndrained, patience))) {
-    const text = `still draining: ringset node gateway undrain ${drainedIn(changes).join(', ')}`
+    const text = `still draining: ringset node gateway undrain ${drainedIn(changes).map(shellWord).join(', ')}`
     throw new RingsetError('TIMEOUT', text)
   }
   const areZonesBack = async (): Promise<boolean> => {
