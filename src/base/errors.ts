@@ -23,9 +23,10 @@ export class RingsetError extends Error {
     return this.facts.hasEffect === true ? 'unknown' : errorCodes[this.code].outcome
   }
 
-  /** Advice on how to resolve the error. */
+  /** Advice on how to resolve the error: the fact `remedy`, or else the usual one for its code. */
   get remedy(): string {
-    return errorCodes[this.code].remedy
+    const { remedy } = this.facts
+    return typeof remedy === 'string' ? remedy : errorCodes[this.code].remedy
   }
 }
 

@@ -17,3 +17,22 @@ it.each([
 ])('%s uses the proxy: %s', (url, isProxied) => {
   expect(proxyFor(new URL(url), env)?.href).toBe(isProxied ? 'http://proxy:3128/' : undefined)
 })
+
+it.each([
+  ['10.0.0.0/255.0.0.0', ['10.1.2.3']],
+  ['10.1.2.0/255.255.255.0', ['10.1.2.3']],
+  ['[fd00::]/8', ['[fd00::1]']],
+  ['0.0.0.0/0', ['10.1.2.3', '11.1.2.3']],
+  ['10.0.0.0/,11.1.2.3', ['11.1.2.3']],
+  ...['/', '/33', '/-1', '/8/8', '/0x8', '/255.0.255.0', '/a'].map((mask): [string, string[]] => [
+    `10.0.0.0${mask}`,
+    []
+  ]),
+  ['fd00::/', []],
+  ['fd00::/129', []],
+  ['fd00::/255.0.0.0', []]
+])('NO_PROXY=%s exempts %j', (NO_PROXY, exempt) => {
+  const isDirect = (host: string): boolean =>
+    proxyFor(new URL(`https://${host}`), { HTTPS_PROXY: 'proxy:3128', NO_PROXY }) === undefined
+  expect(['10.1.2.3', '11.1.2.3', '[fd00::1]'].filter(isDirect)).toEqual(exempt)
+})

@@ -53,10 +53,29 @@ function covers(entry: string, url: URL): boolean {
   const host = bare(url.hostname)
   const [, name = entry, port = portOf(url)] = /^([^:]+|\[.+\]):(\d+)$/.exec(entry) ?? []
   if (port !== portOf(url)) return false
-  if (isIP(bare(name).split('/')[0]!)) {
-    return isIP(host) !== 0 && new NetworkBlock(bare(name)).contains(host)
+  if (isIP(bare(name.split('/')[0]!))) {
+    return isIP(host) !== 0 && networkOf(name)?.contains(host) === true
   }
   return name === '*' || `.${host}`.endsWith(`.${name.replace(/^\*?\./, '')}`)
+}
+
+/**
+ * Reads an address with an optional prefix length or dotted mask. Returns undefined if that is
+ * invalid: such an entry matches nothing, as in curl and Go.
+ */
+function networkOf(entry: string): NetworkBlock | undefined {
+  const [given = '', ...masks] = entry.split('/')
+  const address = bare(given)
+  if (masks.length === 0) return new NetworkBlock(address)
+  const mask = masks.join('/')
+  const isV4 = isIP(address) === 4
+  const bits = isV4 && isIP(mask) === 4 ? prefixLengthOf(mask) : /^\d+$/.exec(mask)?.[0]
+  return Number(bits) <= (isV4 ? 32 : 128) ? new NetworkBlock(`${address}/${bits}`) : undefined
+}
+
+function prefixLengthOf(dottedMask: string): number | undefined {
+  const octets = dottedMask.split('.').map(octet => Number(octet).toString(2).padStart(8, '0'))
+  return /^(1*)0*$/.exec(octets.join(''))?.[1]?.length
 }
 
 /** A pool of HTTP connections that honours the proxy environment variables. */

@@ -14,13 +14,17 @@ class Harness {
   readonly appends: OrderedAppends
 
   constructor(count: number, firstId = 1) {
-    const env = { nowMs: () => this.nowMs, random: new Prng(1), table: () => ({ slotOf: () => 0 }) }
+    const env = {
+      nowMs: () => this.nowMs,
+      random: new Prng(1),
+      table: () => ({ slotOf: () => 0, owner: () => ({}) })
+    }
     const request = (_to: unknown, _kind: string, payload: never, options: never): void => {
       this.requests.push(Object.assign({}, payload, options))
     }
     this.appends = new OrderedAppends(
       env as unknown as RouteEnv,
-      { request } as unknown as RouteClient
+      { request, reasonForQueue: () => 'NO_LEADER' } as unknown as RouteClient
     )
     const message = { session: 'p2p/a/b', uid: 'a', deviceId: 'd', type: 0, body: Buffer.alloc(0) }
     for (let i = 0; i < count; i++) {
@@ -66,7 +70,7 @@ describe('the appends of a back end to one session', () => {
     expect(harness.requests).toHaveLength(512)
     harness.nowMs = 1_000
     harness.requests[0]!.onDone(new RingsetError('NO_LEADER'))
-    expect(harness.ends).toEqual(['NO_LEADER', ...Array(511).fill('TIMEOUT'), 'OVERLOADED'])
+    expect(harness.ends).toEqual(['NO_LEADER', ...Array(511).fill('TIMEOUT'), 'NO_LEADER'])
   })
 
   it('report a final refusal after OUT_OF_ORDER, unless an attempt had no answer', () => {

@@ -115,7 +115,8 @@ export class OrderedAppends {
   #send(queue: SessionQueue, append: Append): void {
     const deadlineMs = append.deadlineAtMs - this.#env.nowMs()
     if (this.#closed || deadlineMs <= 0) {
-      this.#finish(queue, append, this.#closed ? new RingsetError('CANCELLED') : expired(append))
+      const error = this.#closed ? new RingsetError('CANCELLED') : this.#expired(queue, append)
+      this.#finish(queue, append, error)
       return
     }
     const isRetry = append.transmission > 0
@@ -146,9 +147,14 @@ export class OrderedAppends {
     queue.window.remove(append, !(result instanceof RingsetError))
     append.onDone(result)
   }
-}
 
-function expired({ transmission }: Append): RingsetError {
-  const text = 'the call timed out waiting for earlier messages in its session'
-  return new RingsetError(transmission > 0 ? 'TIMEOUT' : 'OVERLOADED', text)
+  #expired({ routingKey }: SessionQueue, { transmission }: Append): RingsetError {
+    const text = 'the call timed out waiting for earlier messages in its session'
+    if (transmission > 0) return new RingsetError('TIMEOUT', text)
+    const view = this.#env.table()
+    return new RingsetError(
+      this.#route.reasonForQueue(view.owner(view.slotOf(routingKey))?.setId),
+      text
+    )
+  }
 }

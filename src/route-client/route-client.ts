@@ -241,6 +241,16 @@ export class RouteClient {
     return this.#outages.isDown(setId)
   }
 
+  /**
+   * The error code for a call that has expired in a queue in front of this client. It shares the
+   * fate of the requests ahead of it, so only a set whose leader answers is overloaded.
+   */
+  reasonForQueue(setId: string | undefined): ErrorCode {
+    if (setId === undefined) return 'OVERLOADED'
+    const flow = this.#flows.of(setId)
+    return flow.reasonForQueue(this.#flows.probeLimit(flow))
+  }
+
   onPeer(peer: EndpointId, up: boolean): void {
     if (!isFrom(peer, 'router')) return
     this.#flows.onPeer(peer, up)

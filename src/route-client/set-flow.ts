@@ -272,7 +272,11 @@ export class SetFlow {
    * @param probes the probe limit, or undefined if the leader is known and its link is up.
    */
   reason(pending: Pending, probes: number | undefined): ErrorCode {
-    if (pending.phase !== 'queued') return finalCode(pending.code)
+    return pending.phase === 'queued' ? this.reasonForQueue(probes) : finalCode(pending.code)
+  }
+
+  /** Like `reason`, for a request that is still queued. */
+  reasonForQueue(probes: number | undefined): ErrorCode {
     return probes === undefined ? 'OVERLOADED' : finalCode(this.absence)
   }
 

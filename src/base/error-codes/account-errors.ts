@@ -15,7 +15,7 @@ export const accountErrors = {
   ACCOUNT_EXISTS: refusal(
     515,
     'An account with this name already exists.',
-    "Choose another name, or reset the existing account's password."
+    'Choose another name, or use the existing account.'
   ),
   PASSWORD_WEAK: refusal(
     511,

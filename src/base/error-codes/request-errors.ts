@@ -296,7 +296,7 @@ export const requestErrors = {
   BAD_REQUEST: refusal(
     96,
     'An HTTP request is malformed or too large, or its path does not exist.',
-    "Check the request against the entry point's API description (`GET /v1/openapi.json`)."
+    'Check the request against its description: `/openapi.json` for the server API, `/v1/openapi.json` for an entry point.'
   ),
   REQUEST_TOO_LARGE: refusal(
     460,

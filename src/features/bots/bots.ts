@@ -79,7 +79,8 @@ export class Bots {
   async create(uid: string, name: string | undefined, change: Omit<BotChange, 'newKey'>) {
     const { directory } = this.#context
     this.#checkUrl(change)
-    const exists = new RingsetError('ACCOUNT_EXISTS', `${uid} already exists`)
+    const remedy = 'Choose another name, or update the existing bot, which can give it a new key.'
+    const exists = new RingsetError('ACCOUNT_EXISTS', `${uid} already exists`, { remedy })
     if (await this.#bots.get(uid, uid)) throw exists
     // A bot deleted by version 3.0 leaves only its unlisted profile.
     const profile = await directory.fullProfile(uid)

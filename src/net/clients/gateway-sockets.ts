@@ -1,4 +1,4 @@
-import { createSecureContext, rootCertificates, type SecureContext } from 'node:tls'
+import { createSecureContext, getCACertificates, type SecureContext } from 'node:tls'
 import { RingsetError } from '@ringset/base'
 import { platformBytes } from '@ringset/base/encoding'
 import { parseAddress } from '../address.ts'
@@ -28,13 +28,13 @@ const readBuffer = Buffer.allocUnsafeSlow(64 * 1024)
 let lastTrust: { readonly ca: string; readonly context: SecureContext } | undefined
 
 /**
- * Returns a TLS context that trusts `ca`. The last context is cached, because loading Node's root
- * CAs takes about 100 ms.
+ * Returns a TLS context that trusts `ca` and the CAs of the process. The last context is cached,
+ * because loading them takes about 100 ms.
  */
 export function contextTrusting(ca: string | undefined): SecureContext | undefined {
   if (ca === undefined) return undefined
   if (lastTrust?.ca !== ca) {
-    lastTrust = { ca, context: createSecureContext({ ca: [...rootCertificates, ca] }) }
+    lastTrust = { ca, context: createSecureContext({ ca: [...getCACertificates('default'), ca] }) }
   }
   return lastTrust.context
 }

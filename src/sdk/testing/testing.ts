@@ -34,9 +34,9 @@ export interface TestCluster extends AsyncDisposable {
   readonly entry: string | undefined
   /**
    * The options for `createApiClient`, with a key that has the scopes of `all`. Reading it throws
-   * INVALID_ARGUMENT if the configuration has no API server.
+   * INVALID_ARGUMENT if the configuration has no API server. `urls` lists all of them.
    */
-  readonly api: { readonly url: string; readonly key: string }
+  readonly api: { readonly url: string; readonly urls: readonly string[]; readonly key: string }
   /** Waits until a set has a leader, kills its process with SIGKILL, and returns its node. */
   killLeader(set: string): Promise<string>
   /** Runs a `ringset` command on this cluster, such as `'node', 'start', id`. Returns its JSON. */
@@ -100,10 +100,11 @@ export async function startTestCluster(options: TestClusterOptions = {}): Promis
     return JSON.parse(stdout)
   }
   const start = async () => {
-    const { api: [url] = [], ...report } = await reportOf(launcher)
+    const { api: urls = [], ...report } = await reportOf(launcher)
+    const [url] = urls
     if (url === undefined) return { ...report, api: undefined }
     const { key } = await run<{ key: string }>('app', 'key', 'create', 'tests', '--scope', 'all')
-    return { ...report, api: { url, key } }
+    return { ...report, api: { url, urls, key } }
   }
   const { nodes, web, api } = await start().catch(async error => {
     await stop()

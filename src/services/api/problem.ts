@@ -87,13 +87,15 @@ function statusOf(code: ErrorCode): number {
 export function problemOf(thrown: unknown): Plain<Problem> {
   const error = thrown instanceof RingsetError ? thrown : new RingsetError('INTERNAL')
   const code = error.code === 'MESSAGE_ID_REUSED' ? 'IDEMPOTENCY_KEY_REUSED' : error.code
-  const { summary, remedy } = errorCodes[code]
+  const { summary } = errorCodes[code]
   const status = statusOf(code)
   const retry = errorCodes[code].retry || status === 503
   const retryAfterMs = Math.ceil(Number(error.facts.retryAfterMs)) || defaultRetryMs
   // Use the generic summary for cluster errors, whose messages can reveal process names and
   // addresses.
-  const detail = status < 500 && code === error.code ? error.message : summary
+  const isSpecific = status < 500 && code === error.code
+  const detail = isSpecific ? error.message : summary
+  const remedy = isSpecific ? error.remedy : errorCodes[code].remedy
   const text = { type: `urn:ringset:error:${code}`, title: summary, detail, remedy }
   const hasReason = code === 'HANDLER_REFUSED' || code === 'SYNC_INTERRUPTED'
   const reason = hasReason ? error.facts.reason?.toString() : undefined

@@ -198,11 +198,18 @@ function handleErrors(app: FastifyInstance, options: EntryServerOptions): void {
     if (retryAfterMs !== undefined) reply.header('retry-after', Math.ceil(+retryAfterMs / 1_000))
     return reply.code(status).send(failureOf(error))
   })
-  app.setNotFoundHandler((_, reply) =>
-    reply
-      .code(404)
-      .send(failureOf(new RingsetError('BAD_REQUEST', 'no resource exists at this path')))
-  )
+  app.setNotFoundHandler(({ url }, reply) => reply.code(404).send(failureOf(notFound(url))))
+}
+
+/** A client that asks for a missing call has found its entry point. Others have a wrong URL. */
+function notFound(url: string): RingsetError {
+  if (!/^\/v1\/(?!v1\/)/.test(url))
+    return new RingsetError('BAD_REQUEST', 'no resource exists at this path')
+  return new RingsetError('BAD_REQUEST', 'this entry point does not offer this call', {
+    reason: 'notOffered',
+    remedy:
+      'Its configuration decides which calls it offers, and `GET /v1/openapi.json` lists them. Those for accounts, such as `export-user`, need `entry.signIn: accounts` or `oidc`; a back end can use the server API instead.'
+  })
 }
 
 /** Derives an operation id: `GET /v1/files/:id` becomes `getFilesById`. */

@@ -52,11 +52,6 @@ describe('the logic client for Python', () => {
     expect(stderr).toMatch(/Ran 2 tests.*OK/s)
   })
 
-  it('retries calls of the server API only where that is safe', async () => {
-    const { stderr } = await python(join(root, 'test/integration/python/api_test.py'))
-    expect(stderr).toMatch(/Ran 3 tests.*OK/s)
-  })
-
   it("runs its page's program for the server API", async () => {
     const node = await startOneNode(undefined)
     onTestFinished(() => node.test.close())

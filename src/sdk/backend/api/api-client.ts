@@ -1,29 +1,26 @@
 /* A typed client for the server API, over HTTP. Its types are generated from api.proto. */
 
-import {
-  backoffMs,
-  type ErrorCode,
-  errorCodes,
-  RingsetError,
-  retryIdMs,
-  retryIdPrefix,
-  withJitter
-} from '@ringset/base'
-import { pause, signalWithTimeout } from '@ringset/base/async'
-import { parseJson } from '@ringset/base/input'
-import { retryAfterMsOf } from '@ringset/net/portable'
+import { RingsetError, retryIdPrefix } from '@ringset/base'
 import * as rules from '@ringset/protocol/arguments'
+import { Outbound } from '../../client/node/outbound.ts'
 import { apiMethods } from './api-methods.gen.ts'
-import type { Methods, Problem } from './api-types.gen.ts'
+import { ApiTransport } from './api-transport.ts'
+import type { Methods } from './api-types.gen.ts'
 
-/** The options of `createApiClient`. */
+/** The options of `createApiClient`. It needs `url`, `urls` or both. */
 export interface ApiClientOptions {
   /** The address of an API server or its load balancer, without `/v1`. */
-  readonly url: string
+  readonly url?: string | undefined
+  /** Several such addresses of one cluster. The client uses one until it fails. */
+  readonly urls?: readonly string[] | undefined
   /** An API key, a bot's key or a user's connect token. */
   readonly key: string
   /** The default timeout of a call, including its retries. Default: 30 s. */
   readonly timeoutMs?: number | undefined
+  /** PEM certificates of private CAs, which are trusted in addition to those of the process. */
+  readonly ca?: string | undefined
+  /** A `node:http` `Agent`, such as one for a proxy. By default, the client connects directly. */
+  readonly agent?: object | undefined
 }
 
 /** The options of one call. */
@@ -41,25 +38,27 @@ export interface ApiCallOptions {
 /** All methods of the server API. Each rejects with a `RingsetError`. */
 export type ApiClient = Methods<ApiCallOptions>
 
-type Method = (typeof apiMethods)[keyof typeof apiMethods]
-
-/** One failed attempt. `mayRetry` does not take the attempt's outcome into account. */
-interface Failure {
-  readonly error: RingsetError
-  readonly mayRetry: boolean
-}
-
 const defaultTimeoutMs = 30_000
 /** How long `sync` waits for events by default. The timeout begins after that wait. */
 const syncWaitSeconds = 50
-const retryMs = { first: 100, max: 2_000 }
-/** With these errors no connection was made, so the request was not sent. */
-const dialErrors = ['ECONNREFUSED', 'ENOTFOUND', 'EAI_AGAIN', 'UND_ERR_CONNECT_TIMEOUT']
+const urlsMax = 100
 
+/** Its error does not repeat the URL, which may contain a password. */
+const baseUrl: rules.Rule<string> = (value, name) => {
+  const url = typeof value === 'string' ? URL.parse(value) : null
+  const isPlain = url !== null && url.href === url.origin + url.pathname
+  if (isPlain && /^https?:$/.test(url.protocol)) return url.href.replace(/\/+$/, '')
+  const text = `${name} must be an http or https URL without a password or a query`
+  throw new RingsetError('INVALID_ARGUMENT', text, { argument: name })
+}
 const headerValue = rules.parsed('printable ASCII', text => /^[ -~]+$/.exec(text)![0])
 const timeout = rules.optional(rules.durationMs)
 const clientFields = rules.fields({
-  url: rules.parsed('an http or https URL', text => /^https?:$/.exec(new URL(text).protocol)![0]),
+  url: rules.optional(baseUrl),
+  urls: (value: unknown, name: string) =>
+    rules.list(baseUrl, 0, urlsMax)([value ?? []].flat(), name),
+  ca: rules.optional(rules.text(Number.POSITIVE_INFINITY)),
+  agent: (value: unknown) => (value ?? false) as object | false,
   // Unlike `headerValue`, this rule does not repeat the secret in its error.
   key: (value: unknown, name: string): string => {
     if (typeof value === 'string' && /^[!-~]+$/.test(value)) return value
@@ -86,9 +85,14 @@ const callFields = rules.fields({
 export function createApiClient(options: ApiClientOptions): ApiClient {
   const {
     url,
+    urls,
     key,
-    timeoutMs: usualMs = defaultTimeoutMs
+    timeoutMs: usualMs = defaultTimeoutMs,
+    ...outbound
   } = clientFields(options, 'createApiClient')
+  const all =
+    url === undefined && urls.length > 0 ? urls : [baseUrl(url, 'createApiClient.url'), ...urls]
+  const transport = new ApiTransport([...new Set(all)], new Outbound(outbound))
   const methods = Object.entries(apiMethods).map(([name, method]) => [
     name,
     async (request: { waitSeconds?: number } = {}, given: ApiCallOptions = {}) => {
@@ -103,9 +107,15 @@ export function createApiClient(options: ApiClientOptions): ApiClient {
         'content-type': 'application/json',
         ...(method.hasKey && { 'idempotency-key': idempotencyKey })
       }
-      const init = { method: 'POST', headers, body: jsonOf(request, name) }
-      const address = url.replace(/\/+$/, '') + method.path
-      return await call(method, address, init, { signal, timeoutMs: timeoutMs ?? usualMs + waitMs })
+      return await transport.call({
+        path: method.path,
+        headers,
+        body: jsonOf(request, name),
+        // A handler decides by itself whether it runs a request twice.
+        isRepeatable: name !== 'request',
+        signal,
+        timeoutMs: timeoutMs ?? usualMs + waitMs
+      })
     }
   ])
   return Object.fromEntries(methods)
@@ -117,72 +127,4 @@ function jsonOf(request: unknown, name: string): string {
   } catch (cause) {
     throw new RingsetError('INVALID_ARGUMENT', `the request of ${name} is not JSON`, {}, cause)
   }
-}
-
-async function call(
-  method: Method,
-  url: string,
-  init: RequestInit,
-  { signal: own, timeoutMs }: { signal: AbortSignal | undefined; timeoutMs: number }
-): Promise<unknown> {
-  const signal = signalWithTimeout(own, timeoutMs)
-  const endMs = performance.now() + timeoutMs
-  // A handler decides by itself whether it runs a request twice.
-  const repeatUntilMs = method === apiMethods.request ? 0 : performance.now() + retryIdMs / 2
-  let hasEffect = false
-  let last: RingsetError | undefined
-  for (let failures = 0; !signal.aborted; failures++) {
-    const result = await attempt(url, { ...init, signal })
-    if ('answer' in result) return result.answer
-    hasEffect ||= result.error.outcome === 'unknown'
-    last = signal.aborted ? undefined : result.error
-    const askedMs = Number(result.error.facts.retryAfterMs ?? 0)
-    const ownMs = withJitter(backoffMs(failures, retryMs.first, retryMs.max), Math.random())
-    const delayMs = Math.max(askedMs, ownMs)
-    const isSafe = !hasEffect || performance.now() + delayMs < repeatUntilMs
-    if (!result.mayRetry || !isSafe || performance.now() + delayMs > endMs) break
-    await pause(delayMs, signal)
-  }
-  const error = own?.aborted ? new RingsetError('CANCELLED') : (last ?? new RingsetError('TIMEOUT'))
-  // A refusal of the last attempt does not undo an earlier attempt.
-  throw new RingsetError(error.code, error.message, { ...error.facts, hasEffect }, error.cause)
-}
-
-async function attempt(url: string, init: RequestInit): Promise<{ answer: unknown } | Failure> {
-  try {
-    const response = await fetch(url, { ...init, redirect: 'manual' })
-    const body = parseJson<Partial<Problem> | null>(await response.text())
-    if (response.ok && typeof body === 'object' && body !== null) return { answer: body }
-    return typeof body?.code === 'string' ? failureOf(body as Problem) : proxyFailure(response)
-  } catch (cause) {
-    const { code = '' } = ((cause as Error | undefined)?.cause ?? {}) as { code?: string }
-    const facts = { hasEffect: !dialErrors.includes(code) }
-    const text = `no response from ${new URL(url).origin} ${code}`.trim()
-    return { error: new RingsetError('UNREACHABLE', text, facts, cause), mayRetry: true }
-  }
-}
-
-/** A code of a later release becomes INTERNAL, with its name in the fact `code`. */
-function failureOf({
-  code,
-  detail,
-  status,
-  reason,
-  outcome,
-  retry,
-  retryAfterMs
-}: Problem): Failure {
-  const known = Object.hasOwn(errorCodes, code) ? (code as ErrorCode) : 'INTERNAL'
-  const facts = { code, status, reason, retryAfterMs, hasEffect: outcome !== 'not-done' }
-  return { error: new RingsetError(known, detail, facts), mayRetry: retry === true }
-}
-
-/** A response that does not come from an API server. Only a 4xx proves that none got the call. */
-function proxyFailure({ status, headers }: Response): Failure {
-  const known: Record<number, ErrorCode> = { 413: 'REQUEST_TOO_LARGE', 429: 'RATE_LIMITED' }
-  const retryAfterMs = retryAfterMsOf(headers.get('retry-after'))
-  const facts = { status, retryAfterMs, hasEffect: status < 400 || status >= 500 }
-  const text = `status ${status}, but not from an API server: check the URL and its proxy`
-  const error = new RingsetError(known[status] ?? 'UNREACHABLE', text, facts)
-  return { error, mayRetry: status === 429 || status >= 500 }
 }

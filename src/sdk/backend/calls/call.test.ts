@@ -167,7 +167,7 @@ describe('a burst', () => {
     const burst = Promise.all(names(400).map(() => world.note(ofS2)))
     expect(await within(20, world.note(ofS1))).toBe(1)
     const codes = await within(deadlineMs + 100, burst)
-    expect([codes[0], codes.at(-1)]).toEqual(['TIMEOUT', 'OVERLOADED'])
+    expect([codes[0], codes.at(-1)]).toEqual(['TIMEOUT', 'SET_UNAVAILABLE'])
   })
 
   it('keeps the order of a session whose slot moves', async () => {
@@ -193,7 +193,7 @@ describe('a burst', () => {
     world.downSet = 's1'
     for (const _ of names(400)) void world.note(ofS1, { timeoutMs: 60_000 })
     expect(await within(200, world.note(ofS1, { timeoutMs: 100 }))).toBe('OVERLOADED')
-    expect(await within(deadlineMs + 100, world.note(ofS1))).toBe('OVERLOADED')
+    expect(await within(deadlineMs + 100, world.note(ofS1))).toBe('SET_UNAVAILABLE')
   })
 
   it('sends nothing after an abort, and frees its places', async () => {

@@ -197,15 +197,21 @@ export class Call {
     return this.#link.charge?.(isMessage, run) ?? run()
   }
 
+  #setsOf(keys: readonly RoutingKey[]): (string | undefined)[] {
+    const view = this.#link.env.table()
+    return keys.map(key => view.owner(typeof key === 'number' ? key : view.slotOf(key))?.setId)
+  }
+
   /** Returns SET_UNAVAILABLE if the sets of all these keys are down. */
   #outageOf(keys: readonly RoutingKey[]): RingsetError | undefined {
-    const { env, route } = this.#link
-    const view = env.table()
-    const sets = keys.map(
-      key => view.owner(typeof key === 'number' ? key : view.slotOf(key))?.setId
-    )
-    const isDown = sets.every(set => set !== undefined && route.isDown(set))
+    const sets = this.#setsOf(keys)
+    const isDown = sets.every(set => set !== undefined && this.#link.route.isDown(set))
     return isDown && sets[0] !== undefined ? outageError(sets[0]) : undefined
+  }
+
+  #notStarted(keys: readonly RoutingKey[]): RingsetError {
+    const code = this.#link.route.reasonForQueue(this.#setsOf(keys)[0])
+    return new RingsetError(code, 'the call timed out before its request could be sent')
   }
 
   #inTurn<K extends RequestKind>(
@@ -241,7 +247,7 @@ export class Call {
         const failsFast = isQueued && !this.#waitsForSet
         const outage = isQueued && (failsFast || leftMs <= 0) ? this.#outageOf(keys) : undefined
         if (outage !== undefined) fail(outage)
-        else if (leftMs <= 0) fail(isQueued ? notStarted() : new RingsetError('TIMEOUT'))
+        else if (leftMs <= 0) fail(isQueued ? this.#notStarted(keys) : new RingsetError('TIMEOUT'))
         else timer = setTimeout(checkTime, Math.min(leftMs, failsFast ? outageCheckMs : timerMaxMs))
       }
       const start = (done?: (isServed: boolean) => void): void => {
@@ -259,7 +265,7 @@ export class Call {
         try {
           const deadlineMs = this.leftMs(startedMs)
           if (this.#link.isClosed()) throw closedError()
-          if (deadlineMs <= 0) throw notStarted()
+          if (deadlineMs <= 0) throw this.#notStarted(place ? keys : [])
           send({ ...payer, deadlineMs, signal, waitsForSet: this.#waitsForSet, onDone })
         } catch (error) {
           fail(error)
@@ -289,6 +295,3 @@ function interrupted({ facts }: RingsetError): RingsetError {
   const outage = outageError(`${facts.set}`)
   return new RingsetError('SET_INTERRUPTED', outage.message, outage.facts)
 }
-
-const notStarted = (): RingsetError =>
-  new RingsetError('OVERLOADED', 'the call timed out before its request could be sent')

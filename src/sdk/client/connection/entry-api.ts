@@ -283,7 +283,7 @@ function reasonOf(error: unknown): string {
 }
 
 function refusal(url: string, status: number, answer: unknown, headerMs: number): RingsetError {
-  const { code, message, retryAfterMs, ticket, reason } = (answer ?? {}) as Fields
+  const { code, message, remedy, retryAfterMs, ticket, reason } = (answer ?? {}) as Fields
   const facts = {
     url,
     status,
@@ -291,11 +291,13 @@ function refusal(url: string, status: number, answer: unknown, headerMs: number)
     ...(typeof ticket === 'string' && { ticket }),
     ...(typeof reason === 'string' && { reason })
   }
-  if ((status === 404 && (code ?? 'BAD_REQUEST') === 'BAD_REQUEST') || status < 300) {
+  const isWrongUrl = status === 404 && (code ?? 'BAD_REQUEST') === 'BAD_REQUEST' && !reason
+  if (isWrongUrl || status < 300) {
     return new RingsetError('NO_ENTRY_POINT', `there is no entry point at ${url}`, facts)
   }
   if (typeof code === 'string' && Object.hasOwn(errorCodes, code)) {
-    return new RingsetError(code as ErrorCode, typeof message === 'string' ? message : '', facts)
+    const all = { ...facts, ...(typeof remedy === 'string' && { remedy }) }
+    return new RingsetError(code as ErrorCode, typeof message === 'string' ? message : '', all)
   }
   const proxyCode = proxyCodes[status] ?? 'NO_ENTRY_POINT'
   const hint = status === 407 ? ': it requires a valid user name and password' : ''

@@ -14,9 +14,8 @@ export * from '../sdk.ts'
 
 export interface NodeSettings {
   /**
-   * PEM certificates of private CAs to trust in addition to the public CAs, for gateways with
-   * `tls://` or `wss://`. An entry point with such a certificate needs the environment variable
-   * NODE_EXTRA_CA_CERTS.
+   * PEM certificates of private CAs, for gateways, entry points and file stores. They are trusted
+   * in addition to the CAs of the process, which include those of NODE_EXTRA_CA_CERTS.
    */
   readonly ca?: string | undefined
   /**
@@ -30,7 +29,7 @@ export interface NodeSettings {
 /** Multi-step sign-in flows. Calls also reject with NO_ENTRY_POINT. */
 export class Onboarding extends PlainOnboarding {
   /** @param entry absolute URLs of entry points. */
-  constructor(entry: string | readonly string[], settings?: Pick<NodeSettings, 'agent'>) {
+  constructor(entry: string | readonly string[], settings?: NodeSettings) {
     super(entry, new Outbound(settings).fetch)
   }
 }
@@ -41,11 +40,7 @@ export class SecondFactor extends PlainSecondFactor {
    * @param ticket the `facts.ticket` of a SECOND_FACTOR_REQUIRED error, or the result of
    *   `Account.factorTicket`.
    */
-  constructor(
-    entry: string | readonly string[],
-    ticket: string,
-    settings?: Pick<NodeSettings, 'agent'>
-  ) {
+  constructor(entry: string | readonly string[], ticket: string, settings?: NodeSettings) {
     super(entry, ticket, new Outbound(settings).fetch)
   }
 }

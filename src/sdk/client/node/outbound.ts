@@ -20,7 +20,7 @@ import { invalid } from '@ringset/protocol/arguments'
 import type { Fetch } from '../api.ts'
 
 export interface OutboundSettings {
-  /** PEM certificates of additional CAs to trust for gateways. */
+  /** PEM certificates of CAs to trust in addition to those of the process. */
   readonly ca?: string | undefined
   /** A `node:http` `Agent`, or false to connect directly, whatever the environment says. */
   readonly agent?: object | false | undefined
@@ -42,7 +42,7 @@ export class Outbound {
   readonly ca: string | undefined
   readonly agent: Agent | undefined
   readonly #readsEnvironment: boolean
-  /** The direct connection pools, keyed by protocol and trusted CAs. */
+  /** The direct connection pools, keyed by protocol and purpose. */
   readonly #pools = new Map<string, DialingAgent>()
   #forPolling: HttpConnections | undefined
   #forCalls: HttpConnections | undefined
@@ -123,16 +123,17 @@ export class Outbound {
   }
 
   /**
-   * Sends requests for entry points and files. Node's `fetch` uses neither the environment nor an
-   * agent, and cannot choose among the addresses of a hostname.
+   * Sends requests for entry points and files. Node's `fetch` uses neither the environment, an
+   * agent nor further CAs, and cannot choose among the addresses of a hostname.
    */
   readonly fetch: Fetch = async (address, init = {}) => {
     let url = address
-    for (let redirects = 0; this.#isIndirect(url) || hasHostname(url); redirects++) {
+    for (let redirects = 0; this.#needsOwnRequest(url); redirects++) {
       const response = await this.#fetchOnce(new URL(url), init)
       const location = response.headers.get('location')
       const isRedirect = location !== null && redirectStatuses.includes(response.status)
-      if (isRedirect && !this.#isIndirect(url) && init.headers !== undefined) {
+      const isOrdinary = this.ca === undefined && !this.#isIndirect(url)
+      if (isRedirect && isOrdinary && init.headers !== undefined) {
         await response.body?.cancel()
         break
       }
@@ -145,6 +146,11 @@ export class Outbound {
     return await fetch(url, init)
   }
 
+  #needsOwnRequest(url: string): boolean {
+    const needsTrust = this.ca !== undefined && url.startsWith('https:')
+    return needsTrust || this.#isIndirect(url) || hasHostname(url)
+  }
+
   async #fetchOnce(url: URL, init: RequestInit): Promise<Response> {
     const { method = 'GET', body, signal } = init
     signal?.throwIfAborted()
@@ -154,7 +160,7 @@ export class Outbound {
       if (body.type !== '') headers['content-type'] ??= body.type
     } else if (typeof body === 'string') headers['content-length'] = `${Buffer.byteLength(body)}`
     const options = { method, headers, ...(signal && { signal }) }
-    const sent = this.#requestEntry(url, options)
+    const sent = this.request(url, options)
     sent.on('error', () => {})
     const stream = body instanceof Blob ? body.stream() : body
     if (stream instanceof ReadableStream) pipeline(Readable.fromWeb(stream), sent, () => {})
@@ -168,9 +174,11 @@ export class Outbound {
     return new Response(content, { status, headers: Object.fromEntries(fields) })
   }
 
-  #requestEntry(url: URL, options: RequestOptions): ClientRequest {
+  /** Begins a request to an entry point, a file store or an API server. */
+  request(url: URL, given: RequestOptions): ClientRequest {
+    const options = { ...given, secureContext: contextTrusting(this.ca) }
     if (this.agent !== undefined) return send(url, { ...options, agent: this.agent })
-    if (!this.#isIndirect(url.href)) return this.#requestDirectly(url, options, 'entry')
+    if (!this.#isIndirect(url.href)) return this.#requestDirectly(url, options, 'calls')
     this.#forCalls ??= new HttpConnections()
     return this.#forCalls.request(url, options)
   }
@@ -179,9 +187,9 @@ export class Outbound {
    * Sends a request without a proxy. If the server is unavailable or unresponsive, the next request
    * tries another address.
    */
-  #requestDirectly(url: URL, options: RequestOptions, trust: 'entry' | 'gateways'): ClientRequest {
+  #requestDirectly(url: URL, options: RequestOptions, use: 'calls' | 'gateways'): ClientRequest {
     const { protocol } = url
-    const agent = getOrInsert(this.#pools, protocol + trust, () => new DialingAgent(protocol))
+    const agent = getOrInsert(this.#pools, protocol + use, () => new DialingAgent(protocol))
     const abortable: Abortable = { dialSignal: options.signal }
     const sent = send(url, { ...options, ...abortable, agent })
     return sent.once('socket', ({ remoteAddress = '', remotePort = 0 }) => {

@@ -240,10 +240,9 @@ class Calls:
             async with self._routing.turn(queue, key, deadline) as renewed:
                 yield renewed
         except TimeoutError:
-            text = "earlier messages are still pending"
             if in_doubt:
-                raise RingsetError("TIMEOUT", text) from None
-            raise self._routing.outage(key) or RingsetError("OVERLOADED", text) from None
+                raise RingsetError("TIMEOUT", "earlier messages are still pending") from None
+            raise self._routing.why_not_done(key) from None
 
     def _deadline(self, timeout_s: float | None, wait_for_set: bool | None = None) -> Deadline:
         if wait_for_set is not None and not isinstance(wait_for_set, bool):

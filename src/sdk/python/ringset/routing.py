@@ -80,8 +80,8 @@ class Request:
     """An attempt may have taken effect."""
     is_early: bool = False
     """It has ended with OUT_OF_ORDER, because only the caller knows when to send it again."""
-    error: RingsetError = field(default_factory=lambda: RingsetError("OVERLOADED"))
-    """Why it is not finished."""
+    error: RingsetError | None = None
+    """Why it is not finished, once it has had its turn."""
     sequence: int = 0
     sends: int = 0
     timeouts: int = 0
@@ -124,6 +124,8 @@ class Routing:
         self._seeds = list(seeds)
         self._failing_since: dict[str, float] = {}
         """For each set, the time of its first failed attempt since its last answer."""
+        self._obstacles: dict[str, RingsetError] = {}
+        """For each set, why an attempt last failed since its last answer."""
         self._fenced: set[str] = set()
         """The sets that have reported their own outage since their last answer."""
         self._probes: dict[str, asyncio.Task[None]] = {}
@@ -152,11 +154,14 @@ class Routing:
         if self._is_closed:
             raise RingsetError("CLIENT_CLOSED")
         if self.table is None:
-            errors = sorted(self._failures.values(), key=lambda error: error.retry)
-            if errors and not any(link.is_open for link in self._links.values()):
-                raise RingsetError(errors[0].code, errors[0].text)
-            raise RingsetError("NO_TABLE")
+            raise self._no_table()
         return self.table
+
+    def _no_table(self) -> RingsetError:
+        errors = sorted(self._failures.values(), key=lambda error: error.retry)
+        if errors and not any(link.is_open for link in self._links.values()):
+            return RingsetError(errors[0].code, errors[0].text)
+        return RingsetError("NO_TABLE")
 
     def _require_certificate(self) -> None:
         if self._dialer.key is not None:
@@ -267,12 +272,24 @@ class Routing:
             return request
         if request.in_doubt or request.link:
             raise RingsetError("TIMEOUT", f"no answer; attempts: {request.sends}")
-        raise self.outage(key) or request.error
+        raise self.why_not_done(key, request.error)
 
-    def outage(self, key: str) -> RingsetError | None:
-        """The error of a call that has had no effect, if the set of its key is down."""
+    def why_not_done(self, key: str, own: RingsetError | None = None) -> RingsetError:
+        """The error of a call that has expired without an effect. `own` is its last refusal.
+
+        A call that never had its turn shares the fate of the calls ahead of it.
+        """
+        if self.table is None:
+            return self._no_table()
         set_id = self._set_of(key)
-        return _outage(set_id, None) if self._is_down(set_id) else None
+        if self._is_down(set_id):
+            return _outage(set_id, None)
+        obstacle = own or self._obstacles.get(set_id)
+        if obstacle is None:
+            return RingsetError("OVERLOADED", "earlier calls are still pending")
+        if obstacle.outcome == "unknown":
+            return RingsetError("SET_UNAVAILABLE", f"set {set_id} does not answer")
+        return RingsetError(obstacle.code, obstacle.text)
 
     def _probe(self, key: str) -> None:
         """Calls that fail fast send nothing, so lookups find out when their set is back."""
@@ -295,6 +312,7 @@ class Routing:
 
     def _on_served(self, set_id: str) -> None:
         self._failing_since.pop(set_id, None)
+        self._obstacles.pop(set_id, None)
         self._fenced.discard(set_id)
 
     def _is_down(self, set_id: str) -> bool:
@@ -394,7 +412,8 @@ class Routing:
             self._may_be_stale = True
             self._failing_since.setdefault(set_id, _now())
             if not routers:
-                request.error = RingsetError("SET_UNAVAILABLE", f"{set_id} has no router")
+                no_router = RingsetError("SET_UNAVAILABLE", f"{set_id} has no router")
+                request.error = self._obstacles[set_id] = no_router
             return await self._pause(request, 0)
         router = max(untried, key=lambda each: (each.replica_id == leader.replica_id, each.is_up))
         refusal = await self._attempt(request, table, router)
@@ -407,6 +426,7 @@ class Routing:
         request.in_doubt |= error.outcome == "unknown"
         if not error.retry or (request.spans_slots and error.code in SLOT_REFUSALS):
             raise RingsetError(error.code, error.text, request.in_doubt)
+        self._obstacles[set_id] = error
         if error.code in ("MOVED", "STALE_SLOT") and self.table is not table:
             request.failed.clear()
         elif error.code in _ASK_ANOTHER:
@@ -428,6 +448,7 @@ class Routing:
         link = self.open_link(router.node_id)
         if link is None:
             request.error = RingsetError("UNREACHABLE", f"{router.address}: no response")
+            self._obstacles.setdefault(owner.set_id, request.error)
             link = await self._connect(router, _now() + timeout_s)
         to = link.endpoints.get(f"router/{owner.set_id}/{router.replica_id}")
         if request.answer is not None:

@@ -129,4 +129,4 @@ export function failureOf({ code, message, remedy, facts }: RingsetError): objec
 }
 
 /** The reasons that a client can act on. Others may describe the cluster. */
-export const publicReasons = ['clock', 'isolated', 'isGuest', 'guestExpired'] as const
+export const publicReasons = ['clock', 'isolated', 'isGuest', 'guestExpired', 'notOffered'] as const
