@@ -7,14 +7,14 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { freePorts } from '@ringset/operations/launch'
 import { createApiClient, LogicClient } from '@ringset/sdk/backend'
-import { connect } from '@ringset/sdk/client'
+import { connect, type LiveInbox } from '@ringset/sdk/client'
 import { startTestCluster, type TestCluster } from '@ringset/sdk/testing'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { certificateFiles, testAuthorities } from '../support/certificates.ts'
 import { startOneNode } from '../support/one-node.ts'
 import { pythonConsole } from '../support/python.ts'
 import { builtProgram, smallNodes, withEntryPoint } from '../support/test-cluster.ts'
-import { root } from '../tidy/files.ts'
+import { blocks, readText, root } from '../tidy/files.ts'
 
 let cluster: TestCluster
 beforeAll(async () => {
@@ -48,6 +48,54 @@ it('a call that the entry point does not offer is told from a wrong URL', async 
     const lost = connect({ entry: cluster.entry + path, uid: 'ann', token, timeoutMs: 3_000 })
     await expect(lost).rejects.toMatchObject({ code: 'NO_ENTRY_POINT' })
   }
+})
+
+it("the marketplace guide's badge follows the reads of a group, also beyond its first page", async () => {
+  const api = createApiClient(cluster.api)
+  const { token } = await api.issueToken({ uid: 'bob' })
+  for (const group of ['other', ...Array.from({ length: 52 }, (_, i) => `shop-${i}`)]) {
+    await api.createGroup({ group, owner: 'shop', members: ['bob'] })
+    await api.sendMessage({ from: 'shop', group, text: 'Paid' })
+  }
+  await using client = await connect({
+    entry: cluster.entry!,
+    uid: 'bob',
+    token,
+    startAt: 'newest'
+  })
+  const recipe = blocks(readText('docs/build/marketplace.md'), 'js').find(text =>
+    text.includes('showBadge')
+  )!
+  expect(recipe.trim().split('\n')).toHaveLength(3)
+  let badge = 0
+  const code = `return (async () => {${recipe.replace('order-', 'shop-')}; return inbox})()`
+  const inbox: LiveInbox = await new Function('client', 'showBadge', code)(
+    client,
+    (count: number) => {
+      badge = count
+    }
+  )
+  expect(inbox.snapshot).toMatchObject({ hasMore: true, totals: { notified: 52 } })
+  // The client holds the second read of a group back.
+  for (let round = 0; round < 2; round++) {
+    const { msgid } = await api.sendMessage({ from: 'shop', group: 'shop-51', text: 'Sent' })
+    await expect.poll(() => inbox.snapshot.items[0]!.latest?.msgid).toBe(msgid)
+    client.markRead({ group: 'shop-51' }, msgid)
+  }
+  await expect.poll(() => badge).toBe(51)
+  await api.markRead({ uid: 'bob', group: 'shop-0', msgid: 2 })
+  await expect.poll(() => badge).toBe(50)
+  await api.updateConversation({
+    uid: 'bob',
+    group: 'shop-1',
+    settings: { pinned: true, notify: 'nothing' }
+  })
+  await expect.poll(() => [badge, inbox.snapshot.items[0]!.group?.name]).toEqual([49, 'shop-1'])
+  const { totals } = inbox.snapshot
+  await inbox.loadMore()
+  expect(inbox.snapshot).toMatchObject({ hasMore: false, totals, items: { length: 52 } })
+  await api.deleteGroup({ group: 'shop-2' })
+  await expect.poll(() => [badge, inbox.snapshot.items.length]).toEqual([48, 51])
 })
 
 it('the typed client outlives an API server, and bursts to a dead set blame the set', async () => {

@@ -6,6 +6,7 @@ import type {
   Conversation,
   MessageItem
 } from '@ringset/sdk/internal/client'
+import { inListOrder } from '../../src/sdk/client/conversations/inbox-page.ts'
 import type { Privacy, Profile, RoomSnapshot } from '../../src/sdk/client/sdk.ts'
 import { FakeConversation } from './fake-conversation.ts'
 import { addSamples } from './samples.ts'
@@ -72,11 +73,23 @@ export class FakeClient {
     this.emit('message', { ...item, session: conversation.session, attempt: 1 } as never)
   }
 
-  async conversations(): Promise<{ items: Conversation[]; next: undefined }> {
-    const listed = [...this.#conversations.values()].filter(
-      conversation => conversation.snapshot.items.length > 0
-    )
-    return { items: listed.map(conversation => conversation.listed), next: undefined }
+  inbox() {
+    const changes = new Set<(snapshot: object) => void>()
+    const inbox = {
+      snapshot: { items: [] as Conversation[], loaded: false, hasMore: false },
+      on: (_: string, listener: (snapshot: object) => void) => changes.add(listener),
+      open: async () => update(),
+      reload: async () => update()
+    }
+    const update = (): void => {
+      const items = [...this.#conversations.values()]
+        .filter(conversation => conversation.snapshot.items.length > 0)
+        .map(conversation => conversation.listed)
+      inbox.snapshot = { items: items.sort(inListOrder), loaded: true, hasMore: false }
+      for (const listener of changes) listener(inbox.snapshot)
+    }
+    this.on('conversation', update)
+    return inbox
   }
 
   async stored() {

@@ -2,6 +2,7 @@ import { type ErrorCode, errorCodes, Prng, RingsetError, silentLog } from '@ring
 import { isInShare, p2pSession } from '@ringset/protocol'
 import {
   answer,
+  defaultConversationSettings,
   type Message,
   type Packet,
   type PayloadOf,
@@ -21,6 +22,7 @@ interface Session {
   readTo: number
   peerReadTo: number
   changedAt?: number
+  settings?: ReadState['settings']
   /** The messages up to this one are not delivered. */
   archivedTo?: number
 }
@@ -41,6 +43,9 @@ export class ModelCluster {
   /** The response to SEND. */
   refusal: ErrorCode | undefined
   isArchiveDown = false
+  /** The number of list requests so far. */
+  listings = 0
+  #clusterId = 7
   #isReachable = true
   #deviceId = ''
   readonly #random: Prng
@@ -119,6 +124,23 @@ export class ModelCluster {
     if (!this.#fails()) this.#send(packet('NOTICE', { reads: [stateOf(session)], signals: [] }))
   }
 
+  /** Ann changes the settings of a session on another device. */
+  toggle(id: string, name: 'pinned' | 'markedUnread'): void {
+    const session = this.sessions.get(id)
+    if (session === undefined) return
+    const { settings = defaultConversationSettings } = session
+    session.settings = { ...settings, [name]: !settings[name], version: settings.version + 1 }
+    session.changedAt = ++this.#index
+    if (!this.#fails()) this.#send(packet('NOTICE', { reads: [stateOf(session)], signals: [] }))
+  }
+
+  /** An empty cluster takes this one's address. */
+  replace(): void {
+    this.sessions.clear()
+    this.#clusterId++
+    this.disconnect(true)
+  }
+
   togglePresence(uid: string): void {
     if (!this.online.delete(uid)) this.online.add(uid)
     this.#sendPresence()
@@ -163,7 +185,12 @@ export class ModelCluster {
         reconnectMs: 1_000,
         restoredEra: 0
       }
-      const welcome = { ...times, serverTimeMs: 1, bodyLimitBytes: 65_536, clusterId: 7 }
+      const welcome = {
+        ...times,
+        serverTimeMs: 1,
+        bodyLimitBytes: 65_536,
+        clusterId: this.#clusterId
+      }
       this.#send(packet('CONNECTED', { ...welcome, position: this.#position }))
       return
     }
@@ -191,6 +218,7 @@ export class ModelCluster {
         return answer(request, 'CONVERSATIONS_OK', this.#list(request.payload))
       case 'READ': {
         const { session, msgid } = request.payload
+        if (!this.sessions.has(session)) return refused(request, 'BAD_SESSION')
         this.read(session, 'readTo', msgid)
         return answer(request, 'READ_OK', stateOf(this.sessions.get(session)!))
       }
@@ -266,9 +294,14 @@ export class ModelCluster {
     }
   }
 
-  #list({ limit, after }: PayloadOf<'CONVERSATIONS'>): PayloadOf<'CONVERSATIONS_OK'> {
-    const placeOf = ({ id, messages }: Session): string => `${9e12 - messages.at(-1)!.atMs}/${id}`
-    const following = [...this.sessions.values()]
+  #list({ limit, after, inbox }: PayloadOf<'CONVERSATIONS'>): PayloadOf<'CONVERSATIONS_OK'> {
+    this.listings++
+    const placeOf = ({ id, messages, settings }: Session): string =>
+      `${+!settings?.pinned}${9e12 - messages.at(-1)!.atMs}/${id}`
+    const all = [...this.sessions.values()]
+    const unread = inbox ? all.filter(one => stateOf(one).unread || one.settings?.markedUnread) : []
+    const messages = unread.reduce((sum, one) => sum + stateOf(one).unread, 0)
+    const following = (inbox?.unreadOnly ? unread : all)
       .filter(session => placeOf(session) > after)
       .sort((a, b) => (placeOf(a) < placeOf(b) ? -1 : 1))
     // Large messages make a page shorter.
@@ -279,7 +312,8 @@ export class ModelCluster {
         message: session.messages.at(-1)!
       })),
       next: listed.length < following.length ? placeOf(listed.at(-1)!) : '',
-      total: this.sessions.size
+      total: this.sessions.size,
+      ...(inbox && { totals: { conversations: unread.length, messages, notified: messages } })
     }
   }
 
@@ -288,10 +322,12 @@ export class ModelCluster {
   }
 }
 
-export function stateOf({ id, peer, messages, readTo, peerReadTo }: Session): ReadState {
+export function stateOf(session: Session): ReadState {
+  const { id, peer, messages, readTo, peerReadTo, settings } = session
   const unread = messages.slice(readTo).filter(({ from }) => from === peer).length
   const latest = messages.length
-  return { session: id, latest, unread, readTo, peerReadTo, peerDeliveredTo: peerReadTo }
+  const state = { session: id, latest, unread, readTo, peerReadTo, peerDeliveredTo: peerReadTo }
+  return settings ? { ...state, settings } : state
 }
 
 function pageOf({ id, messages: all, archivedTo = 0 }: Session, from: number) {

@@ -5,6 +5,7 @@ import type { DeviceClass } from '@ringset/protocol'
 import type { Body } from '@ringset/protocol/content'
 import type { NotifyLevel } from '@ringset/protocol/features'
 import type { GroupEvent, GroupSummary } from './groups/group-api.ts'
+import type { InboxOptions, LiveInbox } from './live/inbox-api.ts'
 import type { ConversationCalls } from './live/live-api.ts'
 import type {
   AckableDelivery,
@@ -608,6 +609,18 @@ export interface BasicClient extends ConversationCalls, EntryClient, AsyncDispos
    * ```
    */
   conversations(range?: ConversationRange, options?: CallOptions): Promise<ConversationPage>
+
+  /**
+   * Creates a live view of the conversation list. Each call returns a new one.
+   * @throws INVALID_ARGUMENT
+   * @example
+   * ```ts
+   * const inbox = client.inbox()
+   * inbox.on('change', ({ items, totals }) => console.log(items.length, totals.notified))
+   * await inbox.open()
+   * ```
+   */
+  inbox(options?: InboxOptions): LiveInbox
 
   /**
    * Returns what the device has stored, and needs no network. Before `connect`, it opens the store,

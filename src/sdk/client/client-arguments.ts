@@ -160,11 +160,15 @@ const rangeFields = fields({
   limit
 })
 
+export const inboxFilterFields = {
+  prefix: optional(text(hardLimits.uidBytes)),
+  unreadOnly: optional(rules.flag, false)
+}
+
 export const conversationRange = fields({
   limit: optional(integer(1, 200), 50),
   after: optional(text(hardLimits.sessionBytes + 20), ''),
-  prefix: optional(text(hardLimits.uidBytes)),
-  unreadOnly: optional(rules.flag, false),
+  ...inboxFilterFields,
   withTotals: optional(rules.flag, false)
 })
 

@@ -101,17 +101,27 @@ export function listen(
   }
 }
 
-/** Passes a message of any kind to the conversations, and emits the events that it causes. */
-export function dispatch(sources: EventSources, session: string, message: Message): void {
+/**
+ * Passes a message of any kind to the conversations, and emits the events that it causes.
+ * @param isFormer whether it has waited since before a reset. It then only causes events.
+ */
+export function dispatch(
+  sources: EventSources,
+  session: string,
+  message: Message,
+  isFormer = false
+): void {
   const { events, conversations, live } = sources
-  sources.store.received(session, message)
+  if (!isFormer) sources.store.received(session, message)
   if (isMissedRange(message)) {
     events.emit('gap', { session, first: lastBefore(message) + 1, last: message.msgid })
     return
   }
-  conversations.received(session, message)
-  live.received(session, message)
-  sources.threads.received(session, message)
+  if (!isFormer) {
+    conversations.received(session, message)
+    live.received(session, message)
+    sources.threads.received(session, message)
+  }
   if (!isContent(message)) {
     const update = events.hasListener('update') && updateOf(session, message)
     if (update) events.emit('update', update)

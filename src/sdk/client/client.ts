@@ -31,13 +31,17 @@ import { SignIn } from './connection/sign-in.ts'
 import { callOn, waitFor } from './connection/timed-calls.ts'
 import { ConversationClient, type ConversationParts } from './conversation-calls.ts'
 import { Conversations } from './conversations/conversations.ts'
+import type { PlacedPage } from './conversations/inbox-page.ts'
 import type { ReadPage } from './conversations/page-before.ts'
 import { Presence } from './conversations/presence.ts'
 import { ThreadList } from './conversations/thread-list.ts'
 import type { ClientState, CoreEnv, DialEvents } from './core-env.ts'
 import { Emitter } from './emitter.ts'
 import { ShownGroups } from './groups/shown-groups.ts'
+import type { InboxOptions, LiveInbox } from './live/inbox-api.ts'
 import { LiveConversations } from './live/live-conversation.ts'
+import { InboxView } from './live/live-inbox.ts'
+import type { InboxEnv } from './live/open-inbox.ts'
 import type { DeviceEnv, Network, Platform } from './platform.ts'
 import { onAbort, unlessAborted, withTimeout } from './promises.ts'
 import type { MessageLoop } from './receiving/message-loop.ts'
@@ -156,8 +160,8 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
       events: this.#events
     })
     this.#device = new Device(options, this.#sender.outbox, saved)
-    this.#receiver = new Receiver(log, clock, saved, (session, message) => {
-      dispatch(this.#sources, session, message)
+    this.#receiver = new Receiver(log, clock, saved, (session, message, isFormer) => {
+      dispatch(this.#sources, session, message, isFormer)
     })
     this.#conversations = new Conversations({
       uid: () => this.uid,
@@ -324,8 +328,22 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
     range: api.ConversationRange = {},
     options: api.CallOptions = {}
   ): Promise<api.ConversationPage> {
-    await this.#waitForStart(options)
-    return await this.#conversations.list(range, options)
+    return (await this.#list(range, options)).page
+  }
+
+  inbox(options: InboxOptions = {}): LiveInbox {
+    const env: InboxEnv = {
+      list: (range, call) => this.#list(range, call),
+      stored: async () => (this.#store.isEnabled ? (await this.stored()).conversations : []),
+      watch: watcher => {
+        const stops = [this.#conversations.watch(watcher), this.#receiver.add(() => {})]
+        return () => {
+          for (const stop of stops) stop()
+        }
+      },
+      onListenerFailure: this.#onListenerFailure
+    }
+    return new InboxView(env, options)
   }
 
   async stored(): Promise<api.StoredState> {
@@ -497,6 +515,11 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
       start: this.#start,
       notifies: () => this.#network.primary
     }
+  }
+
+  async #list(range: api.ConversationRange, options: api.CallOptions): Promise<PlacedPage> {
+    await this.#waitForStart(options)
+    return await this.#conversations.list(range, options)
   }
 
   /** A device that starts at the newest messages would miss those between a read and its start. */
@@ -692,6 +715,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
     if (state === 'closed') {
       this.#receiver.endLoops(error)
       this.parts.live.end()
+      this.#conversations.end()
       this.#store.end()
       this.#sources.threads.end()
     }

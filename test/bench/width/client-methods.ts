@@ -65,6 +65,7 @@ export const sdkMethods: Table<BasicClient> = {
   ],
   room: (client, { name }) => during(client.room(name), room => room.join(), 'leave'),
   showPresence: (client, { old }) => client.showPresence(old % 2 === 0),
+  inbox: client => during(client.inbox(), live => live.open(), 'close'),
   conversation: client => during(client.conversation(to), live => live.open(), 'close'),
   thread: (client, { old }) => during(client.thread(to, old), live => live.open(), 'close'),
   threadHistory: (client, { old }) => client.threadHistory(to, old),

@@ -14,14 +14,7 @@ import {
   type Message as ProtocolMessage,
   type ReadState
 } from '@ringset/protocol/packets'
-import type {
-  CallOptions,
-  ClientEvents,
-  Conversation,
-  ConversationPage,
-  ConversationRange,
-  Message
-} from '../api.ts'
+import type { CallOptions, ClientEvents, Conversation, ConversationRange, Message } from '../api.ts'
 import type { Call } from '../calls.ts'
 import { conversationRange } from '../client-arguments.ts'
 import type { Emitter } from '../emitter.ts'
@@ -30,7 +23,7 @@ import { endsMembership, groupEventOf, summaryAfter } from '../groups/group-stat
 import type { ShownGroups } from '../groups/shown-groups.ts'
 import type { SavedState } from '../store/saved-state.ts'
 import type { StoredValues } from '../store/store.ts'
-import { inboxFilterOf, readListPage } from './inbox-page.ts'
+import { endOf, inboxFilterOf, type PlacedPage, readListPage } from './inbox-page.ts'
 import { KnownConversation } from './known-conversation.ts'
 import { Preferences } from './preferences.ts'
 import { ReadCursorUpdates, retryDelayMs } from './read-cursor-updates.ts'
@@ -56,6 +49,25 @@ export type Listed = PayloadOf<'CONVERSATIONS_OK'>['conversations'][number]
  * Called after each change to a conversation. If `isOutdated`, the follower must call `readState`.
  */
 type Follower = (isOutdated: boolean) => void
+
+/** Follows the whole list. */
+export interface ListWatcher {
+  /** Called for each conversation of any page, and after each change of a listed one. */
+  listed(conversation: Conversation, isChange: boolean): void
+  unlisted(session: string): void
+  /**
+   * Called when the cluster's unread totals may have changed.
+   * @param state the new state, if the cause is a conversation that is not listed.
+   */
+  recounted(state?: ReadState): void
+  /** Called when conversations that are not listed may have changed without a notice. */
+  missed(): void
+  /** Called when all that was listed belongs to a different cluster. */
+  reset(): void
+  connected(): void
+  /** Called when the client closes. */
+  close(): void
+}
 
 /** Why an entry has to be reread. */
 interface Outdated {
@@ -84,6 +96,15 @@ const eventsMax = 1_000
 /** A notification waits at most this long for the settings of its conversation. */
 const notifyTimeoutMs = 2_000
 
+/** The part of a state that the unread totals depend on. */
+const ownPart = ({
+  readTo,
+  unread,
+  mentions = 0,
+  settings,
+  isRequest = false
+}: ReadState): string => `${[readTo, unread, mentions, settings?.version ?? 0, isRequest]}`
+
 const newEntry = (session: string): KnownConversation => new KnownConversation(session)
 
 /**
@@ -103,6 +124,7 @@ export class Conversations {
   readonly #entriesWithMessage = new Set<KnownConversation>()
   readonly #followers = new Map<string, Follower>()
   readonly #outdatedEntries = new Map<string, Outdated>()
+  readonly #watchers = new Set<ListWatcher>()
   #observer: ((session: string) => void) | undefined
   /** No preview expires before this time. */
   #nextExpiryMs = Number.POSITIVE_INFINITY
@@ -126,6 +148,7 @@ export class Conversations {
       },
       onUserLevel: () => {
         for (const entry of this.#entries.values()) if (entry.reported) this.#reportChanges(entry)
+        for (const watcher of this.#watchers) watcher.recounted()
       }
     })
     this.#marks = new ReadCursorUpdates({
@@ -148,6 +171,19 @@ export class Conversations {
    */
   observe(observer: (session: string) => void): void {
     this.#observer = observer
+  }
+
+  /** Keeps the listed conversations up to date. Returns a function that removes the watcher. */
+  watch(watcher: ListWatcher): () => void {
+    const wasCurrent = this.#listsAll
+    this.#watchers.add(watcher)
+    if (!wasCurrent) this.refresh()
+    return () => this.#watchers.delete(watcher)
+  }
+
+  /** Call when the client closes. */
+  end(): void {
+    for (const watcher of this.#watchers) watcher.close()
   }
 
   /** The current state of a listed conversation, for the store. */
@@ -203,6 +239,8 @@ export class Conversations {
     this.preferences.forget()
     for (const known of [this.#entries, this.#entriesWithMessage, this.#outdatedEntries])
       known.clear()
+    // A watcher may replace itself.
+    for (const watcher of [...this.#watchers]) watcher.reset()
   }
 
   connected(): void {
@@ -210,6 +248,7 @@ export class Conversations {
     this.#failures = 0
     this.#retryAtMs = 0
     this.#startDueRefresh()
+    for (const watcher of this.#watchers) watcher.connected()
   }
 
   /**
@@ -223,6 +262,7 @@ export class Conversations {
       if (followsAll || this.#isListed(entry)) this.#markOutdated(session)
     }
     for (const follower of this.#followers.values()) follower(true)
+    for (const watcher of this.#watchers) watcher.missed()
     this.#startDueRefresh()
   }
 
@@ -232,7 +272,7 @@ export class Conversations {
   }
 
   /** See `Client.conversations`. */
-  async list(range: ConversationRange, options: CallOptions): Promise<ConversationPage> {
+  async list(range: ConversationRange, options: CallOptions): Promise<PlacedPage> {
     const { limit, after, ...filter } = conversationRange(range, 'conversations.range')
     const request = ++this.#requests
     const page = await this.#page(limit, after, options, inboxFilterOf(filter))
@@ -251,9 +291,11 @@ export class Conversations {
       const conversation = this.#conversationOf(entry)
       if (!entry.isShown) entry.reported = entry.summary(conversation)
       entry.isShown = true
+      for (const watcher of this.#watchers) watcher.listed(conversation, false)
       return conversation
     })
-    return { items, next: next === '' ? undefined : next, ...(totals && { totals }) }
+    const shown = { items, next: next === '' ? undefined : next, ...(totals && { totals }) }
+    return { page: shown, end: endOf(page) }
   }
 
   /** What this device knows about a session. It may lack the newest message and the group. */
@@ -427,6 +469,7 @@ export class Conversations {
     const { events } = this.#options
     return (
       this.#observer !== undefined ||
+      this.#watchers.size > 0 ||
       events.hasListener('conversation') ||
       events.hasListener('unlisted')
     )
@@ -517,6 +560,7 @@ export class Conversations {
     this.#entriesWithMessage.delete(entry)
     Object.assign(entry, { isShown: false, reported: '', message: undefined, group: undefined })
     this.#observer?.(session)
+    for (const watcher of this.#watchers) watcher.unlisted(session)
     if (wasReported) this.#options.events.emit('unlisted', { session })
   }
 
@@ -541,7 +585,7 @@ export class Conversations {
           entry.group = summaryAfter(entry.group, event, this.#options.uid())
       }
     }
-    this.#mergeState(entry, state)
+    this.#mergeState(entry, state, true)
     this.#reportChanges(entry)
   }
 
@@ -557,7 +601,7 @@ export class Conversations {
   }
 
   /** Merges a state, and emits an event for each of the peer's positions that has advanced. */
-  #mergeState(entry: KnownConversation, state: ReadState): void {
+  #mergeState(entry: KnownConversation, state: ReadState, isOfPage = false): void {
     const { events } = this.#options
     const { session, peerReadTo, peerDeliveredTo } = state
     const before = entry.state
@@ -565,6 +609,10 @@ export class Conversations {
     this.preferences.learnLevel(state.userLevel)
     if (entry.state.settings?.version !== before.settings?.version) {
       this.preferences.received(entry.state)
+    }
+    if (this.#watchers.size > 0 && ownPart(entry.state) !== ownPart(before)) {
+      const unlisted = entry.isShown || isOfPage ? undefined : entry.state
+      for (const watcher of this.#watchers) watcher.recounted(unlisted)
     }
     if (!this.#followsReceipts) return
     const uid = peerOf(parseSession(session), this.#options.uid()) ?? ''
@@ -595,6 +643,7 @@ export class Conversations {
     const summary = entry.summary(conversation)
     if (summary === entry.reported) return
     entry.reported = summary
+    for (const watcher of this.#watchers) watcher.listed(conversation, true)
     events.emit('conversation', conversation)
   }
 

@@ -1,5 +1,6 @@
 import { RingsetError } from '@ringset/base'
 import type { InboxFilter, PayloadOf } from '@ringset/protocol/packets'
+import type { Conversation, ConversationPage } from '../api.ts'
 
 type Page = PayloadOf<'CONVERSATIONS_OK'>
 
@@ -27,4 +28,28 @@ export async function readListPage(ask: () => Promise<Page>): Promise<Page> {
     if (!page.isCounting) return page
   }
   throw new RingsetError('OVERLOADED', 'the conversations are still being counted')
+}
+
+/** What decides a conversation's place in the list. */
+export interface ListPlace extends Pick<Conversation, 'session' | 'atMs'> {
+  readonly settings: { readonly pinned: boolean }
+}
+
+export interface PlacedPage {
+  readonly page: ConversationPage
+  /** Where the page has ended. Its last conversation may have moved since. */
+  readonly end: ListPlace | undefined
+}
+
+export function endOf({ conversations }: Page): ListPlace | undefined {
+  const last = conversations.at(-1)
+  if (last === undefined) return undefined
+  const { session, settings = { pinned: false } } = last.state
+  return { session, settings, atMs: last.message.atMs }
+}
+
+/** Compares as the cluster orders a list: pinned first, then by the newest message, then by id. */
+export function inListOrder(a: ListPlace, b: ListPlace): number {
+  const byId = +(a.session > b.session) - +(a.session < b.session)
+  return +b.settings.pinned - +a.settings.pinned || b.atMs - a.atMs || byId
 }

@@ -26,7 +26,7 @@ export interface DeliveriesOptions {
   /** Persists the cursors; undefined without a store. */
   readonly save: (() => Promise<void>) | undefined
   /** Called before the consumers for every kind of message, possibly more than once. */
-  readonly onMessage?: (session: string, message: Message) => void
+  readonly onMessage?: (session: string, message: Message, isFormer?: boolean) => void
   /** Called when a `pending` message has been processed. */
   readonly onSettled: (session: string) => void
 }
@@ -53,6 +53,8 @@ interface Pending {
   runs: Run[] | undefined
   /** Whether any consumer has processed the message. */
   processed: boolean
+  /** Whether it was received before a reset, so that the cluster may no longer have it. */
+  isFormer?: boolean
 }
 
 type Unfinished = { readonly error: unknown } | { readonly promise: PromiseLike<unknown> }
@@ -120,6 +122,11 @@ export class Deliveries {
     return 'pending'
   }
 
+  /** Call when the cluster was replaced, restored or rolled back. */
+  reset(): void {
+    for (const pending of this.#pending.values()) pending.isFormer = true
+  }
+
   tick(): void {
     if (this.#pending.size === 0) return
     const now = this.#options.nowMs()
@@ -153,7 +160,7 @@ export class Deliveries {
   /** Starts a delivery. Returns true if the message was processed synchronously. */
   #start(pending: Pending): boolean {
     if (this.#isPaused || this.#consumers.size === 0) return false
-    this.#options.onMessage?.(pending.session, pending.message)
+    this.#options.onMessage?.(pending.session, pending.message, pending.isFormer)
     if (!isContent(pending.message)) return true
     for (const consumer of this.#consumers) {
       const outcome = call(consumer, pending, 1)

@@ -56,6 +56,7 @@ export class Receiver {
    * @param startMs messages up to this time are skipped. With 0, none are skipped.
    */
   forget(startMs = 0): void {
+    this.#deliveries.reset()
     for (const session of this.#inbox.clear()) this.#saved?.set(cursorKey(session), undefined)
     this.#saved?.set(positionKey, undefined)
     this.#saveStartMs(startMs)
@@ -77,6 +78,7 @@ export class Receiver {
 
   /** See `Inbox.continueBefore`. */
   continueBefore(firstNewMsgid: number): void {
+    this.#deliveries.reset()
     this.#inbox.continueBefore(firstNewMsgid)
     this.#saved?.set(positionKey, undefined)
     this.saveCursors()

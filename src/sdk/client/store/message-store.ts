@@ -12,6 +12,7 @@ import {
 import type { ClientEvents, FollowedThread, StoredState } from '../api.ts'
 import type { Call } from '../calls.ts'
 import type { Conversations, Listed } from '../conversations/conversations.ts'
+import { inListOrder } from '../conversations/inbox-page.ts'
 import {
   pageBefore,
   type Range,
@@ -205,7 +206,7 @@ export class MessageStore implements Copies {
       return { ...thread, message: root && new ReceivedMessage(thread.session, root) }
     })
     const listed = [...this.#listed.keys()].map(session => conversations.of(session))
-    listed.sort((a, b) => +b.settings.pinned - +a.settings.pinned || b.atMs - a.atMs)
+    listed.sort(inListOrder)
     return {
       conversations: listed,
       threads,

@@ -374,10 +374,10 @@ describe('the chat of a user', () => {
     ['zoe', 'zoe', 'zoe']
   ])('for %s opens %s with the return key', async (typed, name, newPeer) => {
     const { fake, chat } = chatOfAnn()
-    for (const peer of ['Annemarie', 'Maria Rossi', 'Émile', 'bobby', 'bob', 'Bob']) {
+    const items = ['Annemarie', 'Maria Rossi', 'Émile', 'bobby', 'bob', 'Bob'].map(peer => {
       fake.receive(peer, 'hello')
-    }
-    const { items } = await fake.conversations()
+      return fake.with(peer).listed
+    })
     const found = findConversations(items, typed, 'ann', [], chat.people)
     expect([found.chosen?.name, found.newPeers[0]]).toEqual([name, newPeer])
   })

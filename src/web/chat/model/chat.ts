@@ -1,4 +1,4 @@
-import { batch, computed, effect, type ReadonlySignal, signal, untracked } from '@preact/signals'
+import { batch, computed, effect, type ReadonlySignal, signal } from '@preact/signals'
 import type { LostHistory } from '@ringset/sdk/client'
 import {
   type BasicClient,
@@ -158,7 +158,6 @@ export class Chat {
       () => this.guestGroups.stop(),
       effect(() => {
         if (this.connection.status.value.state !== 'connected') return
-        untracked(() => void this.conversations.refresh())
         void this.contacts.loadBlocked()
         this.uploads.resume()
         this.later.refresh()
@@ -291,7 +290,6 @@ export class Chat {
     this.lost.value = lost
     if (conversations.length === 0 || this.client.status.state !== 'connecting') return
     batch(() => {
-      this.conversations.showStored(conversations)
       this.threads.value = threads
       this.contacts.blocked.value = new Set(blocked)
     })
@@ -299,7 +297,6 @@ export class Chat {
 
   /** Reloads after the cluster was restored or replaced, since displayed messages may be gone. */
   #reload(): void {
-    this.conversations.clear()
     this.positions.clear()
     this.#reopen()
   }

@@ -1,124 +1,63 @@
-import { batch, computed, signal } from '@preact/signals'
-import { type BasicClient, type Conversation, notifiedCount } from '@ringset/sdk/client'
+import { computed, type Signal, signal } from '@preact/signals'
+import {
+  type BasicClient,
+  type Conversation,
+  type InboxSnapshot,
+  type LiveInbox,
+  notifiedCount
+} from '@ringset/sdk/client'
 
-const pageSize = { first: 50, later: 200 }
-/** How many conversations are preloaded to count unread messages. */
+const pageSize = 200
+/** How many conversations are preloaded, for the folders and for their unread counts. */
 const maxPreloaded = 1_000
-const retryMs = 3_000
 
-/**
- * The user's conversations, pinned ones first, then by their newest message. Each page is read
- * once. The client reports later changes and new conversations, even after an interruption.
- */
+/** The client's live inbox as signals. It reads ahead, and to the end while the user searches. */
 export class ConversationList {
-  readonly loaded = signal(false)
-  readonly failed = signal(false)
-  readonly items = computed(() =>
-    [...this.#shown.value.values()].sort(
-      (a, b) => +b.settings.pinned - +a.settings.pinned || b.atMs - a.atMs
-    )
-  )
+  readonly loaded = computed(() => this.#snapshot.value.loaded)
+  readonly failed = computed(() => this.#snapshot.value.error !== undefined)
+  readonly items = computed(() => this.#snapshot.value.items)
   /** The total unread count of all loaded conversations. */
   readonly unread = computed(() => unreadOf(this.items.value))
-  readonly hasMore = computed(() => this.#next.value !== undefined)
+  readonly hasMore = computed(() => this.#snapshot.value.hasMore)
   readonly isComplete = computed(() => this.loaded.value && !this.hasMore.value)
-  readonly #client: BasicClient
-  readonly #bySession = signal<ReadonlyMap<string, Conversation>>(new Map())
-  readonly #stored = signal<readonly Conversation[]>([])
-  readonly #shown = computed<ReadonlyMap<string, Conversation>>(() => {
-    if (this.loaded.value) return this.#bySession.value
-    const stored = this.#stored.value.map(item => [item.session, item] as const)
-    return new Map([...stored, ...this.#bySession.value])
-  })
-  /** The cursor for the next page. */
-  readonly #next = signal<string | undefined>(undefined)
-  #listedCount = 0
+  readonly #bySession = computed(() => new Map(this.items.value.map(one => [one.session, one])))
+  readonly #inbox: LiveInbox
+  readonly #snapshot: Signal<InboxSnapshot>
   #isSearched = false
-  #reading = false
-  #retry: ReturnType<typeof setTimeout> | undefined
 
   constructor(client: BasicClient) {
-    this.#client = client
-    client.on('conversation', conversation => {
-      this.#bySession.value = new Map(this.#bySession.peek()).set(
-        conversation.session,
-        conversation
-      )
+    this.#inbox = client.inbox()
+    this.#snapshot = signal(this.#inbox.snapshot)
+    this.#inbox.on('change', snapshot => {
+      this.#snapshot.value = snapshot
+      this.#readAhead()
     })
-    client.on('unlisted', ({ session }) => {
-      batch(() => {
-        this.#bySession.value = new Map(
-          [...this.#bySession.peek()].filter(([id]) => id !== session)
-        )
-        this.#stored.value = this.#stored.peek().filter(item => item.session !== session)
-      })
-    })
+    void this.#inbox.open()
   }
 
   of(session: string): Conversation | undefined {
-    return this.#shown.value.get(session)
+    return this.#bySession.value.get(session)
   }
 
-  /** Shows the list cached by an earlier page load until the first page is read. */
-  showStored(items: readonly Conversation[]): void {
-    this.#stored.value = items
+  /** Retries a failed read. */
+  refresh(): Promise<void> {
+    return this.#inbox.reload()
   }
 
-  /** Reads the first pages if they are missing, or continues after a failure. */
-  async refresh(): Promise<void> {
-    if (!this.loaded.peek() || this.failed.peek()) await this.#readPages()
-  }
-
-  /** Clears the list, so that the next `refresh` reloads it. */
-  clear(): void {
-    this.#listedCount = 0
-    batch(() => {
-      this.#bySession.value = new Map()
-      this.#stored.value = []
-      this.#next.value = undefined
-      this.loaded.value = false
-    })
-  }
-
-  async loadMore(): Promise<void> {
-    if (this.#next.peek() !== undefined) await this.#readPages()
+  loadMore(): Promise<void> {
+    return this.#inbox.loadMore(pageSize)
   }
 
   /** Loads the entire list while the user is searching. */
   setSearched(isSearched: boolean): void {
     this.#isSearched = isSearched
-    if (isSearched && !this.failed.peek()) void this.loadMore()
+    this.#readAhead()
   }
 
-  async #readPages(): Promise<void> {
-    if (this.#reading) return
-    this.#reading = true
-    clearTimeout(this.#retry)
-    try {
-      do await this.#readPage()
-      while (this.hasMore.peek() && (this.#isSearched || this.#listedCount < maxPreloaded))
-    } catch {
-      this.failed.value = true
-      if (this.#client.status.state !== 'closed') {
-        this.#retry = setTimeout(() => void this.refresh(), retryMs)
-      }
-    } finally {
-      this.#reading = false
-    }
-  }
-
-  async #readPage(): Promise<void> {
-    const limit = this.loaded.peek() ? pageSize.later : pageSize.first
-    const { items, next } = await this.#client.conversations({ after: this.#next.peek(), limit })
-    const listed = items.map(item => [item.session, item] as const)
-    this.#listedCount += items.length
-    batch(() => {
-      // Events take precedence, because they are never older than a page.
-      this.#bySession.value = new Map([...listed, ...this.#bySession.peek()])
-      this.#next.value = next
-      this.loaded.value = true
-      this.failed.value = false
-    })
+  #readAhead(): void {
+    const { items, hasMore, loading, error } = this.#inbox.snapshot
+    const wantsMore = this.#isSearched || items.length < maxPreloaded
+    if (hasMore && wantsMore && !loading && !error) void this.loadMore()
   }
 }
 
