@@ -17,7 +17,7 @@ import { librariesOf, sourcesOf } from './contents/libraries.ts'
 import { importRewriter } from './direct-imports.ts'
 import { checkedSyntax, nodeCheck } from './node-check.ts'
 import { sdkEntries } from './sdk-entries.ts'
-import { withoutToolErrors } from './without-tool-errors.ts'
+import { browserSubset } from './browser-subset.ts'
 
 const root = join(import.meta.dirname, '../..')
 const { backend, client, testing, browser, calls } = sdkEntries
@@ -117,7 +117,7 @@ async function buildForBrowsers(folder: string): Promise<string[]> {
     outdir: folder,
     platform: 'browser',
     target: 'es2023',
-    plugins: [withoutToolErrors]
+    plugins: [browserSubset]
   }
   return [
     ...(await bundle({ ...common, entryPoints: { browser, calls }, format: 'esm' })),

@@ -1,6 +1,6 @@
 import { connect } from '@ringset/sdk/client'
 import { expect, it, onTestFinished } from 'vitest'
-import { applicationChunks } from '../support/application-bundle.ts'
+import { applicationScript } from '../support/application-bundle.ts'
 import { launchBrowser } from '../support/browser.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 import { blocks, readText } from '../tidy/files.ts'
@@ -18,24 +18,14 @@ it('the program in docs/build/react.md is a messenger, in under 80 lines', async
   await bob.group('club').create({ title: 'Chess', members: ['ann'] })
   await bob.send({ group: 'club' }, 'Tonight?')
 
-  const files = await applicationChunks(program.replace('http://127.0.0.1:7080', entry))
+  const script = await applicationScript(program.replace('http://127.0.0.1:7080', entry))
   const page = await browser.newPage()
   const errors: unknown[] = []
   page.on('pageerror', error => errors.push(error))
-  await page.route('**/app/*', route => {
-    const file = files.get(route.request().url().split('/').at(-1)!)
-    const html = '<div id="app"></div><script type="module" src="main.js"></script>'
-    return route.fulfill({
-      body: file?.text ?? html,
-      contentType: file ? 'text/javascript' : 'text/html'
-    })
-  })
-  // A page that the test serves may only reach loopback with this permission.
-  await page
-    .context()
-    .grantPermissions(['local-network-access'])
-    .catch(() => {})
-  await page.goto(`${entry}/app/`)
+  // A document of the entry point's origin that has no script of its own.
+  await page.goto(`${entry}/v1/sign-in`)
+  await page.evaluate(`document.body.innerHTML = '<div id="app"></div>'`)
+  await page.evaluate(`(() => {${script}})()`)
   const inbox = () => page.locator('nav > *').allInnerTexts()
   await expect.poll(inbox).toEqual(['Inbox (1)', 'Chess: Tonight? 1'])
   await bob.send({ to: 'ann' }, 'Hello')

@@ -1,6 +1,6 @@
 import { platformBytes } from '@ringset/base/encoding'
-import { Packr } from 'msgpackr/pack'
 import { tokenAt } from '../search/pack-tokens.ts'
+import { scalarOf } from './pack-values.ts'
 
 /** Limits on one MessagePack value. Map keys count as values too. */
 export interface PackLimits {
@@ -8,21 +8,10 @@ export interface PackLimits {
   readonly values: number
 }
 
-const packr = new Packr({ useRecords: false, mapsAsObjects: true, int64AsType: 'bigint' })
-
-/** @param value must use `Map` instead of objects, so that no key has a special meaning. */
-export function pack(value: unknown): Uint8Array {
-  // Copy the result, because msgpackr shares its memory with other results.
-  return new Uint8Array(packr.pack(value))
-}
-
 /**
  * Decodes untrusted bytes. Returns undefined unless they are a single plain value within the
  * limits. Keys must be strings, strings must be UTF-8, and integers must fit in a double.
- *
- * msgpackr decodes only the scalars. It cannot be configured to reject extensions, which can
- * compile code (records) or create cycles (references). It also drops U+FEFF at the start of a long
- * string.
+ * Extensions are refused, because in libraries they can compile code or create cycles.
  */
 export function unpack(bytes: Uint8Array, limits: PackLimits): unknown {
   let at = 0
@@ -71,11 +60,4 @@ function stringOf(bytes: Uint8Array): string {
   const text = platformBytes.decode(platformBytes.view(bytes))
   if (text.includes('\ufffd') && !platformBytes.isUtf8(bytes)) throw new RangeError()
   return text
-}
-
-function scalarOf(bytes: Uint8Array): unknown {
-  const value = packr.unpack(bytes)
-  if (typeof value !== 'bigint') return value
-  if (Number.isSafeInteger(Number(value))) return Number(value)
-  throw new RangeError()
 }

@@ -1,32 +1,31 @@
-import { fileURLToPath } from 'node:url'
 import { gzipSync } from 'node:zlib'
-import { build } from 'esbuild'
+import { errorCodes } from '@ringset/base'
+import { clientErrorCodes } from '@ringset/protocol/packets'
+import { applicationScript } from '@ringset/test/support/application-bundle.ts'
 import { expect, it } from 'vitest'
 
-const maxBytes = 134 * 1024
+const maxBytes = 105_000
 
-function bundle(external: string[]) {
-  return build({
-    entryPoints: [fileURLToPath(new URL('browser/browser.ts', import.meta.url))],
-    bundle: true,
-    minify: true,
-    format: 'esm',
-    platform: 'browser',
-    external,
-    write: false,
-    metafile: true,
-    logLevel: 'silent'
-  })
-}
+it('an application that connects, sends and shows an inbox is small', async () => {
+  const script = await applicationScript(`import { connect } from 'ringset/client'
+    const client = await connect({ user: 'ann' })
+    await client.send({ to: 'bob' }, 'hello')
+    await client.inbox().open()`)
+  expect(gzipSync(script).length).toBeLessThan(maxBytes)
+})
 
-it('the client is small, and needs no Node modules in a browser', async () => {
-  const { outputFiles, metafile } = await bundle([])
-  expect(gzipSync(outputFiles[0]!.contents).length).toBeLessThan(maxBytes)
-  expect(Object.values(metafile.outputs).flatMap(({ imports }) => imports)).toEqual([])
+it('errors in a browser keep their meaning, and `errorCodes` has the remedies', async () => {
+  const script = await applicationScript("export { errorCodes, RingsetError } from 'ringset/client'")
+  const sdk = await import(`data:text/javascript,${encodeURIComponent(script)}`)
+  for (const code of [...clientErrorCodes, 'NOT_CONNECTED', 'NO_GATEWAY'] as const) {
+    const { summary, outcome } = errorCodes[code]
+    const remedy = expect.stringContaining(`errorCodes.${code}.remedy`)
+    expect(new sdk.RingsetError(code)).toMatchObject({ message: summary, outcome, remedy })
+    expect(sdk.errorCodes[code]).toEqual(errorCodes[code])
+  }
 })
 
 it('the client does not use Buffer, which browsers lack', async () => {
-  const { text } = (await bundle(['msgpackr'])).outputFiles[0]!
-  // msgpackr uses `Buffer` only where it exists.
-  expect(text).not.toMatch(/(?<![.\w])Buffer\./)
+  const script = await applicationScript("export * from 'ringset/client'")
+  expect(script).not.toMatch(/(?<![.\w])Buffer\./)
 })

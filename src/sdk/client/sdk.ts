@@ -1,5 +1,5 @@
 /** The part of `ringset/client` that is the same in Node and browsers. */
-export { type ErrorCode, errorCodes, RingsetError, withAsciiDomain } from '@ringset/base'
+export { type ErrorCode, RingsetError, withAsciiDomain } from '@ringset/base'
 export { groupSession, p2pSession, slowModeSeconds, userNameOf } from '@ringset/protocol'
 export {
   type MessageRef,
@@ -34,6 +34,7 @@ export * from './bots/bots.ts'
 export * from './conversations/personal.ts'
 export { Directory } from './directory/directory.ts'
 export * from './directory/team.ts'
+export { errorCodes } from './error-table.ts'
 export type * from './files/file-api.ts'
 export { Files } from './files/files.ts'
 export type * from './groups/group-api.ts'
