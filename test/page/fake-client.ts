@@ -73,6 +73,11 @@ export class FakeClient {
     this.emit('message', { ...item, session: conversation.session, attempt: 1 } as never)
   }
 
+  /** The page lists only to probe its connection. */
+  async conversations(): Promise<{ items: Conversation[] }> {
+    return { items: [] }
+  }
+
   inbox() {
     const changes = new Set<(snapshot: object) => void>()
     const inbox = {

@@ -54,7 +54,7 @@ describe('deliveries', () => {
     const { deliveries } = new Harness([consumer], { onMessage })
     const unknown = { ...message(1), header: { ...plainHeader, kind: 200 } }
     expect(deliveries.offer('s', unknown)).toBe('done')
-    expect([consumer.mock.calls, onMessage.mock.calls]).toEqual([[], [['s', unknown]]])
+    expect([consumer.mock.calls, onMessage.mock.calls]).toEqual([[], [['s', unknown, undefined]]])
   })
 
   it('repeat a message whose result cannot be awaited', async () => {
