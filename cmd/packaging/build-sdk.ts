@@ -10,6 +10,7 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { isBuiltin } from 'node:module'
 import { join } from 'node:path'
 import { type BuildOptions, build, type Plugin } from 'esbuild'
+import { browserSubset } from './browser-subset.ts'
 import { buildDeclarations } from './build-declarations.ts'
 import { reactNativeBundle } from './build-react-native.ts'
 import { writeContents } from './contents/contents.ts'
@@ -17,7 +18,6 @@ import { librariesOf, sourcesOf } from './contents/libraries.ts'
 import { importRewriter } from './direct-imports.ts'
 import { checkedSyntax, nodeCheck } from './node-check.ts'
 import { sdkEntries } from './sdk-entries.ts'
-import { browserSubset } from './browser-subset.ts'
 
 const root = join(import.meta.dirname, '../..')
 const { backend, client, testing, browser, calls } = sdkEntries

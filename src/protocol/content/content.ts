@@ -10,10 +10,10 @@ import { isGroup } from '../session.ts'
 import { prices } from '../work/work.ts'
 import { attachments, fileIdsOf } from './attachments.ts'
 import { countValues, unpack } from './bounded-pack.ts'
-import { pack } from './pack-values.ts'
 import type { Content, MessageType } from './content-types.ts'
 import { checkContent, messageTypes } from './message-check.ts'
 import { type sentTypes, textOf, typeName, typeOf } from './message-types.ts'
+import { pack } from './pack-values.ts'
 
 /** Limits on structured content. */
 export const contentLimits = {

@@ -29,7 +29,8 @@ function write(parts: ArrayLike<number>[], value: unknown): void {
   else if (typeof value === 'string') {
     const text = platformBytes.encode(value)
     parts.push(text.length < 32 ? [0xa0 + text.length] : unsigned(0xd9, text.length), text)
-  } else if (ArrayBuffer.isView(value)) parts.push(unsigned(0xc4, value.byteLength), value as Uint8Array)
+  } else if (ArrayBuffer.isView(value))
+    parts.push(unsigned(0xc4, value.byteLength), value as Uint8Array)
   else if (Array.isArray(value)) {
     parts.push(value.length < 16 ? [0x90 + value.length] : unsigned(0xdb, value.length, 1))
     for (const item of value) write(parts, item)

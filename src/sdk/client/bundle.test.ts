@@ -15,7 +15,9 @@ it('an application that connects, sends and shows an inbox is small', async () =
 })
 
 it('errors in a browser keep their meaning, and `errorCodes` has the remedies', async () => {
-  const script = await applicationScript("export { errorCodes, RingsetError } from 'ringset/client'")
+  const script = await applicationScript(
+    "export { errorCodes, RingsetError } from 'ringset/client'"
+  )
   const sdk = await import(`data:text/javascript,${encodeURIComponent(script)}`)
   for (const code of [...clientErrorCodes, 'NOT_CONNECTED', 'NO_GATEWAY'] as const) {
     const { summary, outcome } = errorCodes[code]
