@@ -1,6 +1,6 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import type { RingsetError } from '@ringset/base'
-import type { Conversation } from '../api.ts'
+import type { Conversation } from '../conversations/conversation-api.ts'
 import type { ConversationRange, UnreadTotals } from '../message-api.ts'
 
 /** Selects the conversations of a live inbox. By default, it has all. */
