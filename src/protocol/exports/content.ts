@@ -24,11 +24,13 @@ export {
   type Attachment,
   type Body,
   type Content,
+  /** @public The SDK publishes it. */
   type FieldValue,
   interruptedType,
   type LinkPreview,
   type MediaDetails,
   type MessageType,
+  /** @public The SDK publishes it. */
   type Thumbnail
 } from '../content/content-types.ts'
 export { checkMessage, messageTypes } from '../content/message-check.ts'
