@@ -197,11 +197,22 @@ it('ignores a message of the former cluster that has waited for a consumer', asy
   cluster.write('user0')
   await pass(1_000)
   cluster.replace()
-  cluster.write('user0')
   await pass(5_000)
   void inbox.open()
   await pass(30_000)
+  cluster.write('user0')
+  await pass(30_000)
   expect(inbox.snapshot.items).toMatchObject([{ latest: { msgid: 1 }, unread: 1 }])
+})
+
+it('takes in the conversations below its window that another device pins', async () => {
+  const { cluster, client, views } = new Scene(1, 500)
+  onTestFinished(() => client.close())
+  await pass(20_000)
+  const peers = ['user98', 'user99']
+  for (const peer of peers) cluster.toggle(p2pSession('ann', peer), 'pinned')
+  await pass(2_000)
+  expect(views[0]!.seen!.items.slice(0, 2).map(({ peer }) => peer)).toEqual(peers)
 })
 
 it('shows the stored list until it is connected', async () => {
