@@ -30,7 +30,7 @@ async function tamper(cluster: TestCluster, node: string, text: string, newText?
   return key
 }
 
-/** Restarts a node with one of its messages changed or lost, and returns the key of that message. */
+/** Restarts a node with one of its messages changed or lost. Returns the key of that message. */
 async function damage(cluster: TestCluster, node: string, text: string, newText?: string) {
   await cluster.cluster.stopNode(node)
   const key = await tamper(cluster, node, text, newText)

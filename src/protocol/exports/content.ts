@@ -24,15 +24,13 @@ export {
   type Attachment,
   type Body,
   type Content,
-  /** @public The SDK publishes it. */
-  type FieldValue,
   interruptedType,
   type LinkPreview,
   type MediaDetails,
-  type MessageType,
-  /** @public The SDK publishes it. */
-  type Thumbnail
+  type MessageType
 } from '../content/content-types.ts'
+/** @public The SDK publishes these. */
+export type { FieldValue, Thumbnail } from '../content/content-types.ts'
 export { checkMessage, messageTypes } from '../content/message-check.ts'
 export { sentTypes, textOf, typeName, typeNumbers, typeOf } from '../content/message-types.ts'
 export {

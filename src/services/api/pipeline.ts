@@ -118,7 +118,7 @@ export class Pipeline {
     await this.#ports.guestScopes.requireReadable(uid, sessionsOf(method.names, request, uid))
   }
 
-  /** Rejects with USER_UNKNOWN. Users and bots skip this, because they must not learn who exists. */
+  /** Rejects with USER_UNKNOWN. Users and bots skip this: they must not learn who exists. */
   async requireUsers({ method }: Invocation, request: object, call: Call): Promise<void> {
     const isExact = 'exact' in request && request.exact === true
     if (isExact || call.caller.actsAs !== undefined) return
