@@ -7,6 +7,7 @@ import pRetry, { type Options as RetryOptions } from 'p-retry'
 import { type HttpAnswer, readBody } from './http-client.ts'
 import { HttpConnections } from './http-proxy.ts'
 import { PieceBudget } from './piece-budget.ts'
+import { xmlTexts } from './xml-texts.ts'
 
 export interface S3Options {
   readonly region: string
@@ -122,7 +123,7 @@ export class S3Client {
           failures.push(failure)
         }
       )
-      const name = /<ListBucketResult\b.*?<Name>([^<]+)</s.exec(`${answer?.body}`)?.[1]
+      const name = answer && xmlTexts(answer.body)('ListBucketResult/Name')[0]
       if (name !== undefined && (inPath === 0 || name === parts[0])) return { name, url, prefix }
     }
     // A wrong guess looks like a request for an object that does not exist.
@@ -206,11 +207,9 @@ async function readAnswer(
   const { body, isCut } = await readBody(response, limitBytes, new PieceBudget())
   const status = response.statusCode!
   // Look for an error in the body, because a copy that fails late returns status 200.
-  const text = method === 'GET' && status < 300 ? '' : body.toString('utf8', 0, 4_096)
-  const code = /<Error\b.*?<Code>(\w+)</s.exec(text)?.[1] ?? ''
-  const said = /<Error\b.*?<Message>([^<]{0,300})/s
-    .exec(text)?.[1]
-    ?.replace(/&(quot|apos|#3[49]);/g, "'")
+  const texts = xmlTexts(body.subarray(0, method === 'GET' && status < 300 ? 0 : 4_096))
+  const code = texts('Error/Code')[0]?.match(/\w+/)?.[0] ?? ''
+  const said = texts('Error/Message')[0]?.slice(0, 300)
   if (status >= 300 || code !== '') throw new S3Failure(status, code, undefined, said)
   if (isCut) throw new Error(`the response exceeds ${limitBytes} bytes`)
   return { status, headers: response.headers, body }

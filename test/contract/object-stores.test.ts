@@ -18,6 +18,7 @@ describe.for([
   { isVirtualHosted: true, path: '/chat' },
   { isVirtualHosted: true, path: '' },
   { isVirtualHosted: false, path: '/a+b' },
+  { isVirtualHosted: false, path: '/R&D' },
   { isVirtualHosted: false, path: '' }
 ])(
   'a bucket with Object Lock, virtual-hosted: $isVirtualHosted, at $path',

@@ -66,8 +66,13 @@ export async function strictBucket(rules: BucketRules) {
       if (rules.deniesListing)
         return refusal(403, 'AccessDenied', 'arn:aws:iam::1:user/a may not list')
       const keys = [...objects.keys()].filter(one => one.startsWith(searchParams.get('prefix')!))
-      const listed = keys.map(one => `<Key>${one}</Key>`).join('')
-      return [200, `<ListBucketResult><Name>chat</Name><IsTruncated>false</IsTruncated>${listed}`]
+      const listed = keys
+        .map(one => `<Contents><Key>${one.replaceAll('&', '&amp;')}</Key></Contents>`)
+        .join('')
+      return [
+        200,
+        `<ListBucketResult><Name>chat</Name><IsTruncated>false</IsTruncated>${listed}</ListBucketResult>`
+      ]
     }
     const object = objects.get(key)
     if (object === undefined) return refusal(404, 'NoSuchKey', 'The specified key does not exist.')

@@ -12,7 +12,7 @@ import { dirname, join } from 'node:path'
 import { RingsetError } from '@ringset/base'
 import { type BackupSettings, readS3Key } from '@ringset/control/config'
 import { replaceFile, syncFolder } from '@ringset/control/machine'
-import { type BucketPlace, S3Client, type S3Failure } from '@ringset/net/http'
+import { type BucketPlace, S3Client, type S3Failure, xmlTexts } from '@ringset/net/http'
 import { mustHaveRoom } from '../backup-folder.ts'
 
 /** A store for objects that fit in memory. Names consist of letters, digits and `._-/`. */
@@ -168,12 +168,10 @@ class Bucket implements ObjectStore {
     const base = decodeURIComponent(this.#place.prefix)
     let query = `${this.#place.url}?list-type=2&prefix=${encodeURIComponent(base + prefix)}`
     for (const first = query; ;) {
-      const page = `${await this.#request('GET', query)}`
-      const values = (tag: string): string[] =>
-        [...page.matchAll(new RegExp(`<${tag}>([^<]*)<`, 'g'))].map(([, value]) => value!)
-      for (const key of values('Key')) names.push(key.slice(base.length))
-      if (values('IsTruncated')[0] === 'false') return names
-      const [token] = values('NextContinuationToken')
+      const texts = xmlTexts((await this.#request('GET', query)) ?? Buffer.alloc(0))
+      for (const key of texts('ListBucketResult/Contents/Key')) names.push(key.slice(base.length))
+      if (texts('ListBucketResult/IsTruncated')[0] === 'false') return names
+      const [token] = texts('ListBucketResult/NextContinuationToken')
       if (!token)
         throw new RingsetError('REPOSITORY_FAILED', `${this.#url} returned an incomplete listing`)
       query = `${first}&continuation-token=${encodeURIComponent(token)}`
