@@ -21,6 +21,8 @@ relay() {
 
 relay 'another device' -y
 relay 'a local service' -e $public -r 11211
+# After a failed send, coturn before 4.19 would end the allocation.
+ssh a.example.com "setpriv --reuid ringset-turn bash -c 'echo >/dev/udp/$public/11211'"
 ssh a.example.com "cp /lib/systemd/system/nftables.service /run/units; systemctl daemon-reload"
 for action in start reload restart; do
   ssh a.example.com systemctl $action nftables
