@@ -11,6 +11,7 @@ import { type ClusterConfig, installed, readCredential } from '@ringset/control/
 import { textOf } from '@ringset/control/machine'
 import { DialingAgent, proxyFor, TunnelAgent } from '@ringset/net'
 import { outboundFetch } from '@ringset/net/http'
+import { retryAfterMsOf } from '@ringset/net/portable'
 import { calculateJwkThumbprint } from 'jose'
 import { hostOfUrl, pathsOf, type Setup, write } from '../deploy-folder.ts'
 import { isTemporary } from './public-certificate.ts'
@@ -25,6 +26,8 @@ type Account = NonNullable<Setup['acme']> & {
   /** The public port of each machine. */
   readonly machines: readonly { readonly host: string; readonly port: number }[]
 }
+
+type Problem = { readonly type?: string; readonly detail?: string }
 
 function newKey(): string {
   const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
@@ -114,6 +117,16 @@ export async function nextCertificate(account: Account, isForced: boolean): Prom
   })
 }
 
+function refuseRateLimit<T extends { status: number; data?: Problem; headers: object }>(
+  response: T
+): T {
+  const { status, data, headers } = response
+  if (status !== 429 && data?.type !== 'urn:ietf:params:acme:error:rateLimited') return response
+  const waitMs = retryAfterMsOf(Reflect.get(headers, 'retry-after'))
+  const until = waitMs ? ` until ${new Date(Date.now() + waitMs).toISOString()}` : ''
+  throw new Error(`the CA's rate limit applies${until}: ${data?.detail ?? 'it gave no reason'}`)
+}
+
 async function order(
   { server, email, name, key: accountKey }: Account,
   names: string[],
@@ -128,6 +141,10 @@ async function order(
   const proxy = proxyFor(new URL(server))
   const httpsAgent = proxy ? new TunnelAgent(proxy) : new DialingAgent('https:')
   Object.assign(axios.defaults, { proxy: false, httpsAgent })
+  // The library would sleep through a `Retry-After` of hours. The systemd timer retries instead.
+  Object.assign(Reflect.get(axios.defaults, 'acmeSettings'), { retryMaxAttempts: 0 })
+  const interceptor = axios.interceptors.response.use(refuseRateLimit)
+  using _ = { [Symbol.dispose]: () => axios.interceptors.response.eject(interceptor) }
   const [, csr] = await crypto.createCsr({ altNames: [...new Set(names)] }, key)
   const nothing = async () => {}
   const chain = await new Client({ directoryUrl: server, accountKey, backoffMin: 1_000 }).auto({
