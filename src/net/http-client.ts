@@ -261,7 +261,8 @@ export class PublicHttpClient extends HttpClient {
   async #addressesOf(name: string, url: URL): Promise<LookupAddress[]> {
     const literal = literalOf(name)
     const found = literal === undefined ? await this.#resolve(name) : [literal]
-    if (found.length === 0) throw new Error('the hostname does not resolve')
+    if (found.length === 0)
+      throw new Error('the hostname does not resolve in DNS; /etc/hosts is not used')
     const usable = found.filter(address => this.#mayReach(address, url))
     if (usable.length === 0) throw forbidden()
     return usable.map(address => ({ address, family: isIP(address) }))

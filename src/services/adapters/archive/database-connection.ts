@@ -36,7 +36,14 @@ export function connectionSettings(url: string, env = process.env): pg.PoolConfi
     override connect(): Promise<pg.Client>
     override connect(done: (error: Error) => void): void
     override connect(done?: (error: Error) => void): Promise<pg.Client> | undefined {
-      const connected = this.#prepare().then(() => super.connect())
+      const connected = this.#prepare()
+        .then(() => super.connect())
+        .catch(error => {
+          // Unlike `psql`, this does not try again without TLS.
+          if (error.code === '28000' && /SSL (encryption|on)/.test(error.message))
+            error.message += '. If pg_hba.conf has `hostnossl`, add `sslmode=disable` to the URL'
+          throw error
+        })
       if (done === undefined) return connected
       connected.then(() => done(undefined as never), done)
       return undefined
